@@ -38,7 +38,8 @@ static struct kafka_copy *copy_of(const struct sync_task *task)
 {
     struct offset_sync *sync = task->sync;
     const struct group *group = sync_task_owned_group(task);
-    if (task->is_cancelled || group == NULL || !sync->server->config->gateway.mirrors) {
+    bool has_mirror = group != NULL && sync->server->config->gateway.mirrors;
+    if (task->is_cancelled || !has_mirror) {
         return NULL;
     }
     /* A restored group is about to adopt Kafka's offsets. Members in Kafka change them all the
@@ -73,16 +74,10 @@ void foreign_changes_expect(struct sync_task *task, const struct offset_batch *b
     }
 }
 
-/* A transaction writes to Kafka before Roster learns its outcome: R30 (transactions). */
-static bool is_settled(const struct offset_row *row)
-{
-    return offset_row_authority(row) != AUTHORITY_PENDING && row->offset >= 0;
-}
-
 static bool is_mirrored(const void *ctx, const struct group *group, const struct offset_row *row)
 {
     (void)ctx;
-    return is_settled(row) && !group_cutover_needs_mirror(group, row);
+    return offset_sync_is_settled(row) && !group_cutover_needs_mirror(group, row);
 }
 
 uint32_t foreign_changes_expect_mirrored(struct sync_task *task)
@@ -96,7 +91,10 @@ uint32_t foreign_changes_expect_mirrored(struct sync_task *task)
         foreign_changes_expect(task, &batch);
         count += (uint32_t)batch.count;
         offset_batch_clear(&batch);
-    } while (!cursor.has_ended && sync_task_sleep(task, 0));
+        if (cursor.has_ended) {
+            break;
+        }
+    } while (sync_task_sleep(task, 0));
     offset_batch_close(&batch);
     return count;
 }
@@ -136,6 +134,8 @@ static void add_change(struct sync_task *task,
     struct foreign_changes *changes = &copy->changes;
     copy->found_index = state_totals(offset_sync_state(sync))->index;
     copy->idle_ms = sync_tasks_now_ms(sync);
+
+    /* Only a partition's latest change is kept. It is logged again if its offset differs. */
     for (int32_t i = 0; i < changes->count; i++) {
         struct foreign_change *known = &changes->items[i];
         if (known->topic == change.topic && known->partition == change.partition) {
@@ -252,10 +252,12 @@ static void log_changes(struct offset_sync *sync, struct kafka_copy *copy, struc
         return;
     }
     /* A client that keeps committing to Kafka changes the same partitions in every interval. */
-    if (!copy->has_new_partition &&
-        !log_hint_is_due(&sync->hints, sync_tasks_now_ms(sync), "changed_in_kafka", group)) {
-        return;
+    if (!copy->has_new_partition) {
+        if (!log_hint_is_due(&sync->hints, sync_tasks_now_ms(sync), "changed_in_kafka", group)) {
+            return;
+        }
     }
+
     copy->has_new_partition = false;
     while (has_unlogged(&copy->changes)) {
         struct buf list = BUF_EMPTY;
@@ -273,19 +275,22 @@ static void log_changes(struct offset_sync *sync, struct kafka_copy *copy, struc
 
 /* ---- Comparing ---- */
 
+/* Whether no write of Roster's explains the offset that Kafka has. In doubt it returns false. */
 static bool is_foreign(const struct sync_task *task,
                        struct kafka_copy *copy,
                        const struct kafka_group_offset *offset)
 {
     const struct group *group = sync_task_owned_group(task);
     int64_t in_kafka = offset->item.value.offset;
-    if (!is_settled(offset->row) || in_kafka == offset->row->offset) {
+    if (!offset_sync_is_settled(offset->row) || in_kafka == offset->row->offset) {
         return false;
     }
     /* Progress that clients have made in Kafka during an outage is adopted. */
     if (sync_task_is_stale(task) && in_kafka > offset->row->offset) {
         return false;
     }
+
+    /* Roster's own deletion or unacknowledged write may have reached Kafka late. */
     int64_t now_ms = sync_tasks_now_ms(task->sync);
     if (in_kafka < 0 && now_ms < copy->deletes_until_ms) {
         return false;
@@ -295,6 +300,8 @@ static bool is_foreign(const struct sync_task *task,
     if (was_sent && now_ms < expected->delayed.until_ms) {
         return false;
     }
+
+    /* The row has been mirrored, so Kafka should have the same offset. */
     if (!group_cutover_needs_mirror(group, offset->row)) {
         return true;
     }
@@ -399,8 +406,9 @@ void foreign_changes_expire(struct sync_task *task)
         struct kafka_copy *copy;
         uint64_t at = 0;
         for (int n = 1; (copy = sorted_array_next(&task->sync->kafka_copies, &at)) != NULL; n++) {
-            expire_group(task->sync, at - 1, copy);
-            if (n % OFFSET_SYNC_SCAN_GROUPS == 0 && !sync_task_sleep(task, 1)) {
+            uint64_t id = at - 1; /* the cursor is one past the entry's key */
+            expire_group(task->sync, id, copy);
+            if (!sync_task_yield_every(task, n, OFFSET_SYNC_SCAN_GROUPS)) {
                 return;
             }
         }

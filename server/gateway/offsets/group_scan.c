@@ -16,7 +16,26 @@ static bool find_unfinished(struct sync_task *task)
     uint64_t at = 0;
     for (int n = 1; (slot = state_next_group(offset_sync_state(task->sync), &at)) != NULL; n++) {
         group_sync_queue_group(task->sync, slot->committed);
-        if (n % OFFSET_SYNC_SCAN_GROUPS == 0 && !sync_task_sleep(task, 1)) {
+        if (!sync_task_yield_every(task, n, OFFSET_SYNC_SCAN_GROUPS)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Queues audits for the next [limit] groups from the cursor [at]. Returns false if cancelled. */
+static bool audit_next(struct sync_task *task, uint64_t *at, int64_t limit)
+{
+    for (int64_t n = 1; n <= limit; n++) {
+        const struct group_slot *slot = state_next_group(offset_sync_state(task->sync), at);
+        if (slot == NULL) {
+            break;
+        }
+        const struct group *group = slot->committed;
+        if (group_cutover_of(group)->stage == CUTOVER_TAKEN && group->offsets.count > 0) {
+            group_sync_queue_name(task->sync, group->name, GROUP_SYNC_AUDIT);
+        }
+        if (!sync_task_yield_every(task, n, OFFSET_SYNC_SCAN_GROUPS)) {
             return false;
         }
     }
@@ -29,19 +48,12 @@ static bool audit_all(struct sync_task *task)
 {
     uint64_t at = 0;
     for (int i = 0; i < OFFSET_SYNC_AUDIT_INTERVALS; i++) {
-        uint64_t share =
-            state_totals(offset_sync_state(task->sync))->groups / OFFSET_SYNC_AUDIT_INTERVALS + 1;
-        const struct group_slot *slot;
-        for (uint64_t n = 1; (n <= share || i == OFFSET_SYNC_AUDIT_INTERVALS - 1) &&
-                             (slot = state_next_group(offset_sync_state(task->sync), &at)) != NULL;
-             n++) {
-            const struct group *group = slot->committed;
-            if (group_cutover_of(group)->stage == CUTOVER_TAKEN && group->offsets.count > 0) {
-                group_sync_queue_name(task->sync, group->name, GROUP_SYNC_AUDIT);
-            }
-            if (n % OFFSET_SYNC_SCAN_GROUPS == 0 && !sync_task_sleep(task, 1)) {
-                return false;
-            }
+        int64_t groups = (int64_t)state_totals(offset_sync_state(task->sync))->groups;
+        int64_t share = groups / OFFSET_SYNC_AUDIT_INTERVALS + 1;
+        /* The number of groups changes meanwhile, so the last interval takes all that are left. */
+        bool is_last = i == OFFSET_SYNC_AUDIT_INTERVALS - 1;
+        if (!audit_next(task, &at, is_last ? INT64_MAX : share)) {
+            return false;
         }
         if (!sync_task_sleep(task, interval_ms(task))) {
             return false;
@@ -54,11 +66,12 @@ static bool audit_all(struct sync_task *task)
  * yet. */
 static void check_marks(struct sync_task *task, uint64_t id)
 {
-    const struct group_route *route;
     uint64_t at = 0;
-    while (sync_task_sleep(task, 1) &&
-           (route = group_routes_next(offset_sync_state(task->sync), &at)) != NULL &&
-           route->id < id) {
+    while (sync_task_yield(task)) {
+        const struct group_route *route = group_routes_next(offset_sync_state(task->sync), &at);
+        if (route == NULL || route->id >= id) {
+            return;
+        }
         if (route->kind == GROUP_ROUTE_MARKED) {
             group_sync_queue_name(task->sync, route->name, GROUP_SYNC_UNMARK);
         }
@@ -67,13 +80,20 @@ static void check_marks(struct sync_task *task, uint64_t id)
 
 void group_scan_local(struct sync_task *task)
 {
-    if (!task->is_cancelled && find_unfinished(task)) {
-        task->sync->is_loaded = true;
-        uint64_t id = state_next_id(offset_sync_state(task->sync));
-        while (audit_all(task)) {
-            check_marks(task, id);
-            id = state_next_id(offset_sync_state(task->sync));
+    if (task->is_cancelled) {
+        return;
+    }
+    if (!find_unfinished(task)) {
+        return;
+    }
+    task->sync->is_loaded = true;
+
+    for (;;) {
+        uint64_t first_new_id = state_next_id(offset_sync_state(task->sync));
+        if (!audit_all(task)) {
+            return;
         }
+        check_marks(task, first_new_id);
     }
 }
 
@@ -86,7 +106,7 @@ static void list_groups(struct sync_task *task, int32_t broker_id)
                             SPAN_LITERAL("Reconciling")};
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_ListGroups);
     struct list_groups_request *request = req->request;
-    req->min_version = 4;
+    req->min_version = 4; /* the first with StatesFilter */
     request->states_filter = states;
     request->states_filter_count = sizeof states / sizeof *states;
     const struct list_groups_response *response = sync_task_send_to_broker(task, req, broker_id);
@@ -96,7 +116,7 @@ static void list_groups(struct sync_task *task, int32_t broker_id)
         if (slot != NULL && group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN) {
             group_sync_queue_name(task->sync, name, GROUP_SYNC_CHECK);
         }
-        if ((i + 1) % OFFSET_SYNC_SCAN_GROUPS == 0 && !sync_task_sleep(task, 1)) {
+        if (!sync_task_yield_every(task, i + 1, OFFSET_SYNC_SCAN_GROUPS)) {
             break;
         }
     }
@@ -106,11 +126,12 @@ static void list_groups(struct sync_task *task, int32_t broker_id)
 void group_scan_kafka(struct sync_task *task)
 {
     while (sync_task_sleep(task, OFFSET_SYNC_LIST_INTERVALS * interval_ms(task))) {
-        const struct kafka_cluster *kafka;
-        for (int32_t i = 0; !task->is_cancelled &&
-                            (kafka = kafka_cluster_of(offset_sync_state(task->sync))) != NULL &&
-                            i < kafka->record.brokers_count;
-             i++) {
+        for (int32_t i = 0; !task->is_cancelled; i++) {
+            /* Looked up each time, since a request yields. */
+            const struct kafka_cluster *kafka = kafka_cluster_of(offset_sync_state(task->sync));
+            if (kafka == NULL || i >= kafka->record.brokers_count) {
+                break;
+            }
             if (kafka->record.brokers[i].is_listed) {
                 list_groups(task, kafka->record.brokers[i].id);
             }
@@ -126,10 +147,8 @@ void group_scan_lag(struct sync_task *task)
         uint64_t at = 0;
         for (int n = 1;
              (group_sync = sorted_array_next(&task->sync->groups.by_number, &at)) != NULL; n++) {
-            int64_t lag_ms =
-                group_sync->dirty_ms < 0 ? 0 : sync_tasks_now_ms(task->sync) - group_sync->dirty_ms;
-            longest_ms = max(longest_ms, lag_ms);
-            if (n % OFFSET_SYNC_SCAN_ROWS == 0 && !sync_task_sleep(task, 1)) {
+            longest_ms = max(longest_ms, group_sync_lag_ms(task->sync, group_sync));
+            if (!sync_task_yield_every(task, n, OFFSET_SYNC_SCAN_ROWS)) {
                 return;
             }
         }

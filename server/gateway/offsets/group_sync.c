@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
@@ -42,18 +43,26 @@ struct group_sync *group_sync_hold(struct offset_sync *sync, struct span name)
 
 void group_sync_release(struct offset_sync *sync, struct group_sync *group_sync)
 {
-    if (--group_sync->refs == 0) {
-        group_sync_set_dirty(sync, group_sync, -1);
-        group_sync_set_direct_members(sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
-        table_remove(&sync->groups.by_name, key_hash(group_sync->name), group_sync);
-        sorted_array_remove(&sync->groups.by_number, group_sync->number);
-        buf_close(&group_sync->move_rejection);
-        free(group_sync);
+    ensure(group_sync->refs > 0);
+    group_sync->refs--;
+    if (group_sync->refs > 0) {
+        return;
     }
+
+    /* The queue holds a reference, and so does each transactional commit. */
+    ensure(!group_sync->is_queued);
+    ensure(group_sync->relays == 0);
+    group_sync_set_dirty(sync, group_sync, -1);
+    group_sync_clear_direct_members(sync, group_sync);
+    table_remove(&sync->groups.by_name, key_hash(group_sync->name), group_sync);
+    sorted_array_remove(&sync->groups.by_number, group_sync->number);
+    buf_close(&group_sync->move_rejection);
+    free(group_sync);
 }
 
 void group_sync_queue(struct offset_sync *sync, struct group_sync *group_sync, unsigned needs)
 {
+    /* Only the leader has a queue. The next one finds the work in the replicated state. */
     if (sync->term == 0) {
         return;
     }
@@ -80,10 +89,14 @@ void group_sync_queue_name(struct offset_sync *sync, struct span name, unsigned 
 
 void group_sync_queue_group(struct offset_sync *sync, const struct group *group)
 {
-    bool is_behind = sync->server->config->gateway.mirrors &&
-                     !group_cutover_is_mirrored(group_cutover_of(group));
-    unsigned needs = (is_behind ? GROUP_SYNC_WRITE : 0u) |
-                     (group_cutover_of(group)->transacts ? GROUP_SYNC_RESOLVE : 0u);
+    const struct group_cutover *cutover = group_cutover_of(group);
+    unsigned needs = 0;
+    if (sync->server->config->gateway.mirrors && !group_cutover_is_mirrored(cutover)) {
+        needs |= GROUP_SYNC_WRITE;
+    }
+    if (cutover->transacts) {
+        needs |= GROUP_SYNC_RESOLVE;
+    }
     if (needs != 0) {
         group_sync_queue_name(sync, group->name, needs);
     }
@@ -95,6 +108,7 @@ struct group_sync *group_sync_next_due(struct offset_sync *sync, int64_t now_ms)
     if (group_sync == NULL || group_sync->due_ms > now_ms) {
         return NULL;
     }
+    ensure(group_sync->is_queued);
     TAILQ_REMOVE(&sync->groups.queue, group_sync, link);
     group_sync->is_queued = false;
     return group_sync;
@@ -107,14 +121,30 @@ bool group_sync_lock(struct sync_task *task)
         int64_t now_ms = sync_tasks_now_ms(task->sync);
         /* If the holder has been stuck for that long, waiters fail at once instead of occupying
          * slots that other groups need. */
-        if (now_ms >= until_ms || now_ms >= task->group_sync->locked_ms + LIMIT_IMPORT_MS ||
-            !sync_task_sleep(task, LOCK_POLL_MS)) {
+        bool is_holder_stuck = now_ms >= task->group_sync->locked_ms + LIMIT_IMPORT_MS;
+        if (is_holder_stuck || now_ms >= until_ms) {
+            return false;
+        }
+        if (!sync_task_sleep(task, LOCK_POLL_MS)) {
             return false;
         }
     }
     task->group_sync->is_locked = true;
     task->group_sync->locked_ms = sync_tasks_now_ms(task->sync);
     return true;
+}
+
+void group_sync_unlock(struct sync_task *task)
+{
+    task->group_sync->is_locked = false;
+}
+
+int64_t group_sync_lag_ms(const struct offset_sync *sync, const struct group_sync *group_sync)
+{
+    if (group_sync->dirty_ms < 0) {
+        return -1;
+    }
+    return sync_tasks_now_ms(sync) - group_sync->dirty_ms;
 }
 
 void group_sync_set_dirty(struct offset_sync *sync, struct group_sync *group_sync, int64_t dirty_ms)
@@ -155,21 +185,30 @@ void group_sync_set_direct_members(struct offset_sync *sync,
     set_text(&group_sync->client_host, client_host_address(client_host));
 }
 
+void group_sync_clear_direct_members(struct offset_sync *sync, struct group_sync *group_sync)
+{
+    group_sync_set_direct_members(sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
+}
+
 bool group_sync_warn(struct sync_task *task,
                      const char *event,
                      const char *why,
                      const char *what_to_do)
 {
-    struct log_hints *hints = &task->sync->hints;
-    struct log_text name;
-    char subject[128];
     if (task->note != NULL) {
         what_to_do = sync_task_format(task, "%s. %s", what_to_do, task->note);
     }
     task->warning = span_from_cstr(sync_task_format(task, "%s: %s", why, what_to_do));
+    if (task->is_cancelled) {
+        return false;
+    }
+
+    /* Repetitions are recognized by the first word of [why], since the details after it vary. */
+    char subject[128];
     snprintf(subject, sizeof subject, "%s %.*s", event, (int)strcspn(why, " "), why);
-    if (!task->is_cancelled &&
-        log_hint_is_due(hints, sync_tasks_now_ms(task->sync), subject, task->group_sync->name)) {
+    struct log_hints *hints = &task->sync->hints;
+    if (log_hint_is_due(hints, sync_tasks_now_ms(task->sync), subject, task->group_sync->name)) {
+        struct log_text name;
         log_limited(&hints->rate, LOG_LEVEL_WARN, "%s group=%s why=%s hint=\"%s\"", event,
                     log_text(&name, task->group_sync->name), why, what_to_do);
     }

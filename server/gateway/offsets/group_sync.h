@@ -16,11 +16,11 @@ struct sync_task;
 
 /* Bit flags: the work of the group's next background round. */
 enum group_sync_need {
-    GROUP_SYNC_WRITE = 1,
-    GROUP_SYNC_RESOLVE = 2,
-    GROUP_SYNC_CHECK = 4,
-    GROUP_SYNC_AUDIT = 8,
-    GROUP_SYNC_UNMARK = 16
+    GROUP_SYNC_WRITE = 1,   /* mirror the dirty offsets */
+    GROUP_SYNC_RESOLVE = 2, /* read the outcome of pending transactions */
+    GROUP_SYNC_CHECK = 4,   /* look for clients that use Kafka directly */
+    GROUP_SYNC_AUDIT = 8,   /* the same, and mirror all offsets again */
+    GROUP_SYNC_UNMARK = 16  /* see move_unmark() */
 };
 enum { GROUP_SYNC_TEXT_BYTES = 64 };
 
@@ -78,6 +78,11 @@ struct group_sync *group_sync_next_due(struct offset_sync *sync, int64_t now_ms)
 /* Acquires the lock of the task's group. Returns false on cancellation or timeout, or if another
  * task has already held it for too long. */
 bool group_sync_lock(struct sync_task *task);
+void group_sync_unlock(struct sync_task *task);
+
+/* The age of the oldest unmirrored change, or -1 if there is none. */
+int64_t group_sync_lag_ms(const struct offset_sync *sync, const struct group_sync *group_sync);
+/* These also keep the gauges of offset_sync_counters up to date. */
 void group_sync_set_dirty(struct offset_sync *sync,
                           struct group_sync *group_sync,
                           int64_t dirty_ms);
@@ -86,6 +91,7 @@ void group_sync_set_direct_members(struct offset_sync *sync,
                                    int32_t count,
                                    struct span client_id,
                                    struct span client_host);
+void group_sync_clear_direct_members(struct offset_sync *sync, struct group_sync *group_sync);
 
 /* Log a warning about the task's group, at most once a minute. Both return false. */
 bool group_sync_warn(struct sync_task *task,

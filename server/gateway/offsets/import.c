@@ -2,6 +2,7 @@
  * the last marks the group as imported, so after a failover the next leader starts again. */
 #include <stdio.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/kafka_cluster.h"
@@ -13,13 +14,15 @@
 enum { RECENT_MS = 30000 };
 enum { STATE_POLL_MS = 20 };
 
+/* Writes offsets from Kafka to the Raft log, one batch for each entry. */
 struct copy {
     struct sync_task *task;
     struct offset_batch batch;
     struct table seen; /* struct key; only if the group had offsets before */
     int64_t group;     /* its id; 0: it does not exist yet */
-    int32_t offsets;
-    bool merges;
+    int32_t offsets;   /* counted for the log line */
+    bool merges;       /* it adds to a group that is imported already */
+    bool takes; /* its last entry marks the group as imported, and as neither restored nor stale */
 };
 
 struct key {
@@ -36,6 +39,17 @@ static bool was_seen(const struct copy *copy, struct key key)
     return table_find(&copy->seen, key_hash_pair(key.topic, key.partition), is_key, &key) != NULL;
 }
 
+static void mark_seen(struct copy *copy, struct key key)
+{
+    if (was_seen(copy, key)) {
+        return;
+    }
+    struct key *kept = arena_alloc(&copy->task->arena, sizeof *kept);
+    *kept = key;
+    table_put(&copy->seen, key_hash_pair(key.topic, key.partition), kept);
+}
+
+/* Warns the operator, and returns false. */
 static bool reject(struct sync_task *task, const char *why, const char *what_to_do)
 {
     return group_sync_warn(task, "import_blocked", why, what_to_do);
@@ -46,12 +60,16 @@ static bool reject_open_transaction(struct sync_task *task)
     return reject(task, "open-transaction", "wait until Kafka has ended the transaction");
 }
 
-static bool write_batch(struct copy *copy, bool takes)
+/* ---- Writing to the log ---- */
+
+enum batch_position { BATCH_NOT_LAST, BATCH_LAST };
+
+static bool write_batch(struct copy *copy, enum batch_position position)
 {
     offset_batch_sort(&copy->batch);
     struct offset_sync_request request = {.group_id = copy->task->group_sync->name,
                                           .known_id = copy->group,
-                                          .takes = takes,
+                                          .takes = copy->takes && position == BATCH_LAST,
                                           .merges = copy->merges,
                                           .topics = copy->batch.topics,
                                           .topics_count = copy->batch.topics_count};
@@ -70,20 +88,42 @@ static bool write_batch(struct copy *copy, bool takes)
     return response.error_code == KAFKA_NONE;
 }
 
+static bool write_batch_if_full(struct copy *copy)
+{
+    if (!offset_batch_is_full(&copy->batch)) {
+        return true;
+    }
+    return write_batch(copy, BATCH_NOT_LAST);
+}
+
+static bool write_last_batch(struct copy *copy)
+{
+    /* The entry that marks the group is needed even if it has no offsets. */
+    if (copy->batch.count == 0 && !copy->takes) {
+        return true;
+    }
+    return write_batch(copy, BATCH_LAST);
+}
+
+/* ---- Importing ---- */
+
 static bool is_up_to_date(const struct sync_task *task, const struct kafka_group_offset *offset)
 {
     const struct offset_row *row = offset->row;
-    return row != NULL && offset_row_authority(row) == AUTHORITY_ROSTER &&
-           kafka_group_offset_matches(offset) &&
-           state_totals(offset_sync_state(task->sync))->stamp_ms - offset_row_commit_ms(row) <
-               RECENT_MS;
+    if (row == NULL || offset_row_authority(row) != AUTHORITY_ROSTER) {
+        return false;
+    }
+    int64_t now_ms = state_totals(offset_sync_state(task->sync))->stamp_ms;
+    return kafka_group_offset_matches(offset) && now_ms - offset_row_commit_ms(row) < RECENT_MS;
 }
 
 /* Whether Roster's offset stands, whatever Kafka has. */
 static bool is_authoritative(const struct sync_task *task, const struct kafka_group_offset *offset)
 {
-    return offset->row != NULL && sync_task_owned_group(task) != NULL &&
-           !sync_task_is_restored(task);
+    if (offset->row == NULL) {
+        return false;
+    }
+    return sync_task_owned_group(task) != NULL && !sync_task_is_restored(task);
 }
 
 /* Nothing is written unless all of Kafka's offsets can be. A partition that was left out would have
@@ -114,20 +154,17 @@ static bool copy_offsets(struct copy *copy, struct kafka_group_offsets *offsets,
 {
     struct sync_task *task = copy->task;
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, offsets, &offset);) {
-        struct key key = {offset.item.topic, offset.item.value.partition};
         if (offset.item.value.offset < 0) {
             continue;
         }
-        if (had_offsets && !was_seen(copy, key)) {
-            struct key *kept = arena_alloc(&task->arena, sizeof *kept);
-            *kept = key;
-            table_put(&copy->seen, key_hash_pair(key.topic, key.partition), kept);
+        if (had_offsets) {
+            mark_seen(copy, (struct key){offset.item.topic, offset.item.value.partition});
         }
         copy->offsets++;
         if (!is_up_to_date(task, &offset)) {
             offset_batch_add(&copy->batch, offset.item);
         }
-        if (offset_batch_is_full(&copy->batch) && !write_batch(copy, false)) {
+        if (!write_batch_if_full(copy)) {
             return false;
         }
     }
@@ -144,26 +181,38 @@ static bool is_unseen(const void *ctx, const struct group *group, const struct o
 static bool drop_unseen(struct copy *copy)
 {
     struct offset_batch *batch = &copy->batch;
-    for (struct offset_batch_cursor cursor = {.filter = is_unseen, .ctx = copy};
-         !cursor.has_ended;) {
+    struct offset_batch_cursor cursor = {.filter = is_unseen, .ctx = copy};
+    while (!cursor.has_ended) {
+        /* The batch may still have copied offsets. Only the added ones become deletions. */
         int32_t first = batch->count;
         offset_batch_fill(batch, copy->task, &cursor);
         for (int32_t i = first; i < batch->count; i++) {
             batch->items[i].value.offset = -1;
         }
-        if (offset_batch_is_full(batch) ? !write_batch(copy, false)
-                                        : !cursor.has_ended && !sync_task_sleep(copy->task, 1)) {
-            return false;
+
+        if (offset_batch_is_full(batch)) {
+            if (!write_batch(copy, BATCH_NOT_LAST)) {
+                return false;
+            }
+        } else if (!cursor.has_ended) {
+            if (!sync_task_yield(copy->task)) {
+                return false;
+            }
         }
     }
     return true;
 }
 
+/* Counts the group's members in Kafka, and rejects a kind of group that cannot be imported. */
 static bool describe(struct sync_task *task)
 {
     const struct group_sync *group_sync = task->group_sync;
-    if (!kafka_group_describe(task) ||
-        (group_sync->direct_members == 0 && !kafka_group_find_type(task))) {
+    bool is_described = kafka_group_describe(task);
+    /* A share or streams group is described like one without members. */
+    if (is_described && group_sync->direct_members == 0) {
+        is_described = kafka_group_find_type(task);
+    }
+    if (!is_described) {
         return reject(task, group_sync->error, "check that the gateway can describe the group");
     }
     if (task->is_share_or_streams) {
@@ -205,17 +254,23 @@ static bool reject_unread(struct sync_task *task)
  * after the import. */
 static bool fetch_all(struct sync_task *task, struct kafka_group_offsets *offsets)
 {
-    return kafka_group_fetch(task, NULL, true, offsets) ? are_usable(task, *offsets)
-                                                        : reject_unread(task);
+    if (!kafka_group_fetch(task, NULL, FETCH_STABLE, offsets)) {
+        return reject_unread(task);
+    }
+    return are_usable(task, *offsets);
 }
 
-static bool fetch(struct sync_task *task, struct kafka_group_offsets *offsets)
+/* Leaves [offsets] empty if imports are turned off. */
+static bool fetch_for_import(struct sync_task *task, struct kafka_group_offsets *offsets)
 {
     if (!task->sync->server->config->gateway.imports) {
         return true;
     }
     /* In this order, the offsets include the last member's final commit. */
-    return is_empty_in_kafka(task) && fetch_all(task, offsets);
+    if (!is_empty_in_kafka(task)) {
+        return false;
+    }
+    return fetch_all(task, offsets);
 }
 
 /* A new cluster gets Kafka's metadata shortly after its first election. */
@@ -223,7 +278,11 @@ static bool await_kafka(struct sync_task *task)
 {
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_MS;
     while (kafka_cluster_of(offset_sync_state(task->sync)) == NULL) {
-        if (sync_tasks_now_ms(task->sync) >= until_ms || !sync_task_sleep(task, STATE_POLL_MS)) {
+        bool may_retry = sync_tasks_now_ms(task->sync) < until_ms;
+        if (may_retry) {
+            may_retry = sync_task_sleep(task, STATE_POLL_MS);
+        }
+        if (!may_retry) {
             return reject(task, "no-kafka-metadata",
                           "rosterctl gateway status shows why the refresh fails");
         }
@@ -233,16 +292,69 @@ static bool await_kafka(struct sync_task *task)
 
 bool import_is_possible(struct sync_task *task)
 {
+    if (!describe(task)) {
+        return false;
+    }
     struct kafka_group_offsets offsets = {0};
-    bool ok = describe(task) && fetch_all(task, &offsets);
+    bool ok = fetch_all(task, &offsets);
     kafka_group_offsets_close(&offsets);
     return ok;
 }
 
-/* A read passes [takes] = false, so that merely looking at a group's offsets does not move the
- * group away from Kafka. */
-bool import_group(struct sync_task *task, bool takes)
+/* Makes the group's offsets for Kafka topics equal to the fetched ones. */
+static bool replace_offsets(struct copy *copy, struct kafka_group_offsets *offsets)
 {
+    /* Looked up after the fetch, during which the group may have been created or deleted. */
+    const struct group *group = sync_task_group(copy->task);
+    bool had_offsets = group != NULL && group->offsets.count > 0;
+    copy->group = group == NULL ? 0 : (int64_t)group->id;
+
+    if (!copy_offsets(copy, offsets, had_offsets)) {
+        return false;
+    }
+    if (had_offsets) {
+        if (!drop_unseen(copy)) {
+            return false;
+        }
+    }
+    return write_last_batch(copy);
+}
+
+static void finish_import(const struct copy *copy)
+{
+    struct sync_task *task = copy->task;
+    struct log_text name;
+    task->group_sync->error = NULL;
+    task->sync->counters.imports++;
+    log_event(LOG_LEVEL_INFO, "group_imported group=%s offsets=%d",
+              log_text(&name, task->group_sync->name), copy->offsets);
+
+    /* A group with settings keeps its id during a stay in Kafka, so what is known under that id may
+     * be outdated. */
+    foreign_changes_forget(task->sync, (uint64_t)copy->group);
+    foreign_changes_expect_mirrored(task);
+}
+
+static bool fetch_and_replace(struct copy *copy)
+{
+    struct kafka_group_offsets offsets = {0};
+    offset_batch_init(&copy->batch);
+    bool ok = fetch_for_import(copy->task, &offsets);
+    if (ok) {
+        ok = replace_offsets(copy, &offsets);
+    }
+    if (ok && copy->takes) {
+        finish_import(copy);
+    }
+    kafka_group_offsets_close(&offsets);
+    offset_batch_close(&copy->batch);
+    table_close(&copy->seen);
+    return ok;
+}
+
+static bool copy_from_kafka(struct copy *copy)
+{
+    struct sync_task *task = copy->task;
     if (sync_task_is_upstream(task)) {
         return false;
     }
@@ -250,41 +362,48 @@ bool import_group(struct sync_task *task, bool takes)
     if (sync_task_owned_group(task) != NULL) {
         return sync_task_read_barrier(task) >= 0; /* waits for any pending release */
     }
-    if (!takes && !task->sync->server->config->gateway.imports) {
+    if (!copy->takes && !task->sync->server->config->gateway.imports) {
         return true;
     }
     /* The mirror must never write to a ledger: R30 (transactions). */
     if (ledger_is_name(task->group_sync->name)) {
-        return !takes || reject(task, "reserved-name", "use another group name");
+        if (copy->takes) {
+            return reject(task, "reserved-name", "use another group name");
+        }
+        return true;
     }
+
     if (!await_kafka(task)) {
         return false;
     }
-    struct kafka_group_offsets offsets = {0};
-    struct copy copy = {.task = task};
-    offset_batch_init(&copy.batch);
-    bool ok = fetch(task, &offsets);
-    /* Looked up after the fetch, during which the group may have been created or deleted. */
-    const struct group *group = sync_task_group(task);
-    bool had_offsets = group != NULL && group->offsets.count > 0;
-    copy.group = group == NULL ? 0 : (int64_t)group->id;
-    /* The last batch marks the group as imported, so with [takes] it is written even if empty. */
-    ok = ok && copy_offsets(&copy, &offsets, had_offsets) && (!had_offsets || drop_unseen(&copy)) &&
-         ((!takes && copy.batch.count == 0) || write_batch(&copy, takes));
-    if (ok && takes) {
-        struct log_text name;
-        task->group_sync->error = NULL;
-        task->sync->counters.imports++;
-        log_event(LOG_LEVEL_INFO, "group_imported group=%s offsets=%d",
-                  log_text(&name, task->group_sync->name), copy.offsets);
-        /* A group with settings keeps its id during a stay in Kafka. */
-        foreign_changes_forget(task->sync, (uint64_t)copy.group);
-        foreign_changes_expect_mirrored(task);
+    return fetch_and_replace(copy);
+}
+
+bool import_group(struct sync_task *task)
+{
+    struct copy copy = {.task = task, .takes = true};
+    return copy_from_kafka(&copy);
+}
+
+bool import_copy(struct sync_task *task)
+{
+    struct copy copy = {.task = task, .takes = false};
+    return copy_from_kafka(&copy);
+}
+
+/* ---- Deleting ---- */
+
+static bool delete_in_kafka(struct sync_task *task)
+{
+    bool is_deleted = false;
+    if (sync_task_confirm_leadership(task)) {
+        is_deleted = kafka_group_delete_group(task);
     }
-    kafka_group_offsets_close(&offsets);
-    offset_batch_close(&copy.batch);
-    table_close(&copy.seen);
-    return ok;
+    if (!is_deleted && task->group_sync->error != NULL) {
+        group_sync_warn(task, "group_deletion_blocked", task->group_sync->error,
+                        "check that Kafka can delete its copy of the group");
+    }
+    return is_deleted;
 }
 
 /* Deletes in Kafka first. If the rest fails, Roster still has all offsets and the audit restores
@@ -292,26 +411,30 @@ bool import_group(struct sync_task *task, bool takes)
 bool import_for_deletion(struct sync_task *task)
 {
     bool was_taken = sync_task_owned_group(task) != NULL;
-    if (!was_taken && !import_group(task, false)) {
-        return false;
+    /* The copy shows the coordinator a group that only Kafka has. */
+    if (!was_taken) {
+        if (!import_copy(task)) {
+            return false;
+        }
     }
     /* A group that reads only Roster's topics may be named like another group's ledger. */
     if (sync_task_group(task) == NULL || ledger_is_name(task->group_sync->name)) {
         return true;
     }
-    if (!task->sync->server->config->gateway.mirrors) {
-        return !was_taken || conflict_check_release(task, INT64_MAX, false);
+
+    bool mirrors = task->sync->server->config->gateway.mirrors;
+    bool ok = true;
+    if (mirrors) {
+        ok = delete_in_kafka(task);
     }
-    bool is_deleted = sync_task_read_barrier(task) >= 0 && kafka_group_delete_group(task);
-    if (is_deleted && (!was_taken || conflict_check_release(task, INT64_MAX, false))) {
-        return true;
+    /* Unmirrored changes no longer matter, so no index limits the release. */
+    if (ok && was_taken) {
+        ok = conflict_check_release(task, INT64_MAX, RELEASE_AND_KEEP);
     }
-    if (!is_deleted && task->group_sync->error != NULL) {
-        group_sync_warn(task, "group_deletion_blocked", task->group_sync->error,
-                        "check that Kafka can delete its copy of the group");
+    if (!ok && mirrors) {
+        group_sync_queue(task->sync, task->group_sync, GROUP_SYNC_AUDIT);
     }
-    group_sync_queue(task->sync, task->group_sync, GROUP_SYNC_AUDIT);
-    return false;
+    return ok;
 }
 
 /* ---- Offsets that the import could not see ---- */
@@ -321,15 +444,38 @@ static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
 {
     struct kafka_group_offsets offsets = {0};
     offset_batch_sort(batch);
-    bool ok = kafka_group_fetch(task, batch, true, &offsets) || reject_unread(task);
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || is_authoritative(task, &offset) ||
-             reject_open_transaction(task);
+    bool ok = kafka_group_fetch(task, batch, FETCH_STABLE, &offsets);
+    if (!ok) {
+        reject_unread(task);
+    }
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
+        if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT && !is_authoritative(task, &offset)) {
+            ok = reject_open_transaction(task);
+            break;
+        }
     }
     kafka_group_offsets_close(&offsets);
     offset_batch_clear(batch);
     return ok && !task->is_cancelled;
+}
+
+/* Adds the topic's partitions to the batch, and checks it whenever it is full. */
+static bool check_partitions(struct sync_task *task,
+                             struct offset_batch *batch,
+                             const struct topic *topic)
+{
+    /* Copied, since [topic] is invalid after a yield. */
+    uint64_t id = topic->id;
+    uint64_t count = (uint64_t)topic->partitions_count;
+    for (uint64_t partition = 0; partition < count; partition++) {
+        offset_batch_add(batch, (struct offset_batch_item){id, {.partition = partition}});
+        if (offset_batch_is_full(batch)) {
+            if (!is_batch_stable(task, batch)) {
+                return false;
+            }
+        }
+    }
+    return true;
 }
 
 /* A fetch of all offsets omits a partition whose first offset is in an open transaction. Kafka
@@ -337,22 +483,49 @@ static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
 bool import_is_stable(struct sync_task *task, const struct sorted_array *topics)
 {
     struct offset_batch batch;
-    const struct topic *topic;
     uint64_t at = 0;
     bool ok = !task->is_cancelled;
     offset_batch_init(&batch);
-    while (ok && (topic = state_next_topic(offset_sync_state(task->sync), &at)) != NULL) {
-        struct offset_batch_item item = {.topic = topic->id};
+    while (ok) {
+        const struct topic *topic = state_next_topic(offset_sync_state(task->sync), &at);
+        if (topic == NULL) {
+            break;
+        }
         bool is_named = topics == NULL || sorted_array_find(topics, topic->id) != NULL;
-        uint64_t count = topic->is_upstream && is_named ? (uint64_t)topic->partitions_count : 0;
-        for (; ok && item.value.partition < count; item.value.partition++) {
-            offset_batch_add(&batch, item);
-            ok = !offset_batch_is_full(&batch) || is_batch_stable(task, &batch);
+        if (topic->is_upstream && is_named) {
+            ok = check_partitions(task, &batch, topic);
         }
     }
-    ok = ok && (batch.count == 0 || is_batch_stable(task, &batch));
+    if (ok && batch.count > 0) {
+        ok = is_batch_stable(task, &batch);
+    }
     offset_batch_close(&batch);
     return ok;
+}
+
+/* Rejects the import if the probe shows an obstacle. Adds the ids of the known topics to [ids],
+ * whose values mean nothing. */
+static bool check_probe(struct sync_task *task,
+                        struct kafka_group_offsets *offsets,
+                        struct sorted_array *ids)
+{
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, offsets, &offset);) {
+        if (offset.error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+            struct log_text name;
+            char why[sizeof name.bytes + 32];
+            snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
+            return reject(task, why, "grant the gateway's user Describe and Read on the topic");
+        }
+        /* import_is_stable() finds the open transactions only in the topics that Roster knows. */
+        bool is_known = offset.item.topic != 0;
+        if (!is_known && offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT) {
+            return reject_open_transaction(task);
+        }
+        if (is_known && sorted_array_find(ids, offset.item.topic) == NULL) {
+            sorted_array_put(ids, offset.item.topic, task);
+        }
+    }
+    return true;
 }
 
 /* A fetch of all offsets silently omits the topics that the gateway may not describe, which would
@@ -362,50 +535,83 @@ bool import_covers(struct sync_task *task, struct span topics)
     if (topics.len == 0 || !task->sync->server->config->gateway.imports) {
         return true;
     }
-    struct kafka_group_offsets offsets = {0};
-    struct sorted_array ids = {0};
-    bool ok =
-        await_kafka(task) && (kafka_group_probe(task, topics, &offsets) || reject_unread(task));
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        if (offset.error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
-            struct log_text name;
-            char why[sizeof name.bytes + 32];
-            snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
-            ok = reject(task, why, "grant the gateway's user Describe and Read on the topic");
-        } else if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT && offset.item.topic == 0) {
-            ok = reject_open_transaction(task);
-        } else if (offset.item.topic != 0 && sorted_array_find(&ids, offset.item.topic) == NULL) {
-            sorted_array_put(&ids, offset.item.topic, task);
-        }
+    if (!await_kafka(task)) {
+        return false;
     }
+    struct kafka_group_offsets offsets;
+    if (!kafka_group_probe(task, topics, &offsets)) {
+        return reject_unread(task);
+    }
+
+    struct sorted_array ids = {0};
+    bool ok = check_probe(task, &offsets, &ids);
     kafka_group_offsets_close(&offsets);
-    ok = ok && import_is_stable(task, &ids);
+    if (ok) {
+        ok = import_is_stable(task, &ids);
+    }
     sorted_array_close(&ids);
     return ok;
 }
 
-/* If a backup's offset was mirrored, any other value in Kafka was written later. If not, the order
- * is unknown and the higher one wins. A transactional offset is always replaced, because its series
- * may have ended. */
-static bool is_newer(const struct sync_task *task, const struct kafka_group_offset *offset)
+/* ---- Merging ---- */
+
+static bool is_newer_than_backup(const struct group *group, const struct kafka_group_offset *offset)
 {
-    const struct group *group = sync_task_owned_group(task);
     const struct offset_row *row = offset->row;
-    if (group == NULL || offset->item.topic == 0 || offset->item.value.offset < 0) {
-        return false;
-    }
-    if (!sync_task_is_restored(task)) {
-        return (row == NULL || task->sync->server->config->gateway.mirrors) &&
-               group_cutover_accepts(group, state_totals(offset_sync_state(task->sync)), row,
-                                     offset->item.value.offset);
-    }
     if (row == NULL) {
         return true;
     }
-    return group_cutover_needs_mirror(group, row) ? offset->item.value.offset > row->offset
-                                                  : offset_row_authority(row) != AUTHORITY_ROSTER ||
-                                                        !kafka_group_offset_matches(offset);
+    /* If the backup's offset was not mirrored, the order is unknown and the higher one wins. */
+    if (group_cutover_needs_mirror(group, row)) {
+        return offset->item.value.offset > row->offset;
+    }
+    /* A transactional offset is always replaced, because its series may have ended. */
+    if (offset_row_authority(row) != AUTHORITY_ROSTER) {
+        return true;
+    }
+    /* Kafka once had the backup's offset, so any other value was written later. */
+    return !kafka_group_offset_matches(offset);
+}
+
+static bool is_newer(const struct sync_task *task, const struct kafka_group_offset *offset)
+{
+    const struct group *group = sync_task_owned_group(task);
+    bool is_usable = offset->item.topic != 0 && offset->item.value.offset >= 0;
+    if (group == NULL || !is_usable) {
+        return false;
+    }
+    if (sync_task_is_restored(task)) {
+        return is_newer_than_backup(group, offset);
+    }
+    /* Without the mirror, Kafka's offset is not meant to agree with Roster's. */
+    if (offset->row != NULL && !task->sync->server->config->gateway.mirrors) {
+        return false;
+    }
+    return group_cutover_accepts(group, state_totals(offset_sync_state(task->sync)), offset->row,
+                                 offset->item.value.offset);
+}
+
+static const char *merge_reason(const struct sync_task *task)
+{
+    if (sync_task_is_restored(task)) {
+        return "restore";
+    }
+    return sync_task_is_stale(task) ? "outage" : "missing";
+}
+
+static bool write_newer(struct copy *copy, struct kafka_group_offsets *offsets)
+{
+    ensure(copy->merges);
+    for (struct kafka_group_offset offset; kafka_group_next_offset(copy->task, offsets, &offset);) {
+        if (is_newer(copy->task, &offset)) {
+            copy->offsets++;
+            offset_batch_add(&copy->batch, offset.item);
+        }
+        if (!write_batch_if_full(copy)) {
+            return false;
+        }
+    }
+    return write_last_batch(copy);
 }
 
 /* After [is_final], the group is neither restored nor stale. */
@@ -414,21 +620,10 @@ static bool merge_newer(struct sync_task *task,
                         struct kafka_group_offsets offsets,
                         bool is_final)
 {
-    const char *why = sync_task_is_restored(task) ? "restore"
-                      : sync_task_is_stale(task)  ? "outage"
-                                                  : "missing";
-    struct copy copy = {.task = task, .group = (int64_t)group, .merges = true};
-    bool ok = true;
+    const char *why = merge_reason(task); /* before the merge removes it */
+    struct copy copy = {.task = task, .group = (int64_t)group, .merges = true, .takes = is_final};
     offset_batch_init(&copy.batch);
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        if (is_newer(task, &offset)) {
-            copy.offsets++;
-            offset_batch_add(&copy.batch, offset.item);
-        }
-        ok = !offset_batch_is_full(&copy.batch) || write_batch(&copy, false);
-    }
-    ok = ok && ((!is_final && copy.batch.count == 0) || write_batch(&copy, is_final));
+    bool ok = write_newer(&copy, &offsets);
     if (ok && copy.offsets > 0) {
         struct log_text name;
         log_event(LOG_LEVEL_INFO, "offsets_merged group=%s why=%s offsets=%d",
@@ -438,24 +633,39 @@ static bool merge_newer(struct sync_task *task,
     return ok;
 }
 
+/* After a restore, Kafka may have what the old cluster mirrored since the backup: R29 (mirror). */
+static bool fetch_after_restore(struct sync_task *task, struct kafka_group_offsets *offsets)
+{
+    if (!task->sync->server->config->gateway.mirrors) {
+        return true;
+    }
+    /* Clients may have moved back meanwhile, so Kafka is checked for members, as for an import. */
+    bool is_empty = is_empty_in_kafka(task);
+    if (!is_empty && !task->is_share_or_streams) {
+        return false;
+    }
+    return fetch_all(task, offsets);
+}
+
 bool import_merge(struct sync_task *task)
 {
-    const struct config_gateway *config = &task->sync->server->config->gateway;
     const struct group *group = sync_task_owned_group(task);
     if (group == NULL) {
         return false;
     }
-    bool is_restored = sync_task_is_restored(task);
-    struct kafka_group_offsets offsets = {0};
     uint64_t id = group->id;
-    /* After a restore, Kafka may have what the old cluster mirrored since the backup: R29 (mirror).
-     * Clients may also have moved back meanwhile, so it is checked for members, as for an
-     * import. */
-    bool ok = is_restored
-                  ? !config->mirrors || ((is_empty_in_kafka(task) || task->is_share_or_streams) &&
-                                         fetch_all(task, &offsets))
-                  : !config->imports || fetch_all(task, &offsets);
-    ok = ok && merge_newer(task, id, offsets, is_restored);
+    bool is_restored = sync_task_is_restored(task);
+
+    struct kafka_group_offsets offsets = {0};
+    bool ok = true;
+    if (is_restored) {
+        ok = fetch_after_restore(task, &offsets);
+    } else if (task->sync->server->config->gateway.imports) {
+        ok = fetch_all(task, &offsets);
+    }
+    if (ok) {
+        ok = merge_newer(task, id, offsets, is_restored);
+    }
     kafka_group_offsets_close(&offsets);
     return ok;
 }
@@ -470,35 +680,61 @@ static bool are_adoptable(struct sync_task *task,
     uint64_t outage = state_totals(offset_sync_state(task->sync))->outage;
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
         if (offset.row != NULL && offset_row_authority(offset.row) == AUTHORITY_PENDING) {
-            *is_final = *is_final && offset_row_version(offset.row) > outage;
+            if (offset_row_version(offset.row) <= outage) {
+                *is_final = false;
+            }
+        } else if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT) {
+            return reject_open_transaction(task);
         } else if (offset.error != KAFKA_NONE) {
-            return offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT && reject_open_transaction(task);
+            return false;
         }
     }
     return true;
 }
 
-/* Members in Kafka keep committing, so the group stays stale while it has any. They do not block
- * it, since that would also stop the members that never left Roster. */
+/* [is_final] tells whether these are the last offsets that the group has to adopt. */
+static bool fetch_adoptable(struct sync_task *task,
+                            struct kafka_group_offsets *offsets,
+                            bool *is_final)
+{
+    if (!txn_outcome_resolve(task, TXN_OUTCOME_ALL)) {
+        return false;
+    }
+    if (!kafka_group_describe(task)) {
+        return false;
+    }
+    /* Members in Kafka keep committing, so the group stays stale while it has any. They do not
+     * block it, since that would also stop the members that never left Roster. */
+    *is_final = task->group_sync->direct_members == 0;
+    if (!kafka_group_fetch(task, NULL, *is_final ? FETCH_STABLE : FETCH_PLAIN, offsets)) {
+        return false;
+    }
+    return are_adoptable(task, *offsets, is_final);
+}
+
 bool import_adopt(struct sync_task *task)
 {
     const struct config_gateway *config = &task->sync->server->config->gateway;
-    bool reads = config->imports && config->mirrors;
-    if (reads && sync_task_is_stale(task)) {
-        conflict_check_run(task, false); /* may release the group */
-        task->warning = SPAN_EMPTY;
+    bool reads_kafka = config->imports && config->mirrors;
+    if (reads_kafka && sync_task_is_stale(task)) {
+        conflict_check_run(task, CONFLICT_CHECK_ONLY); /* may release the group */
+        task->warning = SPAN_EMPTY; /* the caller would take it for a reason not to retry */
     }
     if (!sync_task_is_stale(task)) {
         return true;
     }
+
+    /* If Kafka is not read, an empty merge records that the group is no longer stale. */
     uint64_t id = sync_task_group(task)->id;
-    if (reads && (!txn_outcome_resolve(task, TXN_OUTCOME_ALL) || !kafka_group_describe(task))) {
-        return false;
-    }
     struct kafka_group_offsets offsets = {0};
-    bool is_final = !reads || task->group_sync->direct_members == 0;
-    bool ok = (!reads || kafka_group_fetch(task, NULL, is_final, &offsets)) &&
-              are_adoptable(task, offsets, &is_final) && merge_newer(task, id, offsets, is_final);
+    bool is_final = true;
+    bool ok = true;
+    if (reads_kafka) {
+        ok = fetch_adoptable(task, &offsets, &is_final);
+    }
+    if (ok) {
+        ok = merge_newer(task, id, offsets, is_final);
+    }
     kafka_group_offsets_close(&offsets);
     return ok;
 }

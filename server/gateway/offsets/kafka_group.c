@@ -1,5 +1,6 @@
 #include "server/gateway/offsets/kafka_group.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
@@ -7,15 +8,23 @@
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/offsets/ledger.h"
 
+enum {
+    OFFSET_FETCH_WITH_REQUIRE_STABLE = 7,
+    OFFSET_FETCH_WITH_GROUPS = 8,
+    OFFSET_FETCH_WITH_TOPIC_IDS = 10,
+};
+
 /* Frees the request, records any error, and returns whether it succeeded. */
 static bool finish(struct sync_task *task,
                    struct kafka_request *req,
                    const void *response,
                    int16_t error)
 {
-    if (response == NULL) {
-        task->group_sync->error =
-            req->error == UPSTREAM_ERROR_NONE ? "leader" : upstream_error_name(req->error);
+    if (response == NULL && req->error == UPSTREAM_ERROR_NONE) {
+        /* The task was cancelled, or was not sure enough of its leadership to send a write. */
+        task->group_sync->error = "leader";
+    } else if (response == NULL) {
+        task->group_sync->error = upstream_error_name(req->error);
     } else if (error != KAFKA_NONE) {
         task->group_sync->error = kafka_error_name(error);
     }
@@ -47,6 +56,26 @@ static void add_name(struct group_sync *group_sync, struct span client_id, struc
     }
 }
 
+static void note_classic_members(struct sync_task *task,
+                                 const struct describe_groups_response_group *group)
+{
+    group_sync_set_direct_members(task->sync, task->group_sync, group->members_count,
+                                  group->members[0].client_id, group->members[0].client_host);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
+    }
+}
+
+static void note_consumers(struct sync_task *task,
+                           const struct consumer_group_describe_response_group *group)
+{
+    group_sync_set_direct_members(task->sync, task->group_sync, group->members_count,
+                                  group->members[0].client_id, group->members[0].client_host);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
+    }
+}
+
 /* DescribeGroups covers only classic groups. A broker without this API has no other kind. */
 static bool describe_consumer_group(struct sync_task *task,
                                     const struct kafka_group_visitor *visitor)
@@ -56,25 +85,30 @@ static bool describe_consumer_group(struct sync_task *task,
     request->group_ids = &task->group_sync->name;
     request->group_ids_count = 1;
     const struct consumer_group_describe_response *response = sync_task_send(task, req);
-    int16_t error = response == NULL || response->groups_count != 1 ? KAFKA_UNKNOWN_SERVER_ERROR
-                                                                    : response->groups->error_code;
-    if (req->error == UPSTREAM_ERROR_VERSION || error == KAFKA_UNSUPPORTED_VERSION ||
-        error == KAFKA_GROUP_ID_NOT_FOUND ||
-        (error == KAFKA_NONE && response->groups->members_count == 0)) {
-        group_sync_set_direct_members(task->sync, task->group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
-        return finish(task, req, req, KAFKA_NONE);
+    int16_t error = KAFKA_UNKNOWN_SERVER_ERROR;
+    if (response != NULL && response->groups_count == 1) {
+        error = response->groups->error_code;
     }
-    if (error == KAFKA_NONE) {
-        const struct consumer_group_describe_response_group *group = response->groups;
-        group_sync_set_direct_members(task->sync, task->group_sync, group->members_count,
-                                      group->members->client_id, group->members->client_host);
-        for (int32_t i = 0; i < group->members_count; i++) {
-            add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
-        }
+
+    bool lacks_api = req->error == UPSTREAM_ERROR_VERSION || error == KAFKA_UNSUPPORTED_VERSION;
+    bool lacks_group = lacks_api || error == KAFKA_GROUP_ID_NOT_FOUND;
+    bool is_empty = error == KAFKA_NONE && response->groups->members_count == 0;
+    if (lacks_group || is_empty) {
+        group_sync_clear_direct_members(task->sync, task->group_sync);
+        kafka_request_free(req);
+        return true;
     }
-    bool ok =
-        error != KAFKA_NONE || visitor == NULL || visitor->consumer(visitor->ctx, response->groups);
-    return finish(task, req, response, error) && ok;
+    if (error != KAFKA_NONE) {
+        return finish(task, req, response, error);
+    }
+
+    note_consumers(task, response->groups);
+    bool ok = true;
+    if (visitor != NULL) {
+        ok = visitor->consumer(visitor->ctx, response->groups);
+    }
+    kafka_request_free(req);
+    return ok;
 }
 
 bool kafka_group_describe(struct sync_task *task)
@@ -92,18 +126,23 @@ bool kafka_group_visit(struct sync_task *task, const struct kafka_group_visitor 
     if (response == NULL || response->groups_count != 1) {
         return finish(task, req, response, KAFKA_UNKNOWN_SERVER_ERROR);
     }
+
     const struct describe_groups_response_group *group = response->groups;
     bool has_members = group->members_count > 0;
+    bool is_visited = true;
     if (has_members) {
-        group_sync_set_direct_members(task->sync, task->group_sync, group->members_count,
-                                      group->members->client_id, group->members->client_host);
-        for (int32_t i = 0; i < group->members_count; i++) {
-            add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
+        note_classic_members(task, group);
+        if (visitor != NULL) {
+            is_visited = visitor->classic(visitor->ctx, group);
         }
     }
-    bool ok = !has_members || visitor == NULL || visitor->classic(visitor->ctx, group);
-    return finish(task, req, response, unless_missing(group->error_code)) && ok &&
-           (has_members || describe_consumer_group(task, visitor));
+    if (!finish(task, req, response, unless_missing(group->error_code))) {
+        return false;
+    }
+    if (!has_members) {
+        return describe_consumer_group(task, visitor);
+    }
+    return is_visited;
 }
 
 bool kafka_group_find_type(struct sync_task *task)
@@ -120,13 +159,20 @@ bool kafka_group_find_type(struct sync_task *task)
     request->types_filter = types;
     request->types_filter_count = sizeof types / sizeof *types;
     const struct list_groups_response *response = sync_task_send(task, req);
-    for (int32_t i = 0; response != NULL && i < response->groups_count; i++) {
-        const struct list_groups_response_group *group = &response->groups[i];
-        task->is_share_or_streams |=
-            span_equal(group->group_id, task->group_sync->name) &&
-            (span_equal(group->group_type, types[0]) || span_equal(group->group_type, types[1]));
+    if (response == NULL) {
+        return finish(task, req, NULL, KAFKA_NONE);
     }
-    return finish(task, req, response, response == NULL ? KAFKA_NONE : response->error_code);
+
+    for (int32_t i = 0; i < response->groups_count; i++) {
+        const struct list_groups_response_group *group = &response->groups[i];
+        if (!span_equal(group->group_id, task->group_sync->name)) {
+            continue;
+        }
+        if (span_equal(group->group_type, types[0]) || span_equal(group->group_type, types[1])) {
+            task->is_share_or_streams = true;
+        }
+    }
+    return finish(task, req, response, response->error_code);
 }
 
 /* ---- Reading offsets ---- */
@@ -139,14 +185,20 @@ static void name_topic(struct sync_task *task,
                        struct uuid *uuid)
 {
     const struct topic *topic = state_topic_by_id(offset_sync_state(task->sync), id);
-    *name = topic == NULL ? SPAN_EMPTY : arena_copy(&req->arena, topic->name);
-    *uuid = topic == NULL ? (struct uuid){{0xff}} : topic->uuid;
+    if (topic == NULL) {
+        *name = SPAN_EMPTY;
+        *uuid = (struct uuid){{0xff}};
+        return;
+    }
+    *name = arena_copy(&req->arena, topic->name);
+    *uuid = topic->uuid;
 }
 
 static struct offset_fetch_request_topic *topics_to_fetch(struct sync_task *task,
                                                           struct kafka_request *req,
                                                           const struct offset_batch *batch)
 {
+    ensure(offset_batch_is_sorted(batch));
     struct offset_fetch_request_topic *topics =
         codec_new(&req->arena, offset_fetch_request_topic_schema(), batch->topics_count);
     for (int32_t i = 0; i < batch->topics_count; i++) {
@@ -162,51 +214,60 @@ static struct offset_fetch_request_topic *topics_to_fetch(struct sync_task *task
     return topics;
 }
 
-/* Completes and sends a request whose topics are set. */
+/* Sends a request whose topics are set. On success, [offsets] owns it. */
 static bool send_fetch(struct sync_task *task,
                        struct kafka_request *req,
-                       bool is_ledger,
+                       struct span group_id,
                        struct kafka_group_offsets *offsets)
 {
+    /* The version depends on the broker, so both layouts of the request are filled in. */
     struct offset_fetch_request *request = req->request;
     struct offset_fetch_request_group *group =
         codec_new(&req->arena, offset_fetch_request_group_schema(), 1);
-    /* The first version with RequireStable. */
-    req->min_version = 7;
-    request->groups = group;
-    request->groups_count = 1;
-    request->group_id = group->group_id =
-        is_ledger ? ledger_name(&req->arena, task->group_sync->name) : task->group_sync->name;
+    group->group_id = group_id;
     group->topics = request->topics;
     group->topics_count = request->topics_count;
+    request->group_id = group_id;
+    request->groups = group;
+    request->groups_count = 1;
+    req->min_version = OFFSET_FETCH_WITH_REQUIRE_STABLE;
+
     const struct offset_fetch_response *response = sync_task_send(task, req);
-    *offsets = (struct kafka_group_offsets){.is_ledger = is_ledger};
-    bool has_groups = response != NULL && req->version >= 8;
-    if (response == NULL || (has_groups && response->groups_count != 1)) {
+    *offsets = (struct kafka_group_offsets){0};
+    if (response == NULL) {
+        return finish(task, req, NULL, KAFKA_NONE);
+    }
+    bool has_groups = req->version >= OFFSET_FETCH_WITH_GROUPS;
+    if (has_groups && response->groups_count != 1) {
         return finish(task, req, response, KAFKA_UNKNOWN_SERVER_ERROR);
     }
     int16_t error = has_groups ? response->groups->error_code : response->error_code;
     if (error != KAFKA_NONE) {
         return finish(task, req, response, error);
     }
+
     offsets->req = req;
     offsets->topics = has_groups ? response->groups->topics : response->topics;
     offsets->topics_count = has_groups ? response->groups->topics_count : response->topics_count;
     return true;
 }
 
-static bool fetch(struct sync_task *task,
-                  bool is_ledger,
-                  const struct offset_batch *batch,
-                  bool is_stable,
-                  struct kafka_group_offsets *offsets)
+static struct kafka_request *new_fetch(struct sync_task *task,
+                                       const struct offset_batch *batch,
+                                       enum fetch_mode mode)
 {
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetFetch);
     struct offset_fetch_request *request = req->request;
-    request->require_stable = is_stable;
-    request->topics = batch == NULL ? NULL : topics_to_fetch(task, req, batch);
-    request->topics_count = batch == NULL ? -1 : batch->topics_count;
-    return send_fetch(task, req, is_ledger, offsets);
+    request->require_stable = mode == FETCH_STABLE;
+    if (batch == NULL) {
+        /* A null array asks for all offsets. */
+        request->topics = NULL;
+        request->topics_count = -1;
+    } else {
+        request->topics = topics_to_fetch(task, req, batch);
+        request->topics_count = batch->topics_count;
+    }
+    return req;
 }
 
 bool kafka_group_probe(struct sync_task *task,
@@ -216,7 +277,7 @@ bool kafka_group_probe(struct sync_task *task,
     static int32_t first_partition;
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetFetch);
     struct offset_fetch_request *request = req->request;
-    req->max_version = 9; /* the last one with names */
+    req->max_version = OFFSET_FETCH_WITH_TOPIC_IDS - 1;
     request->require_stable = true;
     request->topics_count = 0;
     for (size_t at = 0; at < topics.len; at++) {
@@ -227,28 +288,53 @@ bool kafka_group_probe(struct sync_task *task,
     request->topics =
         codec_new(&req->arena, offset_fetch_request_topic_schema(), request->topics_count);
     const char *name = (const char *)topics.data;
-    for (int32_t i = 0; i < request->topics_count; i++, name += strlen(name) + 1) {
+    for (int32_t i = 0; i < request->topics_count; i++) {
         request->topics[i].name = span_from_cstr(name);
         request->topics[i].partition_indexes = &first_partition;
         request->topics[i].partition_indexes_count = 1;
+        name += strlen(name) + 1;
     }
-    return send_fetch(task, req, false, offsets);
+    return send_fetch(task, req, task->group_sync->name, offsets);
 }
 
 bool kafka_group_fetch(struct sync_task *task,
                        const struct offset_batch *batch,
-                       bool is_stable,
+                       enum fetch_mode mode,
                        struct kafka_group_offsets *offsets)
 {
-    return fetch(task, false, batch, is_stable, offsets);
+    struct kafka_request *req = new_fetch(task, batch, mode);
+    return send_fetch(task, req, task->group_sync->name, offsets);
 }
 
 bool kafka_group_fetch_ledger(struct sync_task *task,
                               const struct offset_batch *batch,
-                              bool is_stable,
+                              enum fetch_mode mode,
                               struct kafka_group_offsets *offsets)
 {
-    return fetch(task, true, batch, is_stable, offsets);
+    struct kafka_request *req = new_fetch(task, batch, mode);
+    struct span ledger = ledger_name(&req->arena, task->group_sync->name);
+    bool ok = send_fetch(task, req, ledger, offsets);
+    offsets->is_ledger = true;
+    return ok;
+}
+
+/* Returns NULL unless Roster knows the partition as one of Kafka's. */
+static const struct topic *find_topic(const struct state *state,
+                                      int16_t version,
+                                      const struct offset_fetch_response_topic *named,
+                                      int32_t partition)
+{
+    const struct topic *topic;
+    if (version >= OFFSET_FETCH_WITH_TOPIC_IDS) {
+        topic = state_topic_by_uuid(state, &named->topic_id);
+    } else {
+        topic = state_topic(state, named->name);
+    }
+    if (topic == NULL || !topic->is_upstream) {
+        return NULL;
+    }
+    bool has_partition = partition >= 0 && partition < topic->partitions_count;
+    return has_partition ? topic : NULL;
 }
 
 bool kafka_group_next_offset(struct sync_task *task,
@@ -260,29 +346,34 @@ bool kafka_group_next_offset(struct sync_task *task,
         offsets->topic++;
         offsets->partition = 0;
     }
-    if (offsets->topic >= offsets->topics_count ||
-        (++offsets->read % OFFSET_SYNC_SCAN_ROWS == 0 && !sync_task_sleep(task, 1))) {
+    if (offsets->topic >= offsets->topics_count) {
         return false;
     }
-    const struct state *state = offset_sync_state(task->sync);
+    /* The yield comes before the lookups, so that the caller gets a valid row. */
+    offsets->read++;
+    if (!sync_task_yield_every(task, offsets->read, OFFSET_SYNC_SCAN_ROWS)) {
+        return false;
+    }
+
     const struct offset_fetch_response_topic *named = &offsets->topics[offsets->topic];
     const struct offset_fetch_response_partition *from = &named->partitions[offsets->partition++];
-    const struct topic *topic = offsets->req->version >= 10
-                                    ? state_topic_by_uuid(state, &named->topic_id)
-                                    : state_topic(state, named->name);
-    const struct group *group = sync_task_group(task);
     *offset = (struct kafka_group_offset){
         .item.value = {.partition = (uint64_t)from->partition_index,
-                       .offset = from->committed_offset < 0 ? -1 : from->committed_offset,
+                       .offset = max(from->committed_offset, -1),
                        .leader_epoch = from->committed_leader_epoch,
                        .metadata = from->metadata.len == 0 ? SPAN_EMPTY : from->metadata},
         .error = from->error_code,
         .topic = named};
-    if (topic != NULL && topic->is_upstream && from->partition_index >= 0 &&
-        from->partition_index < topic->partitions_count) {
-        offset->item.topic = topic->id;
-        offset->row =
-            group == NULL ? NULL : offsets_find(&group->offsets, topic->id, from->partition_index);
+
+    const struct topic *topic = find_topic(offset_sync_state(task->sync), offsets->req->version,
+                                           named, from->partition_index);
+    if (topic == NULL) {
+        return true;
+    }
+    offset->item.topic = topic->id;
+    const struct group *group = sync_task_group(task);
+    if (group != NULL) {
+        offset->row = offsets_find(&group->offsets, topic->id, from->partition_index);
     }
     if (offsets->is_ledger && offset->row != NULL) {
         ledger_untag(&offset->item.value, offset_row_series(offset->row));
@@ -294,8 +385,10 @@ bool kafka_group_offset_matches(const struct kafka_group_offset *offset)
 {
     const struct offset_row *row = offset->row;
     const struct record_offset *value = &offset->item.value;
-    return row != NULL && row->offset == value->offset &&
-           offset_row_leader_epoch(row) == value->leader_epoch &&
+    if (row == NULL || row->offset != value->offset) {
+        return false;
+    }
+    return offset_row_leader_epoch(row) == value->leader_epoch &&
            span_equal(offset_row_metadata(row), value->metadata);
 }
 
@@ -314,7 +407,10 @@ void kafka_group_offsets_close(struct kafka_group_offsets *offsets)
 static const void *send_write(struct sync_task *task, struct kafka_request *req)
 {
     req->timeout_ms = OFFSET_SYNC_WRITE_MS;
-    const void *response = sync_task_is_fresh(task) ? sync_task_send(task, req) : NULL;
+    const void *response = NULL;
+    if (sync_task_is_fresh(task)) {
+        response = sync_task_send(task, req);
+    }
     /* An attempt without a response may still take effect, even after a successful retry. A move
      * has to wait for that. */
     if (response == NULL || req->unanswered > 0) {
@@ -324,7 +420,7 @@ static const void *send_write(struct sync_task *task, struct kafka_request *req)
     return response;
 }
 
-bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch)
+static struct kafka_request *new_commit(struct sync_task *task, const struct offset_batch *batch)
 {
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetCommit);
     struct offset_commit_request *request = req->request;
@@ -348,17 +444,34 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
             topic->partitions[k].committed_metadata = from->offsets[k].metadata;
         }
     }
-    const struct offset_commit_response *response = send_write(task, req);
-    int16_t error = KAFKA_NONE;
+    return req;
+}
+
+/* [response] may be NULL. */
+static int16_t first_commit_error(const struct offset_commit_response *response)
+{
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
         const struct offset_commit_response_topic *topic = &response->topics[i];
-        for (int32_t k = 0; k < topic->partitions_count && error == KAFKA_NONE; k++) {
-            int16_t code = topic->partitions[k].error_code;
-            /* A commit without a member creates its group, so here that error means that Kafka has
-             * not stored the offset. */
-            error = code == KAFKA_GROUP_ID_NOT_FOUND ? code : unless_missing(code);
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            int16_t error = topic->partitions[k].error_code;
+            /* A commit without a member creates its group, so here a missing group means that Kafka
+             * has not stored the offset. */
+            if (error == KAFKA_GROUP_ID_NOT_FOUND || unless_missing(error) != KAFKA_NONE) {
+                return error;
+            }
         }
     }
+    return KAFKA_NONE;
+}
+
+bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch)
+{
+    ensure(offset_batch_is_sorted(batch));
+    struct kafka_request *req = new_commit(task, batch);
+    const struct offset_commit_response *response = send_write(task, req);
+    int16_t error = first_commit_error(response);
+
+    /* Whatever Kafka may have stored must not be reported as another client's change later. */
     bool is_acknowledged = response != NULL && error == KAFKA_NONE;
     if (is_acknowledged) {
         foreign_changes_expect(task, batch);
@@ -371,6 +484,7 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
 
 bool kafka_group_delete_offsets(struct sync_task *task, const struct offset_batch *batch)
 {
+    ensure(offset_batch_is_sorted(batch));
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetDelete);
     struct offset_delete_request *request = req->request;
     request->group_id = task->group_sync->name;
@@ -390,8 +504,12 @@ bool kafka_group_delete_offsets(struct sync_task *task, const struct offset_batc
     }
     foreign_changes_expect_deletion(task);
     const struct offset_delete_response *response = send_write(task, req);
-    int16_t error = response == NULL ? KAFKA_NONE : unless_missing(response->error_code);
-    for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
+    if (response == NULL) {
+        return finish(task, req, NULL, KAFKA_NONE);
+    }
+
+    int16_t error = unless_missing(response->error_code);
+    for (int32_t i = 0; i < response->topics_count; i++) {
         const struct offset_delete_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count && error == KAFKA_NONE; k++) {
             error = unless_missing(topic->partitions[k].error_code);
@@ -408,10 +526,10 @@ bool kafka_group_delete_group(struct sync_task *task)
     request->groups_names_count = 1;
     foreign_changes_expect_deletion(task);
     const struct delete_groups_response *response = send_write(task, req);
-    return finish(task, req, response,
-                  response == NULL || response->results_count != 1
-                      ? KAFKA_UNKNOWN_SERVER_ERROR
-                      : unless_missing(response->results->error_code));
+    if (response == NULL || response->results_count != 1) {
+        return finish(task, req, response, KAFKA_UNKNOWN_SERVER_ERROR);
+    }
+    return finish(task, req, response, unless_missing(response->results->error_code));
 }
 
 bool kafka_group_remove_members(struct sync_task *task,

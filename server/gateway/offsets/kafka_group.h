@@ -34,16 +34,22 @@ struct kafka_group_offset {
     const struct offset_row *row; /* Roster's offset or NULL; valid until a yield */
 };
 
-/* Fetches the partitions of a sorted batch, or all if it is NULL. [is_stable] sets RequireStable
- * (KIP-447). Close [offsets] even after a failure. */
+/* What Kafka returns for a partition with an offset in an open transaction. */
+enum fetch_mode {
+    FETCH_PLAIN,  /* the last committed offset */
+    FETCH_STABLE, /* UNSTABLE_OFFSET_COMMIT (RequireStable, KIP-447) */
+};
+
+/* Fetches the partitions of a sorted batch, or all if it is NULL. After a failure [offsets] is
+ * empty, and may still be iterated over and closed. */
 bool kafka_group_fetch(struct sync_task *task,
                        const struct offset_batch *batch,
-                       bool is_stable,
+                       enum fetch_mode mode,
                        struct kafka_group_offsets *offsets);
 /* The same for the group's ledger. Iteration strips the series tags. */
 bool kafka_group_fetch_ledger(struct sync_task *task,
                               const struct offset_batch *batch,
-                              bool is_stable,
+                              enum fetch_mode mode,
                               struct kafka_group_offsets *offsets);
 /* The same for the first partition of topics given by name, each followed by a NUL. Unlike a
  * fetch of all offsets, this reports an error for a topic that the gateway may not describe. */

@@ -43,7 +43,8 @@ void ledger_untag(struct record_offset *offset, uint64_t series)
     if (begins_with(tagged, tag_of(text, series))) {
         offset->metadata = span_of(tagged.data + LEDGER_TAG_BYTES, tagged.len - LEDGER_TAG_BYTES);
     } else {
-        offset->offset = offset->leader_epoch = -1;
+        offset->offset = -1;
+        offset->leader_epoch = -1;
         offset->metadata = SPAN_EMPTY;
     }
 }

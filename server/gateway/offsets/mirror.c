@@ -1,6 +1,7 @@
 /* Writes committed offsets to Kafka: R29 (mirror). A row is dirty if it is newer than
  * group_cutover.mirrored. That index is replicated, so a new leader resumes where the last one
  * stopped. */
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/offsets/kafka_group.h"
 
@@ -18,8 +19,13 @@ struct pass {
 static bool delete_batch(struct sync_task *task, struct offset_batch *batch)
 {
     offset_batch_sort(batch);
-    bool ok = batch->count == 0 ||
-              (sync_task_read_barrier(task) >= 0 && kafka_group_delete_offsets(task, batch));
+    bool ok = true;
+    if (batch->count > 0) {
+        ok = sync_task_confirm_leadership(task);
+        if (ok) {
+            ok = kafka_group_delete_offsets(task, batch);
+        }
+    }
     offset_batch_clear(batch);
     return ok;
 }
@@ -29,26 +35,41 @@ static bool delete_batch(struct sync_task *task, struct offset_batch *batch)
 static bool prune(struct sync_task *task, struct offset_batch *batch)
 {
     struct kafka_group_offsets offsets;
-    bool ok = kafka_group_fetch(task, NULL, false, &offsets);
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+    bool ok = kafka_group_fetch(task, NULL, FETCH_PLAIN, &offsets);
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
         if (offset.item.topic != 0 && offset.row == NULL) {
             offset_batch_add(batch, offset.item);
         }
-        ok = !offset_batch_is_full(batch) || delete_batch(task, batch);
+        if (offset_batch_is_full(batch)) {
+            ok = delete_batch(task, batch);
+        }
+        if (!ok) {
+            break;
+        }
     }
     kafka_group_offsets_close(&offsets);
-    return ok && delete_batch(task, batch) && sync_task_read_barrier(task) >= 0;
+    if (!ok) {
+        return false;
+    }
+    if (!delete_batch(task, batch)) {
+        return false;
+    }
+    /* This may have taken long, and the writes that follow need a recent read barrier. */
+    return sync_task_confirm_leadership(task);
 }
 
 static bool is_due(const void *ctx, const struct group *group, const struct offset_row *row)
 {
     const struct pass *pass = ctx;
+    if (group_cutover_of(group)->stage != CUTOVER_TAKEN) {
+        return false;
+    }
+    if (group_cutover_needs_mirror(group, row)) {
+        return true;
+    }
     /* A pending row has the offset from before its transaction. Writing that could replace the
      * transaction's offset in Kafka: R30 (transactions). */
-    bool is_settled = offset_row_authority(row) != AUTHORITY_PENDING && row->offset >= 0;
-    return group_cutover_of(group)->stage == CUTOVER_TAKEN &&
-           (group_cutover_needs_mirror(group, row) || (pass->refreshes && is_settled));
+    return pass->refreshes && offset_sync_is_settled(row);
 }
 
 static void log_overwrite(const struct sync_task *task, const struct kafka_group_offset *offset)
@@ -67,14 +88,16 @@ static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, s
 {
     struct kafka_group_offsets offsets;
     offset_batch_sort(batch);
-    bool ok = kafka_group_fetch(task, batch, false, &offsets);
-    if (ok) {
-        foreign_changes_compare(task, &offsets);
+    if (!kafka_group_fetch(task, batch, FETCH_PLAIN, &offsets)) {
+        return false;
     }
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+    foreign_changes_compare(task, &offsets);
+
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
         if (!pass->overwrites) {
-            pass->has_skipped |= offset_batch_drop_below(batch, &offset.item);
+            if (offset_batch_drop_below(batch, &offset.item)) {
+                pass->has_skipped = true;
+            }
         } else if (offset.row != NULL && offset.row->offset < offset.item.value.offset) {
             log_overwrite(task, &offset);
             break;
@@ -82,7 +105,7 @@ static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, s
     }
     kafka_group_offsets_close(&offsets);
     /* The fetch may have been slow, and the write needs a recent read barrier. */
-    return ok && sync_task_read_barrier(task) >= 0;
+    return sync_task_confirm_leadership(task);
 }
 
 /* Reports the foreign changes that writing the batch would erase. */
@@ -95,16 +118,17 @@ static bool compare_batch(struct sync_task *task, struct offset_batch *batch)
     }
     struct kafka_group_offsets offsets;
     offset_batch_sort(batch);
-    bool ok = kafka_group_fetch(task, batch, false, &offsets);
-    if (ok) {
-        foreign_changes_compare(task, &offsets);
+    if (!kafka_group_fetch(task, batch, FETCH_PLAIN, &offsets)) {
+        return false;
     }
+    foreign_changes_compare(task, &offsets);
     kafka_group_offsets_close(&offsets);
+
     /* A read barrier costs a log entry, so it is repeated only after a slow fetch. */
-    if (ok && !sync_task_is_fresh(task)) {
-        return sync_task_read_barrier(task) >= 0;
+    if (sync_task_is_fresh(task)) {
+        return true;
     }
-    return ok;
+    return sync_task_confirm_leadership(task);
 }
 
 static bool write_batch(struct sync_task *task, struct offset_batch *batch, struct pass *pass)
@@ -116,9 +140,12 @@ static bool write_batch(struct sync_task *task, struct offset_batch *batch, stru
     } else if (!compare_batch(task, batch)) {
         return false;
     }
-    offset_batch_sort(batch);
-    if (batch->count > 0 && !kafka_group_commit(task, batch)) {
-        return false;
+
+    offset_batch_sort(batch); /* again, since offsets may have been removed */
+    if (batch->count > 0) {
+        if (!kafka_group_commit(task, batch)) {
+            return false;
+        }
     }
     task->sync->counters.offsets_mirrored += (uint64_t)batch->count;
     offset_batch_clear(batch);
@@ -127,97 +154,157 @@ static bool write_batch(struct sync_task *task, struct offset_batch *batch, stru
 
 static bool write_rows(struct sync_task *task, struct offset_batch *batch, struct pass *pass)
 {
-    for (struct offset_batch_cursor cursor = {.filter = is_due, .ctx = pass};;) {
+    ensure(batch->count == 0); /* no offset that was to be deleted is left in it */
+    struct offset_batch_cursor cursor = {.filter = is_due, .ctx = pass};
+    for (;;) {
         offset_batch_fill(batch, task, &cursor);
-        if (batch->count > 0 && (cursor.has_ended || offset_batch_is_full(batch)) &&
-            !write_batch(task, batch, pass)) {
-            return false;
+        bool is_complete = cursor.has_ended || offset_batch_is_full(batch);
+        if (is_complete && batch->count > 0) {
+            if (!write_batch(task, batch, pass)) {
+                return false;
+            }
         }
-        if (cursor.has_ended || sync_task_read_barrier(task) < 0) {
-            return cursor.has_ended;
+        if (cursor.has_ended) {
+            return true;
+        }
+        /* The next write needs this, and the wait lets the event loop run. */
+        if (!sync_task_confirm_leadership(task)) {
+            return false;
         }
     }
 }
 
-/* Clients may have committed directly to Kafka while the mirror was not writing: before this term,
- * or since a failure. Unless a reset is pending, the mirror has
- * written nothing above the current rows, so a higher offset is another writer's. */
+/* Decides what to do about offsets that are higher in Kafka. */
+static struct pass plan_pass(const struct sync_task *task,
+                             const struct group_cutover *cutover,
+                             enum mirror_scope scope,
+                             bool had_failed)
+{
+    /* Clients may have committed directly to Kafka while the mirror was not writing. */
+    bool is_first_of_term = cutover->mirrored <= task->sync->term_index;
+    bool was_paused = had_failed || is_first_of_term || sync_task_is_stale(task);
+    /* Unless a reset is pending, the mirror has written nothing above the current rows. A higher
+     * offset is then those clients' progress, and is kept. */
+    bool must_overwrite = scope == MIRROR_FORCED || group_cutover_must_overwrite(cutover);
+    return (struct pass){
+        .refreshes = scope == MIRROR_ALL,
+        .checks_first = was_paused || scope == MIRROR_ALL,
+        .overwrites = !was_paused || must_overwrite,
+    };
+}
+
+/* Records in the log that Kafka has all changes up to [index]. */
+static bool record_mirrored(struct sync_task *task, int64_t index)
+{
+    struct offset_sync_request request = {.group_id = task->group_sync->name, .index = index};
+    return sync_task_call(task, REQUEST_OFFSET_SYNC_MIRRORED, &request).error_code == KAFKA_NONE;
+}
+
 static bool write_all(struct sync_task *task, enum mirror_scope scope, bool had_failed)
 {
+    /* A backup's offsets are old. Mirroring them before the merge would rewind Kafka's. */
+    if (sync_task_is_restored(task)) {
+        if (!import_merge(task)) {
+            return false;
+        }
+    }
+
     /* Taken before any row is read. A commit during the pass has a higher index, and so stays dirty
      * even if the cursor has already passed its row. */
     int64_t index = sync_task_read_barrier(task);
-    const struct group *group = sync_task_owned_group(task);
-    if (index < 0 || group == NULL) {
-        return index >= 0;
+    if (index < 0) {
+        return false;
     }
-    const struct group_cutover *cutover = group_cutover_of(group);
-    bool was_behind = !group_cutover_is_mirrored(cutover);
-    bool was_paused =
-        had_failed || cutover->mirrored <= task->sync->term_index || sync_task_is_stale(task);
-    struct pass pass = {.refreshes = scope == MIRROR_ALL,
-                        .checks_first = was_paused || scope == MIRROR_ALL,
-                        .overwrites = !was_paused || scope == MIRROR_FORCED ||
-                                      group_cutover_must_overwrite(cutover)};
+    const struct group *group = sync_task_owned_group(task);
+    if (group == NULL) {
+        return true;
+    }
+    bool was_behind = !group_cutover_is_mirrored(group_cutover_of(group));
+    bool has_deletions = group_cutover_needs_mirror(group, NULL);
+    struct pass pass = plan_pass(task, group_cutover_of(group), scope, had_failed);
+
     struct offset_batch batch;
     offset_batch_init(&batch);
-    bool ok = (!group_cutover_needs_mirror(group, NULL) || prune(task, &batch)) &&
-              write_rows(task, &batch, &pass);
+    bool ok = true;
+    if (has_deletions) {
+        ok = prune(task, &batch);
+    }
+    if (ok) {
+        ok = write_rows(task, &batch, &pass);
+    }
     offset_batch_close(&batch);
+    if (!ok) {
+        return false;
+    }
+
     /* The index covers the whole group, so it must not advance past a skipped row. */
-    if (ok && pass.has_skipped) {
+    if (pass.has_skipped) {
         task->group_sync->error = AHEAD;
         return false;
     }
-    struct offset_sync_request request = {.group_id = task->group_sync->name, .index = index};
-    return ok &&
-           (!was_behind ||
-            sync_task_call(task, REQUEST_OFFSET_SYNC_MIRRORED, &request).error_code == KAFKA_NONE);
+    if (!was_behind) {
+        return true;
+    }
+    return record_mirrored(task, index);
 }
 
-/* Kafka returns UNKNOWN_MEMBER_ID for an admin commit to a group that has members. */
+/* Also asks for a conflict check if the failure suggests that clients use Kafka directly. */
 static void report_failure(struct sync_task *task)
 {
     const char *error = task->group_sync->error;
     task->sync->counters.mirror_failures++;
-    if (error == AHEAD || strcmp(error, kafka_error_name(KAFKA_UNKNOWN_MEMBER_ID)) == 0) {
+    /* Kafka returns UNKNOWN_MEMBER_ID for an admin commit to a group that has members. */
+    bool has_members = strcmp(error, kafka_error_name(KAFKA_UNKNOWN_MEMBER_ID)) == 0;
+    if (error == AHEAD || has_members) {
         task->group_sync->needs |= GROUP_SYNC_CHECK;
     }
-    group_sync_warn(
-        task, "mirror_failed", error,
-        error == AHEAD
-            ? "Kafka has higher offsets than Roster; stop the members to resume from "
-              "Kafka's offsets, or reset it to overwrite them"
-            : "check that the gateway can commit for the group in Kafka; it keeps retrying");
+
+    const char *hint =
+        "check that the gateway can commit for the group in Kafka; it keeps retrying";
+    if (error == AHEAD) {
+        hint =
+            "Kafka has higher offsets than Roster; stop the members to resume from "
+            "Kafka's offsets, or reset it to overwrite them";
+    }
+    group_sync_warn(task, "mirror_failed", error, hint);
 }
 
 bool mirror_write(struct sync_task *task, enum mirror_scope scope)
 {
     struct group_sync *group_sync = task->group_sync;
     int64_t began_ms = sync_tasks_now_ms(task->sync);
-    /* In Kafka a plain commit replaces the offset of an open transaction: R30 (transactions). */
+
+    /* In Kafka a plain commit replaces the offset of an open transaction: R30 (transactions). So
+     * the flag holds new transactional commits back, and those in flight finish first. */
     group_sync->is_writing = true;
-    while (group_sync->relays > 0 && sync_task_sleep(task, DRAIN_POLL_MS)) {
+    while (group_sync->relays > 0) {
+        if (!sync_task_sleep(task, DRAIN_POLL_MS)) {
+            break;
+        }
     }
-    const char *error = group_sync->error;
+
+    const char *earlier_error = group_sync->error;
+    bool had_failed = earlier_error != NULL;
     group_sync->error = NULL;
-    /* A backup's offsets are old. Mirroring them before the merge would rewind Kafka's. */
-    bool ok = (!sync_task_is_restored(task) || import_merge(task)) &&
-              write_all(task, scope, error != NULL);
+    bool ok = write_all(task, scope, had_failed);
     group_sync->is_writing = false;
     if (!ok && group_sync->error != NULL) {
         report_failure(task);
     } else if (!ok) {
         /* The next pass must still know of the earlier failure, so that it reads before writing. */
-        group_sync->error = error;
+        group_sync->error = earlier_error;
     }
+
     const struct group *group = sync_task_owned_group(task);
     bool is_behind = group != NULL && !group_cutover_is_mirrored(group_cutover_of(group));
-    if (ok || !is_behind) {
-        group_sync_set_dirty(task->sync, group_sync, is_behind ? began_ms : -1);
+    if (!is_behind) {
+        group_sync_set_dirty(task->sync, group_sync, -1);
+        return ok;
     }
-    if (is_behind) {
-        group_sync_queue(task->sync, group_sync, GROUP_SYNC_WRITE);
+    /* After a success, only what was committed during the pass is left, so the lag restarts. */
+    if (ok) {
+        group_sync_set_dirty(task->sync, group_sync, began_ms);
     }
+    group_sync_queue(task->sync, group_sync, GROUP_SYNC_WRITE);
     return ok;
 }

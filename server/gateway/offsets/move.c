@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/group_move.h"
@@ -86,7 +87,7 @@ static enum move_result await_nodes(struct sync_task *task)
 
 static enum move_result import_offsets(struct sync_task *task)
 {
-    if (!import_group(task, true)) {
+    if (!import_group(task)) {
         return move_failure(task);
     }
     return MOVE_OK;
@@ -155,8 +156,7 @@ static enum move_result check_mirror_covers(struct sync_task *task)
     offset_batch_init(&pending);
     offset_batch_fill(&pending, task, &cursor);
     while (!cursor.has_ended && pending.count == 0) {
-        /* Yield, so that a long scan does not delay heartbeats. */
-        if (!sync_task_sleep(task, 1)) {
+        if (!sync_task_yield(task)) {
             break;
         }
         offset_batch_fill(&pending, task, &cursor);
@@ -220,27 +220,30 @@ static bool has_outstanding_write(const struct sync_task *task)
     return sync_tasks_now_ms(task->sync) < task->sync->writes_settle_ms;
 }
 
-/* [kind] is GROUP_ROUTE_KAFKA or GROUP_ROUTE_MARKED. */
 static enum move_result hand_over_to_kafka(struct sync_task *task, enum group_route_kind kind)
 {
+    ensure(kind == GROUP_ROUTE_KAFKA || kind == GROUP_ROUTE_MARKED);
     enum move_result result = check_move_out(task);
     if (result != MOVE_OK) {
         return result;
     }
+    /* Roster has accepted no offsets for a group that it has not imported. */
     if (sync_task_owned_group(task) == NULL) {
         return set_route(task, kind);
     }
     if (has_outstanding_write(task)) {
         return MOVE_RETRY;
     }
+
     /* This writes all offsets again, which repairs what a delayed write has lowered. */
-    if (!conflict_check_run(task, true)) {
+    if (!conflict_check_run(task, CONFLICT_CHECK_AND_REPAIR)) {
         return move_failure(task);
     }
     /* With members in Kafka, the check has written nothing. */
     if (task->group_sync->direct_members > 0) {
         return move_failure(task);
     }
+
     /* Apply rejects the route if a commit follows this index, since Kafka would not have it. */
     uint64_t index = mirrored_index(sync_task_owned_group(task));
     /* Only now does Kafka show where the members have committed. */
@@ -315,7 +318,7 @@ static enum move_result remove_consumers(struct sync_task *task,
                                          const struct consumer_group_describe_response_group *group)
 {
     /* A successor may have cancelled the move, and given the members their partitions back. */
-    if (sync_task_read_barrier(task) < 0) {
+    if (!sync_task_confirm_leadership(task)) {
         return MOVE_RETRY;
     }
     if (kafka_group_remove_members(task, group)) {
@@ -355,16 +358,17 @@ static enum move_result try_leave_kafka(struct sync_task *task, bool is_late)
         return MOVE_RETRY;
     }
     /* Monitoring would report them as bypassing the gateway. */
-    group_sync_set_direct_members(task->sync, task->group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
+    group_sync_clear_direct_members(task->sync, task->group_sync);
     if (members.result != MOVE_OK) {
         return members.result;
     }
     return hand_over_to_roster(task);
 }
 
-/* A member that the move is waiting for. The group has members. */
+/* A member that the move is waiting for. */
 static const struct member *find_unreleased(const struct group *group)
 {
+    ensure(group->members_count > 0);
     for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
         const struct member *member = group->members[i];
         if (consumer_owned(member).count > 0 || consumer_revoking(member).count > 0) {
@@ -421,7 +425,7 @@ static bool sleep_and_lock(struct sync_task *task)
  * the group still has the route [leaving]. */
 static bool pause_leaving(struct sync_task *task, enum group_route_kind leaving)
 {
-    task->group_sync->is_locked = false;
+    group_sync_unlock(task);
     if (!sleep_and_lock(task)) {
         return false;
     }
@@ -468,9 +472,11 @@ static enum move_result find_outcome(struct sync_task *task, enum group_route_ki
 static enum move_result finish_leaving(struct sync_task *task)
 {
     enum group_route_kind leaving = route_of(task);
+    ensure(leaving == GROUP_ROUTE_LEAVING_KAFKA || leaving == GROUP_ROUTE_LEAVING_ROSTER);
     int64_t until_ms = sync_tasks_now_ms(task->sync) + task->sync->server->config->gateway_move_ms;
-    sync_task_mark_stalled(task);
+    sync_task_mark_stalled(task); /* slow members must not keep other moves from starting */
     move_starts_note_route(task);
+
     enum move_result result = try_leave(task, until_ms);
     while (result == MOVE_RETRY) {
         if (!pause_leaving(task, leaving)) {
@@ -529,7 +535,7 @@ static void resume(struct sync_task *task)
     } else if (route_of(task) == GROUP_ROUTE_MOVING_IN) {
         move_import(task);
     }
-    task->group_sync->is_locked = false;
+    group_sync_unlock(task);
 }
 
 /* R1 (state implies action). */
@@ -539,7 +545,8 @@ void move_resume_all(struct offset_sync *sync)
     uint64_t at = 0;
     for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
         if (group_routes_is_moving(state, route->name)) {
-            sync_task_new(sync, group_sync_hold(sync, route->name), resume);
+            struct group_sync *group_sync = group_sync_hold(sync, route->name);
+            sync_task_new(sync, group_sync, resume);
         }
     }
 }
@@ -584,7 +591,7 @@ static void warn_if_start_is_unused(struct sync_task *task, struct move_options 
 static enum move_result warn_if_unknown(struct sync_task *task)
 {
     struct kafka_group_offsets offsets = {0};
-    bool is_fetched = kafka_group_fetch(task, NULL, false, &offsets);
+    bool is_fetched = kafka_group_fetch(task, NULL, FETCH_PLAIN, &offsets);
     bool kafka_has_offsets = offsets.topics_count > 0;
     kafka_group_offsets_close(&offsets);
     if (!is_fetched) {
@@ -644,6 +651,8 @@ static enum move_result move_in_running(struct sync_task *task, struct move_opti
 
 enum move_result move_in(struct sync_task *task, struct move_options options)
 {
+    /* The group is Roster's already. Storing that route cancels a move to Kafka, if there is one.
+     */
     if (sync_task_owned_group(task) != NULL) {
         warn_if_cancelling(task);
         if (options.is_dry_run) {
@@ -660,6 +669,7 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
     if (!options.is_dry_run && !sync_task_is_upstream(task)) {
         return move_in_routed(task);
     }
+
     /* Checked first, so that a rejected move does not disturb the group's clients. */
     enum move_result result = check_move_in(task);
     if (result != MOVE_OK) {
@@ -721,6 +731,9 @@ enum move_result move_out(struct sync_task *task, struct move_options options)
     if (has_members_in_roster(task)) {
         return move_out_running(task, options);
     }
+
+    /* The group is empty, or is not Roster's. Storing Kafka's route also cancels a move to Roster.
+     */
     if (sync_task_owned_group(task) != NULL) {
         warn_if_start_is_unused(task, options);
     } else {
@@ -755,7 +768,7 @@ static bool is_unused_in_kafka(struct sync_task *task)
         return false;
     }
     struct kafka_group_offsets offsets = {0};
-    bool is_fetched = kafka_group_fetch(task, NULL, true, &offsets);
+    bool is_fetched = kafka_group_fetch(task, NULL, FETCH_STABLE, &offsets);
     bool has_offsets = offsets.topics_count > 0;
     kafka_group_offsets_close(&offsets);
     return is_fetched && !has_offsets;

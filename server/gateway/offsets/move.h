@@ -5,8 +5,19 @@
  *   KAFKA  -> LEAVING_KAFKA  -> MOVING_IN -> ROSTER
  *   ROSTER -> LEAVING_ROSTER -> KAFKA
  *
- * A move that fails restores the first route. The functions that take a task require the lock of
- * its group, and may yield. */
+ * A running group takes these steps. An empty one skips 2 and 3.
+ *
+ *   1. move_in() or move_out() checks that the move can succeed (move_check.h), and chooses the
+ *      starts (move_starts.h). A dry run ends here.
+ *   2. begin_leaving() stores the LEAVING route, which makes the members revoke their partitions.
+ *   3. finish_leaving() polls until the group is empty, or gateway.move.timeout.ms has passed.
+ *   4. hand_over_to_roster() stores MOVING_IN, waits until no commit can reach Kafka, and imports
+ *      the offsets. The import's last log entry completes the move. In the other direction,
+ *      hand_over_to_kafka() mirrors all offsets, and one entry then releases the group and
+ *      stores KAFKA.
+ *
+ * A move that fails restores the first route. A new leader continues from the route that it finds.
+ * The functions that take a task require the lock of its group, and may yield. */
 #ifndef SERVER_GATEWAY_OFFSETS_MOVE_H
 #define SERVER_GATEWAY_OFFSETS_MOVE_H
 

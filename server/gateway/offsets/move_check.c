@@ -217,7 +217,7 @@ static bool fetch_assigned(struct description *described)
     struct sync_task *task = described->survey.task;
     struct kafka_group_offsets offsets = {0};
     offset_batch_sort(&described->assigned);
-    bool is_fetched = kafka_group_fetch(task, &described->assigned, false, &offsets);
+    bool is_fetched = kafka_group_fetch(task, &described->assigned, FETCH_PLAIN, &offsets);
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
         if (offset.item.topic != 0 && offset.item.value.offset < 0) {
             add_missing(&described->survey, offset.item.topic,
@@ -305,6 +305,7 @@ static enum move_result check_activity(struct sync_task *task, struct descriptio
 {
     const struct client *clients = (const void *)described->clients.data;
     size_t count = described->clients.len / sizeof *clients;
+    /* After the members' keys comes one for the group's transactions. */
     buf_put_be64(&described->keys, activity_key(task->group_sync->name, SPAN_EMPTY));
     const uint8_t *results = activity_query(task, buf_span(&described->keys));
     if (results == NULL) {

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/metadata/offset_query.h"
 #include "server/gateway/offsets/kafka_group.h"
@@ -57,9 +58,10 @@ static const char *range_text(struct sync_task *task, struct range range)
     return sync_task_format(task, "%s-%d", first, range.first + range.count - 1);
 }
 
-/* Such as "orders/0-3, refunds/1 and 20 more". [set] is not empty. */
+/* Such as "orders/0-3, refunds/1 and 20 more". */
 static const char *partitions_text(struct sync_task *task, const struct range_set *set)
 {
+    ensure(set->count > 0);
     const char *text = range_text(task, set->ranges[0]);
     for (int32_t i = 1; i < set->count; i++) {
         const char *longer =
@@ -240,7 +242,7 @@ static enum move_result drop_committed(struct sync_task *task, struct offset_bat
     struct kafka_group_offsets offsets = {0};
     enum move_result result = MOVE_OK;
     offset_batch_sort(batch);
-    if (!kafka_group_fetch(task, batch, true, &offsets)) {
+    if (!kafka_group_fetch(task, batch, FETCH_STABLE, &offsets)) {
         result =
             move_reject(task, task->group_sync->error, "check that the gateway can reach Kafka");
     }
@@ -266,7 +268,7 @@ static enum move_result commit_batch(struct sync_task *task, struct offset_batch
         return result;
     }
     /* A deposed leader's write could replace what members have committed since. */
-    if (sync_task_read_barrier(task) < 0) {
+    if (!sync_task_confirm_leadership(task)) {
         return MOVE_RETRY;
     }
     offset_batch_sort(batch);
@@ -284,7 +286,8 @@ enum move_result move_starts_commit(struct sync_task *task)
     struct offset_batch batch;
     offset_batch_init(&batch);
     while (result == MOVE_OK && reader_left(&starts) > 0) {
-        offset_batch_add(&batch, read_start(&starts));
+        struct offset_batch_item start = read_start(&starts);
+        offset_batch_add(&batch, start);
         if (offset_batch_is_full(&batch) || reader_left(&starts) == 0) {
             result = commit_batch(task, &batch);
             offset_batch_clear(&batch);

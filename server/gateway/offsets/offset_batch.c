@@ -21,7 +21,8 @@ void offset_batch_close(struct offset_batch *batch)
 void offset_batch_clear(struct offset_batch *batch)
 {
     arena_reset(&batch->arena, LIMIT_PART_BYTES);
-    batch->count = batch->topics_count = 0;
+    batch->count = 0;
+    batch->topics_count = 0;
     batch->bytes = 0;
 }
 
@@ -29,7 +30,10 @@ void offset_batch_add(struct offset_batch *batch, struct offset_batch_item item)
 {
     ensure(batch->count < OFFSET_SYNC_BATCH_OFFSETS);
     struct span metadata = item.value.metadata;
-    item.value.metadata = metadata.len == 0 ? SPAN_EMPTY : arena_copy(&batch->arena, metadata);
+    item.value.metadata = SPAN_EMPTY;
+    if (metadata.len > 0) {
+        item.value.metadata = arena_copy(&batch->arena, metadata);
+    }
     item.value.commit_ms = -1;
     batch->items[batch->count++] = item;
     batch->bytes += metadata.len;
@@ -44,9 +48,13 @@ static int compare(const void *left, const void *right)
 {
     const struct offset_batch_item *a = left;
     const struct offset_batch_item *b = right;
-    return a->topic != b->topic ? (a->topic > b->topic) - (a->topic < b->topic)
-                                : (a->value.partition > b->value.partition) -
-                                      (a->value.partition < b->value.partition);
+    if (a->topic != b->topic) {
+        return a->topic < b->topic ? -1 : 1;
+    }
+    if (a->value.partition != b->value.partition) {
+        return a->value.partition < b->value.partition ? -1 : 1;
+    }
+    return 0;
 }
 
 void offset_batch_drop(struct offset_batch *batch, const struct offset_batch_item *other)
@@ -87,6 +95,15 @@ void offset_batch_sort(struct offset_batch *batch)
     }
 }
 
+bool offset_batch_is_sorted(const struct offset_batch *batch)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < batch->topics_count; i++) {
+        count += batch->topics[i].offsets_count;
+    }
+    return count == batch->count;
+}
+
 void offset_batch_fill(struct offset_batch *batch,
                        const struct sync_task *task,
                        struct offset_batch_cursor *cursor)
@@ -97,15 +114,21 @@ void offset_batch_fill(struct offset_batch *batch,
         cursor->at = group->offsets.count;
     }
     for (int n = 0; n < OFFSET_SYNC_SCAN_ROWS && !offset_batch_is_full(batch); n++) {
-        const struct offset_row *row =
-            group == NULL ? NULL : offsets_previous(&group->offsets, &cursor->at);
+        const struct offset_row *row = NULL;
+        if (group != NULL) {
+            row = offsets_previous(&group->offsets, &cursor->at);
+        }
         if (row == NULL) {
             cursor->has_ended = true;
             return;
         }
         const struct topic *topic = state_topic_by_id(offset_sync_state(task->sync), row->topic);
-        cursor->has_own |= topic != NULL && !topic->is_upstream;
-        if (topic != NULL && topic->is_upstream && cursor->filter(cursor->ctx, group, row)) {
+        if (topic == NULL) {
+            continue;
+        }
+        if (!topic->is_upstream) {
+            cursor->has_own = true;
+        } else if (cursor->filter(cursor->ctx, group, row)) {
             struct record_offset value = {.partition = (uint64_t)row->partition,
                                           .offset = row->offset,
                                           .leader_epoch = offset_row_leader_epoch(row),

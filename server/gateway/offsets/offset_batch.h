@@ -31,6 +31,9 @@ void offset_batch_drop(struct offset_batch *batch, const struct offset_batch_ite
 bool offset_batch_drop_below(struct offset_batch *batch, const struct offset_batch_item *other);
 bool offset_batch_is_full(const struct offset_batch *batch);
 void offset_batch_sort(struct offset_batch *batch);
+/* Whether [topics] has as many offsets as [items]. Adding or removing one calls for another sort.
+ */
+bool offset_batch_is_sorted(const struct offset_batch *batch);
 
 /* Iterates over a group's offsets for Kafka topics. Every row that exists throughout is visited at
  * least once. */

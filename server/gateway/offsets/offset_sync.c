@@ -1,5 +1,6 @@
 #include "server/gateway/offsets/offset_sync.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
@@ -68,23 +69,54 @@ static bool move_to_kafka(struct sync_task *task, struct move_options options)
     return true;
 }
 
-static bool execute(struct sync_task *task, enum import_kind kind)
+static bool merge_and_resolve(struct sync_task *task)
 {
+    if (!import_merge(task)) {
+        return false;
+    }
+    return txn_outcome_resolve(task, TXN_OUTCOME_ALL);
+}
+
+/* The merge comes first, since a topic that has offsets in Kafka needs no start. */
+static bool merge_and_start(struct sync_task *task, struct span topics, enum group_start start)
+{
+    if (!merge_and_resolve(task)) {
+        return false;
+    }
+    return start_offsets_store(task, topics, start);
+}
+
+static bool check_conflict_and_merge(struct sync_task *task)
+{
+    /* Requests proceed even if the check fails, so they need not wait while Kafka is unreachable.
+     */
     struct endpoint any;
-    switch (kind) {
+    if (!kafka_client_pick(task->sync->kafka, &any)) {
+        return false;
+    }
+    if (!conflict_check_run(task, CONFLICT_CHECK_ONLY)) {
+        return false;
+    }
+    return import_merge(task);
+}
+
+static bool execute(struct sync_task *task, const struct import_job *job)
+{
+    ensure(job->kind != IMPORT_ADOPT); /* see run_adoption() */
+    if (!import_covers(task, job->topics)) {
+        return false;
+    }
+    switch (job->kind) {
         case IMPORT_TXN_OUTCOME:
             return txn_outcome_resolve(task, TXN_OUTCOME_ALL);
         case IMPORT_MERGE:
-            return import_merge(task) && txn_outcome_resolve(task, TXN_OUTCOME_ALL);
+            return merge_and_resolve(task);
         case IMPORT_START_EARLIEST:
+            return merge_and_start(task, job->topics, GROUP_START_EARLIEST);
         case IMPORT_START_LATEST:
-            return import_merge(task) && txn_outcome_resolve(task, TXN_OUTCOME_ALL) &&
-                   start_offsets_store(
-                       task, ((const struct import_job *)task->data)->topics,
-                       kind == IMPORT_START_LATEST ? GROUP_START_LATEST : GROUP_START_EARLIEST);
+            return merge_and_start(task, job->topics, GROUP_START_LATEST);
         case IMPORT_CONFLICT_CHECK:
-            return kafka_client_pick(task->sync->kafka, &any) && conflict_check_run(task, false) &&
-                   import_merge(task);
+            return check_conflict_and_merge(task);
         case IMPORT_DELETE:
             return import_for_deletion(task);
         case IMPORT_GROUP:
@@ -98,7 +130,7 @@ static bool execute(struct sync_task *task, enum import_kind kind)
         case IMPORT_CHECK_MOVE_OUT:
             return move_to_kafka(task, move_options_of(task));
         default:
-            return import_group(task, false);
+            return import_copy(task);
     }
 }
 
@@ -108,16 +140,16 @@ static void run_import(struct sync_task *task)
     struct offset_sync_request done = {.import_id = (int64_t)import_job->number,
                                        .has_failed = true};
     if (group_sync_lock(task)) {
-        done.has_failed =
-            !import_covers(task, import_job->topics) || !execute(task, import_job->kind);
+        done.has_failed = !execute(task, import_job);
         done.message = done.has_failed ? task->warning : task->caveat;
         /* The import has found a kind of group that only Kafka coordinates. The mark sends the
          * client's retry there. */
-        if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&
-            !sync_task_is_upstream(task)) {
+        bool is_move = import_job->kind >= IMPORT_MARK;
+        bool needs_mark = task->is_share_or_streams && !is_move;
+        if (needs_mark && !sync_task_is_upstream(task)) {
             move_mark(task);
         }
-        task->group_sync->is_locked = false;
+        group_sync_unlock(task);
     }
     sync_task_call(task, REQUEST_OFFSET_SYNC_IMPORT_DONE, &done);
     schedule_tick(task->sync);
@@ -134,15 +166,21 @@ static void run_adoption(struct sync_task *task)
     do {
         if (group_sync_lock(task)) {
             done.has_failed = !import_adopt(task);
-            task->group_sync->is_locked = false;
+            group_sync_unlock(task);
         }
         sync_task_mark_stalled(task);
-    } while (done.has_failed && task->warning.len == 0 &&
-             sync_tasks_now_ms(task->sync) < until_ms &&
-             sync_task_sleep(task, OFFSET_SYNC_ADOPT_RETRY_MS));
+        /* With a warning, Kafka has responded, and the waiting requests must fail. */
+        bool is_decided = !done.has_failed || task->warning.len > 0;
+        if (is_decided || sync_tasks_now_ms(task->sync) >= until_ms) {
+            break;
+        }
+    } while (sync_task_sleep(task, OFFSET_SYNC_ADOPT_RETRY_MS));
+
     /* An overdue adoption has no timeout, so the coordinator must get this. */
-    while (sync_task_call(task, REQUEST_OFFSET_SYNC_IMPORT_DONE, &done).error_code != KAFKA_NONE &&
-           sync_task_sleep(task, OFFSET_SYNC_ADOPT_RETRY_MS)) {
+    while (sync_task_call(task, REQUEST_OFFSET_SYNC_IMPORT_DONE, &done).error_code != KAFKA_NONE) {
+        if (!sync_task_sleep(task, OFFSET_SYNC_ADOPT_RETRY_MS)) {
+            break;
+        }
     }
     schedule_tick(task->sync);
 }
@@ -154,14 +192,25 @@ static bool begin_import(struct offset_sync *sync, enum import_queue queue)
                            &spec)) {
         return false;
     }
-    struct sync_task *task = sync_task_new(sync, group_sync_hold(sync, spec.group),
-                                           spec.kind == IMPORT_ADOPT ? run_adoption : run_import);
-    struct import_job *import_job = task->data = arena_alloc(&task->arena, sizeof *import_job);
-    *import_job = (struct import_job){spec.number, spec.kind, arena_copy(&task->arena, spec.topics),
-                                      spec.start};
+
+    struct group_sync *group_sync = group_sync_hold(sync, spec.group);
+    struct sync_task *task =
+        sync_task_new(sync, group_sync, spec.kind == IMPORT_ADOPT ? run_adoption : run_import);
+    struct import_job *job = arena_alloc(&task->arena, sizeof *job);
+    *job = (struct import_job){
+        .number = spec.number,
+        .kind = spec.kind,
+        .topics = arena_copy(&task->arena, spec.topics),
+        .start = spec.start,
+    };
+    task->data = job;
     task->slot_count = &sync->imports[queue];
-    ++*task->slot_count;
-    task->req.principal = spec.principal == NULL ? NULL : principal_hold(spec.principal);
+    sync->imports[queue]++;
+
+    /* What the import stores counts against the quota of the client that has caused it. */
+    if (spec.principal != NULL) {
+        task->req.principal = principal_hold(spec.principal);
+    }
     task->req.client_host = arena_copy(&task->arena, spec.client_host);
     return true;
 }
@@ -170,8 +219,10 @@ static bool begin_import(struct offset_sync *sync, enum import_queue queue)
 static int64_t begin_imports(struct offset_sync *sync, enum import_queue queue, int64_t now_ms)
 {
     int64_t *next_ms = &sync->next_ms[queue];
-    while (sync->imports[queue] < QUEUES[queue].slots && now_ms >= *next_ms &&
-           begin_import(sync, queue)) {
+    while (sync->imports[queue] < QUEUES[queue].slots && now_ms >= *next_ms) {
+        if (!begin_import(sync, queue)) {
+            break;
+        }
         *next_ms = now_ms + QUEUES[queue].gap_ms;
     }
     return *next_ms > now_ms ? *next_ms - now_ms : TICK_MS;
@@ -187,43 +238,57 @@ static bool has_resumed(const struct sync_task *task)
                                            state_totals(offset_sync_state(task->sync))->outage;
 }
 
-static void run_round(struct sync_task *task)
+static void serve_needs(struct sync_task *task)
 {
-    struct group_sync *group_sync = task->group_sync;
-    if (group_sync_lock(task)) {
-        unsigned needs = group_sync->needs;
-        /* Cleared before the first wait, so that needs that arise during the round get another. */
-        group_sync->needs = 0;
-        if ((needs & GROUP_SYNC_UNMARK) != 0) {
-            move_unmark(task);
-        }
-        if ((needs & GROUP_SYNC_RESOLVE) != 0) {
-            txn_outcome_resolve(task, TXN_OUTCOME_PENDING);
-        }
-        if ((needs & GROUP_SYNC_WRITE) != 0 && mirror_write(task, MIRROR_DIRTY) &&
-            has_resumed(task)) {
+    /* Cleared before the first wait, so that needs that arise during the round get another. */
+    unsigned needs = task->group_sync->needs;
+    task->group_sync->needs = 0;
+
+    if ((needs & GROUP_SYNC_UNMARK) != 0) {
+        move_unmark(task);
+    }
+    /* These two queue the group again themselves if they leave work undone. */
+    if ((needs & GROUP_SYNC_RESOLVE) != 0) {
+        txn_outcome_resolve(task, TXN_OUTCOME_PENDING);
+    }
+    if ((needs & GROUP_SYNC_WRITE) != 0) {
+        bool is_written = mirror_write(task, MIRROR_DIRTY);
+        if (is_written && has_resumed(task)) {
             import_adopt(task);
         }
-        if ((needs & (GROUP_SYNC_CHECK | GROUP_SYNC_AUDIT)) != 0 &&
-            !conflict_check_run(task, (needs & GROUP_SYNC_AUDIT) != 0)) {
-            group_sync_queue(task->sync, group_sync, needs & (GROUP_SYNC_CHECK | GROUP_SYNC_AUDIT));
-        }
-        group_sync->is_locked = false;
-    } else {
-        group_sync_queue(task->sync, group_sync, 0);
     }
-    schedule_tick(task->sync);
+
+    unsigned checks = needs & (GROUP_SYNC_CHECK | GROUP_SYNC_AUDIT);
+    if (checks != 0) {
+        bool is_audit = (checks & GROUP_SYNC_AUDIT) != 0;
+        if (!conflict_check_run(task, is_audit ? CONFLICT_CHECK_AND_REPAIR : CONFLICT_CHECK_ONLY)) {
+            group_sync_queue(task->sync, task->group_sync, checks);
+        }
+    }
+}
+
+static void run_round(struct sync_task *task)
+{
+    if (group_sync_lock(task)) {
+        serve_needs(task);
+        group_sync_unlock(task);
+    } else {
+        group_sync_queue(task->sync, task->group_sync, 0); /* it still has its needs */
+    }
+    schedule_tick(task->sync); /* for a round that waits for this slot */
 }
 
 static void begin_rounds(struct offset_sync *sync, int64_t now_ms)
 {
-    struct group_sync *group_sync;
-    for (int n = 0; n < OFFSET_SYNC_SCAN_GROUPS && sync->rounds < OFFSET_SYNC_ROUNDS &&
-                    (group_sync = group_sync_next_due(sync, now_ms)) != NULL;
-         n++) {
+    for (int n = 0; n < OFFSET_SYNC_SCAN_GROUPS && sync->rounds < OFFSET_SYNC_ROUNDS; n++) {
+        struct group_sync *group_sync = group_sync_next_due(sync, now_ms);
+        if (group_sync == NULL) {
+            return;
+        }
         if (group_sync->needs != 0) {
+            struct sync_task *task = sync_task_new(sync, group_sync, run_round);
+            task->slot_count = &sync->rounds;
             sync->rounds++;
-            sync_task_new(sync, group_sync, run_round)->slot_count = &sync->rounds;
         } else {
             group_sync_release(sync, group_sync);
         }
@@ -331,7 +396,8 @@ int16_t offset_sync_check_commit(const struct request *req)
     const struct txn_offset_commit_request *request = req->body;
     int64_t size = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
-        size += request->topics[i].partitions_count > 0 ? request->topics[i].partitions_count : 1;
+        /* A topic without partitions counts too, so that this also limits the topics. */
+        size += max(request->topics[i].partitions_count, 1);
         if (size > OFFSET_SYNC_COMMIT_PARTITIONS) {
             return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
         }
@@ -368,19 +434,19 @@ bool offset_sync_next_group(const struct offset_sync *sync,
                             struct offset_sync_group *group)
 {
     const struct group_sync *group_sync;
-    do {
-        group_sync = sorted_array_next(&sync->groups.by_number, at);
-    } while (group_sync != NULL && group_sync->dirty_ms < 0 && group_sync->direct_members == 0);
-    if (group_sync != NULL) {
+    while ((group_sync = sorted_array_next(&sync->groups.by_number, at)) != NULL) {
+        if (group_sync->dirty_ms < 0 && group_sync->direct_members == 0) {
+            continue;
+        }
         *group = (struct offset_sync_group){
             .name = group_sync->name,
-            .lag_ms =
-                group_sync->dirty_ms < 0 ? -1 : sync_tasks_now_ms(sync) - group_sync->dirty_ms,
+            .lag_ms = group_sync_lag_ms(sync, group_sync),
             .error = group_sync->error,
             .direct_members = group_sync->direct_members,
             .client_id = group_sync_text(&group_sync->client_id),
             .client_host = group_sync_text(&group_sync->client_host),
         };
+        return true;
     }
-    return group_sync != NULL;
+    return false;
 }

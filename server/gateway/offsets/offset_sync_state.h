@@ -38,6 +38,13 @@ static inline const struct state *offset_sync_state(const struct offset_sync *sy
     return driver_state(&sync->server->driver);
 }
 
+/* Whether the row has an offset that no open transaction may replace. A transaction writes to Kafka
+ * before Roster learns its outcome: R30 (transactions). */
+static inline bool offset_sync_is_settled(const struct offset_row *row)
+{
+    return offset_row_authority(row) != AUTHORITY_PENDING && row->offset >= 0;
+}
+
 /* The task's group, or NULL. Valid until the task yields. */
 static inline const struct group *sync_task_group(const struct sync_task *task)
 {
@@ -50,14 +57,17 @@ static inline const struct group *sync_task_group(const struct sync_task *task)
 static inline const struct group *sync_task_owned_group(const struct sync_task *task)
 {
     const struct group *group = sync_task_group(task);
-    return group != NULL && group_cutover_of(group)->stage == CUTOVER_TAKEN ? group : NULL;
+    bool is_owned = group != NULL && group_cutover_of(group)->stage == CUTOVER_TAKEN;
+    return is_owned ? group : NULL;
 }
 
+/* Whether the group's clients are sent to Kafka's coordinator. */
 static inline bool sync_task_is_upstream(const struct sync_task *task)
 {
     return group_routes_is_upstream(offset_sync_state(task->sync), task->group_sync->name);
 }
 
+/* Whether the group still has the offsets of a backup. */
 static inline bool sync_task_is_restored(const struct sync_task *task)
 {
     const struct group *group = sync_task_group(task);
@@ -66,6 +76,7 @@ static inline bool sync_task_is_restored(const struct sync_task *task)
                                      state_totals(offset_sync_state(task->sync))->index);
 }
 
+/* Whether the group has yet to adopt what was committed to Kafka during an outage of Roster. */
 static inline bool sync_task_is_stale(const struct sync_task *task)
 {
     const struct group *group = sync_task_group(task);
@@ -75,8 +86,10 @@ static inline bool sync_task_is_stale(const struct sync_task *task)
 
 /* The operations below require the group's lock, and return false on failure. */
 
-/* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also imports the group. */
-bool import_group(struct sync_task *task, bool takes);
+/* Replaces the group's offsets for Kafka topics with Kafka's, and makes the group Roster's. */
+bool import_group(struct sync_task *task);
+/* Only replaces the offsets. Merely looking at them must not move the group away from Kafka. */
+bool import_copy(struct sync_task *task);
 /* A dry run of an import, which counts the members in Kafka but accepts them. */
 bool import_is_possible(struct sync_task *task);
 /* Deletes the group in Kafka, and leaves it CUTOVER_COPIED if either side had it. */
@@ -106,9 +119,12 @@ enum mirror_scope {
 };
 bool mirror_write(struct sync_task *task, enum mirror_scope scope);
 
-/* Releases the group if its clients have moved back to Kafka. Otherwise, with [repairs], rewrites
- * all its offsets in Kafka. */
-bool conflict_check_run(struct sync_task *task, bool repairs);
+enum conflict_check_mode {
+    CONFLICT_CHECK_ONLY,
+    CONFLICT_CHECK_AND_REPAIR, /* without a conflict, also rewrites all offsets in Kafka */
+};
+/* Releases the group if its clients have moved back to Kafka. */
+bool conflict_check_run(struct sync_task *task, enum conflict_check_mode mode);
 enum kafka_comparison {
     COMPARISON_FAILED,
     COMPARISON_AHEAD,      /* the group is empty, and Kafka has a higher offset */
@@ -117,8 +133,9 @@ enum kafka_comparison {
 };
 /* Reads Kafka's offsets. Unless they are ahead, reports their foreign changes. */
 enum kafka_comparison conflict_check_compare(struct sync_task *task);
+enum release_mode { RELEASE_AND_KEEP, RELEASE_AND_DELETE }; /* Roster's copy of the group */
 /* Releases the group to Kafka, unless it is in use or has changed after [index]. */
-bool conflict_check_release(struct sync_task *task, int64_t index, bool deletes);
+bool conflict_check_release(struct sync_task *task, int64_t index, enum release_mode mode);
 
 enum txn_outcome_scope {
     TXN_OUTCOME_PENDING, /* offsets whose transactions were open when last seen */

@@ -1,6 +1,7 @@
 /* Stores where a group of workers starts in Kafka's topics: R34 (start). If each owner looked up
  * the log end itself, a crash before the first commit would skip the records produced in between.
  */
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/metadata/offset_query.h"
@@ -24,7 +25,10 @@ static bool has_offset_in(const struct group *group, const struct topic *topic)
 
 static bool needs_start(const struct group *group, const struct topic *topic)
 {
-    if (topic == NULL || !topic->is_upstream || group_start_is_fixed(group, topic->id)) {
+    if (topic == NULL || !topic->is_upstream) {
+        return false;
+    }
+    if (group_start_is_fixed(group, topic->id)) {
         return false;
     }
     /* Offsets that do not stem from an interrupted start show that the group has already read the
@@ -81,14 +85,18 @@ static bool store(struct sync_task *task,
     if (group == NULL) {
         return false;
     }
-    if (start == GROUP_START_LATEST && !check_ends(task, range)) {
-        return false;
+    if (start == GROUP_START_LATEST) {
+        if (!check_ends(task, range)) {
+            return false;
+        }
     }
+
     int32_t fixed_from = group_start_fixed_from(group, range->topic);
     bool has_begun = fixed_from < LIMIT_PARTITIONS;
     struct record_topic_offsets batch = {.topic = range->topic, .offsets = offsets};
     for (int32_t partition = min(fixed_from, range->count) - 1; partition >= 0; partition--) {
         const struct offset_query_partition *part = &range->parts[partition];
+        /* A started partition without an offset begins at 0, so a log start of 0 is not stored. */
         bool needs_offset = start == GROUP_START_LATEST || part->offsets[0] > 0;
         if (part->error == KAFKA_NONE && needs_offset) {
             offsets[batch.offsets_count++] = (struct record_offset){
@@ -101,7 +109,8 @@ static bool store(struct sync_task *task,
         }
         bool is_full = batch.offsets_count == OFFSET_SYNC_BATCH_OFFSETS;
         /* A topic without any offset to store needs no record. The worker's join starts it. */
-        bool is_last = partition == 0 && (has_begun || batch.offsets_count > 0);
+        bool needs_record = has_begun || batch.offsets_count > 0;
+        bool is_last = partition == 0 && needs_record;
         if (!is_full && !is_last) {
             continue;
         }
@@ -121,6 +130,7 @@ static void on_offsets(void *is_done)
 
 bool start_offsets_query(struct sync_task *task, struct offset_query *query)
 {
+    ensure(query->times_count > 0);
     bool is_done = false;
     query->is_read_committed = true; /* or the group could start inside a transaction */
     offset_query_begin(query, on_offsets, &is_done);
@@ -136,19 +146,28 @@ bool start_offsets_query(struct sync_task *task, struct offset_query *query)
 static struct offset_query *query_of(struct sync_task *task, struct span topics)
 {
     const struct group *group = sync_task_owned_group(task);
+    if (group == NULL) {
+        return NULL;
+    }
+
     const struct topic **found = arena_alloc(&task->arena, LIMIT_IMPORT_LOOKUPS * sizeof *found);
     int32_t count = 0, partitions = 0;
-    for (size_t at = 0; group != NULL && at < topics.len && partitions < QUERY_PARTITIONS;) {
+    size_t at = 0;
+    while (at < topics.len && partitions < QUERY_PARTITIONS) {
         struct span name = span_from_cstr((const char *)topics.data + at);
         at += name.len + 1;
-        found[count] = state_topic(offset_sync_state(task->sync), name);
-        if (needs_start(group, found[count])) {
-            partitions += found[count++]->partitions_count;
+        const struct topic *topic = state_topic(offset_sync_state(task->sync), name);
+        if (needs_start(group, topic)) {
+            found[count++] = topic;
+            partitions += topic->partitions_count;
         }
     }
+    if (count == 0) {
+        return NULL;
+    }
+
     struct offset_query *query =
-        count == 0 ? NULL
-                   : offset_query_new(task->sync->server, task->sync->kafka, count, partitions);
+        offset_query_new(task->sync->server, task->sync->kafka, count, partitions);
     for (int32_t i = 0; i < count; i++) {
         if (offset_query_find(query, found[i], 0) == NULL) { /* a join may repeat a name */
             offset_query_add(query, found[i], 0, found[i]->partitions_count);
@@ -159,6 +178,7 @@ static struct offset_query *query_of(struct sync_task *task, struct span topics)
 
 bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start start)
 {
+    ensure(start == GROUP_START_EARLIEST || start == GROUP_START_LATEST);
     struct offset_query *query = query_of(task, topics);
     if (query == NULL) {
         return true;

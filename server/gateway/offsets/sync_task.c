@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/gateway/offsets/offset_sync_state.h"
@@ -36,7 +37,8 @@ static void on_alarm(void *ctx)
     deadlines_run(&tasks->deadlines, sync, now_ms, STEPS_PER_ITERATION);
     tasks->is_running = false;
     int64_t next_ms = deadlines_next(&tasks->deadlines);
-    alarm_schedule(&tasks->alarm, next_ms > now_ms ? next_ms : now_ms + 1);
+    /* Even if more tasks are due, the event loop gets its turn first. */
+    alarm_schedule(&tasks->alarm, max(next_ms, now_ms + 1));
 }
 
 void sync_tasks_init(struct offset_sync *sync)
@@ -55,6 +57,7 @@ void sync_tasks_cancel(struct offset_sync *sync)
     }
 }
 
+/* Runs the task until its next wait, and frees it if it has ended. */
 static void step(void *ctx, struct deadline *deadline)
 {
     struct offset_sync *sync = ctx;
@@ -81,6 +84,7 @@ void sync_tasks_close(struct offset_sync *sync)
 {
     sync_tasks_cancel(sync);
     for (struct sync_task *task; (task = LIST_FIRST(&sync->tasks.all)) != NULL;) {
+        /* A cancelled task never waits, so one step ends it. */
         step(sync, &task->wake);
         ensure(LIST_FIRST(&sync->tasks.all) != task);
     }
@@ -144,6 +148,19 @@ bool sync_task_sleep(struct sync_task *task, int64_t ms)
     return !task->is_cancelled;
 }
 
+bool sync_task_yield(struct sync_task *task)
+{
+    return sync_task_sleep(task, 1);
+}
+
+bool sync_task_yield_every(struct sync_task *task, int64_t scanned, int64_t period)
+{
+    if (scanned % period != 0) {
+        return true;
+    }
+    return sync_task_yield(task);
+}
+
 static void resume(struct sync_task *task, const void *response)
 {
     task->response = response;
@@ -180,8 +197,10 @@ static const void *call(struct sync_task *task, int16_t key, const void *request
 struct offset_sync_response sync_task_call(struct sync_task *task, int16_t key, const void *request)
 {
     const struct offset_sync_response *response = call(task, key, request);
-    return response != NULL ? *response
-                            : (struct offset_sync_response){.error_code = KAFKA_NOT_COORDINATOR};
+    if (response == NULL) {
+        return (struct offset_sync_response){.error_code = KAFKA_NOT_COORDINATOR};
+    }
+    return *response;
 }
 
 bool sync_task_is_fresh(const struct sync_task *task)
@@ -199,9 +218,15 @@ int64_t sync_task_read_barrier(struct sync_task *task)
     if (!sync_task_is_fresh(task)) {
         response = call(task, REQUEST_READ, NULL);
     }
-    return response == NULL || response->error_code != KAFKA_NONE
-               ? -1
-               : (int64_t)state_totals(offset_sync_state(task->sync))->index - 1;
+    if (response == NULL || response->error_code != KAFKA_NONE) {
+        return -1;
+    }
+    return (int64_t)state_totals(offset_sync_state(task->sync))->index - 1;
+}
+
+bool sync_task_confirm_leadership(struct sync_task *task)
+{
+    return sync_task_read_barrier(task) >= 0;
 }
 
 static void on_kafka_response(void *ctx, struct kafka_request *req)
@@ -218,6 +243,8 @@ void sync_task_mark_stalled(struct sync_task *task)
     }
 }
 
+/* Waits for Kafka's response. A task that has a slot wakes up regularly, and gives it up if the
+ * broker has stalled. */
 static const void *await(struct sync_task *task, const struct kafka_request *req)
 {
     while (task->is_waiting && !task->is_cancelled) {
@@ -235,6 +262,7 @@ static const void *await(struct sync_task *task, const struct kafka_request *req
 
 const void *sync_task_send(struct sync_task *task, struct kafka_request *req)
 {
+    ensure(task->group_sync != NULL);
     task->is_waiting = true;
     if (!task->is_cancelled) {
         req->backoff_budget_ms = OFFSET_SYNC_BACKOFF_MS;

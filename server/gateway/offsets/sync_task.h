@@ -74,6 +74,11 @@ void sync_task_add_caveat(struct sync_task *task, const char *text);
 void sync_task_mark_stalled(struct sync_task *task);
 /* Returns false if the task is cancelled. */
 bool sync_task_sleep(struct sync_task *task, int64_t ms);
+/* Lets the event loop run, so that a long scan does not delay heartbeats. Returns false if the task
+ * is cancelled. */
+bool sync_task_yield(struct sync_task *task);
+/* The same, but only if the number of items [scanned] so far is a multiple of [period]. */
+bool sync_task_yield_every(struct sync_task *task, int64_t scanned, int64_t period);
 /* Sends a request of offset_sync_requests.h to the coordinator, and waits for the response. */
 struct offset_sync_response sync_task_call(struct sync_task *task,
                                            int16_t key,
@@ -81,6 +86,8 @@ struct offset_sync_response sync_task_call(struct sync_task *task,
 /* Confirms leadership (Raft thesis, section 6.4). Returns an applied index that covers all
  * previously completed requests, or -1 on failure. */
 int64_t sync_task_read_barrier(struct sync_task *task);
+/* The same, for a caller that needs no index. A write to Kafka must follow it closely. */
+bool sync_task_confirm_leadership(struct sync_task *task);
 /* Whether the last coordinator request started within OFFSET_SYNC_FRESH_MS. Its completion time
  * would prove nothing: a paused leader finds old acknowledgements when it resumes. */
 bool sync_task_is_fresh(const struct sync_task *task);

@@ -13,6 +13,7 @@
  * 5 use the same request: a partition that names no series gets one.
  *
  * Success is reported only after step 5. A client that gets an error there aborts. */
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/offsets/ledger.h"
@@ -55,6 +56,7 @@ static struct offset_commit_request *plain_of(struct sync_task *task,
 /* What must be resolved before forwarding, in ascending priority. */
 enum blocker { BLOCKER_NONE, BLOCKER_NO_SERIES, BLOCKER_DIRTY };
 
+/* Also stores each partition's series, or 0, in the committed_offset field of [plain]. */
 static enum blocker find_blocker(const struct sync_task *task,
                                  const struct group *group,
                                  struct offset_commit_request *plain)
@@ -65,19 +67,23 @@ static enum blocker find_blocker(const struct sync_task *task,
             state_topic(offset_sync_state(task->sync), plain->topics[i].name);
         for (int32_t k = 0; k < plain->topics[i].partitions_count; k++) {
             struct offset_commit_request_partition *requested = &plain->topics[i].partitions[k];
-            const struct offset_row *row = topic == NULL ? NULL
-                                                         : offsets_find(&group->offsets, topic->id,
-                                                                        requested->partition_index);
+            const struct offset_row *row = NULL;
+            if (topic != NULL) {
+                row = offsets_find(&group->offsets, topic->id, requested->partition_index);
+            }
             if (group_cutover_needs_mirror(group, row)) {
                 return BLOCKER_DIRTY;
             }
             requested->committed_offset = row == NULL ? 0 : (int64_t)offset_row_series(row);
-            blocker = requested->committed_offset == 0 ? BLOCKER_NO_SERIES : blocker;
+            if (requested->committed_offset == 0) {
+                blocker = BLOCKER_NO_SERIES;
+            }
         }
     }
     return blocker;
 }
 
+/* The arrays still belong to the client's request, so they are copied before they are tagged. */
 static void redirect_to_ledger(struct kafka_request *req, const struct offset_commit_request *plain)
 {
     struct txn_offset_commit_request *request = req->request;
@@ -98,6 +104,31 @@ static void redirect_to_ledger(struct kafka_request *req, const struct offset_co
     }
 }
 
+/* Returns whether this node was the leader recently enough to write to Kafka. */
+static bool refresh_leadership(struct sync_task *task)
+{
+    if (sync_task_is_fresh(task)) {
+        return true;
+    }
+    if (!sync_task_confirm_leadership(task)) {
+        return false;
+    }
+    return sync_task_is_fresh(task); /* the confirmation itself may have been slow */
+}
+
+static int16_t first_error(const struct txn_offset_commit_response *response)
+{
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        const struct txn_offset_commit_response_topic *topic = &response->topics[i];
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            if (topic->partitions[k].error_code != KAFKA_NONE) {
+                return topic->partitions[k].error_code;
+            }
+        }
+    }
+    return KAFKA_NONE;
+}
+
 /* Sends the offsets to the ledger, or to the group itself if [series] is NULL. Returns Kafka's
  * first error. Uses the client's version, because v5 also adds the group to the transaction
  * (KIP-890). */
@@ -105,8 +136,7 @@ static int16_t relay(struct sync_task *task,
                      const struct request *req,
                      const struct offset_commit_request *series)
 {
-    if (!sync_task_is_fresh(task) &&
-        (sync_task_read_barrier(task) < 0 || !sync_task_is_fresh(task))) {
+    if (!refresh_leadership(task)) {
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
     struct kafka_request *sent = kafka_request_new(task->sync->kafka, API_TxnOffsetCommit);
@@ -120,15 +150,14 @@ static int16_t relay(struct sync_task *task,
     if (series != NULL) {
         redirect_to_ledger(sent, series);
     }
-    sent->min_version = sent->max_version = req->api_version;
+    sent->min_version = req->api_version;
+    sent->max_version = req->api_version;
     sent->timeout_ms = LIMIT_IMPORT_TOTAL_MS;
+
     const struct txn_offset_commit_response *response = sync_task_send(task, sent);
-    int16_t error = response == NULL ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
-    for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
-        const struct txn_offset_commit_response_topic *topic = &response->topics[i];
-        for (int32_t k = 0; k < topic->partitions_count && error == KAFKA_NONE; k++) {
-            error = topic->partitions[k].error_code;
-        }
+    int16_t error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    if (response != NULL) {
+        error = first_error(response);
     }
     kafka_request_free(sent);
     return error;
@@ -138,6 +167,8 @@ static int16_t relay_and_mark(struct sync_task *task,
                               const struct request *req,
                               const struct offset_commit_request *plain)
 {
+    ensure(!task->group_sync->is_writing);
+
     /* Until the rows are marked, the mirror cannot tell that it must skip them. It waits while this
      * count is above zero. */
     task->group_sync->relays++;
@@ -164,7 +195,7 @@ static bool flush(struct sync_task *task)
         return false;
     }
     bool ok = mirror_write(task, MIRROR_FORCED);
-    task->group_sync->is_locked = false;
+    group_sync_unlock(task);
     return ok;
 }
 
@@ -175,31 +206,42 @@ static int16_t commit_offsets(struct sync_task *task, const struct request *req)
 {
     struct offset_commit_request *plain = plain_of(task, req->body);
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_TOTAL_MS;
-    for (bool continues = true;
-         continues && !req->gone && sync_tasks_now_ms(task->sync) < until_ms;) {
+    while (!req->gone && sync_tasks_now_ms(task->sync) < until_ms) {
         int16_t error = sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_CHECK, plain).error_code;
-        const struct group *group = sync_task_owned_group(task);
         if (error != KAFKA_NONE) {
             return error;
         }
+
         /* A mirror write in flight could reach Kafka after the transaction's offsets, and replace
          * them. Nothing yields between this check and relay_and_mark(), which keeps the mirror
          * out. [group] is NULL if it is missing or not imported. */
+        const struct group *group = sync_task_owned_group(task);
         if (group == NULL || task->group_sync->is_writing) {
-            continues = sync_task_sleep(task, WAIT_POLL_MS);
+            if (!sync_task_sleep(task, WAIT_POLL_MS)) {
+                break;
+            }
             continue;
         }
+
         enum blocker blocker = find_blocker(task, group, plain);
-        if (blocker == BLOCKER_DIRTY) {
-            continues = flush(task);
+        if (blocker == BLOCKER_DIRTY) { /* step 2 */
+            if (!flush(task)) {
+                break;
+            }
             continue;
         }
-        error = blocker == BLOCKER_NONE
-                    ? relay_and_mark(task, req, plain)
-                    : sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_MARK, plain).error_code;
-        /* A successful mark without a relay was only step 3. UNSTABLE_OFFSET_COMMIT means that a
-         * plain commit or a deletion has ended the series, so the offsets must be sent again. */
-        if (error == KAFKA_NONE ? blocker == BLOCKER_NONE : error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
+        if (blocker == BLOCKER_NO_SERIES) { /* step 3 */
+            error = sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_MARK, plain).error_code;
+            if (error == KAFKA_NONE) {
+                continue;
+            }
+        } else { /* steps 4 and 5 */
+            error = relay_and_mark(task, req, plain);
+        }
+
+        /* UNSTABLE_OFFSET_COMMIT means that a plain commit or a deletion has ended the series, so
+         * the offsets must be sent again. */
+        if (error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
             return error;
         }
     }
@@ -220,22 +262,29 @@ static void run(struct sync_task *task)
     commit->done(commit->req, txn_offset_commit_error(commit->req, error));
 }
 
-/* Transactions need Kafka topics, and both import and mirroring enabled. */
-static int16_t validate(struct offset_sync *sync, const struct txn_offset_commit_request *request)
+/* Transactions need Kafka topics, and both import and mirroring enabled. Returns a hint for the
+ * operator if one of these is missing, or else NULL. */
+static const char *why_unsupported(const struct offset_sync *sync,
+                                   const struct txn_offset_commit_request *request)
 {
-    const struct config_gateway *config = &sync->server->config->gateway;
-    const char *why = config->imports && config->mirrors
-                          ? NULL
-                          : "a client commits offsets in a transaction: set "
-                            "gateway.offsets.import and gateway.offsets.mirror to true";
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct topic *topic = state_topic(offset_sync_state(sync), request->topics[i].name);
         if (topic != NULL && !topic->is_upstream) {
-            why =
-                "a client commits offsets of Roster's own topic in a transaction: commit them "
-                "without one";
+            return "a client commits offsets of Roster's own topic in a transaction: commit them "
+                   "without one";
         }
     }
+    const struct config_gateway *config = &sync->server->config->gateway;
+    if (!config->imports || !config->mirrors) {
+        return "a client commits offsets in a transaction: set "
+               "gateway.offsets.import and gateway.offsets.mirror to true";
+    }
+    return NULL;
+}
+
+static int16_t validate(struct offset_sync *sync, const struct txn_offset_commit_request *request)
+{
+    const char *why = why_unsupported(sync, request);
     if (why != NULL) {
         log_hint_write(&sync->hints, sync_tasks_now_ms(sync), "transaction_rejected",
                        request->transactional_id, why);
@@ -258,9 +307,12 @@ void txn_commit_begin(struct offset_sync *sync, struct request *req, offset_sync
         done(req, txn_offset_commit_error(req, error));
         return;
     }
-    struct sync_task *task = sync_task_new(sync, group_sync_hold(sync, request->group_id), run);
-    struct commit *commit = task->data = arena_alloc(&task->arena, sizeof *commit);
+
+    struct group_sync *group_sync = group_sync_hold(sync, request->group_id);
+    struct sync_task *task = sync_task_new(sync, group_sync, run);
+    struct commit *commit = arena_alloc(&task->arena, sizeof *commit);
     *commit = (struct commit){req, done};
+    task->data = commit;
     task->req.principal = principal_hold(req->principal);
     task->req.client_id = req->client_id;
     task->req.client_host = req->client_host;

@@ -10,17 +10,20 @@ static bool is_in_scope(const void *ctx, const struct group *group, const struct
 {
     const enum txn_outcome_scope *scope = ctx;
     (void)group;
-    return offset_row_authority(row) == AUTHORITY_PENDING ||
-           (offset_row_authority(row) == AUTHORITY_KAFKA && *scope == TXN_OUTCOME_ALL);
+    if (offset_row_authority(row) == AUTHORITY_KAFKA) {
+        return *scope == TXN_OUTCOME_ALL;
+    }
+    return offset_row_authority(row) == AUTHORITY_PENDING;
 }
 
 static void add_if_changed(struct offset_batch *changes,
                            const struct kafka_group_offset *offset,
-                           bool is_stable)
+                           enum fetch_mode mode)
 {
     /* An abort changes no offset, but the row still needs a record to stop being pending. */
-    if ((is_stable && offset_row_authority(offset->row) == AUTHORITY_PENDING) ||
-        (offset->item.value.offset >= 0 && !kafka_group_offset_matches(offset))) {
+    bool has_ended = mode == FETCH_STABLE && offset_row_authority(offset->row) == AUTHORITY_PENDING;
+    bool has_new_offset = offset->item.value.offset >= 0 && !kafka_group_offset_matches(offset);
+    if (has_ended || has_new_offset) {
         offset_batch_add(changes, offset->item);
     }
 }
@@ -28,46 +31,78 @@ static void add_if_changed(struct offset_batch *changes,
 static bool write_changes(struct sync_task *task,
                           struct offset_batch *changes,
                           int64_t index,
-                          bool is_stable)
+                          enum fetch_mode mode)
 {
     offset_batch_sort(changes);
     struct offset_sync_request request = {.group_id = task->group_sync->name,
                                           .index = index,
-                                          .is_stable = is_stable,
+                                          .is_stable = mode == FETCH_STABLE,
                                           .topics = changes->topics,
                                           .topics_count = changes->topics_count};
-    bool ok =
-        changes->count == 0 ||
-        sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_OUTCOME, &request).error_code == KAFKA_NONE;
+    int16_t error = KAFKA_NONE;
+    if (changes->count > 0) {
+        error = sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_OUTCOME, &request).error_code;
+    }
     offset_batch_clear(changes);
-    return ok;
+    return error == KAFKA_NONE;
 }
 
 /* On return, [requested] holds the partitions with an open transaction. */
 static bool resolve_batch(struct sync_task *task,
                           struct offset_batch *requested,
                           int64_t index,
-                          bool is_stable)
+                          enum fetch_mode mode)
 {
     struct kafka_group_offsets offsets;
     struct offset_batch changes;
     offset_batch_init(&changes);
     offset_batch_sort(requested);
-    bool ok = kafka_group_fetch_ledger(task, requested, is_stable, &offsets);
+    bool ok = kafka_group_fetch_ledger(task, requested, mode, &offsets);
     offset_batch_clear(requested);
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        if (offset.row != NULL && offset.error == KAFKA_NONE) {
-            add_if_changed(&changes, &offset, is_stable);
-        } else if (offset.row != NULL && offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT &&
+
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
+        if (offset.row == NULL) {
+            continue;
+        }
+        if (offset.error == KAFKA_NONE) {
+            add_if_changed(&changes, &offset, mode);
+        } else if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT &&
                    !offset_batch_is_full(requested)) {
             offset_batch_add(requested, offset.item);
         }
-        ok = !offset_batch_is_full(&changes) || write_changes(task, &changes, index, is_stable);
+        if (offset_batch_is_full(&changes)) {
+            ok = write_changes(task, &changes, index, mode);
+        }
+        if (!ok) {
+            break;
+        }
     }
-    ok = ok && write_changes(task, &changes, index, is_stable);
+    if (ok) {
+        ok = write_changes(task, &changes, index, mode);
+    }
+
     kafka_group_offsets_close(&offsets);
     offset_batch_close(&changes);
+    return ok;
+}
+
+/* Resolves and empties the batch. Sets [is_open] if a transaction has not ended yet. */
+static bool resolve_rows(struct sync_task *task,
+                         struct offset_batch *requested,
+                         int64_t index,
+                         bool *is_open)
+{
+    if (!resolve_batch(task, requested, index, FETCH_STABLE)) {
+        return false;
+    }
+    if (requested->count == 0) {
+        return true;
+    }
+    /* A stable fetch returns no offset while a transaction is open, and a busy producer nearly
+     * always has one. A plain fetch gets the last committed offset; the rows stay pending. */
+    *is_open = true;
+    bool ok = resolve_batch(task, requested, index, FETCH_PLAIN);
+    offset_batch_clear(requested);
     return ok;
 }
 
@@ -80,23 +115,22 @@ bool txn_outcome_resolve(struct sync_task *task, enum txn_outcome_scope scope)
     bool is_open = false;
     struct offset_batch requested;
     offset_batch_init(&requested);
-    for (struct offset_batch_cursor cursor = {.filter = is_in_scope, .ctx = &scope};
-         ok && !cursor.has_ended && sync_task_owned_group(task) != NULL;) {
-        offset_batch_fill(&requested, task, &cursor);
-        if (requested.count == 0 || (!cursor.has_ended && !offset_batch_is_full(&requested))) {
-            ok = cursor.has_ended || sync_task_sleep(task, 1);
-            continue;
+    struct offset_batch_cursor cursor = {.filter = is_in_scope, .ctx = &scope};
+    while (ok && !cursor.has_ended) {
+        if (sync_task_owned_group(task) == NULL) {
+            break;
         }
-        ok = resolve_batch(task, &requested, index, true);
-        /* A stable fetch returns no offset while a transaction is open, and a busy producer nearly
-         * always has one. A plain fetch gets the last committed offset; the rows stay pending. */
-        if (ok && requested.count > 0) {
-            is_open = true;
-            ok = resolve_batch(task, &requested, index, false);
-            offset_batch_clear(&requested);
+        offset_batch_fill(&requested, task, &cursor);
+        bool is_complete = cursor.has_ended || offset_batch_is_full(&requested);
+        if (!is_complete) {
+            ok = sync_task_yield(task);
+        } else if (requested.count > 0) {
+            ok = resolve_rows(task, &requested, index, &is_open);
         }
     }
     offset_batch_close(&requested);
+
+    /* Kafka does not announce the end of a transaction, so the next round asks again. */
     if (is_open || !ok) {
         group_sync_queue(task->sync, task->group_sync, GROUP_SYNC_RESOLVE);
     }
