@@ -132,9 +132,10 @@ static void dial(struct broker_conn *conn)
     ensure(uv_poll_init(conn->conns->loop, conn->poll, conn->socket) == 0);
     conn->poll->data = conn;
     setsockopt(conn->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    if (connect(conn->socket, &address->any,
-                family == AF_INET ? sizeof address->v4 : sizeof address->v6) != 0 &&
-        errno != EINPROGRESS) {
+
+    socklen_t size = family == AF_INET ? sizeof address->v4 : sizeof address->v6;
+    int result = connect(conn->socket, &address->any, size);
+    if (result != 0 && errno != EINPROGRESS) {
         skip_address(conn, errno);
         return;
     }
@@ -155,7 +156,9 @@ static void end_connecting(struct broker_conn *conn)
     struct broker_conns *conns = conn->conns;
     union dns_lookup_address peer;
     int error = 0;
-    if (getpeername(conn->socket, &peer.any, &(socklen_t){sizeof peer}) != 0) {
+    bool is_connected = getpeername(conn->socket, &peer.any, &(socklen_t){sizeof peer}) == 0;
+    if (!is_connected) {
+        /* Without an error or a timeout, the attempt is still in progress. */
         getsockopt(conn->socket, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
         if (error != 0 || conn->has_timed_out) {
             skip_address(conn, error != 0 ? error : ETIMEDOUT);
@@ -173,18 +176,26 @@ static void end_connecting(struct broker_conn *conn)
 
 /* ---- Serving ---- */
 
+static void fail_with_timeout(struct broker_conn *conn)
+{
+    if (conn->has_connected) {
+        broker_conn_fail(conn, UPSTREAM_ERROR_TIMEOUT, "the request timed out");
+    } else {
+        broker_conn_fail(conn, UPSTREAM_ERROR_CONNECT, "the TLS handshake timed out");
+    }
+}
+
 static void do_io(struct broker_conn *conn)
 {
     bool has_read = broker_conn_io_step(conn);
-    if (conn->phase != BROKER_CONN_HANDSHAKING && conn->phase != BROKER_CONN_OPEN) {
+    if (!broker_conn_can_do_io(conn)) {
         return;
     }
+    /* The response may be in the socket already, so a timeout counts only once that is drained. */
     if (conn->has_timed_out && has_read) {
         schedule(conn);
     } else if (conn->has_timed_out) {
-        broker_conn_fail(
-            conn, conn->has_connected ? UPSTREAM_ERROR_TIMEOUT : UPSTREAM_ERROR_CONNECT,
-            conn->has_connected ? "the request timed out" : "the TLS handshake timed out");
+        fail_with_timeout(conn);
         return;
     }
     watch(conn, broker_conn_io_events(conn));
@@ -202,7 +213,8 @@ static void serve(struct broker_conn *conn)
     } else if (conn->phase == BROKER_CONN_CONNECTING) {
         end_connecting(conn);
     }
-    if (conn->phase == BROKER_CONN_HANDSHAKING || conn->phase == BROKER_CONN_OPEN) {
+    /* If failed() has freed the connection, its memory remains until libuv has closed the timer. */
+    if (broker_conn_can_do_io(conn)) {
         do_io(conn);
     }
 }
@@ -246,7 +258,10 @@ void broker_conn_send_frame(struct broker_conn *conn,
     if (response.bytes_max > 0) {
         conn->in_flight++;
     }
-    conn->unsent = conn->unsent != NULL ? conn->unsent : request;
+    if (conn->unsent == NULL) {
+        conn->unsent = request;
+    }
+
     if (conn->phase == BROKER_CONN_OPEN) {
         if (request == TAILQ_FIRST(&conn->requests)) {
             time_first_request(conn);

@@ -14,6 +14,9 @@ _Static_assert((int)BROKER_CONN_CHUNK_BYTES <= (int)TLS_READ_BYTES, "TLS takes a
 /* Ignores write errors. The read side detects the failure after draining the broker's data. */
 static size_t put(struct broker_conn *conn, struct span bytes)
 {
+    if (bytes.len == 0) {
+        return 0;
+    }
     ssize_t n = send(conn->socket, bytes.data, bytes.len, MSG_NOSIGNAL);
     return n < 0 ? 0 : (size_t)n;
 }
@@ -31,7 +34,11 @@ static struct span next_chunk(const struct broker_conn *conn)
 static void count_sent(struct broker_conn *conn, size_t len)
 {
     struct broker_conn_request *request = conn->unsent;
-    if (len == 0 || (request->sent += len) < request->frame.len) {
+    if (len == 0) {
+        return;
+    }
+    request->sent += len;
+    if (request->sent < request->frame.len) {
         return;
     }
     conn->unsent = TAILQ_NEXT(request, entry);
@@ -41,22 +48,34 @@ static void count_sent(struct broker_conn *conn, size_t len)
     }
 }
 
-static void write_chunk(struct broker_conn *conn)
+static void write_tls_chunk(struct broker_conn *conn)
 {
+    /* Nothing more is encrypted until the socket has taken the previous chunk. */
     struct buf *cipher = &conn->cipher;
-    struct span chunk = cipher->len > 0 ? SPAN_EMPTY : next_chunk(conn);
-    if (conn->tls == NULL) {
-        count_sent(conn, chunk.len == 0 ? 0 : put(conn, chunk));
-        return;
+    struct span chunk = SPAN_EMPTY;
+    if (cipher->len == 0) {
+        chunk = next_chunk(conn);
     }
     tls_session_write(conn->tls, chunk, cipher);
     count_sent(conn, chunk.len);
-    size_t taken = cipher->len == 0 ? 0 : put(conn, buf_span(cipher));
+
+    size_t taken = put(conn, buf_span(cipher));
     if (taken == cipher->len) {
         buf_close(cipher);
     } else {
-        memmove(cipher->data, cipher->data + taken, cipher->len -= taken);
+        cipher->len -= taken;
+        memmove(cipher->data, cipher->data + taken, cipher->len);
     }
+}
+
+static void write_chunk(struct broker_conn *conn)
+{
+    if (conn->tls != NULL) {
+        write_tls_chunk(conn);
+        return;
+    }
+    size_t taken = put(conn, next_chunk(conn));
+    count_sent(conn, taken);
 }
 
 /* ---- Input ---- */
@@ -85,7 +104,6 @@ static void deliver(struct broker_conn *conn)
     lazy_free_buf(conns->loop, &frame);
 }
 
-/* An empty frame is valid: it ends a login after SaslHandshake v0. */
 static void on_plaintext(struct broker_conn *conn, struct span bytes)
 {
     while (conn->phase == BROKER_CONN_OPEN && bytes.len > 0) {
@@ -94,15 +112,19 @@ static void on_plaintext(struct broker_conn *conn, struct span bytes)
             broker_conn_fail(conn, UPSTREAM_ERROR_PROTOCOL, "unsolicited data from the broker");
             return;
         }
+
+        /* Take only what this response lacks: first its length prefix, and then its content. */
         struct frame frame;
         frame_parse(buf_span(&conn->response), first->response.bytes_max, &frame);
         size_t len = min(frame.missing, bytes.len);
         buf_append(&conn->response, bytes.data, len);
         bytes = span_of(bytes.data + len, bytes.len - len);
+
         enum frame_status status =
             frame_parse(buf_span(&conn->response), first->response.bytes_max, &frame);
-        if (status == FRAME_COMPLETE ||
-            span_equal(buf_span(&conn->response), SPAN_LITERAL("\0\0\0\0"))) {
+        /* An empty frame is valid: it ends a login after SaslHandshake v0. */
+        bool is_empty = span_equal(buf_span(&conn->response), SPAN_LITERAL("\0\0\0\0"));
+        if (status == FRAME_COMPLETE || is_empty) {
             deliver(conn);
         } else if (status == FRAME_INVALID) {
             reject_response(conn, first->response.bytes_max);
@@ -122,7 +144,7 @@ static void on_ciphertext(struct broker_conn *conn, struct span bytes)
     }
     on_plaintext(conn, buf_span(&plain));
     buf_close(&plain);
-    if (conn->phase != BROKER_CONN_HANDSHAKING && conn->phase != BROKER_CONN_OPEN) {
+    if (!broker_conn_can_do_io(conn)) {
         return;
     }
     if (state == TLS_SHUT) {
@@ -139,18 +161,33 @@ static bool is_waiting_for_thread(const struct broker_conn *conn)
     return conn->tls != NULL && tls_session_is_busy(conn->tls);
 }
 
+static void on_disconnect(struct broker_conn *conn)
+{
+    if (conn->phase == BROKER_CONN_OPEN) {
+        broker_conn_fail(conn, UPSTREAM_ERROR_CLOSED, "");
+    } else if (conn->phase == BROKER_CONN_HANDSHAKING && !is_waiting_for_thread(conn)) {
+        broker_conn_fail(conn, UPSTREAM_ERROR_PROTOCOL,
+                         "the broker disconnected in the TLS handshake");
+    }
+}
+
 static bool read_chunk(struct broker_conn *conn)
 {
     uint8_t chunk[BROKER_CONN_CHUNK_BYTES];
     ssize_t n = recv(conn->socket, chunk, sizeof chunk, 0);
-    bool is_over = n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR);
+    bool is_over = n == 0;
+    if (n < 0) {
+        is_over = errno != EAGAIN && errno != EINTR;
+    }
+
     struct span bytes = span_of(chunk, n < 0 ? 0 : (size_t)n);
-    (conn->tls != NULL ? on_ciphertext : on_plaintext)(conn, bytes);
-    if (is_over && conn->phase == BROKER_CONN_OPEN) {
-        broker_conn_fail(conn, UPSTREAM_ERROR_CLOSED, "");
-    } else if (is_over && conn->phase == BROKER_CONN_HANDSHAKING && !is_waiting_for_thread(conn)) {
-        broker_conn_fail(conn, UPSTREAM_ERROR_PROTOCOL,
-                         "the broker disconnected in the TLS handshake");
+    if (conn->tls != NULL) {
+        on_ciphertext(conn, bytes);
+    } else {
+        on_plaintext(conn, bytes);
+    }
+    if (is_over) {
+        on_disconnect(conn);
     }
     return n > 0;
 }
@@ -169,7 +206,10 @@ int broker_conn_io_events(const struct broker_conn *conn)
     if (is_waiting_for_thread(conn)) {
         return 0;
     }
-    bool has_output = next_chunk(conn).len > 0 || conn->cipher.len > 0 ||
-                      (conn->tls != NULL && tls_session_has_output(conn->tls));
-    return UV_READABLE | (has_output ? UV_WRITABLE : 0);
+    bool has_unsent = next_chunk(conn).len > 0 || conn->cipher.len > 0;
+    bool has_tls_output = conn->tls != NULL && tls_session_has_output(conn->tls);
+    if (has_unsent || has_tls_output) {
+        return UV_READABLE | UV_WRITABLE;
+    }
+    return UV_READABLE;
 }

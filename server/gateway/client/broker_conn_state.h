@@ -51,6 +51,12 @@ struct broker_conn {
     struct buf response; /* a partial response */
 };
 
+/* Whether it has a connected socket to read and write. */
+static inline bool broker_conn_can_do_io(const struct broker_conn *conn)
+{
+    return conn->phase == BROKER_CONN_HANDSHAKING || conn->phase == BROKER_CONN_OPEN;
+}
+
 /* Closes the socket, and schedules the failed() callback. */
 void broker_conn_fail(struct broker_conn *conn, enum upstream_error error, const char *detail);
 /* Marks the connection as established. */

@@ -23,9 +23,9 @@ static void set_status(struct broker_pool *pool, bool is_reachable, enum upstrea
         pool->status.is_reachable = is_reachable;
         pool->status.since_ms = clock_ms(pool);
         if (pool->id >= 0) {
-            log_event(is_reachable ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "%s id=%d error=%s",
-                      is_reachable ? "broker_reachable" : "broker_unreachable", pool->id,
-                      upstream_error_name(error));
+            const char *event = is_reachable ? "broker_reachable" : "broker_unreachable";
+            log_event(is_reachable ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "%s id=%d error=%s", event,
+                      pool->id, upstream_error_name(error));
         }
     }
 }
@@ -58,53 +58,88 @@ static void close_slot(struct broker_pool_slot *slot, enum upstream_error error)
 
 static bool is_idle(const struct broker_pool_slot *slot)
 {
-    return slot->session != NULL && slot->waiter == NULL && broker_session_is_idle(slot->session);
+    bool is_unclaimed = slot->session != NULL && slot->waiter == NULL;
+    return is_unclaimed && broker_session_is_idle(slot->session);
 }
 
 /* A stuck session does not show whether the broker is slow or down. */
 static bool is_stuck(const struct broker_pool *pool, const struct broker_pool_slot *slot)
 {
     const struct broker_session *session = slot->session;
-    return session != NULL && session->is_ready && session->own.api == NULL &&
-           !broker_session_is_idle(session) &&
-           clock_ms(pool) - session->last_response_ms >= KAFKA_CLIENT_STUCK_MS;
+    if (session == NULL || !session->is_ready) {
+        return false;
+    }
+    bool is_probing = session->own.api != NULL;
+    if (is_probing || broker_session_is_idle(session)) {
+        return false;
+    }
+    return clock_ms(pool) - session->last_response_ms >= KAFKA_CLIENT_STUCK_MS;
 }
 
 bool broker_pool_is_unresponsive(const struct broker_pool *pool)
 {
-    bool has_idle = false;
     for (const struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
-        has_idle |= is_idle(slot);
+        if (is_idle(slot)) {
+            return false;
+        }
     }
-    return !has_idle && clock_ms(pool) - pool->last_response_ms >= KAFKA_CLIENT_STUCK_MS;
+    return clock_ms(pool) - pool->last_response_ms >= KAFKA_CLIENT_STUCK_MS;
+}
+
+/* Offers the slot's session, if it is idle, to the waiters in turn until one takes it. */
+static void grant_slot(struct broker_pool *pool, struct broker_pool_slot *slot)
+{
+    if (is_idle(slot) && clock_ms(pool) > slot->session->stale_ms) {
+        close_slot(slot, UPSTREAM_ERROR_NONE); /* its login is about to expire */
+    }
+    while (is_idle(slot) && !TAILQ_EMPTY(&pool->waiting)) {
+        struct pool_waiter *next = TAILQ_FIRST(&pool->waiting);
+        TAILQ_REMOVE(&pool->waiting, next, link);
+        slot->waiter = next;
+        if (!next->granted(next, slot->session)) {
+            broker_pool_release(next);
+        }
+    }
+}
+
+/* Whether some session is ready and not stuck. */
+static bool has_working_session(const struct broker_pool *pool)
+{
+    for (const struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
+        bool is_ready = slot->session != NULL && slot->session->is_ready;
+        if (is_ready && !is_stuck(pool, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Does nothing during a backoff, while another session is being opened, or if the pool is full. */
+static void try_open_session(struct broker_pool *pool)
+{
+    struct broker_pool_slot *vacant = NULL;
+    for (struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
+        if (slot->session != NULL && !slot->session->is_ready) {
+            return;
+        }
+        if (slot->session == NULL && vacant == NULL) {
+            vacant = slot;
+        }
+    }
+    if (vacant != NULL && clock_ms(pool) >= pool->next_try_ms) {
+        vacant->session = broker_session_new(pool->conns, &pool->at, &session_callbacks, pool);
+    }
 }
 
 /* Assigns idle sessions to waiters, and opens another session if needed. */
 static void dispatch_waiters(struct broker_pool *pool)
 {
-    struct broker_pool_slot *vacant = NULL;
-    int sessions = 0;
-    bool is_opening = false;
     for (struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
-        if (is_idle(slot) && clock_ms(pool) > slot->session->stale_ms) {
-            close_slot(slot, UPSTREAM_ERROR_NONE);
-        }
-        for (struct pool_waiter *next; is_idle(slot) && (next = TAILQ_FIRST(&pool->waiting));) {
-            TAILQ_REMOVE(&pool->waiting, next, link);
-            slot->waiter = next;
-            if (!next->granted(next, slot->session)) {
-                broker_pool_release(next);
-            }
-        }
-        vacant = vacant == NULL && slot->session == NULL ? slot : vacant;
-        if (slot->session != NULL && !is_stuck(pool, slot)) {
-            sessions++;
-        }
-        is_opening |= slot->session != NULL && !slot->session->is_ready;
+        grant_slot(pool, slot);
     }
-    bool is_needed = !TAILQ_EMPTY(&pool->waiting) || (sessions == 0 && pool->keeps_alive);
-    if (is_needed && vacant != NULL && !is_opening && clock_ms(pool) >= pool->next_try_ms) {
-        vacant->session = broker_session_new(pool->conns, &pool->at, &session_callbacks, pool);
+    bool lacks_keep_alive = pool->keeps_alive && !has_working_session(pool);
+    if (!TAILQ_EMPTY(&pool->waiting) || lacks_keep_alive) {
+        try_open_session(pool);
     }
 }
 
@@ -169,21 +204,31 @@ static void back_off(struct broker_pool *pool)
     pool->next_try_ms = clock_ms(pool) + pool->backoff_ms;
 }
 
+static void close_idle_slots(struct broker_pool *pool, enum upstream_error error)
+{
+    for (struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
+        if (is_idle(slot)) {
+            close_slot(slot, error);
+        }
+    }
+}
+
 /* Brokers close connections for many reasons, so only a failed new session or a timeout changes the
  * broker's status. */
 static void on_failed(struct broker_session *session, enum upstream_error error)
 {
     struct broker_pool *pool = session->ctx;
     bool is_reachable = session->has_versions && error != UPSTREAM_ERROR_TIMEOUT;
-    bool is_conclusive = !session->is_ready || error == UPSTREAM_ERROR_TIMEOUT;
-    close_slot(slot_of(session), error);
+    bool was_opening = !session->is_ready;
+    close_slot(slot_of(session), error); /* frees the session */
     back_off(pool);
-    for (struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
-        if (error == UPSTREAM_ERROR_TIMEOUT && is_idle(slot)) {
-            close_slot(slot, error);
-        }
-        is_conclusive &= error == UPSTREAM_ERROR_TIMEOUT || slot->session == NULL ||
-                         !slot->session->is_ready || is_stuck(pool, slot);
+
+    bool is_conclusive;
+    if (error == UPSTREAM_ERROR_TIMEOUT) {
+        close_idle_slots(pool, error);
+        is_conclusive = true;
+    } else {
+        is_conclusive = was_opening && !has_working_session(pool);
     }
     if (is_conclusive) {
         set_status(pool, is_reachable, error);
@@ -202,24 +247,30 @@ struct broker_pool *broker_pool_new(struct broker_conns *conns,
 {
     struct broker_pool *pool = memory_alloc(sizeof *pool);
     *pool = (struct broker_pool){.conns = conns, .id = id, .at = *at, .status.is_reachable = true};
-    pool->last_response_ms = pool->status.since_ms = clock_ms(pool);
+    pool->last_response_ms = clock_ms(pool);
+    pool->status.since_ms = clock_ms(pool);
     TAILQ_INIT(&pool->waiting);
     return pool;
 }
 
 void broker_pool_maintain(struct broker_pool *pool, bool keeps_alive)
 {
-    bool needs_one = pool->keeps_alive = keeps_alive;
+    pool->keeps_alive = keeps_alive;
+    /* Quiet sessions are closed, except for one that is kept to check the broker's health. */
+    bool needs_one = keeps_alive;
     for (struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
         bool is_quiet = is_idle(slot) &&
                         clock_ms(pool) - slot->session->last_response_ms >= KAFKA_CLIENT_PROBE_MS;
-        if (is_quiet && needs_one && clock_ms(pool) <= slot->session->stale_ms) {
+        bool can_probe = is_quiet && clock_ms(pool) <= slot->session->stale_ms;
+        if (can_probe && needs_one) {
             pool->backoff_ms = 0;
             broker_session_probe(slot->session);
         } else if (is_quiet) {
             close_slot(slot, UPSTREAM_ERROR_NONE);
         }
-        needs_one &= slot->session == NULL || is_stuck(pool, slot);
+        if (slot->session != NULL && !is_stuck(pool, slot)) {
+            needs_one = false;
+        }
     }
     dispatch_waiters(pool);
 }

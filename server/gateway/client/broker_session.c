@@ -29,6 +29,7 @@ static void fail(struct broker_session *session,
     session->callbacks->failed(session, error);
 }
 
+/* Sends a request of the handshake or a health check. The session itself handles the response. */
 static void send_own(struct broker_session *session,
                      enum api_key key,
                      int16_t version,
@@ -36,7 +37,8 @@ static void send_own(struct broker_session *session,
 {
     const struct config *config = session->conns->config;
     struct buf frame = BUF_EMPTY;
-    session->own = (struct request_codec){api_find((int)key), version, ++session->last_id};
+    session->last_id++;
+    session->own = (struct request_codec){api_find((int)key), version, session->last_id};
     request_codec_write(&session->own, request, &frame, NULL);
     int64_t ms = key == API_ApiVersions ? config->gateway_connect_ms : config->gateway_request_ms;
     broker_conn_send_frame(session->conn, &frame,
@@ -114,6 +116,7 @@ static void on_versions(struct broker_session *session,
                         const struct api_versions_response *response)
 {
     const struct config *config = session->conns->config;
+    /* Roster recognizes a gateway by its software name, and responds with this error. */
     if (response->error_code == KAFKA_POLICY_VIOLATION) {
         fail(session, UPSTREAM_ERROR_ROSTER, "this is a Roster node, not a Kafka broker",
              SPAN_EMPTY);
@@ -129,7 +132,9 @@ static void on_versions(struct broker_session *session,
             session->versions.of[api->row].max = row->max_version;
         }
     }
-    if (session->is_ready || !config->listener[CONFIG_LISTENER_KAFKA].has_sasl) {
+
+    bool was_health_check = session->is_ready;
+    if (was_health_check || !config->listener[CONFIG_LISTENER_KAFKA].has_sasl) {
         become_ready(session);
         return;
     }

@@ -35,6 +35,7 @@ static void resolve(struct thread_pool_job *job)
     struct addrinfo *found = NULL;
     int error =
         getaddrinfo(name->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
+    /* After a success, the text is used only if no address is of IPv4 or IPv6. */
     *result = (struct dns_lookup){.failure = gai_strerror(error != 0 ? error : EAI_FAMILY)};
     if (error != 0) {
         return;
@@ -55,8 +56,11 @@ static void copy_result(struct dns_lookup *lookup, const struct dns_lookup *resu
     for (int i = 0; i < result->count; i++) {
         union dns_lookup_address *address = &lookup->address[i];
         *address = result->address[i];
-        *(address->any.sa_family == AF_INET ? &address->v4.sin_port : &address->v6.sin6_port) =
-            htons(lookup->port);
+        if (address->any.sa_family == AF_INET) {
+            address->v4.sin_port = htons(lookup->port);
+        } else {
+            address->v6.sin6_port = htons(lookup->port);
+        }
     }
 }
 
@@ -81,8 +85,8 @@ static struct dns_lookup_name *find(struct dns_resolver *resolver, const char *h
     for (struct dns_lookup_name *name = LIST_FIRST(&resolver->names), *next; name != NULL;
          name = next) {
         next = LIST_NEXT(name, link);
-        if (!name->is_resolving && !name->is_notifying &&
-            now_ms - name->resolved_ms >= DNS_LOOKUP_TTL_MS) {
+        bool is_in_use = name->is_resolving || name->is_notifying;
+        if (!is_in_use && now_ms - name->resolved_ms >= DNS_LOOKUP_TTL_MS) {
             LIST_REMOVE(name, link);
             free(name);
         } else if (strcmp(name->host, host) == 0) {
@@ -106,14 +110,21 @@ static struct dns_lookup_name *start_query(struct dns_resolver *resolver, const 
     return name;
 }
 
+static bool parse_ip_address(const struct endpoint *at, union dns_lookup_address *address)
+{
+    if (uv_ip4_addr(at->host, at->port, &address->v4) == 0) {
+        return true;
+    }
+    return uv_ip6_addr(at->host, at->port, &address->v6) == 0;
+}
+
 bool dns_lookup_begin(struct dns_lookup *lookup,
                       struct dns_resolver *resolver,
                       const struct endpoint *at,
                       void (*done)(struct dns_lookup *lookup))
 {
     *lookup = (struct dns_lookup){.done = done, .port = at->port};
-    if (uv_ip4_addr(at->host, at->port, &lookup->address[0].v4) == 0 ||
-        uv_ip6_addr(at->host, at->port, &lookup->address[0].v6) == 0) {
+    if (parse_ip_address(at, &lookup->address[0])) {
         lookup->count = 1;
         return true;
     }
@@ -122,7 +133,10 @@ bool dns_lookup_begin(struct dns_lookup *lookup,
         copy_result(lookup, &name->result);
         return true;
     }
-    lookup->name = name != NULL ? name : start_query(resolver, at->host);
+    if (name == NULL) {
+        name = start_query(resolver, at->host);
+    }
+    lookup->name = name;
     TAILQ_INSERT_TAIL(&lookup->name->waiting, lookup, in_name);
     return false;
 }
@@ -157,7 +171,11 @@ static void close_if_idle(uv_timer_t *timer)
     for (struct dns_lookup_name *name = LIST_FIRST(&resolver->names), *next; name != NULL;
          name = next) {
         next = LIST_NEXT(name, link);
-        if (!name->is_resolving || thread_pool_cancel(&resolver->threads, &name->job)) {
+        bool is_in_use = name->is_resolving;
+        if (is_in_use) {
+            is_in_use = !thread_pool_cancel(&resolver->threads, &name->job);
+        }
+        if (!is_in_use) {
             LIST_REMOVE(name, link);
             free(name);
         }

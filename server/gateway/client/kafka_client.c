@@ -24,15 +24,17 @@ static void insert(struct kafka_client_pools *list, size_t slot, struct broker_p
 {
     list->at = memory_resize(list->at, (list->count + 1) * sizeof(struct broker_pool *));
     memmove(&list->at[slot + 1], &list->at[slot],
-            (list->count++ - slot) * sizeof(struct broker_pool *));
+            (list->count - slot) * sizeof(struct broker_pool *));
     list->at[slot] = pool;
+    list->count++;
 }
 
 struct broker_pool *kafka_client_find(const struct kafka_client *kafka, int32_t id)
 {
     const struct kafka_client_pools *list = &kafka->brokers;
     size_t slot = slot_of(list, id);
-    return slot < list->count && list->at[slot]->id == id ? list->at[slot] : NULL;
+    bool is_found = slot < list->count && list->at[slot]->id == id;
+    return is_found ? list->at[slot] : NULL;
 }
 
 struct broker_pool *kafka_client_find_or_add(struct kafka_client *kafka,
@@ -93,15 +95,29 @@ struct kafka_client_status kafka_client_status(const struct kafka_client *kafka,
 
 /* ---- Broker selection ---- */
 
-/* The higher, the better. A broker that rejects the gateway's login may still serve clients. */
-static int rank_of(const struct broker_pool *pool)
+/* From worst to best. */
+enum rank {
+    RANK_UNREACHABLE,
+    RANK_FAILING,     /* a broker that rejects the gateway's login may still serve clients */
+    RANK_UNCONFIRMED, /* no failure, but no recent response either */
+    RANK_HEALTHY_BOOTSTRAP,
+    RANK_HEALTHY_BROKER,
+};
+
+static enum rank rank_of(const struct broker_pool *pool)
 {
-    if (pool->has_responded && pool->keeps_alive && !broker_pool_is_unresponsive(pool)) {
-        return pool->id >= 0 ? 4 : 3;
+    /* Only a pool that is kept alive has health checks. */
+    bool is_confirmed = pool->has_responded && pool->keeps_alive;
+    if (is_confirmed && !broker_pool_is_unresponsive(pool)) {
+        return pool->id >= 0 ? RANK_HEALTHY_BROKER : RANK_HEALTHY_BOOTSTRAP;
     }
-    return pool->status.error == UPSTREAM_ERROR_NONE ? 2 : pool->status.is_reachable ? 1 : 0;
+    if (pool->status.error == UPSTREAM_ERROR_NONE) {
+        return RANK_UNCONFIRMED;
+    }
+    return pool->status.is_reachable ? RANK_FAILING : RANK_UNREACHABLE;
 }
 
+/* Counts the brokers and then the bootstrap servers, and wraps around. */
 static struct broker_pool *nth(const struct kafka_client *kafka, size_t n)
 {
     n %= kafka->brokers.count + kafka->bootstrap.count;
@@ -111,6 +127,7 @@ static struct broker_pool *nth(const struct kafka_client *kafka, size_t n)
 
 struct broker_pool *kafka_client_any(struct kafka_client *kafka)
 {
+    /* The search begins after the last pick, so that pools of equal rank take turns. */
     size_t best = kafka->picks + 1;
     for (size_t i = 2; i <= kafka->brokers.count + kafka->bootstrap.count; i++) {
         if (rank_of(nth(kafka, kafka->picks + i)) > rank_of(nth(kafka, best))) {
@@ -146,7 +163,9 @@ static void maintain(uv_timer_t *timer)
     bool has_broker = false;
     for (size_t i = 0; i < kafka->brokers.count; i++) {
         broker_pool_maintain(kafka->brokers.at[i], true);
-        has_broker |= kafka->brokers.at[i]->has_responded;
+        if (kafka->brokers.at[i]->has_responded) {
+            has_broker = true;
+        }
     }
     for (size_t i = 0; i < kafka->bootstrap.count; i++) {
         broker_pool_maintain(kafka->bootstrap.at[i], !has_broker);
@@ -162,7 +181,8 @@ struct kafka_client *kafka_client_new(struct server *server)
     broker_conn_init_all(&kafka->conns, &server->loop,
                          &server->tls.listener[CONFIG_LISTENER_KAFKA]);
     for (size_t i = 0; i < config->servers_count; i++) {
-        insert(&kafka->bootstrap, i, broker_pool_new(&kafka->conns, -1, &config->servers[i]));
+        struct broker_pool *pool = broker_pool_new(&kafka->conns, -1, &config->servers[i]);
+        insert(&kafka->bootstrap, i, pool);
     }
     ensure(uv_timer_init(&server->loop, &kafka->timer) == 0);
     kafka->timer.data = kafka;

@@ -5,14 +5,20 @@
 
 static void classify(struct response_errors *errors, int16_t error)
 {
-    if (error == KAFKA_NOT_COORDINATOR || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
-        error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
-        errors->not_coordinator = error;
-    } else if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
-               error == KAFKA_GROUP_AUTHORIZATION_FAILED ||
-               error == KAFKA_CLUSTER_AUTHORIZATION_FAILED ||
-               error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED) {
-        errors->denied = error;
+    switch (error) {
+        case KAFKA_NOT_COORDINATOR:
+        case KAFKA_COORDINATOR_NOT_AVAILABLE:
+        case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+            errors->not_coordinator = error;
+            break;
+        case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        case KAFKA_GROUP_AUTHORIZATION_FAILED:
+        case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+        case KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
+            errors->denied = error;
+            break;
+        default:
+            break;
     }
 }
 
@@ -23,15 +29,15 @@ void response_errors_collect(struct response_errors *errors,
 {
     const uint8_t *in = response;
     yield_steps(yield, 1);
-    for (const struct kafka_field *f = schema->fields; f < schema->fields + schema->field_count;
-         f++) {
-        if (f->kind == KIND_i16 && strcmp(f->name, "error_code") == 0) {
-            classify(errors, (int16_t)value_load(KIND_i16, in + f->offset));
+    for (const struct kafka_field *field = schema->fields;
+         field < schema->fields + schema->field_count; field++) {
+        if (field->kind == KIND_i16 && strcmp(field->name, "error_code") == 0) {
+            classify(errors, (int16_t)value_load(KIND_i16, in + field->offset));
         }
-        for (int32_t i = 0; f->kind == KIND_array && i < value_get_count(f, in); i++) {
-            const struct kafka_schema *element = f->element();
+        for (int32_t i = 0; field->kind == KIND_array && i < value_get_count(field, in); i++) {
+            const struct kafka_schema *element = field->element();
             response_errors_collect(errors, element,
-                                    value_pointer(f, in) + (size_t)i * element->size, yield);
+                                    value_pointer(field, in) + (size_t)i * element->size, yield);
         }
     }
 }

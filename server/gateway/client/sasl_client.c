@@ -58,22 +58,25 @@ static enum sasl_client_state read_token(struct sasl_client *sasl)
     while (secret->len > 0 && memchr("\r\n", secret->data[secret->len - 1], 2) != NULL) {
         secret->len--;
     }
-    return secret->len > 0 ? SASL_CLIENT_CONTINUE
-                           : fail(sasl, "gateway.sasl.token.file is empty", SPAN_EMPTY);
+    if (secret->len == 0) {
+        return fail(sasl, "gateway.sasl.token.file is empty", SPAN_EMPTY);
+    }
+    return SASL_CLIENT_CONTINUE;
 }
 
 /* ---- Steps ---- */
 
 static enum sasl_client_state begin(struct sasl_client *sasl)
 {
-    if (sasl->mechanism == CONFIG_OAUTHBEARER && read_token(sasl) == SASL_CLIENT_FAILED) {
-        return SASL_CLIENT_FAILED;
-    }
     if (sasl->mechanism == CONFIG_PLAIN) {
+        /* An empty authorization id, the name and the password, separated by NULs. */
         buf_put_u8(&sasl->text, 0);
         buf_append(&sasl->text, sasl->name, strlen(sasl->name) + 1);
         append(&sasl->text, buf_span(&sasl->secret));
     } else if (sasl->mechanism == CONFIG_OAUTHBEARER) {
+        if (read_token(sasl) == SASL_CLIENT_FAILED) {
+            return SASL_CLIENT_FAILED;
+        }
         append(&sasl->text, SPAN_LITERAL("n,,\001auth=Bearer "));
         append(&sasl->text, buf_span(&sasl->secret));
         append(&sasl->text, SPAN_LITERAL("\001\001"));
@@ -87,23 +90,34 @@ static enum sasl_client_state resume(struct sasl_client *sasl)
 {
     struct span challenge = buf_span(&sasl->challenge);
     if (sasl->mechanism == CONFIG_PLAIN || sasl->mechanism == CONFIG_OAUTHBEARER) {
-        return challenge.len == 0 ? SASL_CLIENT_DONE : fail(sasl, "rejected by Kafka: ", challenge);
+        /* These have a single message. A broker that accepts it sends nothing back. */
+        if (challenge.len > 0) {
+            return fail(sasl, "rejected by Kafka: ", challenge);
+        }
+        return SASL_CLIENT_DONE;
     }
+
     if (sasl->steps == 1) {
-        return scram_client_final(&sasl->scram, challenge, buf_span(&sasl->secret), &sasl->text)
-                   ? SASL_CLIENT_CONTINUE
-                   : fail(sasl, "the broker's SCRAM challenge is invalid", SPAN_EMPTY);
+        if (!scram_client_final(&sasl->scram, challenge, buf_span(&sasl->secret), &sasl->text)) {
+            return fail(sasl, "the broker's SCRAM challenge is invalid", SPAN_EMPTY);
+        }
+        return SASL_CLIENT_CONTINUE;
     }
-    return scram_client_verify(&sasl->scram, challenge)
-               ? SASL_CLIENT_DONE
-               : fail(sasl, "the broker's SCRAM signature is invalid", SPAN_EMPTY);
+    if (!scram_client_verify(&sasl->scram, challenge)) {
+        return fail(sasl, "the broker's SCRAM signature is invalid", SPAN_EMPTY);
+    }
+    return SASL_CLIENT_DONE;
 }
 
 static void run(struct thread_pool_job *job)
 {
     struct sasl_client *sasl = (struct sasl_client *)job;
     sasl->text.len = 0;
-    sasl->state = sasl->steps == 0 ? begin(sasl) : resume(sasl);
+    if (sasl->steps == 0) {
+        sasl->state = begin(sasl);
+    } else {
+        sasl->state = resume(sasl);
+    }
     sasl->steps++;
 }
 
@@ -160,9 +174,12 @@ struct sasl_client *sasl_client_new(const struct config *config,
 void sasl_client_free(struct sasl_client *sasl)
 {
     sasl->stepped = NULL;
-    if (!sasl->is_busy || thread_pool_cancel(sasl->threads, &sasl->job)) {
-        destroy(sasl);
+    if (sasl->is_busy) {
+        if (!thread_pool_cancel(sasl->threads, &sasl->job)) {
+            return; /* a thread has the step; done() destroys the client */
+        }
     }
+    destroy(sasl);
 }
 
 void sasl_client_step(struct sasl_client *sasl, struct span challenge)

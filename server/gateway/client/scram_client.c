@@ -51,16 +51,46 @@ static bool read_rounds(struct span text, int32_t *rounds)
 
 static bool read_salt(struct span text, struct scram_keys *keys)
 {
+    if (!sasl_parse_prefix(&text, "s=")) {
+        return false;
+    }
     struct buf salt = BUF_EMPTY;
-    bool ok = sasl_parse_prefix(&text, "s=") && base64_read(&salt, text) && salt.len > 0 &&
-              salt.len <= sizeof keys->salt;
+    bool is_decoded = base64_read(&salt, text);
+    bool fits = salt.len > 0 && salt.len <= sizeof keys->salt;
+    bool ok = is_decoded && fits;
     if (ok) {
-        memcpy(keys->salt, salt.data, keys->salt_len = salt.len);
+        keys->salt_len = salt.len;
+        memcpy(keys->salt, salt.data, salt.len);
     }
     buf_close(&salt);
     return ok;
 }
 
+/* Parses the server-first message, "r=NONCE,s=SALT,i=ROUNDS". */
+static bool read_challenge(const struct scram_client *client,
+                           struct span rest,
+                           struct span *nonce,
+                           struct scram_keys *keys)
+{
+    *nonce = sasl_parse_field(&rest, ',');
+    if (!sasl_parse_prefix(nonce, "r=")) {
+        return false;
+    }
+    /* The server appends its nonce to the client's, which ties the challenge to this exchange. */
+    if (nonce->len <= client->nonce.len ||
+        memcmp(nonce->data, client->nonce.data, client->nonce.len) != 0) {
+        return false;
+    }
+    struct span salt = sasl_parse_field(&rest, ',');
+    if (!read_salt(salt, keys)) {
+        return false;
+    }
+    struct span rounds = sasl_parse_field(&rest, ',');
+    return read_rounds(rounds, &keys->rounds);
+}
+
+/* Appends the ClientProof to [message], and computes the ServerSignature to expect. Wipes [keys].
+ */
 static void sign(struct scram_client *client,
                  struct scram_keys *keys,
                  struct span password,
@@ -90,17 +120,17 @@ bool scram_client_final(struct scram_client *client,
                         struct buf *message)
 {
     struct scram_keys keys = {.mechanism = client->mechanism};
-    struct span rest = challenge;
-    struct span nonce = sasl_parse_field(&rest, ',');
-    if (!sasl_parse_prefix(&nonce, "r=") || nonce.len <= client->nonce.len ||
-        memcmp(nonce.data, client->nonce.data, client->nonce.len) != 0 ||
-        !read_salt(sasl_parse_field(&rest, ','), &keys) ||
-        !read_rounds(sasl_parse_field(&rest, ','), &keys.rounds)) {
+    struct span nonce;
+    if (!read_challenge(client, challenge, &nonce, &keys)) {
         return false;
     }
+
+    /* "biws" is the header of the first message, "n,,", in base64. */
     size_t start = message->len;
     append(message, SPAN_LITERAL("c=biws,r="));
     append(message, nonce);
+
+    /* Both sides sign all three messages, up to the proof. */
     buf_put_u8(&client->transcript, ',');
     append(&client->transcript, challenge);
     buf_put_u8(&client->transcript, ',');
@@ -111,6 +141,6 @@ bool scram_client_final(struct scram_client *client,
 
 bool scram_client_verify(const struct scram_client *client, struct span server_final)
 {
-    return client->signature.len > 0 &&
-           span_equal(sasl_parse_field(&server_final, ','), buf_span(&client->signature));
+    struct span signature = sasl_parse_field(&server_final, ',');
+    return client->signature.len > 0 && span_equal(signature, buf_span(&client->signature));
 }

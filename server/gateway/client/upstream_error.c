@@ -64,11 +64,13 @@ void upstream_error_log(struct log_hints *hints,
                         const char *detail)
 {
     char address[ENDPOINT_HOST_BYTES + 16];
-    snprintf(address, sizeof address, strchr(broker->host, ':') != NULL ? "[%s]:%u" : "%s:%u",
-             broker->host, broker->port);
+    bool is_ipv6 = strchr(broker->host, ':') != NULL;
+    snprintf(address, sizeof address, is_ipv6 ? "[%s]:%u" : "%s:%u", broker->host, broker->port);
+    if (!log_hint_is_due(hints, now_ms, upstream_error_name(error), span_from_cstr(address))) {
+        return;
+    }
     uint32_t left_out;
-    if (log_hint_is_due(hints, now_ms, upstream_error_name(error), span_from_cstr(address)) &&
-        log_rate_pass(&hints->rate, LINES_MAX, now_ms, &left_out)) {
+    if (log_rate_pass(&hints->rate, LINES_MAX, now_ms, &left_out)) {
         struct log_sentence where;
         struct log_sentence reason;
         log_event(LOG_LEVEL_WARN, "upstream_error kind=%s broker=%s reason=\"%s\" hint=\"%s\"",

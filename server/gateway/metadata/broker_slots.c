@@ -49,12 +49,16 @@ static void add_missed(struct broker_slots *next,
 {
     struct record_kafka_broker broker = old->brokers[at];
     struct absence absence = old->absences[at];
-    if (broker.is_listed && ++absence.misses >= METADATA_SYNC_MISSES) {
-        broker.is_listed = false;
-        absence.since_ms = now_ms;
+    if (broker.is_listed) {
+        absence.misses++;
+        if (absence.misses >= METADATA_SYNC_MISSES) {
+            broker.is_listed = false;
+            absence.since_ms = now_ms;
+        }
     }
-    if (broker.is_listed ||
-        (broker.slot >= 0 && now_ms - absence.since_ms < METADATA_SYNC_SLOT_KEPT_MS)) {
+    /* An unlisted broker is remembered only for its slot, whose port clients may have cached. */
+    bool keeps_slot = broker.slot >= 0 && now_ms - absence.since_ms < METADATA_SYNC_SLOT_KEPT_MS;
+    if (broker.is_listed || keeps_slot) {
         add(next, broker, absence);
     }
 }
@@ -63,10 +67,14 @@ static int compare_ids(const void *a, const void *b)
 {
     int32_t x = ((const struct metadata_response_broker *)a)->node_id;
     int32_t y = ((const struct metadata_response_broker *)b)->node_id;
-    return (x > y) - (x < y);
+    if (x == y) {
+        return 0;
+    }
+    return x < y ? -1 : 1;
 }
 
-/* A fenced broker keeps listing itself, so its own response does not reset its misses. */
+/* Fills [next] by walking through the old and the reported brokers together, in the order of their
+ * ids. */
 static void merge(struct broker_slots *next,
                   const struct broker_slots *old,
                   const struct metadata_response *list,
@@ -74,22 +82,35 @@ static void merge(struct broker_slots *next,
                   int64_t now_ms)
 {
     size_t bytes = (size_t)list->brokers_count * sizeof *list->brokers;
-    struct metadata_response_broker *reported =
-        memcpy(arena_alloc(&next->arena, bytes), list->brokers, bytes);
-    qsort(reported, (size_t)list->brokers_count, sizeof *reported, compare_ids);
+    struct metadata_response_broker *sorted = arena_alloc(&next->arena, bytes);
+    memcpy(sorted, list->brokers, bytes);
+    qsort(sorted, (size_t)list->brokers_count, sizeof *sorted, compare_ids);
+
     int32_t at = 0;
-    for (int32_t i = 0; i < list->brokers_count; i++, reported++) {
+    for (int32_t i = 0; i < list->brokers_count; i++) {
+        const struct metadata_response_broker *reported = &sorted[i];
         while (at < old->count && old->brokers[at].id < reported->node_id) {
             add_missed(next, old, at++, now_ms);
         }
-        struct record_kafka_broker broker = {reported->node_id, -1,  reported->host, reported->port,
-                                             reported->rack,    true};
+
+        struct record_kafka_broker broker = {
+            .id = reported->node_id,
+            .slot = -1,
+            .host = reported->host,
+            .port = reported->port,
+            .rack = reported->rack,
+            .is_listed = true,
+        };
         struct absence absence = {0};
         if (at < old->count && old->brokers[at].id == broker.id) {
+            /* A fenced broker keeps listing itself, so its own response does not reset its misses.
+             */
             bool is_self_report = broker.id == source_id && list->brokers_count > 1;
-            absence.misses =
-                is_self_report && old->brokers[at].is_listed ? old->absences[at].misses : 0;
-            broker.slot = old->brokers[at++].slot;
+            if (is_self_report && old->brokers[at].is_listed) {
+                absence.misses = old->absences[at].misses;
+            }
+            broker.slot = old->brokers[at].slot;
+            at++;
         }
         add(next, broker, absence);
     }
@@ -107,16 +128,20 @@ static int32_t reclaim_slot(struct broker_slots *slots,
     int64_t latest_ms = now_ms - rules->reclaim_ms;
     for (int32_t i = 0; i < slots->count; i++) {
         struct record_kafka_broker *broker = &slots->brokers[i];
-        if (!broker->is_listed && broker->slot >= 0 && broker->slot < rules->slots &&
-            slots->absences[i].since_ms <= latest_ms) {
+        bool has_usable_slot = broker->slot >= 0 && broker->slot < rules->slots;
+        if (broker->is_listed || !has_usable_slot) {
+            continue;
+        }
+        if (slots->absences[i].since_ms <= latest_ms) {
             oldest = broker;
             latest_ms = slots->absences[i].since_ms;
         }
     }
-    int32_t slot = oldest == NULL ? -1 : oldest->slot;
-    if (oldest != NULL) {
-        oldest->slot = -1;
+    if (oldest == NULL) {
+        return -1;
     }
+    int32_t slot = oldest->slot;
+    oldest->slot = -1;
     return slot;
 }
 
@@ -130,15 +155,22 @@ static void assign_slots(struct broker_slots *slots,
             is_taken[slots->brokers[i].slot] = true;
         }
     }
-    for (int32_t i = 0, slot = 0; i < slots->count; i++) {
+
+    int32_t slot = 0;
+    for (int32_t i = 0; i < slots->count; i++) {
         struct record_kafka_broker *broker = &slots->brokers[i];
-        if (broker->slot >= 0 || !broker->is_listed || broker->id >= rules->id_end) {
+        bool needs_slot = broker->is_listed && broker->slot < 0;
+        if (!needs_slot || broker->id >= rules->id_end) {
             continue;
         }
         while (slot < rules->slots && is_taken[slot]) {
             slot++;
         }
-        broker->slot = slot < rules->slots ? slot++ : reclaim_slot(slots, rules, now_ms);
+        if (slot < rules->slots) {
+            broker->slot = slot++;
+        } else {
+            broker->slot = reclaim_slot(slots, rules, now_ms);
+        }
         if (broker->slot < 0) {
             return;
         }
@@ -171,6 +203,8 @@ bool broker_slots_update(struct broker_slots *slots,
     if (slots->brokers == NULL && known != NULL) {
         begin(slots, known, now_ms);
     }
+
+    /* The new list is built apart, so that an invalid one changes nothing. */
     struct broker_slots next = {0};
     allocate(&next, slots->count + list->brokers_count);
     merge(&next, slots, list, source_id, now_ms);
@@ -178,18 +212,21 @@ bool broker_slots_update(struct broker_slots *slots,
     compact(&next);
     bool is_valid = kafka_cluster_is_valid(&(struct record_kafka_cluster){
         .cluster_id = list->cluster_id, .brokers = next.brokers, .brokers_count = next.count});
-    broker_slots_close(is_valid ? slots : &next);
-    if (is_valid) {
-        *slots = next;
+    if (!is_valid) {
+        broker_slots_close(&next);
+        return false;
     }
-    return is_valid;
+    broker_slots_close(slots);
+    *slots = next;
+    return true;
 }
 
 bool broker_slots_has_missing(const struct broker_slots *slots)
 {
-    bool any = false;
     for (int32_t i = 0; i < slots->count; i++) {
-        any = any || (slots->brokers[i].is_listed && slots->absences[i].misses > 0);
+        if (slots->brokers[i].is_listed && slots->absences[i].misses > 0) {
+            return true;
+        }
     }
-    return any;
+    return false;
 }

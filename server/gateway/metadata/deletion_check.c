@@ -47,7 +47,8 @@ const struct missing_topic *deletion_check_add(struct deletion_check *check,
     }
     missing->refresh = check->refresh;
     missing->is_recreated = is_recreated;
-    missing->is_due = check->is_any_due = true;
+    missing->is_due = true;
+    check->is_any_due = true;
     return missing;
 }
 
@@ -69,7 +70,8 @@ void deletion_check_end_refresh(struct deletion_check *check)
 void deletion_check_retry_all(struct deletion_check *check)
 {
     for (struct missing_topic *missing = check->first; missing != NULL; missing = missing->next) {
-        missing->is_due = check->is_any_due = true;
+        missing->is_due = true;
+        check->is_any_due = true;
     }
 }
 
@@ -87,34 +89,48 @@ void deletion_check_begin_probe(struct deletion_check *check,
     struct missing_topic *missing = check->first;
     for (; missing != NULL && request->topics_count < METADATA_SYNC_PROBE_MAX;
          missing = missing->next) {
-        const struct topic *topic =
-            missing->is_due ? state_topic_by_uuid(state, &missing->uuid) : NULL;
+        if (!missing->is_due) {
+            continue;
+        }
         missing->is_due = false;
-        if (topic != NULL) {
-            missing->is_probed = true;
-            missing->unknown_count = 0;
-            missing->last_broker = -1;
-            request->topics[request->topics_count++] =
-                by_id ? (struct metadata_request_topic){.topic_id = topic->uuid}
-                      : (struct metadata_request_topic){.name = arena_copy(arena, topic->name)};
+        const struct topic *topic = state_topic_by_uuid(state, &missing->uuid);
+        if (topic == NULL) {
+            continue; /* dropped meanwhile */
+        }
+
+        missing->is_probed = true;
+        missing->unknown_count = 0;
+        missing->last_broker = -1;
+        struct metadata_request_topic *requested = &request->topics[request->topics_count++];
+        if (by_id) {
+            requested->topic_id = topic->uuid;
+        } else {
+            requested->name = arena_copy(arena, topic->name);
         }
     }
-    check->is_any_due = missing != NULL;
+    check->is_any_due = missing != NULL; /* the request was full before the list ended */
     check->probe_ms = now_ms;
 }
 
 static bool matches_cluster(const struct state *state, const struct metadata_response *response)
 {
     const struct kafka_cluster *known = kafka_cluster_of(state);
-    bool fits = known != NULL && response->error_code == KAFKA_NONE &&
-                response->brokers_count > 0 &&
-                span_equal(known->record.cluster_id, response->cluster_id);
-    for (int32_t i = 0; fits && i < response->brokers_count; i++) {
+    if (known == NULL || response->error_code != KAFKA_NONE) {
+        return false;
+    }
+    if (response->brokers_count <= 0 ||
+        !span_equal(known->record.cluster_id, response->cluster_id)) {
+        return false;
+    }
+    /* A broker that Roster does not list was not probed, and may still know the topic. */
+    for (int32_t i = 0; i < response->brokers_count; i++) {
         const struct record_kafka_broker *broker =
             kafka_cluster_broker(known, response->brokers[i].node_id);
-        fits = broker != NULL && broker->is_listed;
+        if (broker == NULL || !broker->is_listed) {
+            return false;
+        }
     }
-    return fits;
+    return true;
 }
 
 /* The response identifies the topic as the request did: by id or by name. */
@@ -123,17 +139,25 @@ static struct missing_topic *missing_of(const struct deletion_check *check,
                                         const struct metadata_response_topic *reported)
 {
     struct missing_topic *missing = find(check, &reported->topic_id);
-    const struct topic *topic = missing == NULL ? state_topic(state, reported->name) : NULL;
-    return topic == NULL ? missing : find(check, &topic->uuid);
+    if (missing != NULL) {
+        return missing;
+    }
+    const struct topic *topic = state_topic(state, reported->name);
+    if (topic == NULL) {
+        return NULL;
+    }
+    return find(check, &topic->uuid);
 }
 
 static bool reports_deleted(const struct metadata_response_topic *reported,
                             const struct missing_topic *missing)
 {
+    if (reported->error_code == KAFKA_NONE) {
+        /* The name belongs to another topic now. */
+        return !uuid_is_zero(reported->topic_id) && !uuid_equal(reported->topic_id, missing->uuid);
+    }
     return reported->error_code == KAFKA_UNKNOWN_TOPIC_ID ||
-           reported->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION ||
-           (reported->error_code == KAFKA_NONE && !uuid_is_zero(reported->topic_id) &&
-            !uuid_equal(reported->topic_id, missing->uuid));
+           reported->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 void deletion_check_on_response(struct deletion_check *check,
@@ -147,7 +171,11 @@ void deletion_check_on_response(struct deletion_check *check,
     for (int32_t i = 0; i < response->topics_count; i++) {
         const struct metadata_response_topic *reported = &response->topics[i];
         struct missing_topic *missing = missing_of(check, state, reported);
-        if (missing != NULL && missing->is_probed && missing->last_broker != broker_id) {
+        if (missing == NULL || !missing->is_probed) {
+            continue;
+        }
+        /* A broker counts once, even if its response repeats the topic. */
+        if (missing->last_broker != broker_id) {
             missing->last_broker = broker_id;
             if (reports_deleted(reported, missing)) {
                 missing->unknown_count++;
@@ -172,7 +200,11 @@ void deletion_check_end_probe(struct deletion_check *check,
             missing->gone_ms = -1;
             continue;
         }
-        missing->gone_ms = missing->gone_ms < 0 ? now_ms : missing->gone_ms;
+        if (missing->gone_ms < 0) {
+            missing->gone_ms = now_ms;
+        }
+        /* The delay runs from the end of the first probe to the start of this one, so that slow
+         * responses do not shorten it. */
         if (missing->is_recreated || check->probe_ms - missing->gone_ms >= delay_ms) {
             buf_append(gone, &missing->uuid, sizeof missing->uuid);
         }

@@ -17,7 +17,9 @@ static void on_response(void *ctx, struct kafka_request *req)
     if (req->response != NULL) {
         fan_out->callbacks->responded(fan_out->ctx, req->broker_id, req->response);
     }
-    if (--fan_out->left == 0) {
+    fan_out->left--;
+    if (fan_out->left == 0) {
+        /* The callback must find the fan-out idle. */
         struct fan_out ended = *fan_out;
         fan_out_stop(fan_out);
         ended.callbacks->ended(ended.ctx, ended.count);
@@ -33,7 +35,8 @@ static struct kafka_request *add(struct fan_out *fan_out,
     req->min_version = params->min_version;
     req->timeout_ms = params->timeout_ms;
     fan_out->left++;
-    return fan_out->requests[fan_out->count++] = req;
+    fan_out->requests[fan_out->count++] = req;
+    return req;
 }
 
 void fan_out_begin(struct fan_out *fan_out,
@@ -48,11 +51,12 @@ void fan_out_begin(struct fan_out *fan_out,
     fan_out->requests = memory_new(((size_t)brokers + 1) * sizeof *fan_out->requests);
     for (int32_t i = 0; i < brokers; i++) {
         if (known->record.brokers[i].is_listed) {
-            kafka_request_send(add(fan_out, kafka, params), known->record.brokers[i].id,
-                               on_response, fan_out);
+            struct kafka_request *req = add(fan_out, kafka, params);
+            kafka_request_send(req, known->record.brokers[i].id, on_response, fan_out);
         }
     }
     if (fan_out->count == 0) {
-        kafka_request_send_any(add(fan_out, kafka, params), on_response, fan_out);
+        struct kafka_request *req = add(fan_out, kafka, params);
+        kafka_request_send_any(req, on_response, fan_out);
     }
 }

@@ -36,4 +36,9 @@ void fan_out_begin(struct fan_out *fan_out,
 /* Cancels all requests without callbacks. */
 void fan_out_stop(struct fan_out *fan_out);
 
+static inline bool fan_out_is_idle(const struct fan_out *fan_out)
+{
+    return fan_out->requests == NULL;
+}
+
 #endif

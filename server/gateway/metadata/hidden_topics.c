@@ -45,27 +45,29 @@ void hidden_topics_close(struct hidden_topics *hidden)
 
 void hidden_topics_add(struct hidden_topics *hidden, struct span name, enum hidden_reason reason)
 {
-    if (hidden->count++ == 0) {
+    if (hidden->count == 0) {
         arena_init(&hidden->arena, SIZE_MAX);
         hidden->named =
             arena_alloc(&hidden->arena, METADATA_SYNC_HIDDEN_MAX * sizeof *hidden->named);
     }
+    hidden->count++;
     if (hidden->named_count < METADATA_SYNC_HIDDEN_MAX) {
         name.len = min(name.len, LIMIT_TOPIC_NAME_BYTES);
         uint64_t hash = hash_of_span(name) + reason;
         hidden->named[hidden->named_count++] =
             (struct hidden_topic){arena_copy(&hidden->arena, name), reason, hash};
-        hidden->hash += hash;
+        hidden->hash += hash; /* a sum does not depend on the order */
     }
 }
 
-static bool names(const struct hidden_topics *hidden, const struct hidden_topic *topic)
+static bool contains(const struct hidden_topics *hidden, const struct hidden_topic *topic)
 {
-    int32_t i = 0;
-    while (i < hidden->named_count && hidden->named[i].hash != topic->hash) {
-        i++;
+    for (int32_t i = 0; i < hidden->named_count; i++) {
+        if (hidden->named[i].hash == topic->hash) {
+            return true;
+        }
     }
-    return i < hidden->named_count;
+    return false;
 }
 
 /* Brokers list topics in different orders, so a truncated list cannot show what is new. Recreated
@@ -78,7 +80,7 @@ void hidden_topics_log_new(const struct hidden_topics *hidden, const struct hidd
     for (int32_t i = 0, lines = 0; i < hidden->named_count && lines < LOG_RATE_LINES; i++) {
         const struct hidden_topic *topic = &hidden->named[i];
         struct log_text name;
-        if (topic->reason != HIDDEN_REPLACED && !names(before, topic)) {
+        if (topic->reason != HIDDEN_REPLACED && !contains(before, topic)) {
             log_event(LOG_LEVEL_WARN, "kafka_topic_hidden topic=%s reason=%s hidden=%d hint=\"%s\"",
                       log_text(&name, topic->name), reasons[topic->reason].name, hidden->count,
                       reasons[topic->reason].remedy);

@@ -60,8 +60,8 @@ struct metadata_sync_bounds log_ends_find(const struct log_ends *ends,
                                           int32_t partition)
 {
     const struct watched *watched = find(ends, topic);
-    bool is_fresh = watched != NULL && partition < watched->count &&
-                    clock_ms(ends) < watched->partitions[partition].until_ms;
+    bool is_watched = watched != NULL && partition < watched->count;
+    bool is_fresh = is_watched && clock_ms(ends) < watched->partitions[partition].until_ms;
     return is_fresh ? watched->partitions[partition].value : (struct metadata_sync_bounds){-1, -1};
 }
 
@@ -101,14 +101,19 @@ static void search(void *data, struct yield *yield)
     for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
         uint64_t id = slot->committed->id;
         uint32_t place = slot->committed->offsets.count;
-        const struct offset_row *row;
-        while (slot != NULL &&
-               (row = offsets_previous(&slot->committed->offsets, &place)) != NULL) {
+        while (slot != NULL) {
+            const struct offset_row *row = offsets_previous(&slot->committed->offsets, &place);
+            if (row == NULL) {
+                break;
+            }
             if (row->topic != last_topic) {
                 last_topic = row->topic;
                 log_ends_watch(ends, state_topic_by_id(state, row->topic), 0);
             }
-            slot = yield_steps(yield, 1) ? state_group_by_id(state, id) : slot;
+            /* The group may change or be deleted during a yield. */
+            if (yield_steps(yield, 1)) {
+                slot = state_group_by_id(state, id);
+            }
         }
         yield_steps(yield, 1);
     }
@@ -135,6 +140,7 @@ static void on_batch(void *ctx)
 {
     struct log_ends *ends = ctx;
     const struct config *config = ends->server->config;
+    /* A round may take longer than the interval, and values must not expire between two rounds. */
     int64_t period_ms = max(config->gateway_ends_ms, ends->took_ms);
     int64_t until_ms =
         clock_ms(ends) + METADATA_SYNC_FRESH_ROUNDS * period_ms + config->gateway_metadata_ms;
@@ -163,25 +169,37 @@ static void forget(struct log_ends *ends, struct watched **link)
     free(watched);
 }
 
-static void query_batch(struct log_ends *ends)
+/* Adds the round's next partitions, and forgets the topics that are no longer wanted. A large topic
+ * may span several queries. */
+static void fill_query(struct log_ends *ends, struct offset_query *query)
 {
     const struct state *state = driver_state(&ends->server->driver);
-    struct offset_query *query = offset_query_new(
-        ends->server, ends->kafka, METADATA_SYNC_QUERY_TOPICS, METADATA_SYNC_QUERY_PARTS);
-    while (*ends->at != NULL && query->capacity > 0 &&
-           query->ranges_count < METADATA_SYNC_QUERY_TOPICS) {
-        const struct topic *topic = state_topic_by_id(state, (*ends->at)->topic);
-        if (topic == NULL || (*ends->at)->wanted_ms < ends->began_ms) {
+    while (query->capacity > 0 && query->ranges_count < METADATA_SYNC_QUERY_TOPICS) {
+        struct watched *watched = *ends->at;
+        if (watched == NULL) {
+            return;
+        }
+        const struct topic *topic = state_topic_by_id(state, watched->topic);
+        if (topic == NULL || watched->wanted_ms < ends->began_ms) {
             forget(ends, ends->at);
             ends->at_partition = 0;
-        } else if ((ends->at_partition +=
-                    offset_query_add(query, topic, ends->at_partition, topic->partitions_count)) ==
-                   topic->partitions_count) {
-            ends->at = &(*ends->at)->next;
+            continue;
+        }
+        ends->at_partition +=
+            offset_query_add(query, topic, ends->at_partition, topic->partitions_count);
+        if (ends->at_partition == topic->partitions_count) {
+            ends->at = &watched->next;
             ends->at_partition = 0;
         }
     }
-    if (query->ranges_count == 0) {
+}
+
+static void query_batch(struct log_ends *ends)
+{
+    struct offset_query *query = offset_query_new(
+        ends->server, ends->kafka, METADATA_SYNC_QUERY_TOPICS, METADATA_SYNC_QUERY_PARTS);
+    fill_query(ends, query);
+    if (query->ranges_count == 0) { /* the round has ended */
         offset_query_free(query);
         ends->at = NULL;
         ends->took_ms = clock_ms(ends) - ends->began_ms;
@@ -202,7 +220,8 @@ void log_ends_step(struct log_ends *ends)
     if (ends->at != NULL && ends->query == NULL) {
         query_batch(ends);
     }
-    if (ends->at != NULL || ends->task != NULL) {
+    bool is_in_round = ends->at != NULL || ends->task != NULL;
+    if (is_in_round) {
         return;
     }
     if (clock_ms(ends) < ends->due_ms) {

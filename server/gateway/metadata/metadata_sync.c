@@ -81,6 +81,7 @@ static void stop_refresher(struct metadata_sync *sync)
 
 static void start_refresher(struct metadata_sync *sync)
 {
+    /* It would take the response to an earlier refresher's proposal for its own. */
     if (!sync->publisher.is_in_flight) {
         const struct refresher_env env = {sync->server, sync->kafka, &sync->alarm, &sync->publisher,
                                           &sync->status};
@@ -89,11 +90,17 @@ static void start_refresher(struct metadata_sync *sync)
     }
 }
 
-static void update_log_ends(struct metadata_sync *sync, bool are_wanted)
+static void stop_log_ends(struct metadata_sync *sync)
 {
-    if (!are_wanted) {
-        log_ends_free(sync->ends);
-        sync->ends = NULL;
+    log_ends_free(sync->ends);
+    sync->ends = NULL;
+}
+
+static void update_log_ends(struct metadata_sync *sync)
+{
+    bool was_read_recently = driver_now_ms(&sync->server->driver) < sync->ends_wanted_ms;
+    if (sync->refresher == NULL && !was_read_recently) {
+        stop_log_ends(sync);
         return;
     }
     if (sync->ends == NULL) {
@@ -109,9 +116,14 @@ static void step(void *ctx)
         stop_refresher(sync);
         return;
     }
+
+    /* After `rosterctl gateway forget` the refresher starts over. This is read before
+     * reachability_step() updates the hash. */
     bool is_forgotten =
         sync->reachability.cluster_hash != 0 && kafka_cluster_of(state_of(sync)) == NULL;
-    alarm_schedule(&sync->alarm, reachability_step(&sync->reachability));
+    int64_t next_ms = reachability_step(&sync->reachability);
+    alarm_schedule(&sync->alarm, next_ms);
+
     if (is_forgotten || !driver_is_leading(&sync->server->driver)) {
         stop_refresher(sync);
     }
@@ -121,17 +133,18 @@ static void step(void *ctx)
     if (sync->refresher != NULL) {
         refresher_step(sync->refresher);
     }
-    update_log_ends(sync, sync->refresher != NULL ||
-                              driver_now_ms(&sync->server->driver) < sync->ends_wanted_ms);
+    update_log_ends(sync);
 }
 
+/* Asks for an early refresh. One that is running sets the alarm when it ends. */
 static void trigger(struct metadata_sync *sync)
 {
-    if (sync->refresher != NULL) {
-        refresh_backoff_trigger(&sync->refresher->backoff);
-        alarm_schedule(&sync->alarm, sync->refresher->phase == REFRESH_IDLE
-                                         ? refresh_backoff_due_ms(&sync->refresher->backoff)
-                                         : INT64_MAX);
+    if (sync->refresher == NULL) {
+        return;
+    }
+    refresh_backoff_trigger(&sync->refresher->backoff);
+    if (sync->refresher->phase == REFRESH_IDLE) {
+        alarm_schedule(&sync->alarm, refresh_backoff_due_ms(&sync->refresher->backoff));
     }
 }
 
@@ -157,16 +170,28 @@ static void on_prepare(uv_prepare_t *prepare)
 
 /* ---- Notifications and status ---- */
 
+/* Whether Kafka's description of a topic is news. [known] may be NULL, and [uuid] zero. */
+static bool is_news(const struct topic *known, struct uuid uuid, int32_t partitions)
+{
+    if (known == NULL) {
+        return true;
+    }
+    if (!known->is_upstream) {
+        return false;
+    }
+    bool is_recreated = !uuid_is_zero(uuid) && !uuid_equal(uuid, known->uuid);
+    return is_recreated || partitions > known->partitions_count;
+}
+
 void metadata_sync_report_topic(struct metadata_sync *sync,
                                 struct span name,
                                 struct uuid uuid,
                                 int32_t partitions)
 {
-    const struct topic *topic = sync->refresher == NULL ? NULL : state_topic(state_of(sync), name);
-    if (partitions > 0 &&
-        (topic == NULL ||
-         (topic->is_upstream && (partitions > topic->partitions_count ||
-                                 (!uuid_is_zero(uuid) && !uuid_equal(uuid, topic->uuid)))))) {
+    if (sync->refresher == NULL || partitions <= 0) {
+        return;
+    }
+    if (is_news(state_topic(state_of(sync), name), uuid, partitions)) {
         trigger(sync);
     }
 }
@@ -230,8 +255,10 @@ void metadata_sync_watch(struct metadata_sync *sync, const struct topic *topic)
 struct metadata_sync *metadata_sync_new(struct server *server, struct kafka_client *kafka)
 {
     struct metadata_sync *sync = memory_new(sizeof *sync);
-    sync->server = sync->reachability.server = server;
-    sync->kafka = sync->reachability.kafka = kafka;
+    sync->server = server;
+    sync->reachability.server = server;
+    sync->kafka = kafka;
+    sync->reachability.kafka = kafka;
     stop_refresher(sync);
     alarm_init(&sync->alarm, &server->loop, step, sync);
     publisher_init(&sync->publisher, &server->driver, &sync->alarm);
@@ -251,7 +278,7 @@ static void on_alarm_gone(uv_handle_t *prepare)
 void metadata_sync_free(struct metadata_sync *sync)
 {
     stop_refresher(sync);
-    update_log_ends(sync, false);
+    stop_log_ends(sync);
     publisher_close(&sync->publisher);
     uv_close((uv_handle_t *)&sync->prepare, on_alarm_gone);
     alarm_close(&sync->alarm);

@@ -33,7 +33,8 @@ struct query_state {
     struct kafka_request *metadata;
     bool is_retry;                   /* Metadata is retried once after a timeout */
     struct leader_request *requests; /* one per known broker */
-    int32_t calls_count, left;
+    int32_t requests_count;
+    int32_t left; /* brokers that have yet to finish */
     void (*done)(void *ctx);
     void *ctx;
 };
@@ -43,31 +44,32 @@ struct offset_query *offset_query_new(struct server *server,
                                       int32_t ranges,
                                       int32_t capacity)
 {
-    struct query_state *q = memory_new(sizeof *q);
-    *q = (struct query_state){.query.capacity = capacity, .server = server, .kafka = kafka};
-    arena_init(&q->arena, SIZE_MAX);
-    q->query.ranges = arena_alloc_raw(&q->arena, (size_t)ranges * sizeof *q->query.ranges);
-    q->next_part = arena_alloc_raw(&q->arena, (size_t)capacity * sizeof *q->next_part);
-    return &q->query;
+    struct query_state *state = memory_new(sizeof *state);
+    *state = (struct query_state){.query.capacity = capacity, .server = server, .kafka = kafka};
+    arena_init(&state->arena, SIZE_MAX);
+    state->query.ranges =
+        arena_alloc_raw(&state->arena, (size_t)ranges * sizeof *state->query.ranges);
+    state->next_part = arena_alloc_raw(&state->arena, (size_t)capacity * sizeof *state->next_part);
+    return &state->query;
 }
 
 void offset_query_free(struct offset_query *query)
 {
-    struct query_state *q = (struct query_state *)query;
-    if (q == NULL) {
+    struct query_state *state = (struct query_state *)query;
+    if (state == NULL) {
         return;
     }
-    if (q->metadata != NULL) {
-        kafka_request_free(q->metadata);
+    if (state->metadata != NULL) {
+        kafka_request_free(state->metadata);
     }
-    for (int32_t i = 0; i < q->calls_count; i++) {
-        if (q->requests[i].req != NULL) {
-            kafka_request_free(q->requests[i].req);
+    for (int32_t i = 0; i < state->requests_count; i++) {
+        if (state->requests[i].req != NULL) {
+            kafka_request_free(state->requests[i].req);
         }
     }
-    table_close(&q->by_name);
-    arena_close(&q->arena);
-    free(q);
+    table_close(&state->by_name);
+    arena_close(&state->arena);
+    free(state);
 }
 
 int32_t offset_query_add(struct offset_query *query,
@@ -75,18 +77,18 @@ int32_t offset_query_add(struct offset_query *query,
                          int32_t first,
                          int32_t end)
 {
-    struct query_state *q = (struct query_state *)query;
+    struct query_state *state = (struct query_state *)query;
     int32_t count = min(end - first, query->capacity);
     if (query->ranges_count == 0 || query->ranges[query->ranges_count - 1].topic != topic->id) {
         struct offset_query_range *range = &query->ranges[query->ranges_count++];
         *range = (struct offset_query_range){.topic = topic->id,
-                                             .name = arena_copy(&q->arena, topic->name),
+                                             .name = arena_copy(&state->arena, topic->name),
                                              .uuid = topic->uuid,
-                                             .parts = q->next_part};
-        table_put(&q->by_name, key_hash(range->name), range);
+                                             .parts = state->next_part};
+        table_put(&state->by_name, key_hash(range->name), range);
     }
     for (int32_t i = 0; i < count; i++) {
-        *q->next_part++ = (struct offset_query_partition){
+        *state->next_part++ = (struct offset_query_partition){
             .partition = first + i, .leader = -1, .error = KAFKA_REQUEST_TIMED_OUT};
     }
     query->ranges[query->ranges_count - 1].count += count;
@@ -99,16 +101,19 @@ static bool has_name(const void *item, const void *key)
     return span_equal(((const struct offset_query_range *)item)->name, *(const struct span *)key);
 }
 
-static struct offset_query_range *range_of(const struct query_state *q, struct span name)
+static struct offset_query_range *range_of(const struct query_state *state, struct span name)
 {
-    return table_find(&q->by_name, key_hash(name), has_name, &name);
+    return table_find(&state->by_name, key_hash(name), has_name, &name);
 }
 
 static int compare_part(const void *key, const void *item)
 {
     int32_t a = *(const int32_t *)key;
     int32_t b = ((const struct offset_query_partition *)item)->partition;
-    return (a > b) - (a < b);
+    if (a == b) {
+        return 0;
+    }
+    return a < b ? -1 : 1;
 }
 
 static struct offset_query_partition *part_of(const struct offset_query_range *range,
@@ -124,31 +129,53 @@ const struct offset_query_partition *offset_query_find(const struct offset_query
 {
     const struct offset_query_range *range =
         range_of((const struct query_state *)query, topic->name);
-    return range == NULL || range->topic != topic->id ? NULL : part_of(range, partition);
+    if (range == NULL || range->topic != topic->id) {
+        return NULL;
+    }
+    return part_of(range, partition);
 }
 
 /* ---- ListOffsets ---- */
 
-static void send_call(struct leader_request *req);
+static void ask_leader(struct leader_request *leader);
 
-static void handle_offsets(const struct leader_request *req,
+static void store_offset(const struct leader_request *leader,
+                         struct offset_query_partition *part,
+                         const struct list_offsets_response_partition *reported)
+{
+    /* Ignore a partition that this broker was not asked for, that it repeats, or that has failed
+     * for an earlier timestamp. */
+    if (part->leader != leader->broker_id || part->known != leader->time) {
+        return;
+    }
+    if (reported->error_code != KAFKA_NONE) {
+        part->error = reported->error_code;
+        return;
+    }
+    /* A real time may have no record after it, but every log has a start and an end. */
+    const struct offset_query *query = &leader->owner->query;
+    bool is_real_time = query->times[leader->time] >= 0;
+    if (reported->offset < 0 && !is_real_time) {
+        return;
+    }
+
+    part->offsets[part->known++] = reported->offset;
+    if (part->known == query->times_count) {
+        part->error = KAFKA_NONE;
+    }
+}
+
+static void handle_offsets(const struct leader_request *leader,
                            const struct list_offsets_response *response)
 {
-    const struct offset_query *query = &req->owner->query;
     for (int32_t i = 0; i < response->topics_count; i++) {
-        const struct offset_query_range *range = range_of(req->owner, response->topics[i].name);
+        const struct offset_query_range *range = range_of(leader->owner, response->topics[i].name);
         for (int32_t k = 0; range != NULL && k < response->topics[i].partitions_count; k++) {
             const struct list_offsets_response_partition *reported =
                 &response->topics[i].partitions[k];
             struct offset_query_partition *part = part_of(range, reported->partition_index);
-            if (part == NULL || part->leader != req->broker_id || part->known != req->time) {
-                continue;
-            }
-            if (reported->error_code != KAFKA_NONE) {
-                part->error = reported->error_code;
-            } else if (reported->offset >= 0 || query->times[req->time] >= 0) {
-                part->offsets[part->known++] = reported->offset;
-                part->error = part->known == query->times_count ? KAFKA_NONE : part->error;
+            if (part != NULL) {
+                store_offset(leader, part, reported);
             }
         }
     }
@@ -157,159 +184,177 @@ static void handle_offsets(const struct leader_request *req,
 static void on_offsets(void *ctx, struct kafka_request *req)
 {
     struct leader_request *leader = ctx;
-    struct query_state *q = leader->owner;
+    struct query_state *state = leader->owner;
     bool has_responded = req->response != NULL;
     if (has_responded) {
         handle_offsets(leader, req->response);
+        leader->time++;
     }
     kafka_request_free(req);
     leader->req = NULL;
-    if (has_responded && ++leader->time < q->query.times_count) {
-        send_call(leader);
-    } else if (--q->left == 0) {
-        q->done(q->ctx);
+
+    if (has_responded && leader->time < state->query.times_count) {
+        ask_leader(leader);
+        return;
+    }
+    state->left--;
+    if (state->left == 0) {
+        state->done(state->ctx);
     }
 }
 
-static void send_call(struct leader_request *req)
+static void ask_leader(struct leader_request *leader)
 {
-    const struct offset_query *query = &req->owner->query;
-    for (int32_t i = 0; i < req->parts_count; i++) {
-        req->partitions[i].timestamp = query->times[req->time];
+    const struct offset_query *query = &leader->owner->query;
+    for (int32_t i = 0; i < leader->parts_count; i++) {
+        leader->partitions[i].timestamp = query->times[leader->time];
     }
-    req->request.replica_id = -1;
-    req->request.isolation_level = query->is_read_committed ? 1 : 0;
-    req->request.timeout_ms = (int32_t)query->timeout_ms;
-    req->req = kafka_request_new(req->owner->kafka, API_ListOffsets);
-    req->req->request = &req->request;
-    req->req->min_version = 1;
-    req->req->timeout_ms = query->timeout_ms;
-    kafka_request_send(req->req, req->broker_id, on_offsets, req);
+    leader->request.replica_id = -1;
+    leader->request.isolation_level = query->is_read_committed ? 1 : 0;
+    leader->request.timeout_ms = (int32_t)query->timeout_ms;
+    leader->req = kafka_request_new(leader->owner->kafka, API_ListOffsets);
+    leader->req->request = &leader->request;
+    leader->req->min_version = 1; /* the first that returns a single offset */
+    leader->req->timeout_ms = query->timeout_ms;
+    kafka_request_send(leader->req, leader->broker_id, on_offsets, leader);
 }
 
 /* ---- Metadata ---- */
 
-static struct leader_request *call_of(const struct query_state *q,
-                                      const struct kafka_cluster *known,
-                                      int32_t broker_id)
+static struct leader_request *leader_of(const struct query_state *state,
+                                        const struct kafka_cluster *known,
+                                        int32_t broker_id)
 {
     const struct record_kafka_broker *broker = kafka_cluster_broker(known, broker_id);
-    return broker == NULL ? NULL : &q->requests[broker - known->record.brokers];
+    return broker == NULL ? NULL : &state->requests[broker - known->record.brokers];
 }
 
-static void handle_leaders(struct query_state *q,
+static void handle_leaders(struct query_state *state,
                            const struct kafka_cluster *known,
                            const struct metadata_response_topic *reported)
 {
-    const struct offset_query_range *range = range_of(q, reported->name);
+    const struct offset_query_range *range = range_of(state, reported->name);
     if (range == NULL) {
         return;
     }
+
+    /* The error stays with the partitions for which no leader is found below. */
     bool is_same = uuid_equal(range->uuid, reported->topic_id);
-    int16_t error = is_same ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNKNOWN_TOPIC_ID;
-    for (int32_t i = 0; i < range->count; i++) {
-        range->parts[i].error = reported->error_code != KAFKA_NONE ? reported->error_code : error;
+    int16_t error = reported->error_code;
+    if (error == KAFKA_NONE) {
+        error = is_same ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNKNOWN_TOPIC_ID;
     }
+    for (int32_t i = 0; i < range->count; i++) {
+        range->parts[i].error = error;
+    }
+
     for (int32_t i = 0; is_same && i < reported->partitions_count; i++) {
         struct offset_query_partition *part =
             part_of(range, reported->partitions[i].partition_index);
-        struct leader_request *req = call_of(q, known, reported->partitions[i].leader_id);
-        if (part != NULL && part->leader < 0 && req != NULL) {
-            part->leader = req->broker_id = reported->partitions[i].leader_id;
+        struct leader_request *leader = leader_of(state, known, reported->partitions[i].leader_id);
+        bool needs_leader = part != NULL && part->leader < 0;
+        if (needs_leader && leader != NULL) {
+            leader->broker_id = reported->partitions[i].leader_id;
+            part->leader = leader->broker_id;
             part->leader_epoch = reported->partitions[i].leader_epoch;
-            part->error = KAFKA_REQUEST_TIMED_OUT;
-            req->parts_count++;
+            part->error = KAFKA_REQUEST_TIMED_OUT; /* until the leader responds */
+            leader->parts_count++;
         }
     }
 }
 
-static void add_part(struct query_state *q,
-                     struct leader_request *req,
+static void add_part(struct query_state *state,
+                     struct leader_request *leader,
                      const struct offset_query_range *range,
                      const struct offset_query_partition *part)
 {
-    struct list_offsets_request *request = &req->request;
+    struct list_offsets_request *request = &leader->request;
     if (request->topics == NULL) {
-        size_t count = (size_t)req->parts_count;
-        request->topics = arena_alloc_raw(&q->arena, count * sizeof *request->topics);
-        req->next = req->partitions = arena_alloc_raw(&q->arena, count * sizeof *req->next);
+        size_t count = (size_t)leader->parts_count;
+        request->topics = arena_alloc_raw(&state->arena, count * sizeof *request->topics);
+        leader->partitions = arena_alloc_raw(&state->arena, count * sizeof *leader->partitions);
+        leader->next = leader->partitions;
     }
     if (request->topics_count == 0 ||
         request->topics[request->topics_count - 1].name.data != range->name.data) {
         request->topics[request->topics_count++] =
-            (struct list_offsets_request_topic){.name = range->name, .partitions = req->next};
+            (struct list_offsets_request_topic){.name = range->name, .partitions = leader->next};
     }
     request->topics[request->topics_count - 1].partitions_count++;
-    *req->next++ = (struct list_offsets_request_partition){
+    *leader->next++ = (struct list_offsets_request_partition){
         .partition_index = part->partition, .current_leader_epoch = part->leader_epoch};
 }
 
-static void send_calls(struct query_state *q,
-                       const struct kafka_cluster *known,
-                       const struct metadata_response *response)
+/* Counts each broker's partitions, fills a request of that size for each, and sends them. */
+static void ask_leaders(struct query_state *state,
+                        const struct kafka_cluster *known,
+                        const struct metadata_response *response)
 {
-    q->calls_count = known->record.brokers_count;
-    q->requests = arena_alloc(&q->arena, (size_t)q->calls_count * sizeof *q->requests);
+    state->requests_count = known->record.brokers_count;
+    state->requests =
+        arena_alloc(&state->arena, (size_t)state->requests_count * sizeof *state->requests);
     for (int32_t i = 0; i < response->topics_count; i++) {
-        handle_leaders(q, known, &response->topics[i]);
+        handle_leaders(state, known, &response->topics[i]);
     }
-    for (int32_t i = 0; i < q->query.ranges_count; i++) {
-        const struct offset_query_range *range = &q->query.ranges[i];
+    for (int32_t i = 0; i < state->query.ranges_count; i++) {
+        const struct offset_query_range *range = &state->query.ranges[i];
         for (int32_t k = 0; k < range->count; k++) {
             if (range->parts[k].leader >= 0) {
-                add_part(q, call_of(q, known, range->parts[k].leader), range, &range->parts[k]);
+                add_part(state, leader_of(state, known, range->parts[k].leader), range,
+                         &range->parts[k]);
             }
         }
     }
-    for (int32_t i = 0; i < q->calls_count; i++) {
-        if (q->requests[i].parts_count > 0) {
-            q->requests[i].owner = q;
-            q->left++;
-            send_call(&q->requests[i]);
+    for (int32_t i = 0; i < state->requests_count; i++) {
+        if (state->requests[i].parts_count > 0) {
+            state->requests[i].owner = state;
+            state->left++;
+            ask_leader(&state->requests[i]);
         }
     }
 }
 
-static void request_leaders(struct query_state *q);
+static void request_leaders(struct query_state *state);
 
 static void on_metadata(void *ctx, struct kafka_request *req)
 {
-    struct query_state *q = ctx;
-    const struct kafka_cluster *known = kafka_cluster_of(driver_state(&q->server->driver));
+    struct query_state *state = ctx;
+    const struct kafka_cluster *known = kafka_cluster_of(driver_state(&state->server->driver));
     if (req->response != NULL && known != NULL) {
-        send_calls(q, known, req->response);
+        ask_leaders(state, known, req->response);
     }
-    bool retries = req->error == UPSTREAM_ERROR_TIMEOUT && !q->is_retry;
+    bool retries = req->error == UPSTREAM_ERROR_TIMEOUT && !state->is_retry;
     kafka_request_free(req);
-    q->metadata = NULL;
+    state->metadata = NULL;
     if (retries) {
-        q->is_retry = true;
-        request_leaders(q);
-    } else if (q->left == 0) {
-        q->done(q->ctx);
+        state->is_retry = true;
+        request_leaders(state);
+    } else if (state->left == 0) {
+        state->done(state->ctx);
     }
 }
 
-static void request_leaders(struct query_state *q)
+static void request_leaders(struct query_state *state)
 {
-    const struct offset_query *query = &q->query;
-    q->metadata = kafka_request_new(q->kafka, API_Metadata);
-    q->metadata->min_version = 10;
-    q->metadata->timeout_ms = query->timeout_ms;
-    struct metadata_request *request = q->metadata->request;
+    const struct offset_query *query = &state->query;
+    state->metadata = kafka_request_new(state->kafka, API_Metadata);
+    state->metadata->min_version = 10; /* the first with topic ids */
+    state->metadata->timeout_ms = query->timeout_ms;
+    struct metadata_request *request = state->metadata->request;
     request->allow_auto_topic_creation = false;
     request->topics_count = query->ranges_count;
-    request->topics = arena_alloc(&q->arena, (size_t)query->ranges_count * sizeof *request->topics);
+    request->topics =
+        arena_alloc(&state->arena, (size_t)query->ranges_count * sizeof *request->topics);
     for (int32_t i = 0; i < query->ranges_count; i++) {
         request->topics[i].name = query->ranges[i].name;
     }
-    kafka_request_send_any(q->metadata, on_metadata, q);
+    kafka_request_send_any(state->metadata, on_metadata, state);
 }
 
 void offset_query_begin(struct offset_query *query, void (*done)(void *ctx), void *ctx)
 {
-    struct query_state *q = (struct query_state *)query;
-    q->done = done;
-    q->ctx = ctx;
-    request_leaders(q);
+    struct query_state *state = (struct query_state *)query;
+    state->done = done;
+    state->ctx = ctx;
+    request_leaders(state);
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/deadline.h"
 #include "server/core/state/kafka_cluster.h"
@@ -52,12 +53,19 @@ static void submit(struct publisher *publisher)
 
 /* ---- The cluster ---- */
 
+static bool is_unchanged(const struct record_kafka_broker *broker,
+                         const struct record_kafka_broker *was)
+{
+    bool has_same_status = was->is_listed == broker->is_listed && was->slot == broker->slot;
+    bool has_same_address = was->port == broker->port && span_equal(was->host, broker->host);
+    return has_same_status && has_same_address;
+}
+
 static void log_broker(const struct record_kafka_broker *broker,
                        const struct record_kafka_broker *was)
 {
     struct log_text host;
-    if (was != NULL && was->is_listed == broker->is_listed && was->slot == broker->slot &&
-        was->port == broker->port && span_equal(was->host, broker->host)) {
+    if (was != NULL && is_unchanged(broker, was)) {
         return;
     }
     if (broker->slot < 0) {
@@ -81,9 +89,10 @@ bool publisher_send_cluster(struct publisher *publisher, const struct record_kaf
     bool has_changed = known == NULL || !span_equal(known->body, buf_span(&body));
     if (has_changed) {
         begin(publisher);
+        /* Decoding the encoded record makes a deep copy. */
+        struct span copy = arena_copy(&publisher->arena, buf_span(&body));
         publisher->request.cluster =
-            record_decode(RECORD_KAFKA_CLUSTER, 0, arena_copy(&publisher->arena, buf_span(&body)),
-                          &publisher->arena);
+            record_decode(RECORD_KAFKA_CLUSTER, 0, copy, &publisher->arena);
         for (int32_t i = 0; i < cluster->brokers_count; i++) {
             log_broker(&cluster->brokers[i], kafka_cluster_broker(known, cluster->brokers[i].id));
         }
@@ -101,16 +110,18 @@ static void *copy_batch(struct publisher *publisher,
                         size_t count,
                         int32_t *taken)
 {
-    begin(publisher);
-    *taken = count < LIMIT_KAFKA_BATCH ? (int32_t)count : LIMIT_KAFKA_BATCH;
-    size *= (size_t)*taken;
-    return memcpy(arena_alloc(&publisher->arena, size), items, size);
+    *taken = (int32_t)min(count, LIMIT_KAFKA_BATCH);
+    size_t bytes = size * (size_t)*taken;
+    void *copy = arena_alloc(&publisher->arena, bytes);
+    memcpy(copy, items, bytes);
+    return copy;
 }
 
 void publisher_send_deleted(struct publisher *publisher, const struct uuid *gone, size_t count)
 {
     struct kafka_update_request *request = &publisher->request;
     struct log_batch lines = {0};
+    begin(publisher);
     request->gone = copy_batch(publisher, gone, sizeof *gone, count, &request->gone_count);
     for (int32_t i = 0; i < request->gone_count; i++) {
         const struct topic *topic = state_topic_by_uuid(driver_state(publisher->driver), &gone[i]);
@@ -130,6 +141,7 @@ void publisher_send_topics(struct publisher *publisher,
                            size_t count)
 {
     struct kafka_update_request *request = &publisher->request;
+    begin(publisher);
     request->topics = copy_batch(publisher, topics, sizeof *topics, count, &request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         request->topics[i].name = arena_copy(&publisher->arena, topics[i].name);

@@ -5,6 +5,7 @@
 #include "server/core/state/state.h"
 #include "server/gateway/metadata/limits.h"
 
+/* Returns unbound_count if the broker is not among the unbound ones. */
 static int32_t index_of(const struct reachability *reachability, int32_t broker_id)
 {
     int32_t at = 0;
@@ -17,9 +18,13 @@ static int32_t index_of(const struct reachability *reachability, int32_t broker_
 void reachability_set_unbound(struct reachability *reachability, int32_t broker_id, bool is_unbound)
 {
     int32_t at = index_of(reachability, broker_id);
-    if (at < reachability->unbound_count && !is_unbound) {
+    bool was_unbound = at < reachability->unbound_count;
+    if (was_unbound == is_unbound) {
+        return;
+    }
+    if (was_unbound) {
         reachability->unbound[at] = reachability->unbound[--reachability->unbound_count];
-    } else if (at == reachability->unbound_count && at < LIMIT_KAFKA_BROKERS && is_unbound) {
+    } else if (reachability->unbound_count < LIMIT_KAFKA_BROKERS) {
         reachability->unbound[reachability->unbound_count++] = broker_id;
     }
 }
@@ -38,7 +43,11 @@ static void update_client(struct reachability *reachability, const struct kafka_
     size_t count = 0;
     for (int32_t i = 0; i < limit; i++) {
         const struct record_kafka_broker *broker = &known->record.brokers[i];
-        if (broker->is_listed && endpoint_parse_host(broker->host, &brokers[count].at) == NULL) {
+        if (!broker->is_listed) {
+            continue;
+        }
+        const char *problem = endpoint_parse_host(broker->host, &brokers[count].at);
+        if (problem == NULL) {
             brokers[count].id = broker->id;
             brokers[count++].at.port = (uint16_t)broker->port;
         }
@@ -51,10 +60,16 @@ static void update_client(struct reachability *reachability, const struct kafka_
 static bool is_unserved(const struct reachability *reachability,
                         const struct record_kafka_broker *broker)
 {
+    bool is_unbound = index_of(reachability, broker->id) < reachability->unbound_count;
+    if (is_unbound) {
+        return true;
+    }
+    if (!broker->is_listed) {
+        return false;
+    }
     struct kafka_client_status status = kafka_client_status(reachability->kafka, broker->id);
     int64_t for_ms = driver_now_ms(&reachability->server->driver) - status.since_ms;
-    return index_of(reachability, broker->id) < reachability->unbound_count ||
-           (broker->is_listed && !status.is_reachable && for_ms >= METADATA_SYNC_UNREACHED_MS);
+    return !status.is_reachable && for_ms >= METADATA_SYNC_UNREACHED_MS;
 }
 
 static bool lists(const struct node *node, const int32_t *ids, int32_t count)
@@ -79,11 +94,12 @@ static void update_registration(struct reachability *reachability,
         }
     }
     bool has_changed = !lists(reported, ids, count);
-    bool is_lost = registered != NULL && !lists(registered, ids, count) &&
-                   driver_leader_id(&server->driver) != 0;
+    bool state_differs = registered != NULL && !lists(registered, ids, count);
+    bool is_lost = state_differs && driver_leader_id(&server->driver) != 0;
     if (has_changed) {
+        int32_t first = count > 0 ? ids[0] : -1;
         log_event(count > 0 ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
-                  "kafka_brokers_unserved count=%d first=%d", count, count > 0 ? ids[0] : -1);
+                  "kafka_brokers_unserved count=%d first=%d", count, first);
     }
     if (has_changed || is_lost) {
         server_announce_unserved(server, ids, count);

@@ -11,9 +11,10 @@ void refresh_backoff_trigger(struct refresh_backoff *backoff)
 
 int64_t refresh_backoff_due_ms(const struct refresh_backoff *backoff)
 {
-    int64_t early_ms = backoff->ended_ms + backoff->delay_ms;
-    return backoff->refreshes > 0 && early_ms < backoff->periodic_ms ? early_ms
-                                                                     : backoff->periodic_ms;
+    if (backoff->refreshes > 0) {
+        return min(backoff->ended_ms + backoff->delay_ms, backoff->periodic_ms);
+    }
+    return backoff->periodic_ms;
 }
 
 void refresh_backoff_begin_refresh(struct refresh_backoff *backoff)
@@ -26,10 +27,16 @@ void refresh_backoff_end_refresh(struct refresh_backoff *backoff,
                                  int64_t interval_ms,
                                  int64_t now_ms)
 {
-    int64_t longer_ms = 4 * backoff->delay_ms;
-    bool resets = has_changes || backoff->refreshes == 0 || longer_ms == 0;
-    backoff->delay_ms =
-        resets ? METADATA_SYNC_DELAY_MIN_MS : min(longer_ms, METADATA_SYNC_DELAY_MAX_MS);
+    enum { GROWTH_FACTOR = 4 };
+    bool was_early_in_vain = backoff->refreshes != 0 && !has_changes;
+    if (was_early_in_vain && backoff->delay_ms != 0) {
+        backoff->delay_ms = min(GROWTH_FACTOR * backoff->delay_ms, METADATA_SYNC_DELAY_MAX_MS);
+    } else {
+        backoff->delay_ms = METADATA_SYNC_DELAY_MIN_MS;
+    }
+
+    /* A refresh that began before the latest trigger may have missed its cause, and does not count.
+     */
     if (!backoff->is_triggered && backoff->refreshes > 0) {
         backoff->refreshes = has_changes ? 0 : backoff->refreshes - 1;
     }

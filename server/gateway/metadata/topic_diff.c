@@ -13,24 +13,34 @@ void topic_diff_close(struct topic_diff *diff)
     *diff = (struct topic_diff){0};
 }
 
+static bool is_supported(const struct metadata_response_topic *reported)
+{
+    if (uuid_is_zero(reported->topic_id)) {
+        return false;
+    }
+    return topic_name_is_legal(reported->name) && reported->partitions_count <= LIMIT_PARTITIONS;
+}
+
 /* Returns whether the state has the topic with this id. */
 static bool compare(struct topic_diff *diff,
                     const struct state *state,
                     const struct metadata_response_topic *reported)
 {
     const struct topic *topic = state_topic(state, reported->name);
-    bool is_known =
-        topic != NULL && topic->is_upstream && uuid_equal(topic->uuid, reported->topic_id);
-    if (reported->partitions_count <= (is_known ? topic->partitions_count : 0)) {
+    bool is_upstream = topic != NULL && topic->is_upstream;
+    bool is_known = is_upstream && uuid_equal(topic->uuid, reported->topic_id);
+    int32_t known_partitions = is_known ? topic->partitions_count : 0;
+    if (reported->partitions_count <= known_partitions) {
         return is_known;
     }
-    if (uuid_is_zero(reported->topic_id) || !topic_name_is_legal(reported->name) ||
-        reported->partitions_count > LIMIT_PARTITIONS) {
+
+    if (!is_supported(reported)) {
         hidden_topics_add(&diff->hidden, reported->name, HIDDEN_UNSUPPORTED);
-    } else if (topic != NULL && !is_known) {
-        hidden_topics_add(&diff->hidden, reported->name,
-                          topic->is_upstream ? HIDDEN_REPLACED : HIDDEN_OWN);
-        diff->is_recreated |= topic->is_upstream;
+    } else if (topic != NULL && !is_upstream) {
+        hidden_topics_add(&diff->hidden, reported->name, HIDDEN_OWN);
+    } else if (is_upstream && !is_known) {
+        hidden_topics_add(&diff->hidden, reported->name, HIDDEN_REPLACED);
+        diff->is_recreated = true;
     } else {
         struct record_kafka_topic added = {reported->name, reported->topic_id,
                                            reported->partitions_count};
@@ -67,10 +77,12 @@ static void find_missing(struct topic_diff *diff,
     uint64_t at = 0;
     for (const struct topic *topic; (topic = state_next_topic(state, &at)) != NULL;) {
         const struct metadata_response_topic *reported = find_listed(diff, topic->name);
-        if (topic->is_upstream &&
-            (reported == NULL || !uuid_equal(reported->topic_id, topic->uuid))) {
+        bool is_listed = reported != NULL && uuid_equal(reported->topic_id, topic->uuid);
+        if (topic->is_upstream && !is_listed) {
             bool is_recreated = reported != NULL && !uuid_is_zero(reported->topic_id);
-            if (deletion_check_add(check, &topic->uuid, is_recreated)->is_denied) {
+            const struct missing_topic *missing =
+                deletion_check_add(check, &topic->uuid, is_recreated);
+            if (missing->is_denied) {
                 hidden_topics_add(&diff->hidden, topic->name, HIDDEN_DENIED);
             }
         }
@@ -91,6 +103,7 @@ void topic_diff_compute(struct topic_diff *diff,
         }
         yield_step(yield, list->topics[i].name.len);
     }
+    /* Usually the list has all known topics, and then it need not be indexed. */
     if (known != state_totals(state)->kafka_topics) {
         find_missing(diff, state, list, check, yield);
     }
