@@ -14,6 +14,7 @@ add_executable(rosterctl
     ../system/shell.c
     cli/completion.c
     cli/help.c
+    cli/input.c
     cli/line.c
     cli/list.c
     cli/output.c
@@ -22,7 +23,10 @@ add_executable(rosterctl
     cli/suggestion.c
     cli/table.c
     cli/time_limit.c
+    client/attempt.c
     client/client.c
+    client/probe.c
+    client/retry.c
     commands/acls.c
     commands/backup.c
     commands/certificate.c

@@ -147,6 +147,15 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out);
 /* Reports [error] for the value of an option and returns false, unless [error] is NULL. */
 bool ctl_check_option(const char *name, const char *value, const char *error);
 
+/* For a command that requires one of three alternatives. */
+static inline bool ctl_is_exactly_one(bool first, bool second, bool third)
+{
+    if (first) {
+        return !second && !third;
+    }
+    return second != third;
+}
+
 /* Splits TOPIC/NAME. Returns the topic, which the caller frees, or reports an error and returns
  * NULL. */
 char *ctl_split_shard(const char *text, const char **name);
@@ -176,5 +185,13 @@ const char *ctl_time(const json_t *object, const char *name);
 /* Returns a member of a JSON object as text, and "-" if it is null or missing. Numbers are written
  * to one of a few static buffers, which are used in turn. */
 const char *ctl_text(const json_t *object, const char *name);
+/* Whether that text equals [text]. */
+bool ctl_text_is(const json_t *object, const char *name, const char *text);
+
+/* Return a member of a JSON object: 0 or false if it is missing or has another type. Like
+ * ctl_text() and jansson's functions they accept a NULL object, which is what a failed request
+ * leaves as its response. */
+json_int_t ctl_integer(const json_t *object, const char *name);
+bool ctl_is_true(const json_t *object, const char *name);
 
 #endif

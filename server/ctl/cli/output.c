@@ -1,6 +1,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "rpc/base/buf.h"
@@ -51,10 +52,15 @@ void ctl_errors_set_code(const char *code)
 static json_t *lossy_string(uint8_t *text, size_t len)
 {
     json_t *json = json_stringn((char *)text, len);
-    for (size_t i = 0; json == NULL && i < len; i++) {
-        text[i] = text[i] < 0x80 ? text[i] : '?';
+    if (json != NULL) {
+        return json;
     }
-    return json != NULL ? json : json_stringn((char *)text, len);
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] >= 0x80) {
+            text[i] = '?';
+        }
+    }
+    return json_stringn((char *)text, len);
 }
 
 json_t *ctl_errors_take(void)
@@ -70,15 +76,24 @@ json_t *ctl_errors_take(void)
 void ctl_errors_flush(enum ctl_status status)
 {
     static const char *const codes[] = {
-        "", "REJECTED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME", "UNKNOWN_HEALTH"};
+        [CTL_REJECTED] = "REJECTED",
+        [CTL_USAGE] = "USAGE",
+        [CTL_UNREACHABLE] = "UNREACHABLE",
+        [CTL_UNKNOWN] = "UNKNOWN_OUTCOME",
+        [CTL_HEALTH_UNKNOWN] = "UNKNOWN_HEALTH",
+    };
     json_t *message = ctl_errors_take();
     if (message == NULL) {
         return;
     }
-    const char *code =
-        status == CTL_REJECTED && errors.code[0] != '\0' ? errors.code : codes[status];
-    json_t *json = status == CTL_OK ? json_pack("{so}", "warning", message)
-                                    : json_pack("{ssso}", "error", code, "message", message);
+    json_t *json;
+    if (status == CTL_OK) {
+        json = json_pack("{so}", "warning", message);
+    } else {
+        bool has_api_code = status == CTL_REJECTED && errors.code[0] != '\0';
+        const char *code = has_api_code ? errors.code : codes[status];
+        json = json_pack("{ssso}", "error", code, "message", message);
+    }
     json_dumpf(json, stderr, 0);
     fputc('\n', stderr);
     json_decref(json);
@@ -113,18 +128,36 @@ const char *ctl_text(const json_t *object, const char *name)
     if (json_is_string(value)) {
         return json_string_value(value);
     }
+    if (json_is_boolean(value)) {
+        return json_is_true(value) ? "yes" : "no";
+    }
     if (!json_is_integer(value)) {
-        return json_is_boolean(value) ? (json_is_true(value) ? "yes" : "no") : "-";
+        return "-";
     }
     at = (at + 1) % TEXTS;
     snprintf(texts[at], TEXT_BYTES, "%lld", (long long)json_integer_value(value));
     return texts[at];
 }
 
+bool ctl_text_is(const json_t *object, const char *name, const char *text)
+{
+    return strcmp(ctl_text(object, name), text) == 0;
+}
+
+json_int_t ctl_integer(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+bool ctl_is_true(const json_t *object, const char *name)
+{
+    return json_is_true(json_object_get(object, name));
+}
+
 const char *ctl_time(const json_t *object, const char *name)
 {
     static char text[64];
-    time_t seconds = json_integer_value(json_object_get(object, name)) / 1000;
+    time_t seconds = ctl_integer(object, name) / 1000;
     struct tm utc = {0};
     gmtime_r(&seconds, &utc);
     strftime(text, sizeof text, "%FT%TZ", &utc);

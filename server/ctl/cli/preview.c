@@ -97,7 +97,7 @@ static bool has_shard(const json_t *shards, const char *name)
         const json_t *shard = json_array_get(shards, i);
         const char *listed = json_string_value(json_object_get(shard, "name"));
         if (listed != NULL && strcmp(listed, name) == 0) {
-            return strcmp(ctl_text(shard, "phase"), "ending") != 0;
+            return !ctl_text_is(shard, "phase", "ending");
         }
     }
     return false;

@@ -81,8 +81,9 @@ bool addresses_finish(struct addresses *addresses, CURL *curl, CURLcode code)
     long port = 0;
     long status = 0;
     if (code == CURLE_COULDNT_CONNECT && addresses->skipped != 0) {
+        /* All addresses of the name have failed by now, so the skipped ones get another chance. */
         for (int i = 0; i < FAILED_MAX; i++) {
-            if (addresses->skipped >> i & 1) {
+            if ((addresses->skipped & (UINT64_C(1) << i)) != 0) {
                 failed[i].port = 0;
             }
         }
@@ -93,8 +94,9 @@ bool addresses_finish(struct addresses *addresses, CURL *curl, CURLcode code)
     curl_easy_getinfo(curl, CURLINFO_PRIMARY_PORT, &port);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     if (ip != NULL && port > 0) {
-        set_failed(ip, port, code != CURLE_OK || status >= 500);
-        if (status >= 500) {
+        bool is_server_error = status >= 500;
+        set_failed(ip, port, code != CURLE_OK || is_server_error);
+        if (is_server_error) {
             drop_connection(curl, ip);
         }
     }

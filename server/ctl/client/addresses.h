@@ -2,7 +2,7 @@
  *
  * libcurl always begins with the first address, even if that node is unresponsive or has no leader.
  * This module makes it skip addresses that have failed, until all of the name's have failed. Its
- * state is global and not thread-safe. */
+ * state is shared by the requests of a thread. */
 #ifndef SERVER_CTL_CLIENT_ADDRESSES_H
 #define SERVER_CTL_CLIENT_ADDRESSES_H
 

@@ -49,11 +49,12 @@ void credentials_set_option(const char *option, const char *value)
 
 bool credentials_are_given(void)
 {
-    bool are_given = false;
     for (enum setting i = 0; i < SETTINGS; i++) {
-        are_given |= value_of(i) != NULL;
+        if (value_of(i) != NULL) {
+            return true;
+        }
     }
-    return are_given;
+    return false;
 }
 
 bool credentials_has_entry(const char *entry)
@@ -67,29 +68,41 @@ bool credentials_has_entry(const char *entry)
     return false;
 }
 
-/* The first line of the file of the token or the password. A pipe can be read only once. */
+static bool is_regular_file(const char *path)
+{
+    struct stat about;
+    return stat(path, &about) == 0 && S_ISREG(about.st_mode);
+}
+
+/* Returns the first line of the token or password file. If it has none, returns the last secret
+ * that was read, or "". */
 static const char *read_secret(const char *path)
 {
     static char secret[SECRET_BYTES_MAX + 1];
+    /* A pipe can be read only once. */
+    if (secret[0] != '\0' && !is_regular_file(path)) {
+        return secret;
+    }
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return secret;
+    }
+
     char line[SECRET_BYTES_MAX + 2] = "";
-    struct stat about;
-    bool is_spent = secret[0] != '\0' && (stat(path, &about) != 0 || !S_ISREG(about.st_mode));
-    FILE *file = is_spent ? NULL : fopen(path, "re");
-    if (file != NULL) {
-        size_t len = fgets(line, sizeof line, file) == NULL ? 0 : strcspn(line, "\r\n");
+    if (fgets(line, sizeof line, file) != NULL) {
+        size_t len = strcspn(line, "\r\n");
         if (len > 0 && len <= SECRET_BYTES_MAX) {
             memcpy(secret, line, len);
             secret[len] = '\0';
         }
-        fclose(file);
     }
+    fclose(file);
     return secret;
 }
 
 static const char *check_files(void)
 {
     static char problem[512];
-    const char *secret = value_of(value_of(TOKEN_FILE) != NULL ? TOKEN_FILE : PASSWORD_FILE);
     for (enum setting i = 0; i <= TOKEN_FILE; i++) {
         if (value_of(i) != NULL && access(value_of(i), R_OK) != 0) {
             snprintf(problem, sizeof problem, "--%s or %s: %.300s: %s", settings[i].option,
@@ -97,8 +110,13 @@ static const char *check_files(void)
             return problem;
         }
     }
-    if (secret != NULL && read_secret(secret)[0] == '\0') {
-        snprintf(problem, sizeof problem, "%.300s: the first line must have 1 to %d bytes", secret,
+    const char *path = value_of(value_of(TOKEN_FILE) != NULL ? TOKEN_FILE : PASSWORD_FILE);
+    if (path == NULL) {
+        return NULL;
+    }
+    const char *secret = read_secret(path);
+    if (secret[0] == '\0') {
+        snprintf(problem, sizeof problem, "%.300s: the first line must have 1 to %d bytes", path,
                  SECRET_BYTES_MAX);
         return problem;
     }
@@ -111,10 +129,16 @@ const char *credentials_check(void)
     if (value_of(KEY_FILE) != NULL && value_of(CERT_FILE) == NULL) {
         return "a key requires a certificate: --cert-file or ROSTER_CERT_FILE";
     }
-    if (value_of(TOKEN_FILE) == NULL && has_password != (value_of(USER) != NULL)) {
-        return has_password ? "a password requires a user: --user or ROSTER_USER"
-                            : "a user requires a password: --password-file, ROSTER_PASSWORD_FILE "
-                              "or ROSTER_PASSWORD";
+    /* With a token, the user and the password are ignored. */
+    if (value_of(TOKEN_FILE) == NULL) {
+        bool has_user = value_of(USER) != NULL;
+        if (has_password && !has_user) {
+            return "a password requires a user: --user or ROSTER_USER";
+        }
+        if (has_user && !has_password) {
+            return "a user requires a password: --password-file, ROSTER_PASSWORD_FILE "
+                   "or ROSTER_PASSWORD";
+        }
     }
     return check_files();
 }
@@ -134,13 +158,16 @@ void credentials_apply(CURL *curl)
     static pthread_mutex_t secret_mutex = PTHREAD_MUTEX_INITIALIZER;
     pthread_mutex_lock(&secret_mutex);
     if (value_of(TOKEN_FILE) != NULL) {
+        const char *token = read_secret(value_of(TOKEN_FILE));
         curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, read_secret(value_of(TOKEN_FILE)));
+        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token);
     } else if (value_of(USER) != NULL) {
-        const char *file = value_of(PASSWORD_FILE);
+        const char *password = value_of(PASSWORD);
+        if (value_of(PASSWORD_FILE) != NULL) {
+            password = read_secret(value_of(PASSWORD_FILE));
+        }
         curl_easy_setopt(curl, CURLOPT_USERNAME, value_of(USER));
-        curl_easy_setopt(curl, CURLOPT_PASSWORD,
-                         file != NULL ? read_secret(file) : value_of(PASSWORD));
+        curl_easy_setopt(curl, CURLOPT_PASSWORD, password);
     }
     pthread_mutex_unlock(&secret_mutex);
 }
@@ -159,10 +186,11 @@ const char *credentials_hint_on_failure(CURLcode code, const char *error)
         case CURLE_SSL_CONNECT_ERROR:
             return " If this port has no TLS, prefix the address with http://.";
         case CURLE_RECV_ERROR: /* with TLS 1.3 the rejection comes after the client's handshake */
-            return value_of(CERT_FILE) != NULL && strstr(error, " alert ") != NULL
-                       ? " The node rejected the certificate of --cert-file; see handshake_failed "
-                         "in its log."
-                       : "";
+            if (value_of(CERT_FILE) != NULL && strstr(error, " alert ") != NULL) {
+                return " The node rejected the certificate of --cert-file; see handshake_failed "
+                       "in its log.";
+            }
+            return "";
         default:
             return "";
     }
@@ -173,11 +201,13 @@ const char *credentials_hint_on_status(long status)
     if (status == 403) {
         return " A super user can grant permissions with rosterctl acl add.";
     }
-    if (status != 401 || value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL) {
+    bool has_login = value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL;
+    if (status != 401 || has_login) {
         return "";
     }
-    return value_of(CERT_FILE) == NULL
-               ? " Authenticate with --user and --password-file, --token-file, or --cert-file."
-               : " A certificate is enough only if the node has "
-                 "listener.name.NAME.ssl.client.auth=requested for this port.";
+    if (value_of(CERT_FILE) == NULL) {
+        return " Authenticate with --user and --password-file, --token-file, or --cert-file.";
+    }
+    return " A certificate is enough only if the node has "
+           "listener.name.NAME.ssl.client.auth=requested for this port.";
 }

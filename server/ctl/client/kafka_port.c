@@ -34,13 +34,27 @@ static bool gets_response(CURL *curl, int timeout_ms)
         return false;
     }
     for (int reads = 0; curl_easy_recv(curl, head, sizeof head, &len) == CURLE_AGAIN; reads++) {
-        if (reads == READS_MAX || poll(&socket, 1, timeout_ms) != 1) {
+        if (reads == READS_MAX) {
+            return false;
+        }
+        if (poll(&socket, 1, timeout_ms) != 1) {
             return false;
         }
     }
     struct reader reader = reader_of(span_of(head, len));
     reader_be32(&reader); /* the frame's length */
     return reader_be32(&reader) == CORRELATION_ID;
+}
+
+static bool exchange(CURL *curl, int timeout_ms)
+{
+    if (curl_easy_perform(curl) != CURLE_OK) {
+        return false;
+    }
+    if (!send_request(curl)) {
+        return false;
+    }
+    return gets_response(curl, timeout_ms);
 }
 
 bool kafka_port_responds(const char *url, int timeout_ms)
@@ -52,8 +66,7 @@ bool kafka_port_responds(const char *url, int timeout_ms)
     curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)timeout_ms);
     credentials_apply(curl);
-    bool responds = curl_easy_perform(curl) == CURLE_OK && send_request(curl) &&
-                    gets_response(curl, timeout_ms);
+    bool responds = exchange(curl, timeout_ms);
     curl_easy_cleanup(curl);
     return responds;
 }

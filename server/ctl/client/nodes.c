@@ -5,6 +5,7 @@
 #include "rpc/base/ensure.h"
 #include "server/ctl/client/credentials.h"
 
+/* The colons inside the brackets of an IPv6 address do not count. */
 static bool has_port(const char *item, size_t len)
 {
     const char *bracket = memchr(item, ']', len);
@@ -26,6 +27,7 @@ static bool has_scheme(const char *item)
     return nodes_has_tls(item) || strncmp(item, "http://", strlen("http://")) == 0;
 }
 
+/* Completes the first [len] bytes of [item] to scheme://host:port. False: they are no address. */
 static bool make_url(char *url, const char *item, size_t len, int port)
 {
     static const char plain[] =
@@ -39,13 +41,18 @@ static bool make_url(char *url, const char *item, size_t len, int port)
     if (len > 0 && item[len - 1] == '/') {
         len--;
     }
-    if (len == 0 || strspn(item, plain) < len || item[len - 1] == ':') {
+    bool has_other_characters = strspn(item, plain) < len;
+    bool has_empty_port = len > 0 && item[len - 1] == ':';
+    if (len == 0 || has_other_characters || has_empty_port) {
         return false;
     }
-    int printed =
-        has_port(item, len)
-            ? snprintf(url, NODES_URL_BYTES, "%s://%.*s", scheme, (int)len, item)
-            : snprintf(url, NODES_URL_BYTES, "%s://%.*s:%d", scheme, (int)len, item, port);
+
+    int printed;
+    if (has_port(item, len)) {
+        printed = snprintf(url, NODES_URL_BYTES, "%s://%.*s", scheme, (int)len, item);
+    } else {
+        printed = snprintf(url, NODES_URL_BYTES, "%s://%.*s:%d", scheme, (int)len, item, port);
+    }
     return printed < NODES_URL_BYTES && is_url(url);
 }
 
@@ -71,10 +78,16 @@ bool nodes_follow(char node[NODES_URL_BYTES], CURL *curl, const json_t *response
     char url[NODES_URL_BYTES];
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &to);
-    if (status != 307 || to == NULL || !json_is_integer(json_object_get(response, "code")) ||
-        !has_scheme(to) || (nodes_has_tls(node) && !nodes_has_tls(to))) {
+    bool is_redirect = status == 307 && to != NULL;
+    bool is_from_roster = json_is_integer(json_object_get(response, "code"));
+    if (!is_redirect || !is_from_roster) {
         return false;
     }
+    bool loses_tls = nodes_has_tls(node) && !nodes_has_tls(to);
+    if (!has_scheme(to) || loses_tls) {
+        return false;
+    }
+
     size_t len = (size_t)(strchrnul(nodes_address(to), '/') - to);
     if (!make_url(url, to, len, nodes_has_tls(to) ? 443 : 80)) {
         return false;

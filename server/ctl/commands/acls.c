@@ -7,10 +7,15 @@
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 
+enum action { ADD, REMOVE };
+
 /* These two return false if the text is not valid UTF-8. NULL adds nothing. */
 static bool set_text(json_t *body, const char *name, const char *text)
 {
-    return text == NULL || json_object_set_new(body, name, json_string(text)) == 0;
+    if (text == NULL) {
+        return true;
+    }
+    return json_object_set_new(body, name, json_string(text)) == 0;
 }
 
 static bool set_list(json_t *body, const char *name, const char *text)
@@ -32,26 +37,34 @@ static bool set_list(json_t *body, const char *name, const char *text)
 }
 
 /* With CTL_OK, [*response] lists the ACLs. The caller frees it. */
-static enum ctl_status change(struct ctl *ctl, const char *user, bool removes, json_t **response)
+static enum ctl_status change(struct ctl *ctl,
+                              const char *user,
+                              enum action action,
+                              json_t **response)
 {
     json_t *body = json_object();
-    enum ctl_status status = CTL_USAGE;
-    *response = NULL;
-    if (removes && !ctl->executes) {
+    if (action == REMOVE && !ctl->executes) {
         json_object_set_new(body, "dry_run", json_true());
     }
     if (ctl->is_cluster) {
         json_object_set_new(body, "cluster", json_true());
     }
-    if (set_text(body, "user", user) && set_text(body, "role", ctl->role) &&
-        set_text(body, "host", ctl->host) && set_list(body, "allow", ctl->allow) &&
-        set_list(body, "deny", ctl->deny) && set_list(body, "groups", ctl->group) &&
-        set_list(body, "topics", ctl->topic)) {
-        status = client_request(ctl->client, "POST", removes ? "/v1/acls/delete" : "/v1/acls", body,
-                                response);
-    } else {
+    bool is_utf8 = set_text(body, "user", user);
+    is_utf8 &= set_text(body, "role", ctl->role);
+    is_utf8 &= set_text(body, "host", ctl->host);
+    is_utf8 &= set_list(body, "allow", ctl->allow);
+    is_utf8 &= set_list(body, "deny", ctl->deny);
+    is_utf8 &= set_list(body, "groups", ctl->group);
+    is_utf8 &= set_list(body, "topics", ctl->topic);
+    if (!is_utf8) {
         ctl_error("a name is not valid UTF-8");
+        json_decref(body);
+        *response = NULL;
+        return CTL_USAGE;
     }
+
+    const char *path = action == REMOVE ? "/v1/acls/delete" : "/v1/acls";
+    enum ctl_status status = client_request(ctl->client, "POST", path, body, response);
     json_decref(body);
     return status;
 }
@@ -98,12 +111,20 @@ static enum ctl_status show(const struct ctl *ctl, enum ctl_status status, json_
     return status;
 }
 
+static bool names_user(const json_t *acl, const char *user)
+{
+    static const char prefix[] = "User:";
+    const char *principal = ctl_text(acl, "principal");
+    return strncmp(principal, prefix, strlen(prefix)) == 0 &&
+           strcmp(principal + strlen(prefix), user) == 0;
+}
+
+/* Keeps only the ACLs that name [user] or [other]. */
 static void filter_by_user(json_t *acls, const char *user, const char *other)
 {
     for (size_t i = json_array_size(acls); i-- > 0;) {
-        const char *principal = ctl_text(json_array_get(acls, i), "principal");
-        if (strncmp(principal, "User:", 5) != 0 ||
-            (strcmp(principal + 5, user) != 0 && strcmp(principal + 5, other) != 0)) {
+        const json_t *acl = json_array_get(acls, i);
+        if (!names_user(acl, user) && !names_user(acl, other)) {
             json_array_remove(acls, i);
         }
     }
@@ -123,7 +144,7 @@ enum ctl_status acls_add(struct ctl *ctl, int argc, char **argv)
 {
     json_t *response;
     (void)argc;
-    enum ctl_status status = change(ctl, argv[0], false, &response);
+    enum ctl_status status = change(ctl, argv[0], ADD, &response);
     return show(ctl, status, response);
 }
 
@@ -131,14 +152,15 @@ enum ctl_status acls_remove(struct ctl *ctl, int argc, char **argv)
 {
     json_t *response;
     (void)argc;
-    enum ctl_status status = change(ctl, argv[0], true, &response);
+    enum ctl_status status = change(ctl, argv[0], REMOVE, &response);
     if (status == CTL_OK && count_of(response) == 0) {
         ctl_error("no ACL of %s matches, so nothing was removed; rosterctl acl list shows all",
                   argv[0]);
         status = CTL_REJECTED;
     }
     json_object_set_new(response, "executed", json_boolean(ctl->executes));
-    if (show(ctl, status, response) == CTL_OK && !ctl->executes) {
+    show(ctl, status, response);
+    if (status == CTL_OK && !ctl->executes) {
         preview_warn();
     }
     return status;
@@ -157,7 +179,7 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
     if (ctl->role == NULL) {
         return status;
     }
-    status = change(ctl, user, false, &response);
+    status = change(ctl, user, ADD, &response);
     acls_warn_if_off(response);
     json_decref(response);
     if (status != CTL_OK) {
@@ -170,7 +192,7 @@ enum ctl_status acls_on_user_deleted(struct ctl *ctl, const char *user)
 {
     json_t *response;
     ctl->allow = "any";
-    enum ctl_status status = change(ctl, user, true, &response);
+    enum ctl_status status = change(ctl, user, REMOVE, &response);
     if (status != CTL_OK) {
         ctl_error("the user was deleted, but its ACLs may remain; use rosterctl acl remove");
     } else if (count_of(response) > 0 && !ctl->is_json) {

@@ -1,12 +1,12 @@
 /* rosterctl backup create, rosterctl backup verify */
 #include "server/ctl/commands/backup.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "server/ctl/cli/input.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/restore.h"
@@ -20,8 +20,9 @@ static enum ctl_status check(const char *name, struct span bytes, struct backup_
     const char *problem = backup_file_read(bytes, file);
     if (problem != NULL) {
         ctl_error("%s %s", name, problem);
+        return CTL_REJECTED;
     }
-    return problem == NULL ? CTL_OK : CTL_REJECTED;
+    return CTL_OK;
 }
 
 static void describe(const struct ctl *ctl, const struct backup_file *file, FILE *out)
@@ -61,6 +62,10 @@ static int64_t bucket_timeout_ms(int64_t allowed_ms)
 
 static enum ctl_status download(const char *url, struct buf *bytes, struct backup_file *file)
 {
+    if (!prepare_bucket(url)) {
+        return CTL_USAGE;
+    }
+
     char error[S3_ERROR_BYTES];
     int64_t timeout_ms = bucket_timeout_ms(time_limit_left_ms());
     if (!s3_get(url, bytes, BACKUP_FILE_BYTES_MAX, timeout_ms, error)) {
@@ -72,6 +77,10 @@ static enum ctl_status download(const char *url, struct buf *bytes, struct backu
 
 static enum ctl_status upload(const char *url, struct span bytes)
 {
+    if (!prepare_bucket(url)) {
+        return CTL_USAGE;
+    }
+
     char error[S3_ERROR_BYTES];
     int64_t allowed_ms = time_limit_write_ms();
     if (allowed_ms == 0) {
@@ -94,45 +103,64 @@ static enum ctl_status upload(const char *url, struct span bytes)
     return CTL_OK;
 }
 
+/* Stops beyond the size of the largest backup. Returns false after a read error. */
+static bool read_all(FILE *in, struct buf *bytes)
+{
+    while (feof(in) == 0 && bytes->len <= BACKUP_FILE_BYTES_MAX) {
+        uint8_t *to = buf_reserve(bytes, CHUNK_BYTES);
+        bytes->len += fread(to, 1, CHUNK_BYTES, in);
+        if (ferror(in) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_file *file)
 {
     *bytes = BUF_EMPTY;
     file->about = NULL;
     if (s3_is_url(name)) {
-        return prepare_bucket(name) ? download(name, bytes, file) : CTL_USAGE;
+        return download(name, bytes, file);
     }
-    FILE *in = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
-    while (in != NULL && feof(in) == 0 && ferror(in) == 0 && bytes->len <= BACKUP_FILE_BYTES_MAX) {
-        uint8_t *to = buf_reserve(bytes, CHUNK_BYTES);
-        bytes->len += fread(to, 1, CHUNK_BYTES, in);
+
+    FILE *in = input_open(name);
+    if (in == NULL) {
+        return CTL_USAGE;
     }
-    bool is_read = in != NULL && ferror(in) == 0;
+    bool is_read = read_all(in, bytes);
     if (!is_read) {
-        ctl_error("cannot read %s: %s", name, strerror(errno));
+        input_report_error(name);
     }
-    if (in != NULL && in != stdin) {
-        fclose(in);
+    input_close(in);
+    if (!is_read) {
+        return CTL_USAGE;
     }
-    return is_read ? check(name, buf_span(bytes), file) : CTL_USAGE;
+    return check(name, buf_span(bytes), file);
 }
 
 static enum ctl_status save(const char *name, struct span bytes)
 {
     char part[PATH_MAX];
     if (strcmp(name, "-") == 0) { /* main.c reports a write error */
-        return fwrite(bytes.data, bytes.len, 1, stdout) == 1 && fflush(stdout) == 0
-                   ? CTL_OK
-                   : CTL_UNREACHABLE;
+        if (fwrite(bytes.data, bytes.len, 1, stdout) != 1) {
+            return CTL_UNREACHABLE;
+        }
+        if (fflush(stdout) != 0) {
+            return CTL_UNREACHABLE;
+        }
+        return CTL_OK;
     }
     if (s3_is_url(name)) {
-        return prepare_bucket(name) ? upload(name, bytes) : CTL_USAGE;
+        return upload(name, bytes);
     }
     snprintf(part, sizeof part, "%s.%d.part", name, (int)getpid());
     int error = atomic_file_write(name, part, bytes);
     if (error != 0) {
         ctl_error("cannot write %s (%zu bytes): %s", name, bytes.len, strerror(error));
+        return CTL_UNREACHABLE;
     }
-    return error == 0 ? CTL_OK : CTL_UNREACHABLE;
+    return CTL_OK;
 }
 
 enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, const char *name)
@@ -151,8 +179,12 @@ enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, con
         return CTL_USAGE;
     }
     enum ctl_status status = client_transfer(ctl->client, node, path, &bytes);
-    status = status == CTL_OK ? check("the downloaded file", bytes, &file) : status;
-    status = status == CTL_OK ? save(name, bytes) : status;
+    if (status == CTL_OK) {
+        status = check("the downloaded file", bytes, &file);
+    }
+    if (status == CTL_OK) {
+        status = save(name, bytes);
+    }
     if (status == CTL_OK) {
         describe(ctl, &file, is_output ? stderr : stdout);
     }
@@ -167,12 +199,15 @@ enum ctl_status backup_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
     json_decref(cluster);
-    return status == CTL_OK ? backup_fetch(ctl, CLIENT_ANY_NODE, "/v1/backup", argv[0]) : status;
+    if (status != CTL_OK) {
+        return status;
+    }
+    return backup_fetch(ctl, CLIENT_ANY_NODE, "/v1/backup", argv[0]);
 }
 
 void backup_warn_if_empty(const struct backup_file *file)
 {
-    if (json_integer_value(json_object_get(file->about, "offsets")) == 0) {
+    if (ctl_integer(file->about, "offsets") == 0) {
         ctl_error(
             "this backup has no offsets. If its cluster was formed again after a loss, "
             "use a backup with another identity than %s",

@@ -12,7 +12,8 @@ static void add_extension(X509 *x509, X509 *issuer, int nid, const char *value)
     X509V3_CTX context = {0};
     X509V3_set_ctx(&context, issuer, x509, NULL, NULL, 0);
     X509_EXTENSION *extension = X509V3_EXT_nconf_nid(NULL, &context, nid, value);
-    ensure(extension != NULL && X509_add_ext(x509, extension, -1));
+    ensure(extension != NULL);
+    ensure(X509_add_ext(x509, extension, -1));
     X509_EXTENSION_free(extension);
 }
 
@@ -24,7 +25,8 @@ static void add_hosts(X509 *x509, const char *const *hosts)
         ASN1_OCTET_STRING *address = a2i_IPADDRESS(*hosts);
         GENERAL_NAME *name =
             a2i_GENERAL_NAME(NULL, NULL, NULL, address != NULL ? GEN_IPADD : GEN_DNS, *hosts, 0);
-        ensure(name != NULL && sk_GENERAL_NAME_push(names, name) > 0);
+        ensure(name != NULL);
+        ensure(sk_GENERAL_NAME_push(names, name) > 0);
         ASN1_OCTET_STRING_free(address);
     }
     ensure(X509_add1_ext_i2d(x509, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1);
@@ -37,7 +39,8 @@ static struct certificate make_unsigned(const char *name, int days)
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     BIGNUM *serial = BN_new();
     ensure(x509 != NULL && key != NULL && serial != NULL);
-    ensure(X509_set_version(x509, X509_VERSION_3) && X509_set_pubkey(x509, key));
+    ensure(X509_set_version(x509, X509_VERSION_3));
+    ensure(X509_set_pubkey(x509, key));
     ensure(BN_rand(serial, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY));
     ensure(BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(x509)) != NULL);
     ensure(X509_gmtime_adj(X509_getm_notBefore(x509), -CLOCK_SKEW_S) != NULL);

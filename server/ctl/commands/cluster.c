@@ -11,7 +11,12 @@
 #include "server/ctl/ctl.h"
 #include "server/system/clock.h"
 
-static const char *const lists[] = {"nodes", "learners"};
+enum { VOTERS, LEARNERS, LISTS };
+static const char *const lists[LISTS] = {[VOTERS] = "nodes", [LEARNERS] = "learners"};
+
+/* A node counts as up for some seconds after it fails. In a fresh view each node has responded
+ * since the fetch began, or is down. */
+enum freshness { ANY_VIEW, FRESH_VIEW };
 
 static void endpoint(const json_t *of, char *text, size_t len)
 {
@@ -24,13 +29,17 @@ static void print_certificate(struct ctl_table *table, const json_t *own)
     const json_t *all = json_object_get(own, "certificates");
     json_int_t left_ms = INT64_MAX;
     for (size_t i = 0; i < json_array_size(all); i++) {
-        json_int_t ms = json_integer_value(json_object_get(json_array_get(all, i), "expires_ms")) -
-                        json_integer_value(json_object_get(own, "clock_ms"));
+        json_int_t ms =
+            ctl_integer(json_array_get(all, i), "expires_ms") - ctl_integer(own, "clock_ms");
         left_ms = min(left_ms, ms);
     }
-    char text[40];
-    snprintf(text, sizeof text, "%lldd", left_ms / (24LL * 3600 * 1000));
-    table_cell(table, left_ms == INT64_MAX ? "-" : left_ms < 0 ? "expired" : text);
+    if (left_ms == INT64_MAX) {
+        table_cell(table, "-");
+        return;
+    }
+    char days[40];
+    snprintf(days, sizeof days, "%lldd", left_ms / (24LL * 3600 * 1000));
+    table_cell(table, left_ms < 0 ? "expired" : days);
 }
 
 static void print_own(struct ctl_table *table, const json_t *own)
@@ -40,8 +49,7 @@ static void print_own(struct ctl_table *table, const json_t *own)
     table_cell(table, ctl_text(own, "config_epoch"));
     snprintf(text, sizeof text, "%.1fGiB", json_number_value(free_bytes) / (1 << 30));
     table_cell(table, json_is_integer(free_bytes) ? text : "-");
-    snprintf(text, sizeof text, "%+lldms",
-             json_integer_value(json_object_get(own, "clock_ahead_ms")));
+    snprintf(text, sizeof text, "%+lldms", ctl_integer(own, "clock_ahead_ms"));
     table_cell(table, json_is_object(own) ? text : "-");
     table_cell(table, ctl_text(own, "peer_tls"));
     print_certificate(table, own);
@@ -54,7 +62,7 @@ static void print_node(struct ctl_table *table, const json_t *node, const char *
     const json_t *admin = json_object_get(node, "admin");
     char text[320];
     table_cell(table, ctl_text(node, "id"));
-    table_cell(table, json_is_true(json_object_get(node, "is_leader")) ? "leader" : role);
+    table_cell(table, ctl_is_true(node, "is_leader") ? "leader" : role);
     table_cell(table, ctl_text(node, "is_up"));
     table_cell(table, ctl_text(node, "may_vote"));
     table_cell(table, ctl_text(node, "index"));
@@ -81,10 +89,10 @@ static void print(const json_t *cluster)
     table_open(&table,
                "NODE ROLE UP VOTES INDEX +CLIENTS >ADMIN +RACK +CONFIG-EPOCH DISK-FREE CLOCK "
                "+PEER-TLS CERTIFICATE +VERSION");
-    for (int list = 0; list < 2; list++) {
+    for (int list = 0; list < LISTS; list++) {
         const json_t *nodes = json_object_get(cluster, lists[list]);
         for (size_t i = 0; i < json_array_size(nodes); i++) {
-            print_node(&table, json_array_get(nodes, i), list == 0 ? others : "learner");
+            print_node(&table, json_array_get(nodes, i), list == VOTERS ? others : "learner");
         }
     }
     table_print(&table);
@@ -94,7 +102,7 @@ static void print(const json_t *cluster)
 /* Calls [fn] for each member and learner of a view. */
 static void each_node(const json_t *view, void (*fn)(void *ctx, json_t *node), void *ctx)
 {
-    for (int list = 0; list < 2; list++) {
+    for (int list = 0; list < LISTS; list++) {
         const json_t *nodes = json_object_get(view, lists[list]);
         for (size_t i = 0; i < json_array_size(nodes); i++) {
             fn(ctx, json_array_get(nodes, i));
@@ -115,8 +123,13 @@ static void keep_weakest(void *own, json_t *other)
 {
     json_t *next = json_object_get(other, "peer_tls");
     const char *so_far = json_string_value(json_object_get(own, "peer_tls"));
-    if (json_is_string(next) && (so_far == NULL || strcmp(so_far, "certificates") == 0 ||
-                                 strcmp(json_string_value(next), "none") == 0)) {
+    if (!json_is_string(next)) {
+        return;
+    }
+    /* "certificates" is the strongest level, and "none" the weakest. */
+    bool was_strongest = so_far == NULL || strcmp(so_far, "certificates") == 0;
+    bool is_weakest = strcmp(json_string_value(next), "none") == 0;
+    if (was_strongest || is_weakest) {
         json_object_set(own, "peer_tls", next);
     }
 }
@@ -125,9 +138,12 @@ static void keep_weakest(void *own, json_t *other)
 static json_t *fetch_own_view(struct client *client, const json_t *node)
 {
     const json_t *admin = json_object_get(node, "admin");
-    int port = (int)json_integer_value(json_object_get(admin, "port"));
-    json_t *view =
-        port == 0 ? NULL : client_get_from(client, ctl_text(admin, "host"), port, "/node");
+    int port = (int)ctl_integer(admin, "port");
+    if (port == 0) {
+        return NULL;
+    }
+    json_t *view = client_get_from(client, ctl_text(admin, "host"), port, "/node");
+    /* The address may lead to another node, as that of a load balancer does. */
     if (!json_equal(json_object_get(view, "node"), json_object_get(node, "id"))) {
         json_decref(view);
         return NULL;
@@ -141,8 +157,7 @@ static void fetch_node_status(void *client, json_t *node)
     json_t *view = fetch_own_view(client, node);
     json_t *own = json_object_get(view, "own");
     if (own != NULL) {
-        json_int_t ahead_ms =
-            json_integer_value(json_object_get(own, "clock_ms")) - clock_wall_ms();
+        json_int_t ahead_ms = ctl_integer(own, "clock_ms") - clock_wall_ms();
         json_object_set_new(own, "clock_ahead_ms", json_integer(ahead_ms));
         json_object_set(own, "config_epoch", json_object_get(view, "config_epoch"));
         each_node(view, take_progress, node);
@@ -160,8 +175,8 @@ static json_t *find_finding(const json_t *view, const char *code, const char *na
     const json_t *findings = json_object_get(view, "findings");
     for (size_t i = 0; i < json_array_size(findings); i++) {
         json_t *finding = json_array_get(findings, i);
-        if (strcmp(ctl_text(finding, "code"), code) == 0 &&
-            (name == NULL || strcmp(ctl_text(finding, "name"), name) == 0)) {
+        bool has_name = name == NULL || ctl_text_is(finding, "name", name);
+        if (has_name && ctl_text_is(finding, "code", code)) {
             return finding;
         }
     }
@@ -186,56 +201,77 @@ static bool is_fresh(const json_t *view, int64_t age_ms)
     const json_t *nodes = json_object_get(view, "nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        if (json_is_true(json_object_get(node, "is_up")) &&
-            json_integer_value(json_object_get(node, "silent_ms")) > age_ms) {
+        if (ctl_is_true(node, "is_up") && ctl_integer(node, "silent_ms") > age_ms) {
             return false;
         }
     }
     return true;
 }
 
-/* Gets a view as cluster_diagnose() does. An election is waited for unless a finding rules it out.
- * A node counts as up for some seconds after it fails, so [needs_fresh] also waits until each one
- * has responded again or is down. */
-static enum ctl_status fetch(struct client *client, bool needs_fresh, json_t **view)
+/* Gets the leader's view, or else that of any node. */
+static enum ctl_status fetch_once(struct client *client, json_t **view, bool *has_leader)
+{
+    *view = client_probe(client, "/v1/cluster");
+    *has_leader = *view != NULL;
+    bool was_rejected = client_was_rejected(client);
+    /* The grace period is for a node that can tell why there is no leader. */
+    bool is_silent = !client_has_reached_node(client) && !was_rejected;
+    if (is_silent && time_limit_has_passed()) {
+        return client_report_timeout(client);
+    }
+
+    client_reset_probes(client);
+    if (*has_leader) {
+        return CTL_OK;
+    }
+    /* A probe prints nothing, so a rejected one is repeated to report its error. */
+    return client_request(client, "GET", was_rejected ? "/v1/cluster" : "/node", NULL, view);
+}
+
+/* Gets a view as cluster_diagnose() does. Waits for an election unless a finding rules it out. What
+ * it has waited for in vain becomes a finding. */
+static enum ctl_status fetch(struct client *client, enum freshness wanted, json_t **view)
 {
     int64_t began_ms = clock_monotonic_ms();
     bool has_leader;
     bool is_stale;
+    bool awaits_election;
     *view = NULL;
     do {
         int64_t age_ms = clock_monotonic_ms() - began_ms;
         json_decref(*view);
-        *view = client_probe(client, "/v1/cluster");
-        has_leader = *view != NULL;
-        /* The grace period is for a node that can tell why there is no leader. */
-        bool is_silent = !client_has_reached_node(client) && !client_was_rejected(client);
-        if (is_silent && time_limit_has_passed()) {
-            return client_report_timeout(client);
+        enum ctl_status status = fetch_once(client, view, &has_leader);
+        if (status != CTL_OK) {
+            return status;
         }
-        bool was_rejected = client_was_rejected(client);
-        client_reset_probes(client);
-        if (!has_leader) { /* a rejected request is repeated to report its error */
-            enum ctl_status status =
-                client_request(client, "GET", was_rejected ? "/v1/cluster" : "/node", NULL, view);
-            if (status != CTL_OK) {
-                return status;
-            }
+        is_stale = wanted == FRESH_VIEW && !is_fresh(*view, age_ms);
+        awaits_election = !has_leader && find_finding(*view, "no_leader", NULL) == NULL;
+        if (!is_stale && !awaits_election) {
+            break;
         }
-        is_stale = needs_fresh && !is_fresh(*view, age_ms);
-    } while ((is_stale || (!has_leader && find_finding(*view, "no_leader", NULL) == NULL)) &&
-             client_pause(began_ms));
+    } while (client_pause(began_ms));
+
     if (is_stale) {
         add_finding(*view, "unknown", "nodes_not_observed",
                     "A node has not responded to its peers since this command began",
                     "Check again, with a --timeout of at least 7s.");
     }
-    if (!has_leader && find_finding(*view, "no_leader", NULL) == NULL) {
+    if (awaits_election) {
         add_finding(
             *view, "error", "no_leader", "No leader has responded",
             "Look for slow disks, node_paused and raftlog_peer_unreachable in the nodes' logs.");
     }
     return has_leader ? CTL_OK : CTL_UNREACHABLE;
+}
+
+static void mark_partitioned(json_t *finding, const json_t *view)
+{
+    json_t *message = json_sprintf("The node is running, but node %s cannot reach its peer port",
+                                   ctl_text(view, "node"));
+    const char *advice =
+        "Repair the network between them, or what raftlog_peer_rejected reports in their logs.";
+    json_object_update_new(finding, json_pack("{ss so ss}", "code", "node_partitioned", "message",
+                                              message, "advice", advice));
 }
 
 /* Queries the nodes that [view] reports as down: one that responds is partitioned instead. With
@@ -247,17 +283,12 @@ static bool find_partition(struct client *client, json_t *view, bool seeks_leade
     for (size_t i = 0; i < json_array_size(nodes) && !has_moved; i++) {
         const json_t *node = json_array_get(nodes, i);
         json_t *finding = find_finding(view, "node_down", ctl_text(node, "id"));
-        json_t *own = finding == NULL ? NULL : fetch_own_view(client, node);
+        if (finding == NULL) {
+            continue;
+        }
+        json_t *own = fetch_own_view(client, node);
         if (json_equal(json_object_get(own, "cluster_id"), json_object_get(view, "cluster_id"))) {
-            json_object_update_new(
-                finding,
-                json_pack(
-                    "{ss so ss}", "code", "node_partitioned", "message",
-                    json_sprintf("The node is running, but node %s cannot reach its peer port",
-                                 ctl_text(view, "node")),
-                    "advice",
-                    "Repair the network between them, or what raftlog_peer_rejected reports in "
-                    "their logs."));
+            mark_partitioned(finding, view);
             has_moved = seeks_leader && json_is_integer(json_object_get(own, "leader"));
         }
         json_decref(own);
@@ -270,10 +301,12 @@ static bool find_partition(struct client *client, json_t *view, bool seeks_leade
 
 enum ctl_status cluster_diagnose(struct ctl *ctl, json_t **view)
 {
-    enum ctl_status status = fetch(ctl->client, true, view);
-    if (find_partition(ctl->client, *view, status != CTL_OK)) {
+    enum ctl_status status = fetch(ctl->client, FRESH_VIEW, view);
+    bool seeks_leader = status != CTL_OK;
+    if (find_partition(ctl->client, *view, seeks_leader)) {
+        /* The first view came from a node that is cut off from the leader. */
         json_decref(*view);
-        status = fetch(ctl->client, true, view);
+        status = fetch(ctl->client, FRESH_VIEW, view);
         find_partition(ctl->client, *view, false);
     }
     return status;
@@ -284,7 +317,7 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
     json_t *cluster;
     (void)argc;
     (void)argv;
-    enum ctl_status status = fetch(ctl->client, false, &cluster);
+    enum ctl_status status = fetch(ctl->client, ANY_VIEW, &cluster);
     if (cluster == NULL) {
         return status;
     }

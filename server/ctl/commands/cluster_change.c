@@ -69,22 +69,29 @@ enum ctl_status cluster_change_transfer(struct ctl *ctl, int argc, char **argv)
 {
     int64_t id;
     (void)argc;
-    return read_id(argv[0], &id) ? post_until_done(ctl, "/v1/cluster/leader",
-                                                   json_pack("{s:I}", "node", (json_int_t)id))
-                                 : CTL_USAGE;
+    if (!read_id(argv[0], &id)) {
+        return CTL_USAGE;
+    }
+    return post_until_done(ctl, "/v1/cluster/leader", json_pack("{s:I}", "node", (json_int_t)id));
 }
 
 enum ctl_status cluster_change_owner_epoch(struct ctl *ctl, int argc, char **argv)
 {
-    int64_t epoch = 0;
-    if (argc > 0 && !ctl_parse_number(argv[0], INT64_MAX, &epoch)) {
-        ctl_error("the owner epoch must be a positive integer, not \"%s\"", argv[0]);
-        return CTL_USAGE;
+    const char *method = "GET";
+    json_t *body = NULL;
+    if (argc > 0) {
+        int64_t epoch = 0;
+        if (!ctl_parse_number(argv[0], INT64_MAX, &epoch)) {
+            ctl_error("the owner epoch must be a positive integer, not \"%s\"", argv[0]);
+            return CTL_USAGE;
+        }
+        method = "PUT";
+        body = json_pack("{s:I}", "owner_epoch", (json_int_t)epoch);
     }
-    json_t *body = argc > 0 ? json_pack("{s:I}", "owner_epoch", (json_int_t)epoch) : NULL;
+
     json_t *response = NULL;
-    enum ctl_status status = client_request(ctl->client, argc > 0 ? "PUT" : "GET",
-                                            "/v1/cluster/owner-epoch", body, &response);
+    enum ctl_status status =
+        client_request(ctl->client, method, "/v1/cluster/owner-epoch", body, &response);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {

@@ -23,22 +23,34 @@ struct writer {
     struct certificate ca;
 };
 
+/* Returns 0, or the errno of the first failure. */
+static int create_file(const char *path, const char *text, int len)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return errno;
+    }
+    if (dprintf(fd, "%.*s", len, text) != len) {
+        int error = errno;
+        close(fd);
+        return error;
+    }
+    if (close(fd) != 0) {
+        return errno;
+    }
+    return 0;
+}
+
 /* Moves the pending text into a new file. */
-static void save(struct writer *w, const char *directory, const char *name)
+static void save(struct writer *writer, const char *directory, const char *name)
 {
     char *path, *data;
     ensure(asprintf(&path, "%s/%s", directory, name) > 0);
-    int len = (int)BIO_get_mem_data(w->text, &data);
-    if (w->error == 0) {
-        int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd < 0 || dprintf(fd, "%.*s", len, data) != len) {
-            w->error = errno;
-        }
-        if (fd >= 0 && close(fd) != 0 && w->error == 0) {
-            w->error = errno;
-        }
+    int len = (int)BIO_get_mem_data(writer->text, &data);
+    if (writer->error == 0) {
+        writer->error = create_file(path, data, len);
     }
-    ensure(BIO_reset(w->text) == 1);
+    ensure(BIO_reset(writer->text) == 1);
     free(path);
 }
 
@@ -71,21 +83,22 @@ static void put_network(BIO *text, const struct cluster_files *cluster, const st
     }
 }
 
-static void write_properties(struct writer *w, int index, const char *directory)
+static void write_properties(struct writer *writer, int index, const char *directory)
 {
-    const struct cluster_files *cluster = w->cluster;
+    const struct cluster_files *cluster = writer->cluster;
     const char *etc = cluster->is_local ? directory : "/etc/roster";
-    BIO_printf(w->text, "# `rosterd --help-all` explains all keys.\nnode.id=%d\ncluster.id=%s\n",
-               index + 1, cluster->id);
-    put_network(w->text, cluster, &cluster->nodes[index]);
-    BIO_printf(w->text, "peer.secret.file=%s/peer.secret\npeer.tls=require\n", etc);
+    BIO_printf(writer->text,
+               "# `rosterd --help-all` explains all keys.\nnode.id=%d\ncluster.id=%s\n", index + 1,
+               cluster->id);
+    put_network(writer->text, cluster, &cluster->nodes[index]);
+    BIO_printf(writer->text, "peer.secret.file=%s/peer.secret\npeer.tls=require\n", etc);
     if (cluster->is_local) {
-        BIO_printf(w->text, "data.dir=%s/data\n", directory);
+        BIO_printf(writer->text, "data.dir=%s/data\n", directory);
     } else {
-        BIO_puts(w->text, "data.dir=/var/lib/roster\n");
+        BIO_puts(writer->text, "data.dir=/var/lib/roster\n");
     }
     if (cluster->is_secure) {
-        BIO_printf(w->text,
+        BIO_printf(writer->text,
                    "ssl.keystore.location=%s/node.pem\n"
                    "scram.bootstrap.file=%s/users\n"
                    "http.tokens.file=%s/tokens\n"
@@ -94,107 +107,109 @@ static void write_properties(struct writer *w, int index, const char *directory)
                    "audit.log.file=%s/audit.log\n",
                    etc, etc, etc, cluster->is_local ? directory : "/var/log/roster");
     }
-    save(w, directory, "roster.properties");
+    save(writer, directory, "roster.properties");
 }
 
-static void write_node_credentials(struct writer *w, const char *host, const char *directory)
+static void write_node_credentials(struct writer *writer, const char *host, const char *directory)
 {
-    const char *hosts[] = {host, w->cluster->is_local ? "localhost" : NULL, NULL};
+    const char *hosts[] = {host, writer->cluster->is_local ? "localhost" : NULL, NULL};
     struct certificate certificate;
-    certificate_init_node(&certificate, &w->ca, strrchr(directory, '/') + 1, hosts);
-    put_key(w->text, &certificate);
-    ensure(PEM_write_bio_X509(w->text, certificate.x509));
+    certificate_init_node(&certificate, &writer->ca, strrchr(directory, '/') + 1, hosts);
+    put_key(writer->text, &certificate);
+    ensure(PEM_write_bio_X509(writer->text, certificate.x509));
     certificate_close(&certificate);
-    save(w, directory, "node.pem");
+    save(writer, directory, "node.pem");
 
-    BIO_printf(w->text, "admin:%s\n", w->password);
-    save(w, directory, "users");
+    BIO_printf(writer->text, "admin:%s\n", writer->password);
+    save(writer, directory, "users");
 
     unsigned char digest[SHA256_DIGEST_LENGTH];
-    ensure(SHA256((const unsigned char *)w->token, strlen(w->token), digest) != NULL);
+    ensure(SHA256((const unsigned char *)writer->token, strlen(writer->token), digest) != NULL);
     for (size_t i = 0; i < sizeof digest; i++) {
-        BIO_printf(w->text, "%02x", digest[i]);
+        BIO_printf(writer->text, "%02x", digest[i]);
     }
-    BIO_puts(w->text, " admin\n");
-    save(w, directory, "tokens");
+    BIO_puts(writer->text, " admin\n");
+    save(writer, directory, "tokens");
 }
 
-static void write_node(struct writer *w, int index)
+static void write_node(struct writer *writer, int index)
 {
     char *directory;
-    ensure(asprintf(&directory, "%s/node-%d", w->cluster->directory, index + 1) > 0);
-    if (w->error == 0 && mkdir(directory, 0700) != 0) {
-        w->error = errno;
+    ensure(asprintf(&directory, "%s/node-%d", writer->cluster->directory, index + 1) > 0);
+    if (writer->error == 0) {
+        if (mkdir(directory, 0700) != 0) {
+            writer->error = errno;
+        }
     }
-    write_properties(w, index, directory);
-    BIO_printf(w->text, "%s\n", w->peer_secret);
-    save(w, directory, "peer.secret");
-    if (w->cluster->is_secure) {
-        write_node_credentials(w, w->cluster->nodes[index].host, directory);
+    write_properties(writer, index, directory);
+    BIO_printf(writer->text, "%s\n", writer->peer_secret);
+    save(writer, directory, "peer.secret");
+    if (writer->cluster->is_secure) {
+        write_node_credentials(writer, writer->cluster->nodes[index].host, directory);
     }
     free(directory);
 }
 
-static void write_admin_credentials(struct writer *w)
+static void write_admin_credentials(struct writer *writer)
 {
-    const char *directory = w->cluster->directory;
-    put_key(w->text, &w->ca);
-    save(w, directory, "ca.key");
-    ensure(PEM_write_bio_X509(w->text, w->ca.x509));
-    save(w, directory, "ca.pem");
-    BIO_printf(w->text, "%s\n", w->password);
-    save(w, directory, "admin.password");
-    BIO_printf(w->text, "%s\n", w->token);
-    save(w, directory, "recovery.token");
+    const char *directory = writer->cluster->directory;
+    put_key(writer->text, &writer->ca);
+    save(writer, directory, "ca.key");
+    ensure(PEM_write_bio_X509(writer->text, writer->ca.x509));
+    save(writer, directory, "ca.pem");
+    BIO_printf(writer->text, "%s\n", writer->password);
+    save(writer, directory, "admin.password");
+    BIO_printf(writer->text, "%s\n", writer->token);
+    save(writer, directory, "recovery.token");
 }
 
-static void export_addresses(struct writer *w, const char *variable, int port_offset)
+static void export_addresses(struct writer *writer, const char *variable, int port_offset)
 {
-    BIO_printf(w->text, "export %s=", variable);
-    for (int i = 0; i < w->cluster->nodes_count; i++) {
-        BIO_puts(w->text, i == 0 ? "'" : ",");
-        put_address(w->text, &w->cluster->nodes[i], port_offset);
+    BIO_printf(writer->text, "export %s=", variable);
+    for (int i = 0; i < writer->cluster->nodes_count; i++) {
+        BIO_puts(writer->text, i == 0 ? "'" : ",");
+        put_address(writer->text, &writer->cluster->nodes[i], port_offset);
     }
-    BIO_puts(w->text, "'\n");
+    BIO_puts(writer->text, "'\n");
 }
 
 /* The shell may still have the credentials of another cluster. */
-static void write_environment(struct writer *w)
+static void write_environment(struct writer *writer)
 {
-    const struct cluster_files *cluster = w->cluster;
-    BIO_puts(w->text,
+    const struct cluster_files *cluster = writer->cluster;
+    BIO_puts(writer->text,
              "unset ROSTER_CA_FILE ROSTER_CERT_FILE ROSTER_KEY_FILE ROSTER_TOKEN_FILE\n"
              "unset ROSTER_USER ROSTER_PASSWORD ROSTER_PASSWORD_FILE\n");
-    export_addresses(w, "ROSTER_BOOTSTRAP", CLUSTER_PORT_ADMIN);
-    export_addresses(w, "ROSTER_WORKERS", CLUSTER_PORT_WORKERS);
+    export_addresses(writer, "ROSTER_BOOTSTRAP", CLUSTER_PORT_ADMIN);
+    export_addresses(writer, "ROSTER_WORKERS", CLUSTER_PORT_WORKERS);
     if (cluster->is_secure) {
-        BIO_printf(w->text,
+        BIO_printf(writer->text,
                    "export ROSTER_CA_FILE='%s/ca.pem'\n"
                    "export ROSTER_USER=admin ROSTER_PASSWORD_FILE='%s/admin.password'\n",
                    cluster->directory, cluster->directory);
     }
-    save(w, cluster->directory, "admin.env");
+    save(writer, cluster->directory, "admin.env");
 }
 
 int cluster_files_write(const struct cluster_files *cluster)
 {
-    struct writer w = {
+    struct writer writer = {
         .cluster = cluster, .text = BIO_new(BIO_s_mem()), .peer_secret = password_generate()};
-    ensure(w.text != NULL);
+    ensure(writer.text != NULL);
     if (cluster->is_secure) {
-        w.password = password_generate();
-        w.token = password_generate();
-        certificate_init_ca(&w.ca);
-        write_admin_credentials(&w);
+        writer.password = password_generate();
+        writer.token = password_generate();
+        certificate_init_ca(&writer.ca);
+        write_admin_credentials(&writer);
     }
     for (int i = 0; i < cluster->nodes_count; i++) {
-        write_node(&w, i);
+        write_node(&writer, i);
     }
-    write_environment(&w);
-    certificate_close(&w.ca);
-    free(w.token);
-    free(w.password);
-    free(w.peer_secret);
-    BIO_free(w.text);
-    return -w.error;
+    write_environment(&writer);
+    certificate_close(&writer.ca);
+    free(writer.token);
+    free(writer.password);
+    free(writer.peer_secret);
+    BIO_free(writer.text);
+    return -writer.error;
 }

@@ -156,7 +156,10 @@ enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
     if (!add_nodes(&cluster, argv[1])) {
         return CTL_USAGE;
     }
-    char *directory = mkdir(argv[0], 0700) == 0 ? realpath(argv[0], NULL) : NULL;
+    char *directory = NULL;
+    if (mkdir(argv[0], 0700) == 0) {
+        directory = realpath(argv[0], NULL);
+    }
     if (directory == NULL) {
         ctl_error("cannot create %s: %s; specify a new directory whose parent exists", argv[0],
                   strerror(errno));

@@ -11,16 +11,16 @@
 
 enum { NAMED_GROUPS = 10 };
 
-static bool has(const json_t *object, const char *name, const char *value)
-{
-    return strcmp(ctl_text(object, name), value) == 0;
-}
+enum scope { CLUSTER_ONLY, CLUSTER_AND_GROUPS };
+enum selection { GROUPS_WITH_ERROR, OTHER_GROUPS };
 
 static int count(const json_t *list, const char *name, const char *value)
 {
     int found = 0;
     for (size_t i = 0; i < json_array_size(list); i++) {
-        found += has(json_array_get(list, i), name, value);
+        if (ctl_text_is(json_array_get(list, i), name, value)) {
+            found++;
+        }
     }
     return found;
 }
@@ -30,19 +30,25 @@ static const char *verdict_of(const json_t *findings, bool is_complete)
     if (count(findings, "severity", "error") + count(findings, "severity", "warning") > 0) {
         return "unhealthy";
     }
-    return is_complete && count(findings, "severity", "unknown") == 0 ? "healthy" : "unknown";
+    if (!is_complete || count(findings, "severity", "unknown") > 0) {
+        return "unknown";
+    }
+    return "healthy";
 }
 
 /* Appends the findings of either the groups that have an error, or the others. */
-static void add_groups(json_t *all, const json_t *groups, bool with_error, bool shows_info)
+static void add_groups(json_t *all, const json_t *groups, enum selection selection, bool shows_info)
 {
     for (size_t i = 0; i < json_array_size(groups); i++) {
         const json_t *group = json_array_get(groups, i);
         const json_t *findings = json_object_get(group, "findings");
-        bool is_selected = (count(findings, "severity", "error") > 0) == with_error;
-        for (size_t k = 0; is_selected && k < json_array_size(findings); k++) {
+        bool has_error = count(findings, "severity", "error") > 0;
+        if (has_error != (selection == GROUPS_WITH_ERROR)) {
+            continue;
+        }
+        for (size_t k = 0; k < json_array_size(findings); k++) {
             json_t *finding = json_array_get(findings, k);
-            if (shows_info || !has(finding, "severity", "info")) {
+            if (shows_info || !ctl_text_is(finding, "severity", "info")) {
                 json_object_set_new(finding, "scope", json_string("group"));
                 json_object_set(finding, "name", json_object_get(group, "group"));
                 json_array_append(all, finding);
@@ -54,18 +60,21 @@ static void add_groups(json_t *all, const json_t *groups, bool with_error, bool 
 /* Moves the findings of the severity unknown to the end. */
 static void defer_unknown(json_t *findings)
 {
-    json_t *parts[] = {json_array(), json_array()};
+    json_t *known = json_array();
+    json_t *unknown = json_array();
     for (size_t i = 0; i < json_array_size(findings); i++) {
         json_t *finding = json_array_get(findings, i);
-        json_array_append(parts[has(finding, "severity", "unknown")], finding);
+        json_array_append(ctl_text_is(finding, "severity", "unknown") ? unknown : known, finding);
     }
+
     json_array_clear(findings);
-    for (int i = 0; i < 2; i++) {
-        json_array_extend(findings, parts[i]);
-        json_decref(parts[i]);
-    }
+    json_array_extend(findings, known);
+    json_array_extend(findings, unknown);
+    json_decref(known);
+    json_decref(unknown);
 }
 
+/* Adds the options that make the finding's suggested command reach this cluster. */
 static void add_connection(const struct ctl *ctl, json_t *finding)
 {
     const char *command = json_string_value(json_object_get(finding, "command"));
@@ -73,8 +82,10 @@ static void add_connection(const struct ctl *ctl, json_t *finding)
         return;
     }
     struct buf line = BUF_EMPTY;
-    /* Options end at "--". */
-    buf_append(&line, command, strcspn(command, strstr(command, " -- ") != NULL ? " " : ""));
+    /* Options end at "--". If the command has that, they go right after the program's name. */
+    bool has_separator = strstr(command, " -- ") != NULL;
+    size_t insert_at = has_separator ? strcspn(command, " ") : strlen(command);
+    buf_append(&line, command, insert_at);
     const char *rest = command + line.len;
     suggestion_put_connection(&line, ctl);
     shell_put(&line, rest);
@@ -87,7 +98,8 @@ static void print_text(const char *before, const char *text)
 {
     fputs(before, stdout);
     for (; *text != '\0'; text++) {
-        putchar((unsigned char)*text < ' ' || *text == 0x7f ? ' ' : *text);
+        bool is_control = (unsigned char)*text < ' ' || *text == 0x7f;
+        putchar(is_control ? ' ' : *text);
     }
 }
 
@@ -96,7 +108,8 @@ static void print_names(const char *title, const json_t *names, json_t *index)
 {
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
-        print_text(i == 0 ? title : ", ", name == NULL ? "-" : group_members_lookup(index, name));
+        const char *before = i == 0 ? title : ", ";
+        print_text(before, name == NULL ? "-" : group_members_lookup(index, name));
     }
 }
 
@@ -104,9 +117,10 @@ static void print_names(const char *title, const json_t *names, json_t *index)
 static void print_finding(const struct ctl *ctl, const json_t *finding, int others)
 {
     const json_t *members = json_object_get(finding, "members");
-    json_t *index = json_array_size(members) == 0
-                        ? NULL
-                        : group_members_fetch_index(ctl->client, ctl_text(finding, "name"));
+    json_t *index = NULL;
+    if (json_array_size(members) > 0) {
+        index = group_members_fetch_index(ctl->client, ctl_text(finding, "name"));
+    }
     print_text("", ctl_text(finding, "scope"));
     print_text(" ", ctl_text(finding, "name"));
     if (others > 0) {
@@ -132,7 +146,7 @@ static void print_findings(const struct ctl *ctl, const json_t *findings)
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
         const char *code = ctl_text(finding, "code");
-        if (!has(finding, "severity", "unknown")) {
+        if (!ctl_text_is(finding, "severity", "unknown")) {
             print_finding(ctl, finding, 0);
         } else if (json_object_get(printed, code) == NULL) {
             json_object_set_new(printed, code, json_true());
@@ -170,7 +184,8 @@ static void print_threshold(struct ctl *ctl, const char *name)
     json_t *policy;
     json_int_t ms;
     char *path = client_path("/v1/groups/", name, "/policy");
-    if (client_request(ctl->client, "GET", path, NULL, &policy) == CTL_OK &&
+    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &policy);
+    if (status == CTL_OK &&
         json_unpack(policy, "{s{sI}}", "settings", "health_threshold_ms", &ms) == 0) {
         print_text("Group ", name);
         printf(" has a health threshold of %s.\n", duration_format(ms).text);
@@ -183,79 +198,129 @@ static void print_threshold(struct ctl *ctl, const char *name)
 static enum ctl_status fetch_groups(struct ctl *ctl, const char *name, json_t **groups)
 {
     json_t *response;
-    char *path = name == NULL ? NULL : client_path("/v1/groups/", name, "/health");
-    enum ctl_status status = path == NULL
-                                 ? client_pages(ctl->client, "/v1/groups", "groups", &response)
-                                 : client_request(ctl->client, "GET", path, NULL, &response);
-    *groups = path == NULL ? json_incref(json_object_get(response, "groups"))
-                           : json_pack("[O]", response);
+    enum ctl_status status;
+    if (name == NULL) {
+        status = client_pages(ctl->client, "/v1/groups", "groups", &response);
+        *groups = json_incref(json_object_get(response, "groups"));
+    } else {
+        char *path = client_path("/v1/groups/", name, "/health");
+        status = client_request(ctl->client, "GET", path, NULL, &response);
+        *groups = json_pack("[O]", response);
+        free(path);
+    }
     json_decref(response);
-    free(path);
     return status;
 }
 
-static enum ctl_status diagnose(struct ctl *ctl, bool checks_groups, const char *name)
+struct diagnosis {
+    enum scope scope;
+    const char *name;                /* of the one group to check; NULL: all */
+    json_t *view;                    /* from cluster_diagnose() */
+    json_t *findings;                /* part of the view; those of the groups are added */
+    json_t *groups;                  /* NULL: they were not checked */
+    const char *cluster_verdict;     /* without the groups */
+    int healthy, unhealthy, unknown; /* numbers of groups */
+};
+
+/* Puts the most urgent first: the cluster, the groups that have an error, the other groups, and
+ * what could not be checked. */
+static void merge_findings(const struct ctl *ctl, struct diagnosis *diagnosis)
 {
-    json_t *view;
-    json_t *groups = NULL;
-    enum ctl_status status = cluster_diagnose(ctl, &view);
-    if (view == NULL) {
-        return status;
-    }
-    json_t *findings = json_object_get(view, "findings");
-    const char *cluster = verdict_of(findings, findings != NULL);
-    bool has_leader = count(findings, "code", "no_leader") == 0;
-    status = checks_groups && has_leader ? fetch_groups(ctl, name, &groups) : CTL_OK;
-    add_groups(findings, groups, true, name != NULL);
-    add_groups(findings, groups, false, name != NULL);
+    json_t *findings = diagnosis->findings;
+    bool shows_info = diagnosis->name != NULL;
+    add_groups(findings, diagnosis->groups, GROUPS_WITH_ERROR, shows_info);
+    add_groups(findings, diagnosis->groups, OTHER_GROUPS, shows_info);
     defer_unknown(findings);
     for (size_t i = 0; i < json_array_size(findings); i++) {
         add_connection(ctl, json_array_get(findings, i));
     }
-    if (!ctl->is_json) {
-        print_findings(ctl, findings);
+}
+
+static void count_groups(struct diagnosis *diagnosis)
+{
+    diagnosis->healthy = count(diagnosis->groups, "health", "healthy");
+    diagnosis->unhealthy = count(diagnosis->groups, "health", "unhealthy");
+    diagnosis->unknown = count(diagnosis->groups, "health", "unknown");
+    if (diagnosis->name != NULL) {
+        const json_t *group = json_array_get(diagnosis->groups, 0);
+        if (group_members_warn_of_kafka(group, diagnosis->name, "Roster cannot check it")) {
+            diagnosis->unknown = 1;
+        }
     }
-    int healthy = count(groups, "health", "healthy");
-    int unhealthy = count(groups, "health", "unhealthy");
-    int unknown = count(groups, "health", "unknown");
-    if (name != NULL &&
-        group_members_warn_of_kafka(json_array_get(groups, 0), name, "Roster cannot check it")) {
-        unknown = 1;
-    }
-    json_t *report =
-        json_pack("{ss sO? s{si si si} so}", "health",
-                  verdict_of(findings, findings != NULL && status == CTL_OK && unknown == 0),
-                  "findings", findings, "groups", "healthy", healthy, "unhealthy", unhealthy,
-                  "unknown", unknown, "disabled_findings", list_disabled(ctl, groups));
+}
+
+static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, const char *verdict)
+{
+    const char *cluster = diagnosis->cluster_verdict;
+    json_t *disabled = list_disabled(ctl, diagnosis->groups);
     if (ctl->is_json) {
+        json_t *totals = json_pack("{si si si}", "healthy", diagnosis->healthy, "unhealthy",
+                                   diagnosis->unhealthy, "unknown", diagnosis->unknown);
+        json_t *report =
+            json_pack("{ss sO? so sO}", "health", verdict, "findings", diagnosis->findings,
+                      "groups", totals, "disabled_findings", disabled);
         ctl_print_json(report);
-    } else if (groups == NULL) {
-        printf("Cluster: %s.%s\n", cluster, checks_groups ? " Groups: not checked." : "");
-    } else if (name != NULL) {
-        print_threshold(ctl, name);
-        printf("Cluster: %s. Group: %s.\n", cluster, ctl_text(json_array_get(groups, 0), "health"));
+        json_decref(report);
+    } else if (diagnosis->scope == CLUSTER_ONLY) {
+        printf("Cluster: %s.\n", cluster);
+    } else if (diagnosis->groups == NULL) {
+        printf("Cluster: %s. Groups: not checked.\n", cluster);
+    } else if (diagnosis->name != NULL) {
+        print_threshold(ctl, diagnosis->name);
+        printf("Cluster: %s. Group: %s.\n", cluster,
+               ctl_text(json_array_get(diagnosis->groups, 0), "health"));
     } else {
+        bool is_restricted = json_is_null(json_object_get(diagnosis->view, "totals"));
         printf("Cluster: %s. Groups%s: %d healthy, %d unhealthy, %d unknown.\n", cluster,
-               json_is_null(json_object_get(view, "totals")) ? " that you may describe" : "",
-               healthy, unhealthy, unknown);
+               is_restricted ? " that you may describe" : "", diagnosis->healthy,
+               diagnosis->unhealthy, diagnosis->unknown);
     }
-    if (status == CTL_OK && !has(report, "health", "healthy")) {
-        status = has(report, "health", "unknown") ? CTL_HEALTH_UNKNOWN : CTL_REJECTED;
+    json_decref(disabled);
+}
+
+static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *name)
+{
+    struct diagnosis diagnosis = {.scope = scope, .name = name};
+    enum ctl_status status = cluster_diagnose(ctl, &diagnosis.view);
+    if (diagnosis.view == NULL) {
+        return status;
     }
-    json_decref(report);
-    json_decref(groups);
-    json_decref(view);
-    return status;
+    diagnosis.findings = json_object_get(diagnosis.view, "findings");
+    bool is_cluster_checked = diagnosis.findings != NULL;
+    diagnosis.cluster_verdict = verdict_of(diagnosis.findings, is_cluster_checked);
+
+    /* A missing leader is a finding, and not a failure of this command. */
+    status = CTL_OK;
+    bool has_leader = count(diagnosis.findings, "code", "no_leader") == 0;
+    if (scope == CLUSTER_AND_GROUPS && has_leader) {
+        status = fetch_groups(ctl, name, &diagnosis.groups);
+    }
+    merge_findings(ctl, &diagnosis);
+    if (!ctl->is_json) {
+        print_findings(ctl, diagnosis.findings);
+    }
+
+    count_groups(&diagnosis);
+    bool are_groups_checked = status == CTL_OK && diagnosis.unknown == 0;
+    const char *verdict = verdict_of(diagnosis.findings, is_cluster_checked && are_groups_checked);
+    print_summary(ctl, &diagnosis, verdict);
+    json_decref(diagnosis.groups);
+    json_decref(diagnosis.view);
+
+    if (status != CTL_OK || strcmp(verdict, "healthy") == 0) {
+        return status;
+    }
+    return strcmp(verdict, "unknown") == 0 ? CTL_HEALTH_UNKNOWN : CTL_REJECTED;
 }
 
 enum ctl_status doctor_run(struct ctl *ctl, int argc, char **argv)
 {
-    return diagnose(ctl, true, argc == 0 ? NULL : argv[0]);
+    return diagnose(ctl, CLUSTER_AND_GROUPS, argc == 0 ? NULL : argv[0]);
 }
 
 enum ctl_status doctor_cluster_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    return diagnose(ctl, false, NULL);
+    return diagnose(ctl, CLUSTER_ONLY, NULL);
 }

@@ -26,13 +26,16 @@ static void ids_cell(struct ctl_table *table, const json_t *ids)
 
 static const char *state_of(const json_t *broker, const json_t *endpoint)
 {
-    return !json_is_true(json_object_get(broker, "is_listed"))    ? "unlisted"
-           : endpoint == NULL                                     ? "no-port"
-           : json_is_true(json_object_get(endpoint, "is_served")) ? "served"
-                                                                  : "unserved";
+    if (!ctl_is_true(broker, "is_listed")) {
+        return "unlisted";
+    }
+    if (endpoint == NULL) {
+        return "no-port";
+    }
+    return ctl_is_true(endpoint, "is_served") ? "served" : "unserved";
 }
 
-/* A broker has a row for each listener. */
+/* A broker has a row for each listener, and one row if it has none. */
 static void print_brokers(const json_t *brokers)
 {
     struct ctl_table table;
@@ -56,20 +59,12 @@ static void print_brokers(const json_t *brokers)
     table_close(&table);
 }
 
-static void print_list(const json_t *list, const char *head, const char *members)
-{
-    if (json_array_size(list) > 0) {
-        printf("\n");
-        list_print(list, head, members);
-    }
-}
-
 static void print(const json_t *gateway)
 {
     const json_t *refresh = json_object_get(gateway, "refresh");
     const json_t *groups = json_object_get(gateway, "groups");
     bool is_known = json_is_string(json_object_get(gateway, "cluster_id"));
-    if (!json_is_true(json_object_get(gateway, "is_on"))) {
+    if (!ctl_is_true(gateway, "is_on")) {
         printf("The gateway is disabled on the leader: gateway.bootstrap.servers is not set.%s\n",
                is_known ? " rosterctl gateway forget deletes the remaining Kafka metadata." : "");
     }
@@ -83,11 +78,11 @@ static void print(const json_t *gateway)
            ctl_text(groups, "taken"), ctl_text(groups, "behind"), ctl_text(groups, "mirror_lag_ms"),
            ctl_text(groups, "bypassing"));
     print_brokers(json_object_get(gateway, "brokers"));
-    print_list(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON *REMEDY",
-               "topic reason remedy");
-    print_list(json_object_get(gateway, "mirror"),
-               "GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA +CLIENT-ID ~HOST",
-               "group lag_ms error direct_members direct_client_id direct_host");
+    list_print_section(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON *REMEDY",
+                       "topic reason remedy");
+    list_print_section(json_object_get(gateway, "mirror"),
+                       "GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA +CLIENT-ID ~HOST",
+                       "group lag_ms error direct_members direct_client_id direct_host");
 }
 
 /* Adds the [items] of a further list to [gateway], as [name]. */
@@ -108,8 +103,7 @@ static enum ctl_status add_list(struct ctl *ctl,
 static enum ctl_status check_metadata_sync(const json_t *gateway)
 {
     const json_t *refresh = json_object_get(gateway, "refresh");
-    if (!json_is_true(json_object_get(gateway, "is_on")) ||
-        !json_is_string(json_object_get(refresh, "problem"))) {
+    if (!ctl_is_true(gateway, "is_on") || !json_is_string(json_object_get(refresh, "problem"))) {
         return CTL_OK;
     }
     ctl_error("the leader's last refresh of Kafka's metadata failed (%s)\nRemedy: %s",
@@ -123,10 +117,18 @@ enum ctl_status gateway_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     (void)argv;
     enum ctl_status status = client_pages(ctl->client, "/v1/gateway", "brokers", &gateway);
-    status = status != CTL_OK ? status : add_list(ctl, gateway, "hidden", "topics");
-    status = status != CTL_OK ? status : add_list(ctl, gateway, "mirror", "groups");
     if (status == CTL_OK) {
-        (ctl->is_json ? ctl_print_json : print)(gateway);
+        status = add_list(ctl, gateway, "hidden", "topics");
+    }
+    if (status == CTL_OK) {
+        status = add_list(ctl, gateway, "mirror", "groups");
+    }
+    if (status == CTL_OK) {
+        if (ctl->is_json) {
+            ctl_print_json(gateway);
+        } else {
+            print(gateway);
+        }
         status = check_metadata_sync(gateway);
     }
     json_decref(gateway);
@@ -146,23 +148,27 @@ static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
 {
     json_t *gateway;
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/gateway", NULL, &gateway);
+    if (status != CTL_OK) {
+        return status;
+    }
     const char *known = json_string_value(json_object_get(gateway, "cluster_id"));
-    if (status == CTL_OK && (known == NULL || strcmp(known, cluster_id) != 0)) {
+    if (known == NULL || strcmp(known, cluster_id) != 0) {
         ctl_error("unknown Kafka cluster id; rosterctl gateway status shows the current one");
-        status = CTL_REJECTED;
-    } else if (status == CTL_OK && ctl->is_json) {
+        json_decref(gateway);
+        return CTL_REJECTED;
+    }
+
+    if (ctl->is_json) {
         ctl_print_json(gateway);
-    } else if (status == CTL_OK) {
+    } else {
         printf(
             "Roster would forget %s topics of Kafka, and all offsets that groups have in them. "
             "Kafka is not modified.\n",
             ctl_text(gateway, "topics"));
     }
-    if (status == CTL_OK) {
-        preview_warn();
-    }
+    preview_warn();
     json_decref(gateway);
-    return status;
+    return CTL_OK;
 }
 
 enum ctl_status gateway_forget(struct ctl *ctl, int argc, char **argv)

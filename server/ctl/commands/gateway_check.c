@@ -12,6 +12,15 @@ struct report {
     enum ctl_status status;
 };
 
+static bool is_same_outcome(const json_t *a, const json_t *b)
+{
+    if (!json_equal(json_object_get(a, "check"), json_object_get(b, "check"))) {
+        return false;
+    }
+    return ctl_text_is(a, "result", ctl_text(b, "result")) &&
+           ctl_text_is(a, "detail", ctl_text(b, "detail"));
+}
+
 /* Takes ownership of [check] and [detail]. Equal results of several nodes share a row. */
 static void add(struct report *report,
                 const char *node,
@@ -21,14 +30,13 @@ static void add(struct report *report,
 {
     json_t *row = json_pack("{s:s,s:o,s:s,s:o?}", "result", result, "check", check, "nodes", node,
                             "detail", detail);
+    /* A failed check outranks one that could not be run. */
     if (strcmp(result, "ok") != 0 && report->status != CTL_REJECTED) {
         report->status = strcmp(result, "failed") == 0 ? CTL_REJECTED : CTL_HEALTH_UNKNOWN;
     }
     for (size_t i = 0; i < json_array_size(report->checks); i++) {
         json_t *old = json_array_get(report->checks, i);
-        if (json_equal(json_object_get(old, "check"), check) &&
-            strcmp(ctl_text(old, "result"), result) == 0 &&
-            strcmp(ctl_text(old, "detail"), ctl_text(row, "detail")) == 0) {
+        if (is_same_outcome(old, row)) {
             json_object_set_new(old, "nodes", json_sprintf("%s,%s", ctl_text(old, "nodes"), node));
             json_decref(row);
             return;
@@ -42,7 +50,11 @@ static void put_option(FILE *out, const char *name, const char *prefix, const ch
 {
     fprintf(out, " --%s='%s", name, prefix);
     for (; *value != '\0'; value++) {
-        fputs(*value == '\'' ? "'\\''" : (char[]){*value, '\0'}, out);
+        if (*value == '\'') {
+            fputs("'\\''", out);
+        } else {
+            fputc(*value, out);
+        }
     }
     fputc('\'', out);
 }
@@ -66,34 +78,76 @@ static void add_grant(struct report *report, const char *user, const json_t *per
     free(text);
 }
 
+/* Whether one of [brokers] has the address of [wanted]. */
+static bool has_broker(const json_t *brokers, const json_t *wanted)
+{
+    for (size_t i = 0; i < json_array_size(brokers); i++) {
+        const json_t *broker = json_array_get(brokers, i);
+        if (json_equal(json_object_get(broker, "host"), json_object_get(wanted, "host")) &&
+            json_equal(json_object_get(broker, "port"), json_object_get(wanted, "port"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether [tested] has every broker that is listed in [known]. */
 static bool has_all(const json_t *tested, const json_t *known)
 {
-    bool is_found = true;
-    for (size_t i = 0; is_found && i < json_array_size(known); i++) {
-        const json_t *a = json_array_get(known, i);
-        is_found = json_is_false(json_object_get(a, "is_listed"));
-        for (size_t k = 0; !is_found && k < json_array_size(tested); k++) {
-            const json_t *b = json_array_get(tested, k);
-            is_found = json_equal(json_object_get(a, "host"), json_object_get(b, "host")) &&
-                       json_equal(json_object_get(a, "port"), json_object_get(b, "port"));
+    for (size_t i = 0; i < json_array_size(known); i++) {
+        const json_t *broker = json_array_get(known, i);
+        bool is_listed = !json_is_false(json_object_get(broker, "is_listed"));
+        if (is_listed && !has_broker(tested, broker)) {
+            return false;
         }
     }
-    return is_found;
+    return true;
+}
+
+static void add_broker(struct report *report, const char *node, const json_t *broker, bool has_sasl)
+{
+    json_t *check =
+        json_sprintf("broker %s:%s", ctl_text(broker, "host"), ctl_text(broker, "port"));
+    if (json_is_null(json_object_get(broker, "error"))) {
+        const char *tested = has_sasl ? "connection, versions, login" : "connection, versions";
+        add(report, node, "ok", check, json_string(tested));
+    } else {
+        add(report, node, "failed", check,
+            json_sprintf("%s: %s", ctl_text(broker, "error"), ctl_text(broker, "remedy")));
+    }
+}
+
+static void add_permission(struct report *report,
+                           const char *node,
+                           const json_t *permission,
+                           const char *user)
+{
+    const char *result = ctl_text(permission, "result");
+    json_t *check = json_sprintf("%s %s: %s", ctl_text(permission, "resource"),
+                                 ctl_text(permission, "name"), ctl_text(permission, "operation"));
+    if (strcmp(result, "untested") == 0) {
+        add(report, node, result, check, json_string("no decision from Kafka"));
+        return;
+    }
+    add(report, node, result, check, json_sprintf("needed to %s", ctl_text(permission, "purpose")));
+    if (strcmp(result, "failed") == 0) {
+        add_grant(report, user, permission);
+    }
 }
 
 static void add_node(struct report *report, const char *node, const json_t *response)
 {
+    if (response == NULL) {
+        add(report, node, "untested", json_string("node"),
+            json_string("no result from its admin address; start it, name it in "
+                        "--bootstrap, or raise --timeout"));
+        return;
+    }
+
     const json_t *brokers = json_object_get(response, "brokers");
-    const json_t *permissions = json_object_get(response, "permissions");
-    const char *tested = json_is_true(json_object_get(response, "has_sasl"))
-                             ? "connection, versions, login"
-                             : "connection, versions";
     if (json_array_size(brokers) == 0) {
-        add(report, node, response == NULL ? "untested" : "failed", json_string("node"),
-            json_string(response == NULL ? "no result from its admin address; start it, name it in "
-                                           "--bootstrap, or raise --timeout"
-                                         : "gateway.bootstrap.servers is not set"));
+        add(report, node, "failed", json_string("node"),
+            json_string("gateway.bootstrap.servers is not set"));
         return;
     }
     if (!has_all(brokers, report->brokers)) {
@@ -101,24 +155,28 @@ static void add_node(struct report *report, const char *node, const json_t *resp
             json_string("it does not know all brokers yet"));
     }
     for (size_t i = 0; i < json_array_size(brokers); i++) {
-        const json_t *b = json_array_get(brokers, i);
-        bool is_ok = json_is_null(json_object_get(b, "error"));
-        add(report, node, is_ok ? "ok" : "failed",
-            json_sprintf("broker %s:%s", ctl_text(b, "host"), ctl_text(b, "port")),
-            is_ok ? json_string(tested)
-                  : json_sprintf("%s: %s", ctl_text(b, "error"), ctl_text(b, "remedy")));
+        add_broker(report, node, json_array_get(brokers, i), ctl_is_true(response, "has_sasl"));
     }
+
+    const json_t *permissions = json_object_get(response, "permissions");
+    const char *user = json_string_value(json_object_get(response, "user"));
     for (size_t i = 0; i < json_array_size(permissions); i++) {
-        const json_t *p = json_array_get(permissions, i);
-        const char *result = ctl_text(p, "result");
-        add(report, node, result,
-            json_sprintf("%s %s: %s", ctl_text(p, "resource"), ctl_text(p, "name"),
-                         ctl_text(p, "operation")),
-            strcmp(result, "untested") == 0 ? json_string("no decision from Kafka")
-                                            : json_sprintf("needed to %s", ctl_text(p, "purpose")));
-        if (strcmp(result, "failed") == 0) {
-            add_grant(report, json_string_value(json_object_get(response, "user")), p);
-        }
+        add_permission(report, node, json_array_get(permissions, i), user);
+    }
+}
+
+/* Adds a failure if clients cannot reach a listed broker through the gateway. */
+static void add_endpoint(struct report *report, const json_t *broker)
+{
+    const char *problem = NULL;
+    if (json_array_size(json_object_get(broker, "endpoints")) == 0) {
+        problem = "no port; check gateway.ports and gateway.node.id.base";
+    } else if (json_array_size(json_object_get(broker, "unserved_by")) > 0) {
+        problem = "a node does not serve it; see rosterctl gateway status";
+    }
+    if (problem != NULL && ctl_is_true(broker, "is_listed")) {
+        add(report, "-", "failed", json_sprintf("endpoint of broker %s", ctl_text(broker, "id")),
+            json_string(problem));
     }
 }
 
@@ -127,29 +185,20 @@ static void add_status(struct report *report, const json_t *gateway)
 {
     const json_t *refresh = json_object_get(gateway, "refresh");
     const json_t *brokers = json_object_get(gateway, "brokers");
-    bool is_pending =
-        !json_is_object(refresh) || strcmp(ctl_text(refresh, "problem"), "not_yet") == 0;
-    bool is_ok = json_is_null(json_object_get(refresh, "problem"));
-    add(report, "-",
-        is_ok        ? "ok"
-        : is_pending ? "untested"
-                     : "failed",
-        json_string("metadata"),
-        is_ok ? json_sprintf("topics visible: %s", ctl_text(gateway, "topics"))
-              : json_incref(json_object_get(refresh, "remedy")));
-    if (json_integer_value(json_object_get(refresh, "hidden_topics")) > 0) {
+    if (json_is_null(json_object_get(refresh, "problem"))) {
+        add(report, "-", "ok", json_string("metadata"),
+            json_sprintf("topics visible: %s", ctl_text(gateway, "topics")));
+    } else {
+        bool is_pending = !json_is_object(refresh) || ctl_text_is(refresh, "problem", "not_yet");
+        add(report, "-", is_pending ? "untested" : "failed", json_string("metadata"),
+            json_incref(json_object_get(refresh, "remedy")));
+    }
+    if (ctl_integer(refresh, "hidden_topics") > 0) {
         add(report, "-", "failed", json_string("hidden topics"),
             json_string("groups cannot use them; see rosterctl gateway status"));
     }
     for (size_t i = 0; i < json_array_size(brokers); i++) {
-        const json_t *b = json_array_get(brokers, i);
-        bool has_port = json_array_size(json_object_get(b, "endpoints")) > 0;
-        if (json_is_true(json_object_get(b, "is_listed")) &&
-            (!has_port || json_array_size(json_object_get(b, "unserved_by")) > 0)) {
-            add(report, "-", "failed", json_sprintf("endpoint of broker %s", ctl_text(b, "id")),
-                json_string(has_port ? "a node does not serve it; see rosterctl gateway status"
-                                     : "no port; check gateway.ports and gateway.node.id.base"));
-        }
+        add_endpoint(report, json_array_get(brokers, i));
     }
 }
 
@@ -161,28 +210,42 @@ static void keep(struct report *report, json_t *response)
     }
 }
 
+static const char *or_empty(const char *option)
+{
+    return option != NULL ? option : "";
+}
+
+/* The caller frees the result. */
+static char *check_path(const struct ctl *ctl)
+{
+    char *with_group = client_path("/node/gateway/check?group=", or_empty(ctl->group), "&topic=");
+    char *with_topic = client_path(with_group, or_empty(ctl->topic), "&transactional_id=");
+    char *path = client_path(with_topic, or_empty(ctl->transactional_id), "");
+    free(with_group);
+    free(with_topic);
+    return path;
+}
+
 static void ask_nodes(struct ctl *ctl, struct report *report, const json_t *nodes)
 {
-    char *first =
-        client_path("/node/gateway/check?group=", ctl->group != NULL ? ctl->group : "", "&topic=");
-    char *second = client_path(first, ctl->topic != NULL ? ctl->topic : "", "&transactional_id=");
-    char *path =
-        client_path(second, ctl->transactional_id != NULL ? ctl->transactional_id : "", "");
+    /* The addresses of --bootstrap come first. A node that none of them has reached is then queried
+     * at the admin address that the cluster reports. */
+    char *path = check_path(ctl);
     for (size_t i = 0; client_node(ctl->client, i) != NULL; i++) {
-        keep(report, client_probe_at(ctl->client, i, path));
+        json_t *response = client_probe_at(ctl->client, i, path);
+        keep(report, response);
     }
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *admin = json_object_get(json_array_get(nodes, i), "admin");
         char id[24];
         snprintf(id, sizeof id, "%s", ctl_text(json_array_get(nodes, i), "id"));
         if (json_object_get(report->responses, id) == NULL && json_is_object(admin)) {
-            int port = (int)json_integer_value(json_object_get(admin, "port"));
-            keep(report, client_await_from(ctl->client, ctl_text(admin, "host"), port, path));
+            int port = (int)ctl_integer(admin, "port");
+            json_t *response = client_await_from(ctl->client, ctl_text(admin, "host"), port, path);
+            keep(report, response);
         }
         add_node(report, id, json_object_get(report->responses, id));
     }
-    free(first);
-    free(second);
     free(path);
 }
 
@@ -191,15 +254,27 @@ static bool is_name(const char *option)
     return option != NULL && option[0] != '\0' && strcmp(option, "*") != 0;
 }
 
+static void add_line(json_t *lines, const char *line)
+{
+    json_array_append_new(lines, json_string(line));
+}
+
 static json_t *not_tested(const struct ctl *ctl)
 {
-    return json_pack(
-        "[s,s*,s*,s*]", "the clients' logins and permissions, and their route to the nodes",
-        is_name(ctl->group) ? NULL : "ACLs on particular groups: add --group",
-        is_name(ctl->topic) ? "whether these topics exist, and are all that the group reads"
-                            : "ACLs on particular topics: add --topic",
-        is_name(ctl->transactional_id) ? NULL
-                                       : "an application's transactions: add --transactional-id");
+    json_t *lines = json_array();
+    add_line(lines, "the clients' logins and permissions, and their route to the nodes");
+    if (!is_name(ctl->group)) {
+        add_line(lines, "ACLs on particular groups: add --group");
+    }
+    if (is_name(ctl->topic)) {
+        add_line(lines, "whether these topics exist, and are all that the group reads");
+    } else {
+        add_line(lines, "ACLs on particular topics: add --topic");
+    }
+    if (!is_name(ctl->transactional_id)) {
+        add_line(lines, "an application's transactions: add --transactional-id");
+    }
+    return lines;
 }
 
 static void print_lines(const char *title, const json_t *lines)
@@ -209,35 +284,47 @@ static void print_lines(const char *title, const json_t *lines)
     }
 }
 
+static enum ctl_status run_checks(struct ctl *ctl, const json_t *gateway, const json_t *cluster)
+{
+    struct report report = {
+        .checks = json_array(),
+        .grants = json_array(),
+        .responses = json_object(),
+        .brokers = json_object_get(gateway, "brokers"),
+        .status = CTL_OK,
+    };
+    json_t *all = json_pack("{s:o,s:o,s:o}", "checks", report.checks, "grants", report.grants,
+                            "not_tested", not_tested(ctl));
+    add_status(&report, gateway);
+    ask_nodes(ctl, &report, json_object_get(cluster, "nodes"));
+    if (ctl->is_json) {
+        ctl_print_json(all);
+    } else {
+        list_print(report.checks, "CHECK RESULT NODES *DETAIL", "check result nodes detail");
+        print_lines(
+            "\nGrant these, with KAFKA='--bootstrap-server BROKER --command-config FILE' of an "
+            "administrator.\n"
+            "A matching DENY rule must be removed, too.\n",
+            report.grants);
+        print_lines("\nNot tested:\n", json_object_get(all, "not_tested"));
+    }
+    json_decref(report.responses);
+    json_decref(all);
+    return report.status;
+}
+
 enum ctl_status gateway_check_run(struct ctl *ctl, int argc, char **argv)
 {
-    json_t *gateway, *cluster = NULL;
+    json_t *gateway;
+    json_t *cluster = NULL;
     (void)argc;
     (void)argv;
     enum ctl_status status = client_pages(ctl->client, "/v1/gateway", "brokers", &gateway);
-    status = status != CTL_OK ? status
-                              : client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
     if (status == CTL_OK) {
-        struct report report = {json_array(), json_array(), json_object(),
-                                json_object_get(gateway, "brokers"), CTL_OK};
-        json_t *all = json_pack("{s:o,s:o,s:o}", "checks", report.checks, "grants", report.grants,
-                                "not_tested", not_tested(ctl));
-        add_status(&report, gateway);
-        ask_nodes(ctl, &report, json_object_get(cluster, "nodes"));
-        if (ctl->is_json) {
-            ctl_print_json(all);
-        } else {
-            list_print(report.checks, "CHECK RESULT NODES *DETAIL", "check result nodes detail");
-            print_lines(
-                "\nGrant these, with KAFKA='--bootstrap-server BROKER --command-config FILE' of an "
-                "administrator.\n"
-                "A matching DENY rule must be removed, too.\n",
-                report.grants);
-            print_lines("\nNot tested:\n", json_object_get(all, "not_tested"));
-        }
-        status = report.status;
-        json_decref(report.responses);
-        json_decref(all);
+        status = client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
+    }
+    if (status == CTL_OK) {
+        status = run_checks(ctl, gateway, cluster);
     }
     json_decref(gateway);
     json_decref(cluster);

@@ -45,9 +45,12 @@ static enum ctl_status move_one(struct ctl *ctl, const char *group)
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
-        printf(ctl->executes ? "Group %s is now coordinated by %s.\n"
-                             : "Group %s can move to %s. Nothing was changed; add --execute.\n",
-               group, is_to_kafka(ctl) ? "Kafka" : "Roster");
+        const char *side = is_to_kafka(ctl) ? "Kafka" : "Roster";
+        if (ctl->executes) {
+            printf("Group %s is now coordinated by %s.\n", group, side);
+        } else {
+            printf("Group %s can move to %s. Nothing was changed; add --execute.\n", group, side);
+        }
         const char *warning = json_string_value(json_object_get(response, "message"));
         if (warning != NULL) {
             ctl_error("%s", warning);
@@ -62,20 +65,16 @@ static enum ctl_status move_one(struct ctl *ctl, const char *group)
  * A selection is a JSON object. Its keys are the names, and a value is true if the group is known
  * to be at its destination already. */
 
-static bool has(const json_t *row, const char *name, const char *value)
-{
-    return strcmp(ctl_text(row, name), value) == 0;
-}
-
 static bool has_arrived(const struct ctl *ctl, const json_t *row)
 {
     /* A move that is in progress has to be awaited, or cancelled. */
-    bool is_leaving = has(row, "route", "leaving-kafka") || has(row, "route", "leaving-roster");
-    if (is_leaving || !has(row, "coordinator", ctl->to)) {
+    bool is_leaving =
+        ctl_text_is(row, "route", "leaving-kafka") || ctl_text_is(row, "route", "leaving-roster");
+    if (is_leaving || !ctl_text_is(row, "coordinator", ctl->to)) {
         return false;
     }
     /* gateway.groups makes Roster the coordinator before it has imported the offsets. */
-    return is_to_kafka(ctl) || has(row, "stage", "taken");
+    return is_to_kafka(ctl) || ctl_text_is(row, "stage", "taken");
 }
 
 static void select_listed(const struct ctl *ctl,
@@ -88,7 +87,7 @@ static void select_listed(const struct ctl *ctl,
         const json_t *row = json_array_get(rows, i);
         const char *name = ctl_text(row, "group");
         bool has_prefix = strncmp(name, prefix, strlen(prefix)) == 0;
-        if (!has_prefix || has(row, "route", "share-or-streams")) {
+        if (!has_prefix || ctl_text_is(row, "route", "share-or-streams")) {
             continue;
         }
         /* The part before a NUL may be the name of another group. */
@@ -340,6 +339,11 @@ static enum ctl_status move_selected(const struct ctl *ctl, json_t *selection)
 
 /* ---- The command ---- */
 
+static bool is_side(const char *text)
+{
+    return strcmp(text, "kafka") == 0 || strcmp(text, "roster") == 0;
+}
+
 static bool is_start(const char *text)
 {
     return strcmp(text, "earliest") == 0 || strcmp(text, "latest") == 0;
@@ -347,8 +351,7 @@ static bool is_start(const char *text)
 
 static bool check_usage(const struct ctl *ctl, int names_count)
 {
-    bool has_side = ctl->to != NULL && (is_to_kafka(ctl) || strcmp(ctl->to, "roster") == 0);
-    if (!has_side) {
+    if (ctl->to == NULL || !is_side(ctl->to)) {
         ctl_error("gateway move requires --to roster or --to kafka");
         return false;
     }
@@ -356,8 +359,7 @@ static bool check_usage(const struct ctl *ctl, int names_count)
         ctl_error("--start must be earliest or latest");
         return false;
     }
-    int selectors = (names_count > 0) + (ctl->prefix != NULL) + ctl->is_all;
-    if (selectors != 1) {
+    if (!ctl_is_exactly_one(names_count > 0, ctl->prefix != NULL, ctl->is_all)) {
         ctl_error("gateway move requires exactly one of: names of groups, --prefix, --all");
         return false;
     }

@@ -59,18 +59,18 @@ static enum ctl_status fetch_once(struct client *client,
 /* Tries again if the group has changed between the responses. */
 static enum ctl_status fetch(struct client *client, const char *name, json_t **group)
 {
-    enum ctl_status status = CTL_OK;
     bool is_settled = false;
     *group = NULL;
-    for (int i = 0; i < ATTEMPTS && status == CTL_OK && !is_settled; i++) {
+    for (int i = 0; i < ATTEMPTS && !is_settled; i++) {
         json_decref(*group);
-        status = fetch_once(client, name, group, &is_settled);
+        enum ctl_status status = fetch_once(client, name, group, &is_settled);
+        if (status != CTL_OK) {
+            json_decref(*group);
+            *group = NULL;
+            return status;
+        }
     }
-    if (status != CTL_OK) {
-        json_decref(*group);
-        *group = NULL;
-    }
-    return status;
+    return CTL_OK;
 }
 
 static void number_cell(struct ctl_table *table, int64_t number)
@@ -112,14 +112,18 @@ static json_t *shard_of(const json_t *item)
                         ctl_text(item, has_name ? "name" : "partition"));
 }
 
-/* A pause has not taken effect while the shard has an owner. */
+/* The shard's status if it has one, and otherwise the state of its owner. */
 static const char *state_of(const json_t *statuses, const struct group_row *row)
 {
     json_t *shard = shard_of(row->offset);
     const char *status = json_string_value(json_object_get(statuses, json_string_value(shard)));
     json_decref(shard);
-    bool applies = status != NULL && (row->member == NULL || strcmp(status, "paused") != 0);
-    return applies ? status : group_members_state(row->member);
+    if (status == NULL) {
+        return group_members_state(row->member);
+    }
+    /* A pause has not taken effect while the shard has an owner. */
+    bool is_pausing = strcmp(status, "paused") == 0 && row->member != NULL;
+    return is_pausing ? group_members_state(row->member) : status;
 }
 
 static void print_row(struct ctl_table *table, const json_t *group, const struct group_row *row)
@@ -148,7 +152,7 @@ static void print_row(struct ctl_table *table, const json_t *group, const struct
 static bool has_only_workers(const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
-        if (strcmp(ctl_text(json_array_get(members, i), "protocol"), "worker") != 0) {
+        if (!ctl_text_is(json_array_get(members, i), "protocol", "worker")) {
             return false;
         }
     }
@@ -162,19 +166,21 @@ static void print(const json_t *group, const struct group_rows *rows)
     struct ctl_table table;
     if (json_array_size(members) == 0) {
         fprintf(stderr, "Group '%s' has no active members.\n", name);
-    } else if (strcmp(ctl_text(group, "state"), "Stable") != 0) {
+    } else if (!ctl_text_is(group, "state", "Stable")) {
         fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
     }
     bool has_time_lag = false; /* there is room for only one of the two times */
     for (size_t i = 0; i < rows->count; i++) {
         has_time_lag |= json_is_integer(json_object_get(rows->rows[i].offset, "lag_ms"));
     }
+    const char *unit = has_only_workers(members) ? "SHARD" : "PARTITION";
+    const char *time_lag = has_time_lag ? "TIME-LAG" : "+TIME-LAG";
+    const char *commit_age = has_time_lag ? "+COMMIT-AGE" : "COMMIT-AGE";
     char head[192];
     snprintf(head, sizeof head,
-             "+GROUP TOPIC %s OFFSET +END LAG %sTIME-LAG ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH "
-             "%sCOMMIT-AGE STATE +ADDRESS +MEMBER-ID",
-             has_only_workers(members) ? "SHARD" : "PARTITION", has_time_lag ? "" : "+",
-             has_time_lag ? "+" : "");
+             "+GROUP TOPIC %s OFFSET +END LAG %s ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH "
+             "%s STATE +ADDRESS +MEMBER-ID",
+             unit, time_lag, commit_age);
     table_open(&table, head);
     for (size_t i = 0; i < rows->count; i++) {
         print_row(&table, group, &rows->rows[i]);
@@ -196,6 +202,7 @@ static void print_failures(const json_t *owners)
         }
         json_t *count = json_object_get(counts, error);
         if (count == NULL) {
+            /* The row shares this integer, and so sees the later increments. */
             count = json_integer(0);
             json_object_set_new(counts, error, count);
             json_array_append_new(errors, json_pack("{so sO ss}", "shard", shard_of(owner), "count",
@@ -211,7 +218,10 @@ static void print_failures(const json_t *owners)
 /* Returns a new reference. A list is shown as `group set` takes it. */
 static json_t *format_setting(json_t *value)
 {
-    json_t *text = json_is_array(value) ? json_string("") : json_incref(value);
+    if (!json_is_array(value)) {
+        return json_incref(value);
+    }
+    json_t *text = json_string("");
     for (size_t i = 0; i < json_array_size(value); i++) {
         json_t *head = text;
         text = json_sprintf("%s%s%s", json_string_value(head), i > 0 ? "," : "",
@@ -221,7 +231,7 @@ static json_t *format_setting(json_t *value)
     return text;
 }
 
-static void print_policy(const json_t *policy, const json_t *members)
+static void print_settings(const json_t *policy)
 {
     const char *name;
     json_t *value;
@@ -235,19 +245,31 @@ static void print_policy(const json_t *policy, const json_t *members)
     }
     list_print_section(settings, "SETTING VALUE", "name value");
     json_decref(settings);
+}
+
+static const char *scope_of(const json_t *pause)
+{
+    const char *shard = json_string_value(json_object_get(pause, "shard"));
+    if (shard != NULL) {
+        return shard;
+    }
+    const char *topic = json_string_value(json_object_get(pause, "topic"));
+    return topic != NULL ? topic : "(all)";
+}
+
+static void print_pauses(const json_t *policy)
+{
     const json_t *pauses = json_object_get(policy, "pauses");
     for (size_t i = 0; i < json_array_size(pauses); i++) {
         json_t *pause = json_array_get(pauses, i);
-        const char *shard = json_string_value(json_object_get(pause, "shard"));
-        const char *topic = json_string_value(json_object_get(pause, "topic"));
         json_object_set_new(pause, "since", json_string(ctl_time(pause, "since_ms")));
-        json_object_set_new(pause, "scope",
-                            json_string(shard != NULL   ? shard
-                                        : topic != NULL ? topic
-                                                        : "(all)"));
+        json_object_set_new(pause, "scope", json_string(scope_of(pause)));
     }
     list_print_section(pauses, "PAUSED SINCE ~BY *REASON", "scope since user reason");
+}
 
+static void print_pins(const json_t *policy, const json_t *members)
+{
     const json_t *pins = json_object_get(policy, "pins");
     json_t *names = group_members_index(members);
     for (size_t i = 0; i < json_array_size(pins); i++) {
@@ -295,7 +317,9 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
                         json_object_get(group, "owners"));
         print(group, &rows);
         print_failures(json_object_get(group, "owners"));
-        print_policy(policy, members);
+        print_settings(policy);
+        print_pauses(policy);
+        print_pins(policy, members);
         group_rows_close(&rows);
         print_health(group);
     }

@@ -58,8 +58,8 @@ static void print(const struct ctl *ctl, const struct group_export *exported)
  * topics an import has its own rule (direct-reads.md). */
 static void add_if_started(struct group_export *exported, const json_t *row)
 {
-    bool is_started = json_is_true(json_object_get(row, "is_started"));
-    bool is_own = !json_is_true(json_object_get(row, "is_kafkas"));
+    bool is_started = ctl_is_true(row, "is_started");
+    bool is_own = !ctl_is_true(row, "is_kafkas");
     if (!is_started || !is_own) {
         return;
     }
@@ -86,7 +86,7 @@ static enum ctl_status fetch(struct ctl *ctl,
     const json_t *rows = json_object_get(response, "offsets");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (topic != NULL && strcmp(ctl_text(row, "topic"), topic) != 0) {
+        if (topic != NULL && !ctl_text_is(row, "topic", topic)) {
             continue;
         }
         add_if_started(exported, row);
@@ -119,8 +119,8 @@ static bool has_topic(const json_t *list, const char *topic)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *item = json_array_get(list, i);
-        if (strcmp(json_is_string(item) ? json_string_value(item) : ctl_text(item, "topic"),
-                   topic) == 0) {
+        const char *name = json_is_string(item) ? json_string_value(item) : ctl_text(item, "topic");
+        if (strcmp(name, topic) == 0) {
             return true;
         }
     }
@@ -199,6 +199,7 @@ enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
     } else if (status == CTL_OK) {
         status = check_unsubscribed(ctl, argv[0], argv[1]);
     }
+    /* The user needs the undo also if only some of the offsets may be gone. */
     if (status == CTL_OK || status == CTL_UNKNOWN) {
         json_t *undo = export_of(&exported);
         print_deletion(ctl, argv[0], undo, status == CTL_OK);

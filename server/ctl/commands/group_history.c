@@ -23,11 +23,6 @@ __attribute__((format(printf, 2, 3))) static void cell(struct ctl_table *table,
     table_cell(table, text);
 }
 
-static long long number(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
-}
-
 static void member_cell(struct ctl_table *table, json_t *names, const char *member)
 {
     table_cell(table, group_members_lookup(names, member));
@@ -43,7 +38,7 @@ static void add_rebalance(struct ctl_table *table, json_t *names, const json_t *
     {
         size_t len = strlen(phases);
         snprintf(phases + len, sizeof phases - len, "%s%s=%lld", i == 0 ? "" : ",",
-                 ctl_text(phase, "phase"), number(phase, "took_ms"));
+                 ctl_text(phase, "phase"), ctl_integer(phase, "took_ms"));
     }
     table_cell(table, ctl_text(rebalance, "began_at"));
     table_cell(table, ctl_text(rebalance, "epoch"));
@@ -51,8 +46,8 @@ static void add_rebalance(struct ctl_table *table, json_t *names, const json_t *
     member_cell(table, names, ctl_text(member, "member_id"));
     table_cell(table, ctl_text(member, "client_id"));
     table_cell(table, ctl_text(member, "host"));
-    cell(table, "%lld->%lld", number(rebalance, "members_before"),
-         number(rebalance, "members_after"));
+    cell(table, "%lld->%lld", ctl_integer(rebalance, "members_before"),
+         ctl_integer(rebalance, "members_after"));
     table_cell(table, ctl_text(rebalance, "moved"));
     table_cell(table, ctl_text(rebalance, "outcome"));
     table_cell(table, ctl_text(rebalance, "took_ms"));
@@ -78,8 +73,8 @@ static void add_moves(struct ctl_table *table, json_t *names, const json_t *reba
     json_array_foreach(json_object_get(rebalance, "moves"), i, move)
     {
         const char *name = json_string_value(json_object_get(move, "name"));
-        long long first = number(move, "partition");
-        long long last = first + number(move, "count") - 1;
+        long long first = ctl_integer(move, "partition");
+        long long last = first + ctl_integer(move, "count") - 1;
         table_cell(table, ctl_text(rebalance, "epoch"));
         if (name != NULL) {
             cell(table, "%s/%s", ctl_text(move, "topic"), name);
@@ -91,7 +86,7 @@ static void add_moves(struct ctl_table *table, json_t *names, const json_t *reba
         member_cell(table, names, ctl_text(move, "from"));
         member_cell(table, names, ctl_text(move, "to"));
     }
-    if (json_is_true(json_object_get(rebalance, "has_more_moves"))) {
+    if (ctl_is_true(rebalance, "has_more_moves")) {
         table_cell(table, ctl_text(rebalance, "epoch"));
         table_cell(table, "(more)");
         table_cell(table, "?");
@@ -110,9 +105,11 @@ static void print(const json_t *history,
     for (size_t i = json_array_size(rebalances); i > 0; i--) {
         add(&table, names, json_array_get(rebalances, i - 1));
     }
+    /* The first table is always printed, and the others only if they have rows. */
+    bool has_rows = table.count > table.columns;
     if (add == add_rebalance) {
         table_print(&table);
-    } else if (table.count > table.columns) {
+    } else if (has_rows) {
         putchar('\n');
         table_print(&table);
     }

@@ -1,10 +1,10 @@
 /* rosterctl group import: reads the JSON of `group export`, or lines [GROUP,]TOPIC,PARTITION,OFFSET
  * as kafka-consumer-groups.sh exports them. */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/core/limits.h"
+#include "server/ctl/cli/input.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
@@ -13,13 +13,19 @@
 static char *unquote(char *field)
 {
     size_t len = strlen(field);
-    if (len >= 2 && field[0] == '"' && field[len - 1] == '"') {
-        char *to = field;
-        for (size_t i = 1; i < len - 1; i += field[i] == '"' ? 2 : 1) {
-            *to++ = field[i];
-        }
-        *to = '\0';
+    bool is_quoted = len >= 2 && field[0] == '"' && field[len - 1] == '"';
+    if (!is_quoted) {
+        return field;
     }
+
+    char *to = field;
+    for (size_t i = 1; i < len - 1; i++) {
+        *to++ = field[i];
+        if (field[i] == '"') {
+            i++;
+        }
+    }
+    *to = '\0';
     return field;
 }
 
@@ -43,9 +49,11 @@ static const char *cut_last(char **line)
 /* Returns what is wrong with the line, or NULL. A line of another group adds nothing. */
 static const char *add_line(json_t *plan, const char *group, char *line)
 {
-    json_int_t offset = seek_plan_number(cut_last(&line));
-    json_int_t partition = seek_plan_number(cut_last(&line));
+    const char *offset_field = cut_last(&line);
+    const char *partition_field = cut_last(&line);
     const char *topic = cut_last(&line);
+    json_int_t offset = seek_plan_number(offset_field);
+    json_int_t partition = seek_plan_number(partition_field);
     if (topic[0] == '\0') {
         return "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
     }
@@ -55,11 +63,17 @@ static const char *add_line(json_t *plan, const char *group, char *line)
     if (offset < 0 || offset >= OFFSET_UNBOUNDED) {
         return "the offset must be an integer from 0 to 9223372036854775805";
     }
-    if (line != NULL && strcmp(unquote(line), group) != 0) {
-        return NULL;
+    if (line != NULL) {
+        const char *group_field = unquote(line);
+        if (strcmp(group_field, group) != 0) {
+            return NULL;
+        }
     }
     json_t *row = json_pack("{ss sI sI}", "topic", topic, "partition", partition, "offset", offset);
-    return json_array_append_new(plan, row) == 0 ? NULL : "the topic's name is not valid UTF-8";
+    if (json_array_append_new(plan, row) != 0) {
+        return "the topic's name is not valid UTF-8";
+    }
+    return NULL;
 }
 
 static bool read_csv(FILE *file, const char *name, const char *group, json_t *plan)
@@ -67,12 +81,16 @@ static bool read_csv(FILE *file, const char *name, const char *group, json_t *pl
     char *line = NULL;
     size_t size = 0;
     bool is_valid = true;
-    for (size_t number = 1; is_valid && getline(&line, &size, file) >= 0; number++) {
+    for (size_t number = 1; getline(&line, &size, file) >= 0; number++) {
         line[strcspn(line, "\r\n")] = '\0';
-        const char *problem = line[0] == '\0' ? NULL : add_line(plan, group, line);
+        if (line[0] == '\0') {
+            continue;
+        }
+        const char *problem = add_line(plan, group, line);
         if (problem != NULL) {
             ctl_error("%s:%zu: %s", name, number, problem);
             is_valid = false;
+            break;
         }
     }
     free(line);
@@ -96,22 +114,27 @@ static bool read_json(FILE *file, const char *name, json_t *plan, json_t *starte
 
 static bool read_file(const char *name, const char *group, json_t *plan, json_t *started)
 {
-    FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
-    bool is_valid = false;
-    if (file != NULL) {
-        is_valid = ungetc(getc(file), file) == '{' ? read_json(file, name, plan, started)
-                                                   : read_csv(file, name, group, plan);
+    FILE *file = input_open(name);
+    if (file == NULL) {
+        return false;
     }
-    if (file == NULL || ferror(file) != 0) {
-        ctl_error("cannot read %s: %s", name, strerror(errno));
+    int first = getc(file);
+    ungetc(first, file);
+    bool is_valid;
+    if (first == '{') {
+        is_valid = read_json(file, name, plan, started);
+    } else {
+        is_valid = read_csv(file, name, group, plan);
+    }
+
+    if (ferror(file) != 0) {
+        input_report_error(name);
         is_valid = false;
     } else if (is_valid && json_array_size(plan) + json_array_size(started) == 0) {
         ctl_error("%s has no offsets for the group %s", name, group);
         is_valid = false;
     }
-    if (file != NULL && file != stdin) {
-        fclose(file);
-    }
+    input_close(file);
     return is_valid;
 }
 
@@ -160,7 +183,7 @@ static void warn_of_kept_offsets(const json_t *present, const json_t *plan, cons
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         json_t *id = shard_id_of(row);
-        bool is_above_zero = json_integer_value(json_object_get(row, "committed")) > 0;
+        bool is_above_zero = ctl_integer(row, "committed") > 0;
         bool was_started = find_topic(started, row) < json_array_size(started);
         bool is_planned = json_object_get(planned, json_string_value(id)) != NULL;
         if (is_above_zero && was_started && !is_planned) {
@@ -185,7 +208,7 @@ static void drop_started(const json_t *present, json_t *topics)
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         size_t index = find_topic(topics, row);
-        if (json_is_true(json_object_get(row, "is_started")) && index < json_array_size(topics)) {
+        if (ctl_is_true(row, "is_started") && index < json_array_size(topics)) {
             json_array_remove(topics, index);
         }
     }
@@ -225,7 +248,10 @@ static enum ctl_status import_starts(struct ctl *ctl,
     warn_of_kept_offsets(present, plan, started);
     drop_started(present, started);
     json_decref(present);
-    return ctl->executes ? start_topics(ctl, group, started) : CTL_OK;
+    if (!ctl->executes) {
+        return CTL_OK;
+    }
+    return start_topics(ctl, group, started);
 }
 
 /* For a file without offsets, of which no seek reports anything. */
@@ -249,7 +275,10 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
     json_t *plan = json_array();
     json_t *started = json_array();
     (void)argc;
-    enum ctl_status status = read_file(argv[1], group, plan, started) ? CTL_OK : CTL_USAGE;
+    enum ctl_status status = CTL_OK;
+    if (!read_file(argv[1], group, plan, started)) {
+        status = CTL_USAGE;
+    }
     bool has_offsets = json_array_size(plan) > 0;
     if (status == CTL_OK && has_offsets) {
         json_t *sent = json_copy(plan); /* --skip-retired removes rows from it */

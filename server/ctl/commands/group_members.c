@@ -20,11 +20,15 @@ enum ctl_status group_members_fetch(struct client *client, const char *name, jso
     return status;
 }
 
+/* The name that the member has given itself, or NULL. */
 static json_t *own_name(const json_t *member)
 {
     json_t *instance = json_object_get(member, "instance_id");
     json_t *process = json_object_get(member, "process");
-    return json_is_string(instance) ? instance : json_is_string(process) ? process : NULL;
+    if (json_is_string(instance)) {
+        return instance;
+    }
+    return json_is_string(process) ? process : NULL;
 }
 
 /* Returns a new reference. */
@@ -34,7 +38,7 @@ static json_t *name_of(const json_t *member)
         return json_incref(own_name(member));
     }
     if (json_string_length(json_object_get(member, "client_id")) == 0 ||
-        strcmp(ctl_text(member, "protocol"), "worker") == 0) {
+        ctl_text_is(member, "protocol", "worker")) {
         return json_incref(json_object_get(member, "member_id"));
     }
     return json_sprintf("%s@%s", ctl_text(member, "client_id"), ctl_text(member, "host"));
@@ -56,8 +60,11 @@ void group_members_add_names(const json_t *members)
         json_object_set_new(member, "name", name_of(member));
         const char *name = group_members_name(member);
         const json_t *other = json_object_get(ids, name);
-        json_object_set(ids, name, other == NULL || json_equal(other, id) ? id : json_null());
+        bool is_unique = other == NULL || json_equal(other, id);
+        json_object_set(ids, name, is_unique ? id : json_null());
     }
+
+    /* Only now is it known which names are ambiguous. */
     for (size_t i = 0; i < json_array_size(members); i++) {
         json_t *member = json_array_get(members, i);
         const char *name = group_members_name(member);
@@ -102,7 +109,8 @@ json_t *group_members_history_index(struct client *client, const char *name, con
     for (size_t i = 0; i < json_array_size(rebalances); i++) {
         json_t *member = json_object_get(json_array_get(rebalances, i), "member");
         const char *id = ctl_text(member, "member_id");
-        if (group_members_lookup(current, id) == id) {
+        bool has_left = group_members_lookup(current, id) == id;
+        if (has_left) {
             json_array_append(members, member);
         }
     }
@@ -127,7 +135,9 @@ bool group_members_warn_of_kafka(const json_t *group, const char *name, const ch
     return is_kafkas;
 }
 
-void group_members_warn_of_racks(struct client *client, const char *name, bool is_planned)
+void group_members_warn_of_racks(struct client *client,
+                                 const char *name,
+                                 enum group_members_policy policy)
 {
     char *path = client_path("/v1/groups/", name, "");
     json_t *group = client_probe(client, path);
@@ -135,11 +145,12 @@ void group_members_warn_of_racks(struct client *client, const char *name, bool i
     bool has_rack = false;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        has_rack |= strcmp(ctl_text(member, "protocol"), "classic") == 0 &&
+        has_rack |= ctl_text_is(member, "protocol", "classic") &&
                     json_string_length(json_object_get(member, "rack")) > 0;
     }
-    bool is_classic = strcmp(ctl_text(group, "type"), "classic") == 0;
-    if (has_rack && (is_planned || !is_classic)) {
+    bool is_classic = ctl_text_is(group, "type", "classic");
+    bool is_server_assigned = policy == GROUP_MEMBERS_POLICY_PLANNED || !is_classic;
+    if (has_rack && is_server_assigned) {
         ctl_error(
             "group %s %s server-assigned, without rack-aware assignment (KIP-881); "
             "traffic between zones may grow unless each zone has a replica of each partition",
@@ -173,7 +184,8 @@ static const char *state_of(const json_t *member)
 const char *group_members_state(const json_t *member)
 {
     const char *role = json_string_value(json_object_get(member, "role"));
-    return role == NULL || strcmp(role, "active") == 0 ? state_of(member) : role;
+    bool is_active = role == NULL || strcmp(role, "active") == 0;
+    return is_active ? state_of(member) : role;
 }
 
 static size_t count_partitions(const json_t *topics)
@@ -191,18 +203,24 @@ size_t group_members_held(const json_t *member)
            count_partitions(json_object_get(member, "revoking"));
 }
 
+static bool stands_for(const char *given, const char *name)
+{
+    if (name == NULL) {
+        return false;
+    }
+    return strcmp(given, name) == 0 || table_abbreviates(given, name);
+}
+
 /* Whether a table shows the name with the end of the id depends on the other members that it lists,
  * so both forms match. */
 static bool has_name(const json_t *member, const char *given)
 {
     json_t *plain = name_of(member);
-    json_t *forms[] = {plain, json_sprintf("%s#%s", json_string_value(plain), end_of_id(member))};
-    bool is_match = false;
-    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        const char *name = json_string_value(forms[i]);
-        is_match |= name != NULL && (strcmp(given, name) == 0 || table_abbreviates(given, name));
-        json_decref(forms[i]);
-    }
+    json_t *with_id = json_sprintf("%s#%s", json_string_value(plain), end_of_id(member));
+    bool is_match = stands_for(given, json_string_value(plain)) ||
+                    stands_for(given, json_string_value(with_id));
+    json_decref(plain);
+    json_decref(with_id);
     return is_match;
 }
 
@@ -216,16 +234,23 @@ enum ctl_status group_members_select(struct client *client,
         ctl_error("the member's id or name must be valid UTF-8");
         return CTL_USAGE;
     }
-    json_t *found = NULL;
+    /* Only a name that rosterctl has made needs translating: HOST:PID, CLIENT-ID@HOST, or an
+     * abbreviation. */
     bool is_abbreviated = strstr(given, TABLE_ELLIPSIS) != NULL;
-    enum ctl_status status = strpbrk(given, ":@") == NULL && !is_abbreviated
-                                 ? CTL_OK
-                                 : group_members_fetch(client, group, &found);
+    if (strpbrk(given, ":@") == NULL && !is_abbreviated) {
+        return CTL_OK;
+    }
+
+    json_t *found;
+    enum ctl_status status = group_members_fetch(client, group, &found);
+    if (status != CTL_OK) {
+        return status;
+    }
     const json_t *members = json_object_get(found, "members");
     int matches = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        if (strcmp(ctl_text(member, "member_id"), given) == 0) {
+        if (ctl_text_is(member, "member_id", given)) {
             matches++;
         } else if (has_name(member, given)) {
             bool by_instance = json_is_string(json_object_get(member, "instance_id"));
@@ -235,12 +260,14 @@ enum ctl_status group_members_select(struct client *client,
         }
     }
     json_decref(found);
-    if (matches > 1 || (status == CTL_OK && matches == 0 && is_abbreviated)) {
+    /* A full name without a match is sent as it is, and the server decides. */
+    bool is_unknown_abbreviation = matches == 0 && is_abbreviated;
+    if (matches > 1 || is_unknown_abbreviation) {
         ctl_error("%d members match %s; use a MEMBER-ID from `rosterctl group members %s -o wide`",
                   matches, given, group);
         return CTL_REJECTED;
     }
-    return status;
+    return CTL_OK;
 }
 
 enum ctl_status group_members_run(struct ctl *ctl, int argc, char **argv)

@@ -25,9 +25,14 @@ json_t *group_members_history_index(struct client *client, const char *name, con
  * itself if it is unknown. */
 const char *group_members_lookup(json_t *index, const char *id);
 
-/* Warns if classic members have a rack, and their group is server-assigned or, with [is_planned],
- * would become so. Looks at the first page of members, and ignores errors. */
-void group_members_warn_of_racks(struct client *client, const char *name, bool is_planned);
+/* Whether a policy, which makes its group server-assigned, has been set or is only previewed. */
+enum group_members_policy { GROUP_MEMBERS_POLICY_SET, GROUP_MEMBERS_POLICY_PLANNED };
+
+/* Warns if classic members have a rack, and their group is server-assigned or would become so.
+ * Looks at the first page of members, and ignores errors. */
+void group_members_warn_of_racks(struct client *client,
+                                 const char *name,
+                                 enum group_members_policy policy);
 
 /* The member's reconciliation state, or its role if that is not "active". */
 const char *group_members_state(const json_t *member);

@@ -51,13 +51,15 @@ static enum ctl_status run(struct ctl *ctl,
                            const char *action,
                            const char *done)
 {
-    if (ctl->is_all == (argc > 1)) {
+    bool has_names = argc > 1;
+    if (ctl->is_all == has_names) {
         ctl_error("specify either topics and shards (TOPIC or TOPIC/SHARD), or --all");
         return CTL_USAGE;
     }
     json_t *scope = json_array();
     enum ctl_status status = CTL_OK;
     for (int i = 1; i < argc && status == CTL_OK; i++) {
+        /* Kafka's tools write TOPIC:PARTITION. */
         char *separator = strpbrk(argv[i], "/:");
         if (separator != NULL) {
             *separator = '/';
@@ -70,21 +72,26 @@ static enum ctl_status run(struct ctl *ctl,
     if (status == CTL_OK) {
         status = post(ctl, argv[0], action, scope);
     }
-    if (status == CTL_OK && (ctl->is_json || ctl->is_all)) {
-        ctl_print_done(ctl, "group", argv[0], done);
-    }
-    for (int i = 1; i < argc && status == CTL_OK && !ctl->is_json; i++) {
-        printf("%s %s\n", argv[i], done);
-    }
     json_decref(scope);
-    return status;
+    if (status != CTL_OK) {
+        return status;
+    }
+
+    if (ctl->is_json || ctl->is_all) {
+        ctl_print_done(ctl, "group", argv[0], done);
+    } else {
+        for (int i = 1; i < argc; i++) {
+            printf("%s %s\n", argv[i], done);
+        }
+    }
+    return CTL_OK;
 }
 
 enum ctl_status group_pause_run(struct ctl *ctl, int argc, char **argv)
 {
     enum ctl_status status = run(ctl, argc, argv, "/pause", "paused");
     if (status == CTL_OK) {
-        group_members_warn_of_racks(ctl->client, argv[0], false);
+        group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
     }
     return status;
 }

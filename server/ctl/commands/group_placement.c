@@ -29,6 +29,9 @@ static enum ctl_status change(struct ctl *ctl,
 
 /* ---- Drains ---- */
 
+enum drain_action { DRAIN, UNDRAIN };
+enum drain_state { DRAIN_CONTINUES, DRAIN_DONE, DRAIN_CANCELLED };
+
 static bool is_listed(const json_t *drained, const json_t *member)
 {
     for (size_t i = 0; i < json_array_size(drained); i++) {
@@ -53,7 +56,7 @@ static const json_t *find_busy(const json_t *members, const json_t *drained, jso
         if (is_first && is_listed(drained, member)) {
             json_object_set_new(ids, id, json_true());
         }
-        if (json_object_get(ids, id) != NULL && strcmp(ctl_text(member, "role"), "drained") != 0) {
+        if (json_object_get(ids, id) != NULL && !ctl_text_is(member, "role", "drained")) {
             busy = member;
         }
     }
@@ -72,65 +75,95 @@ static void describe_busy(const json_t *member, char *line, size_t size)
     }
 }
 
-/* This only reads. Repeating the drain would hit the successors in the same rack or on that host.
- */
-static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const json_t *drained)
+/* [busy] is the result of find_busy(). */
+static enum drain_state drain_state_of(const json_t *busy)
+{
+    if (busy == NULL) {
+        return DRAIN_DONE;
+    }
+    return ctl_text_is(busy, "role", "draining") ? DRAIN_CONTINUES : DRAIN_CANCELLED;
+}
+
+/* Polls until the [drained] members are done. This only reads: repeating the drain would hit the
+ * successors in the same rack or on that host. */
+static enum drain_state poll_drain(struct ctl *ctl, const char *name, const json_t *drained)
 {
     json_t *ids = json_object();
     json_t *group;
     char shown[256] = "";
-    bool is_done = false;
-    bool is_cancelled = false;
+    enum drain_state state = DRAIN_CONTINUES;
     while (group_members_fetch(ctl->client, name, &group) == CTL_OK) {
         char line[sizeof shown];
         const json_t *busy = find_busy(json_object_get(group, "members"), drained, ids);
-        is_done = busy == NULL;
-        is_cancelled = !is_done && strcmp(ctl_text(busy, "role"), "draining") != 0;
+        state = drain_state_of(busy);
         describe_busy(busy, line, sizeof line);
         json_decref(group);
-        if (!is_done && strcmp(line, shown) != 0) {
+
+        if (state != DRAIN_DONE && strcmp(line, shown) != 0) {
             ctl_error("waiting for %s", line);
             memcpy(shown, line, sizeof shown);
         }
-        if (is_done || is_cancelled || time_limit_has_passed()) {
+        if (state != DRAIN_CONTINUES || time_limit_has_passed()) {
             break;
         }
         usleep(POLL_MS * 1000);
     }
     json_decref(ids);
-    if (is_cancelled) {
+    return state;
+}
+
+static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const json_t *drained)
+{
+    enum drain_state state = poll_drain(ctl, name, drained);
+    if (state == DRAIN_CANCELLED) {
         ctl_error("the drain was cancelled; see rosterctl group history %s", name);
         return CTL_REJECTED;
     }
-    if (!is_done) {
+    if (state == DRAIN_CONTINUES) {
         ctl_error(
             "the drain continues. A member keeps the shards that no other can take; see rosterctl "
             "group members");
+        return CTL_UNKNOWN;
     }
-    return is_done ? CTL_OK : CTL_UNKNOWN;
+    return CTL_OK;
 }
 
-static enum ctl_status change_drain(struct ctl *ctl, int argc, char **argv, bool drains)
+static enum ctl_status change_drain(struct ctl *ctl,
+                                    int argc,
+                                    char **argv,
+                                    enum drain_action action)
 {
-    if ((argc > 1) + (ctl->rack != NULL) + (ctl->host != NULL) != 1) {
+    bool drains = action == DRAIN;
+    bool has_member = argc > 1;
+    if (!ctl_is_exactly_one(has_member, ctl->rack != NULL, ctl->host != NULL)) {
         ctl_error("specify exactly one of MEMBER, --rack and --host");
         return CTL_USAGE;
     }
-    const char *field = argc > 1 ? "member" : ctl->rack != NULL ? "rack" : "host";
-    const char *given = argc > 1 ? argv[1] : ctl->rack != NULL ? ctl->rack : ctl->host;
+    const char *field = "host";
+    const char *given = ctl->host;
+    if (has_member) {
+        field = "member";
+        given = argv[1];
+    } else if (ctl->rack != NULL) {
+        field = "rack";
+        given = ctl->rack;
+    }
+
     json_t *response = NULL;
     json_t *body = json_pack("{sssb}", field, given, "wait_for_spare", ctl->waits_for_spare);
     if (body == NULL) {
         ctl_error("the %s must be valid UTF-8", field);
         return CTL_USAGE;
     }
-    enum ctl_status status =
-        argc > 1 ? group_members_select(ctl->client, argv[0], given, body, field) : CTL_OK;
+    enum ctl_status status = CTL_OK;
+    if (has_member) {
+        status = group_members_select(ctl->client, argv[0], given, body, field);
+    }
     if (status == CTL_OK) {
         status = change(ctl, "POST", argv[0], drains ? "/drain" : "/undrain", body, &response);
     }
     if (status == CTL_OK && drains) {
-        group_members_warn_of_racks(ctl->client, argv[0], false);
+        group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
         status = wait_for_drain(ctl, argv[0], json_object_get(response, "members"));
     }
     if (status == CTL_OK) {
@@ -143,12 +176,12 @@ static enum ctl_status change_drain(struct ctl *ctl, int argc, char **argv, bool
 
 enum ctl_status group_drain_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_drain(ctl, argc, argv, true);
+    return change_drain(ctl, argc, argv, DRAIN);
 }
 
 enum ctl_status group_undrain_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_drain(ctl, argc, argv, false);
+    return change_drain(ctl, argc, argv, UNDRAIN);
 }
 
 /* ---- Pins ---- */
@@ -164,9 +197,12 @@ enum ctl_status group_pin_run(struct ctl *ctl, int argc, char **argv)
     bool pins = argc > 2;
     char *folder = client_path("/pins/", topic, "/");
     char *route = client_path(folder, name, "");
-    json_t *body = pins ? json_object() : NULL;
-    enum ctl_status status =
-        pins ? group_members_select(ctl->client, argv[0], argv[2], body, "member") : CTL_OK;
+    json_t *body = NULL;
+    enum ctl_status status = CTL_OK;
+    if (pins) {
+        body = json_object();
+        status = group_members_select(ctl->client, argv[0], argv[2], body, "member");
+    }
     if (status == CTL_OK) {
         status = change(ctl, pins ? "PUT" : "DELETE", argv[0], route, body, NULL);
     }
@@ -174,7 +210,7 @@ enum ctl_status group_pin_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_done(ctl, "shard", argv[1], pins ? "pinned" : "unpinned");
     }
     if (status == CTL_OK && pins) {
-        group_members_warn_of_racks(ctl->client, argv[0], false);
+        group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
     }
     json_decref(body);
     free(route);

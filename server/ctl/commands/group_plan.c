@@ -50,8 +50,8 @@ static void print_moves(const json_t *moves, json_t *names)
 static void print(const struct ctl *ctl, const json_t *plan, const char *group)
 {
     const json_t *moves = json_object_get(plan, "moves");
-    long long count = json_integer_value(json_object_get(plan, "move_count"));
-    long long cooldown_ms = json_integer_value(json_object_get(plan, "cooldown_ms"));
+    long long count = ctl_integer(plan, "move_count");
+    long long cooldown_ms = ctl_integer(plan, "cooldown_ms");
     printf("ASSIGNOR %s  MOVES %lld\n\n", ctl_text(plan, "assignor"), count);
     json_t *names = group_members_fetch_index(ctl->client, group);
     print_members(json_object_get(plan, "members"), names);
@@ -61,7 +61,8 @@ static void print(const struct ctl *ctl, const json_t *plan, const char *group)
     if ((size_t)count > json_array_size(moves)) {
         printf("Showing the first %zu moves.\n", json_array_size(moves));
     }
-    if (count > 0 && cooldown_ms > 0 && ctl->without == NULL) {
+    bool is_cooling_down = cooldown_ms > 0 && ctl->without == NULL;
+    if (count > 0 && is_cooling_down) {
         printf("\nLoad balancing resumes in %llds, after the cooldown of a join or failover.\n",
                (cooldown_ms + 999) / 1000);
     }
@@ -74,10 +75,10 @@ enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
     json_t *body = json_object();
     (void)argc;
     char *path = client_path("/v1/groups/", argv[0], "/plan");
-    enum ctl_status status =
-        ctl->without == NULL
-            ? CTL_OK
-            : group_members_select(ctl->client, argv[0], ctl->without, body, "without");
+    enum ctl_status status = CTL_OK;
+    if (ctl->without != NULL) {
+        status = group_members_select(ctl->client, argv[0], ctl->without, body, "without");
+    }
     if (status == CTL_OK) {
         status = client_request(ctl->client, "POST", path, body, &plan);
     }

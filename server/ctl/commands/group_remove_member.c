@@ -14,8 +14,8 @@ static bool is_fenced(const json_t *members, const char *id)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        if (strcmp(ctl_text(member, "member_id"), id) == 0) {
-            return strcmp(ctl_text(member, "state"), "fenced") == 0;
+        if (ctl_text_is(member, "member_id", id)) {
+            return ctl_text_is(member, "state", "fenced");
         }
     }
     return false;
@@ -59,7 +59,8 @@ enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
     char *path = client_path("/v1/groups/", argv[0], "/remove-member");
     enum ctl_status status = group_members_select(ctl->client, argv[0], argv[1], body, "member");
     if (status == CTL_OK) {
-        status = group_members_fetch(ctl->client, argv[0], &group); /* while it has the member */
+        /* The member's name can be looked up only before it is removed. */
+        status = group_members_fetch(ctl->client, argv[0], &group);
     }
     if (status == CTL_OK) {
         status = client_request(ctl->client, "POST", path, body, &response);
@@ -69,7 +70,7 @@ enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
     json_t *names = group_members_index(json_object_get(group, "members"));
     const char *id = ctl_text(response, "member_id");
     const char *name = group_members_lookup(names, id);
-    if (status == CTL_OK && !json_is_true(json_object_get(response, "is_done"))) {
+    if (status == CTL_OK && !ctl_is_true(response, "is_done")) {
         status = wait_for_lease(ctl, argv[0], id, name);
     }
     if (status == CTL_OK) {

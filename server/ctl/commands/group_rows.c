@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/memory.h"
+#include "server/ctl/ctl.h"
 
 static struct group_row *add(struct group_rows *rows)
 {
@@ -49,20 +50,28 @@ static void add_offset(struct group_rows *rows, const json_t *offset)
 {
     struct group_row *row = add(rows);
     row->topic = json_string_value(json_object_get(offset, "topic"));
-    row->partition = json_integer_value(json_object_get(offset, "partition"));
+    row->partition = ctl_integer(offset, "partition");
     row->offset = offset;
+}
+
+static int compare_nulls_last(const void *a, const void *b)
+{
+    if (a == NULL) {
+        return b == NULL ? 0 : 1;
+    }
+    return b == NULL ? -1 : 0;
 }
 
 static int compare_places(const struct group_row *a, const struct group_row *b)
 {
     if (a->topic == NULL || b->topic == NULL) {
-        return (a->topic == NULL) - (b->topic == NULL);
+        return compare_nulls_last(a->topic, b->topic);
     }
     int order = strcmp(a->topic, b->topic);
-    if (order == 0) {
-        order = (a->partition > b->partition) - (a->partition < b->partition);
+    if (order != 0 || a->partition == b->partition) {
+        return order;
     }
-    return order;
+    return a->partition < b->partition ? -1 : 1;
 }
 
 /* Of two rows for the same partition, the one with the offset comes first. */
@@ -71,7 +80,15 @@ static int compare(const void *left, const void *right)
     const struct group_row *a = left;
     const struct group_row *b = right;
     int order = compare_places(a, b);
-    return order != 0 ? order : (a->offset == NULL) - (b->offset == NULL);
+    if (order != 0) {
+        return order;
+    }
+    return compare_nulls_last(a->offset, b->offset);
+}
+
+static bool is_same_partition(const struct group_row *a, const struct group_row *b)
+{
+    return a->topic != NULL && compare_places(a, b) == 0;
 }
 
 /* Joins the row of an offset with that of the partition's owner. If two members own the partition,
@@ -82,8 +99,7 @@ static void merge(struct group_rows *rows)
     for (size_t i = 0; i < rows->count; i++) {
         struct group_row *row = &rows->rows[i];
         struct group_row *last = kept == 0 ? NULL : &rows->rows[kept - 1];
-        bool is_same = last != NULL && row->topic != NULL && last->topic != NULL &&
-                       row->partition == last->partition && strcmp(row->topic, last->topic) == 0;
+        bool is_same = last != NULL && is_same_partition(row, last);
         if (is_same && last->member == NULL) {
             last->member = row->member;
             continue;
@@ -96,13 +112,14 @@ static void merge(struct group_rows *rows)
     rows->count = kept;
 }
 
+/* The rows must be sorted already. */
 static void add_owner(struct group_rows *rows, const json_t *owner)
 {
     size_t low = 0;
     size_t high = rows->count;
     const struct group_row wanted = {
         .topic = json_string_value(json_object_get(owner, "topic")),
-        .partition = json_integer_value(json_object_get(owner, "partition")),
+        .partition = ctl_integer(owner, "partition"),
     };
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -111,8 +128,11 @@ static void add_owner(struct group_rows *rows, const json_t *owner)
             rows->rows[middle].owner = owner;
             return;
         }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
+        if (order < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
 }
 

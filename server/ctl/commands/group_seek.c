@@ -46,14 +46,19 @@ static json_int_t parse_time(const char *text)
     struct tm fields = {0};
     json_int_t ms = 0;
     const char *rest = strptime(text, "%Y-%m-%dT%H:%M", &fields);
-    rest = rest == NULL ? NULL : parse_seconds(rest, &ms);
-    if (rest != NULL) {
-        rest = strptime(rest, "%z", &fields);
+    if (rest == NULL) {
+        return -1;
     }
+    rest = parse_seconds(rest, &ms);
+    if (rest == NULL) {
+        return -1;
+    }
+    rest = strptime(rest, "%z", &fields);
     if (rest == NULL || *rest != '\0') {
         return -1;
     }
-    struct tm normal = fields; /* timegm() makes a day of March of February 30 */
+    /* timegm() turns February 30 into a day in March, which reveals that the date is invalid. */
+    struct tm normal = fields;
     json_int_t seconds = timegm(&normal) - fields.tm_gmtoff;
     return normal.tm_mday == fields.tm_mday ? seconds * 1000 + ms : -1;
 }
@@ -73,18 +78,24 @@ static bool parse_to(struct seek *seek, const char *text)
     return seek->number >= 0;
 }
 
+/* The path of a group's or a topic's offsets, which the caller frees. */
+static char *offsets_path(const struct seek *seek, const char *collection, const char *name)
+{
+    char after[48] = "/offsets";
+    if (seek->to == TO_TIME) {
+        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
+    }
+    return client_path(collection, name, after);
+}
+
 /* Has the leader query the brokers for all partitions of the topic, unless it has done so. */
 static enum ctl_status fetch_kafka_offsets(struct seek *seek, const char *topic)
 {
-    char after[48] = "/offsets";
     json_t *response;
     if (json_object_get(seek->reported, topic) != NULL) {
         return CTL_OK;
     }
-    if (seek->to == TO_TIME) {
-        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
-    }
-    char *path = client_path("/v1/topics/", topic, after);
+    char *path = offsets_path(seek, "/v1/topics/", topic);
     enum ctl_status status = client_pages(seek->ctl->client, path, "partitions", &response);
     json_object_set(seek->reported, topic, json_object_get(response, "partitions"));
     json_decref(response);
@@ -98,11 +109,14 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
         [TO_START] = "start", [TO_END] = "end", [TO_TIME] = "offset_then"};
     const char *topic = ctl_text(row, "topic");
     enum ctl_status status = fetch_kafka_offsets(seek, topic);
-    const json_t *reported =
-        json_array_get(json_object_get(seek->reported, topic),
-                       (size_t)json_integer_value(json_object_get(row, "partition")));
+    if (status != CTL_OK) {
+        return status;
+    }
+
+    const json_t *reported = json_array_get(json_object_get(seek->reported, topic),
+                                            (size_t)ctl_integer(row, "partition"));
     const json_t *found = json_object_get(reported, members[seek->to]);
-    if (status == CTL_OK && !json_is_integer(found)) {
+    if (!json_is_integer(found)) {
         ctl_error(
             "%s/%s: Kafka did not return the offset (%s); rosterctl gateway status shows its "
             "brokers. "
@@ -110,15 +124,13 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
             topic, seek_plan_shard(row), ctl_text(reported, "error"));
         return CTL_REJECTED;
     }
-    if (status == CTL_OK) {
-        seek_plan_add(seek->plan, row, json_integer_value(found));
-    }
-    return status;
+    seek_plan_add(seek->plan, row, json_integer_value(found));
+    return CTL_OK;
 }
 
 static bool is_upstream(const json_t *row)
 {
-    return json_is_true(json_object_get(row, "is_kafkas"));
+    return ctl_is_true(row, "is_kafkas");
 }
 
 static enum ctl_status add_row(struct seek *seek, const json_t *row)
@@ -126,10 +138,15 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     if (seek->to != TO_OFFSET && is_upstream(row)) {
         return add_row_of_kafka(seek, row);
     }
+    /* Roster's own topics start at 0, which is the number for TO_START. */
+    if (seek->to == TO_OFFSET || seek->to == TO_START) {
+        seek_plan_add(seek->plan, row, seek->number);
+        return CTL_OK;
+    }
+
     const json_t *found = json_object_get(row, seek->to == TO_END ? "end" : "committed_then");
-    bool is_given = seek->to == TO_OFFSET || seek->to == TO_START;
-    if (is_given || json_is_integer(found)) {
-        seek_plan_add(seek->plan, row, is_given ? seek->number : json_integer_value(found));
+    if (json_is_integer(found)) {
+        seek_plan_add(seek->plan, row, json_integer_value(found));
         return CTL_OK;
     }
     if (seek->to == TO_TIME && json_is_null(json_object_get(row, "committed"))) {
@@ -143,27 +160,51 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     return CTL_REJECTED;
 }
 
-/* Gets the partitions of [topic], or those of the group if it is NULL. */
-static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, json_t **rows)
+/* Gets a row for each partition of the group's topics. */
+static enum ctl_status fetch_group_rows(const struct seek *seek, json_t **rows)
 {
-    char after[48] = "/offsets";
     json_t *response;
-    if (seek->to == TO_TIME) {
-        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
-    }
-    const char *items = topic == NULL ? "offsets" : "partitions";
-    char *path = topic == NULL ? client_path("/v1/groups/", seek->group, after)
-                               : client_path("/v1/topics/", topic, "");
-    enum ctl_status status = client_pages(seek->ctl->client, path, items, &response);
-    *rows = json_incref(json_object_get(response, items));
-    for (size_t i = 0; topic != NULL && i < json_array_size(*rows); i++) {
-        json_object_set(json_array_get(*rows, i), "topic", json_object_get(response, "topic"));
-        json_object_set(json_array_get(*rows, i), "is_kafkas",
-                        json_object_get(response, "is_kafkas"));
+    char *path = offsets_path(seek, "/v1/groups/", seek->group);
+    enum ctl_status status = client_pages(seek->ctl->client, path, "offsets", &response);
+    *rows = json_incref(json_object_get(response, "offsets"));
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+/* Gets a row for each partition of [topic], in the form of the group's rows. */
+static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *topic, json_t **rows)
+{
+    json_t *response;
+    char *path = client_path("/v1/topics/", topic, "");
+    enum ctl_status status = client_pages(seek->ctl->client, path, "partitions", &response);
+    *rows = json_incref(json_object_get(response, "partitions"));
+    for (size_t i = 0; i < json_array_size(*rows); i++) {
+        json_t *row = json_array_get(*rows, i);
+        json_object_set(row, "topic", json_object_get(response, "topic"));
+        json_object_set(row, "is_kafkas", json_object_get(response, "is_kafkas"));
     }
     json_decref(response);
     free(path);
     return status;
+}
+
+/* [topic] NULL: all topics of the group. [*rows] may include other topics. */
+static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, json_t **rows)
+{
+    if (topic == NULL) {
+        return fetch_group_rows(seek, rows);
+    }
+    enum ctl_status status = fetch_topic_rows(seek, topic, rows);
+    if (status != CTL_OK) {
+        return status;
+    }
+    /* Roster's own topics have no records, so only the group knows where it was at a time. */
+    if (seek->to == TO_TIME && !is_upstream(json_array_get(*rows, 0))) {
+        json_decref(*rows);
+        return fetch_group_rows(seek, rows);
+    }
+    return CTL_OK;
 }
 
 static void explain_empty(const struct seek *seek,
@@ -189,20 +230,22 @@ static void explain_empty(const struct seek *seek,
  */
 static enum ctl_status add_scope(struct seek *seek, const char *scope)
 {
-    char *topic = scope == NULL ? NULL : strndup(scope, strcspn(scope, "/:"));
-    const char *mark = scope == NULL ? NULL : strpbrk(scope, "/:");
+    char *topic = NULL;
+    const char *shard = NULL;
+    if (scope != NULL) {
+        size_t len = strcspn(scope, "/:");
+        topic = strndup(scope, len);
+        shard = scope[len] != '\0' ? scope + len + 1 : NULL;
+    }
+
     size_t before = json_array_size(seek->plan);
     json_t *rows;
     enum ctl_status status = fetch_rows(seek, topic, &rows);
-    if (status == CTL_OK && topic != NULL && seek->to == TO_TIME &&
-        !is_upstream(json_array_get(rows, 0))) {
-        json_decref(rows); /* only the group knows where it was in a topic without records */
-        status = fetch_rows(seek, NULL, &rows);
-    }
     for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
         const json_t *row = json_array_get(rows, i);
-        if ((topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0) &&
-            (mark == NULL || strcmp(seek_plan_shard(row), mark + 1) == 0)) {
+        bool matches_topic = topic == NULL || ctl_text_is(row, "topic", topic);
+        bool matches_shard = shard == NULL || strcmp(seek_plan_shard(row), shard) == 0;
+        if (matches_topic && matches_shard) {
             status = add_row(seek, row);
         }
     }
@@ -245,7 +288,10 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
     }
     seek.plan = json_array();
     seek.reported = json_object();
-    enum ctl_status status = argc == first_scope ? add_scope(&seek, NULL) : CTL_OK;
+    enum ctl_status status = CTL_OK;
+    if (argc == first_scope) {
+        status = add_scope(&seek, NULL);
+    }
     for (int i = first_scope; i < argc && status == CTL_OK; i++) {
         status = add_scope(&seek, argv[i]);
     }

@@ -27,9 +27,13 @@ static const char *parse_duration(const char *text, json_t **value)
 
 static const char *parse_switch(const char *text, json_t **value)
 {
-    *value = json_boolean(strcmp(text, "on") == 0 || strcmp(text, "true") == 0);
+    bool is_on = strcmp(text, "on") == 0 || strcmp(text, "true") == 0;
     bool is_off = strcmp(text, "off") == 0 || strcmp(text, "false") == 0;
-    return json_is_true(*value) || is_off ? NULL : "must be on, off or default";
+    *value = json_boolean(is_on);
+    if (!is_on && !is_off) {
+        return "must be on, off or default";
+    }
+    return NULL;
 }
 
 static const char *parse_codes(const char *text, json_t **value)
@@ -38,9 +42,13 @@ static const char *parse_codes(const char *text, json_t **value)
         return "must be codes of findings, separated by commas, or default";
     }
     *value = json_array();
-    for (size_t len; *text != '\0'; text += len + (text[len] == ',')) {
-        len = strcspn(text, ",");
+    while (*text != '\0') {
+        size_t len = strcspn(text, ",");
         json_array_append_new(*value, json_stringn(text, len));
+        text += len;
+        if (*text == ',') {
+            text++;
+        }
     }
     return NULL;
 }
@@ -60,7 +68,10 @@ const struct group_set_option group_set_options[] = {
 const char *group_set_parse(const struct group_set_option *option, const char *text, json_t **value)
 {
     *value = json_null();
-    return strcmp(text, "default") == 0 ? NULL : option->parse(text, value);
+    if (strcmp(text, "default") == 0) {
+        return NULL;
+    }
+    return option->parse(text, value);
 }
 
 /* A setting creates its group, so a mistyped name is not an error. */
@@ -68,8 +79,9 @@ static void warn_if_unused(struct ctl *ctl, const char *name)
 {
     char *path = client_path("/v1/groups/", name, "?limit=1");
     json_t *group = client_probe(ctl->client, path);
-    if (!group_members_warn_of_kafka(group, name, GROUP_SET_NO_EFFECT) && !ctl->is_json &&
-        group != NULL && json_array_size(json_object_get(group, "members")) == 0) {
+    bool has_warned = group_members_warn_of_kafka(group, name, GROUP_SET_NO_EFFECT);
+    bool is_empty = group != NULL && json_array_size(json_object_get(group, "members")) == 0;
+    if (is_empty && !has_warned && !ctl->is_json) {
         ctl_error("group %s has no members; if the name is wrong, see rosterctl group list", name);
     }
     json_decref(group);
@@ -87,7 +99,8 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
             continue;
         }
         json_t *value;
-        if (ctl_check_option(option->name, text, group_set_parse(option, text, &value))) {
+        const char *error = group_set_parse(option, text, &value);
+        if (ctl_check_option(option->name, text, error)) {
             json_object_set_new(body, option->field, value);
         } else {
             status = CTL_USAGE;
@@ -99,11 +112,13 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
     }
     char *path = client_path("/v1/groups/", argv[0], "/settings");
     json_t *response = NULL;
-    if (status == CTL_OK &&
-        (status = client_request(ctl->client, "PUT", path, body, &response)) == CTL_OK) {
+    if (status == CTL_OK) {
+        status = client_request(ctl->client, "PUT", path, body, &response);
+    }
+    if (status == CTL_OK) {
         ctl_print_done(ctl, "group", argv[0], "configured");
         warn_if_unused(ctl, argv[0]);
-        group_members_warn_of_racks(ctl->client, argv[0], false);
+        group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
     }
     free(path);
     json_decref(response);

@@ -53,7 +53,7 @@ static void warn_if_started(struct ctl *ctl, const char *group)
     const json_t *rows = json_object_get(page, "offsets");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (json_is_true(json_object_get(row, "is_started"))) {
+        if (ctl_is_true(row, "is_started")) {
             fflush(stdout); /* the remark comes last */
             ctl_error(
                 "this does not affect topics that the group has already started, such as "
@@ -66,13 +66,31 @@ static void warn_if_started(struct ctl *ctl, const char *group)
     free(path);
 }
 
+static void print_start(const struct ctl *ctl, const char *group, const char *at)
+{
+    if (ctl->is_json) {
+        json_t *json = json_object();
+        json_object_set_new(json, "group", json_string(group));
+        json_object_set_new(json, "at", json_string(at));
+        ctl_print_json(json);
+        json_decref(json);
+    } else if (strcmp(at, "default") == 0) {
+        ctl_print_done(ctl, "group", group, "starts where its members ask");
+    } else {
+        char done[48];
+        snprintf(done, sizeof done, "starts at the %s position", at);
+        ctl_print_done(ctl, "group", group, done);
+    }
+}
+
 enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
 {
     char *name = argv[0];
     json_t *response;
     (void)argc;
     bool is_default = strcmp(argv[1], "default") == 0;
-    if (!is_default && strcmp(argv[1], "latest") != 0 && strcmp(argv[1], "earliest") != 0) {
+    bool is_position = strcmp(argv[1], "latest") == 0 || strcmp(argv[1], "earliest") == 0;
+    if (!is_default && !is_position) {
         ctl_error("the start must be latest, earliest or default, not %s", argv[1]);
         return CTL_USAGE;
     }
@@ -83,20 +101,8 @@ enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
     free(path);
     json_decref(body);
     json_decref(response);
-    if (status == CTL_OK && ctl->is_json) {
-        body = json_object();
-        json_object_set_new(body, "group", json_string(name));
-        json_object_set_new(body, "at", json_string(argv[1]));
-        ctl_print_json(body);
-        json_decref(body);
-    } else if (status == CTL_OK && is_default) {
-        ctl_print_done(ctl, "group", name, "starts where its members ask");
-    } else if (status == CTL_OK) {
-        char done[48];
-        snprintf(done, sizeof done, "starts at the %s position", argv[1]);
-        ctl_print_done(ctl, "group", name, done);
-    }
     if (status == CTL_OK) {
+        print_start(ctl, name, argv[1]);
         warn_if_started(ctl, name);
     }
     return status;

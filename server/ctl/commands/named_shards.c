@@ -28,8 +28,7 @@ enum ctl_status named_shards_send(struct ctl *ctl,
         json_t *body =
             json_pack("{so so*}", verb, part, "weight", weight < 0 ? NULL : json_integer(weight));
         status = client_request(ctl->client, "POST", path, body, &response);
-        *count += json_integer_value(json_object_get(response, "created")) +
-                  json_integer_value(json_object_get(response, "deleted"));
+        *count += ctl_integer(response, "created") + ctl_integer(response, "deleted");
         json_decref(response);
         json_decref(body);
     }
@@ -44,6 +43,7 @@ static void print(const struct ctl *ctl,
                   int named)
 {
     if (ctl->is_json) {
+        /* "s+" joins two strings, so the key is "created" or "deleted". */
         json_t *json = json_pack("{ss s+I}", "topic", topic, verb, "d", (json_int_t)count);
         ctl_print_json(json);
         json_decref(json);
@@ -89,8 +89,11 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
 
 enum ctl_status named_shards_create(struct ctl *ctl, int argc, char **argv)
 {
-    int64_t weight = ctl->weight == NULL ? -1 : 0;
-    if (ctl->weight != NULL && strcmp(ctl->weight, "0") != 0 &&
+    if (ctl->weight == NULL) {
+        return run(ctl, "create", NAMED_SHARDS_NO_WEIGHT, argc, argv);
+    }
+    int64_t weight = 0;
+    if (strcmp(ctl->weight, "0") != 0 &&
         !ctl_parse_number(ctl->weight, LIMIT_SHARD_WEIGHT, &weight)) {
         ctl_error("--weight must be from 0 to %d, not %s", LIMIT_SHARD_WEIGHT, ctl->weight);
         return CTL_USAGE;
@@ -100,5 +103,5 @@ enum ctl_status named_shards_create(struct ctl *ctl, int argc, char **argv)
 
 enum ctl_status named_shards_delete(struct ctl *ctl, int argc, char **argv)
 {
-    return run(ctl, "delete", -1, argc, argv);
+    return run(ctl, "delete", NAMED_SHARDS_NO_WEIGHT, argc, argv);
 }

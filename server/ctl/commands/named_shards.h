@@ -4,8 +4,10 @@
 
 #include "server/ctl/ctl.h"
 
-/* [verb] is "create" or "delete". [names] may be many: they go in several requests. [weight] is -1
- * if none is given. Adds to [*count] how many shards were made or deleted. */
+enum { NAMED_SHARDS_NO_WEIGHT = -1 };
+
+/* [verb] is "create" or "delete". [names] may be many: they go in several requests.
+ * Adds to [*count] how many shards were made or deleted. */
 enum ctl_status named_shards_send(struct ctl *ctl,
                                   const char *topic,
                                   const char *verb,

@@ -8,8 +8,13 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 
-/* The word of each type of entity, and its member in JSON. */
-static const char *const types[][2] = {{"user", "user"}, {"client-id", "client_id"}, {"ip", "ip"}};
+enum action { SET, UNSET };
+
+/* The types of entities. */
+static const struct {
+    const char *word;   /* on the command line */
+    const char *member; /* in JSON */
+} types[] = {{"user", "user"}, {"client-id", "client_id"}, {"ip", "ip"}};
 enum { TYPES = sizeof types / sizeof types[0] };
 
 static void add_rows(struct ctl_table *table, json_t *item)
@@ -21,8 +26,8 @@ static void add_rows(struct ctl_table *table, json_t *item)
         if (json_is_number(value)) {
             char number[32];
             for (int i = 0; i < TYPES; i++) {
-                bool is_default = json_is_null(json_object_get(item, types[i][1]));
-                table_cell(table, is_default ? "<default>" : ctl_text(item, types[i][1]));
+                bool is_default = json_is_null(json_object_get(item, types[i].member));
+                table_cell(table, is_default ? "<default>" : ctl_text(item, types[i].member));
             }
             snprintf(number, sizeof number, "%.15g", json_number_value(value));
             table_cell(table, key);
@@ -56,47 +61,88 @@ enum ctl_status quota_list(struct ctl *ctl, int argc, char **argv)
     return CTL_OK;
 }
 
-/* Adds TYPE, TYPE=NAME, QUOTA=VALUE or, to remove it, QUOTA. Returns false if it is none. */
-static bool add_operand(json_t *body, const char *operand, bool removes, int *quotas)
+/* [name] NULL: the default of that type. Each type may be given only once. */
+static bool add_entity(json_t *body, const char *member, const char *name)
 {
-    size_t len = strcspn(operand, "=");
-    const char *value = operand[len] == '=' ? operand + len + 1 : NULL;
-    for (int i = 0; i < TYPES; i++) {
-        if (strlen(types[i][0]) == len && strncmp(operand, types[i][0], len) == 0) {
-            return json_object_get(body, types[i][1]) == NULL &&
-                   json_object_set_new(body, types[i][1],
-                                       value == NULL ? json_null() : json_string(value)) == 0;
-        }
-    }
-    char *end = NULL;
-    double number = value == NULL ? 0 : strtod(value, &end);
-    if (removes ? value != NULL : end == value || *end != '\0' || !isfinite(number)) {
+    if (json_object_get(body, member) != NULL) {
         return false;
     }
-    ++*quotas;
-    return json_object_setn_new(body, operand, len, removes ? json_null() : json_real(number)) == 0;
+    json_t *value = name == NULL ? json_null() : json_string(name);
+    return json_object_set_new(body, member, value) == 0;
 }
 
-static enum ctl_status change(struct ctl *ctl, int argc, char **argv, bool removes)
+/* [text] follows the '=', or is NULL. Returns a new number, JSON null to remove the quota, or NULL
+ * if the text does not suit the action. */
+static json_t *parse_value(const char *text, enum action action)
 {
-    json_t *body = json_object(), *response = NULL;
-    int quotas = 0, at = 0;
-    while (at < argc && add_operand(body, argv[at], removes, &quotas)) {
-        at++;
+    if (action == UNSET) {
+        return text == NULL ? json_null() : NULL;
     }
-    enum ctl_status status = CTL_USAGE;
-    if (at < argc || quotas == 0) {
-        ctl_error(
-            "%s%sexpected user[=NAME], client-id[=NAME] or ip[=ADDRESS], and a quota such as "
-            "request_percentage%s",
-            at < argc ? argv[at] : "", at < argc ? " is invalid: " : "", removes ? "" : "=10");
-    } else {
-        status = client_request(ctl->client, "POST", "/v1/quotas", body, &response);
+    if (text == NULL) {
+        return NULL;
     }
+    char *end;
+    double number = strtod(text, &end);
+    bool is_number = end != text && *end == '\0';
+    if (!is_number || !isfinite(number)) {
+        return NULL;
+    }
+    return json_real(number);
+}
+
+/* Adds TYPE, TYPE=NAME, QUOTA=VALUE or, to remove it, QUOTA. Returns false if it is none. */
+static bool add_operand(json_t *body, const char *operand, enum action action, bool *has_quota)
+{
+    size_t len = strcspn(operand, "=");
+    const char *text = operand[len] == '=' ? operand + len + 1 : NULL;
+    for (int i = 0; i < TYPES; i++) {
+        if (strlen(types[i].word) == len && strncmp(operand, types[i].word, len) == 0) {
+            return add_entity(body, types[i].member, text);
+        }
+    }
+
+    json_t *value = parse_value(text, action);
+    if (value == NULL) {
+        return false;
+    }
+    *has_quota = true;
+    return json_object_setn_new(body, operand, len, value) == 0;
+}
+
+/* Returns false after printing an error. */
+static bool add_operands(json_t *body, int argc, char **argv, enum action action)
+{
+    static const char expected[] =
+        "expected user[=NAME], client-id[=NAME] or ip[=ADDRESS], and a quota such as "
+        "request_percentage";
+    const char *example_value = action == SET ? "=10" : "";
+    bool has_quota = false;
+    for (int i = 0; i < argc; i++) {
+        if (!add_operand(body, argv[i], action, &has_quota)) {
+            ctl_error("%s is invalid: %s%s", argv[i], expected, example_value);
+            return false;
+        }
+    }
+    if (!has_quota) {
+        ctl_error("%s%s", expected, example_value);
+    }
+    return has_quota;
+}
+
+static enum ctl_status change(struct ctl *ctl, int argc, char **argv, enum action action)
+{
+    json_t *body = json_object();
+    if (!add_operands(body, argc, argv, action)) {
+        json_decref(body);
+        return CTL_USAGE;
+    }
+
+    json_t *response;
+    enum ctl_status status = client_request(ctl->client, "POST", "/v1/quotas", body, &response);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(body);
     } else if (status == CTL_OK) {
-        printf("quota %s\n", removes ? "removed" : "set");
+        printf("quota %s\n", action == UNSET ? "removed" : "set");
     }
     json_decref(response);
     json_decref(body);
@@ -105,10 +151,10 @@ static enum ctl_status change(struct ctl *ctl, int argc, char **argv, bool remov
 
 enum ctl_status quota_set(struct ctl *ctl, int argc, char **argv)
 {
-    return change(ctl, argc, argv, false);
+    return change(ctl, argc, argv, SET);
 }
 
 enum ctl_status quota_unset(struct ctl *ctl, int argc, char **argv)
 {
-    return change(ctl, argc, argv, true);
+    return change(ctl, argc, argv, UNSET);
 }

@@ -6,34 +6,31 @@
 #include "server/ctl/commands/backup.h"
 #include "server/ctl/commands/restore.h"
 
-static json_int_t number_of(const json_t *log, const char *name)
-{
-    return json_integer_value(json_object_get(log, name));
-}
-
+/* Compares two logs as a Raft election does. NULL counts as an empty log. */
 static bool is_ahead(const json_t *a, const json_t *b)
 {
-    const char *by =
-        number_of(a, "last_term") != number_of(b, "last_term") ? "last_term" : "last_index";
-    return number_of(a, by) > number_of(b, by);
+    if (ctl_integer(a, "last_term") != ctl_integer(b, "last_term")) {
+        return ctl_integer(a, "last_term") > ctl_integer(b, "last_term");
+    }
+    return ctl_integer(a, "last_index") > ctl_integer(b, "last_index");
 }
 
 /* Prints the state of a node's log. Returns false if it rules out a recovery. */
 static bool check_node_log(const char *address, const json_t *log, const json_t *best)
 {
-    if (number_of(log, "last_index") == 0) {
+    if (ctl_integer(log, "last_index") == 0) {
         fprintf(stderr, "%s %s\n", address, log == NULL ? "is unreachable" : "has no log");
         return true;
     }
-    long long term = number_of(log, "last_term"); /* upper half: configuration epoch */
+    long long term = ctl_integer(log, "last_term"); /* upper half: configuration epoch */
     fprintf(stderr, "%s has a log up to term %lld, index %s, in configuration epoch %lld\n",
             address, term & UINT32_MAX, ctl_text(log, "last_index"), term >> 32);
-    if (number_of(log, "leader") != 0) {
+    if (ctl_integer(log, "leader") != 0) {
         ctl_error("node %s is the leader, so the cluster has a quorum and needs no recovery",
                   ctl_text(log, "leader"));
         return false;
     }
-    if (best != NULL && strcmp(ctl_text(log, "cluster_id"), ctl_text(best, "cluster_id")) != 0) {
+    if (best != NULL && !ctl_text_is(log, "cluster_id", ctl_text(best, "cluster_id"))) {
         ctl_error("these nodes belong to different clusters; correct --bootstrap");
         return false;
     }
@@ -42,20 +39,21 @@ static bool check_node_log(const char *address, const json_t *log, const json_t 
 
 static bool has_node(const json_t *logs, json_int_t id)
 {
-    bool is_found = false;
     for (size_t i = 0; i < json_array_size(logs); i++) {
-        is_found |= number_of(json_array_get(logs, i), "node") == id;
+        if (ctl_integer(json_array_get(logs, i), "node") == id) {
+            return true;
+        }
     }
-    return is_found;
+    return false;
 }
 
 /* False: commits that survivors have, or will make, could be missing in the best of these logs. */
-static bool is_final(const json_t *logs)
+static bool check_final(const json_t *logs)
 {
     for (size_t i = 0; i < json_array_size(logs); i++) {
         const json_t *log = json_array_get(logs, i);
         const json_t *peers = json_object_get(log, "hears");
-        if (json_is_true(json_object_get(log, "hears_majority"))) {
+        if (ctl_is_true(log, "hears_majority")) {
             ctl_error(
                 "node %s can reach a quorum, which should elect a leader; wait for that, or add "
                 "--force",
@@ -76,34 +74,45 @@ static bool is_final(const json_t *logs)
     return true;
 }
 
-static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
+/* Appends the log status of each node that responds to [logs], and sets [*chosen] to the node whose
+ * log is the most up to date. */
+static enum ctl_status find_best_log(struct client *client, json_t *logs, size_t *chosen)
 {
-    struct client *client = ctl->client;
-    json_t *logs = json_array();
-    json_t *best = NULL;
-    enum ctl_status status = CTL_UNREACHABLE;
-    for (size_t i = 0; status != CTL_REJECTED && client_node(client, i) != NULL; i++) {
+    const json_t *best = NULL;
+    for (size_t i = 0; client_node(client, i) != NULL; i++) {
         json_t *log = client_probe_at(client, i, "/node/log");
+        json_array_append_new(logs, log);
         if (!check_node_log(client_node(client, i), log, best)) {
-            status = CTL_REJECTED;
-        } else if (is_ahead(log, best)) {
+            return CTL_REJECTED;
+        }
+        if (is_ahead(log, best)) {
             best = log;
             *chosen = i;
-            status = CTL_OK;
         }
-        json_array_append_new(logs, log);
     }
-    /* A node that was not given the time to respond may have the best log. */
-    if (status == CTL_OK && time_limit_has_passed()) {
-        ctl_error("timed out while asking the nodes for their logs; use a longer --timeout");
-        status = CTL_UNREACHABLE;
-    } else if (status == CTL_UNREACHABLE) {
+
+    if (best == NULL) {
         ctl_error(
             "no node with a log is reachable; start those that still have their data, or restore a "
             "backup");
+        return CTL_UNREACHABLE;
     }
-    if (status == CTL_OK && !ctl->is_forced && !is_final(logs)) {
-        status = CTL_REJECTED;
+    /* A node that was not given the time to respond may have the best log. */
+    if (time_limit_has_passed()) {
+        ctl_error("timed out while asking the nodes for their logs; use a longer --timeout");
+        return CTL_UNREACHABLE;
+    }
+    return CTL_OK;
+}
+
+static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
+{
+    json_t *logs = json_array();
+    enum ctl_status status = find_best_log(ctl->client, logs, chosen);
+    if (status == CTL_OK && !ctl->is_forced) {
+        if (!check_final(logs)) {
+            status = CTL_REJECTED;
+        }
     }
     json_decref(logs);
     return status;
@@ -121,6 +130,9 @@ enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
             client_node(ctl->client, node));
     status = backup_fetch(ctl, node, "/node/backup", argv[0]);
     fflush(stdout);
-    return status != CTL_OK || strcmp(argv[0], "-") == 0 ? status
-                                                         : restore_file(ctl, argv[0], true);
+    /* A backup that went to standard output cannot be read back. */
+    if (status != CTL_OK || strcmp(argv[0], "-") == 0) {
+        return status;
+    }
+    return restore_file(ctl, argv[0], RESTORE_RECOVERY);
 }

@@ -18,10 +18,10 @@ struct restore {
     struct buf bytes;
     struct backup_file file;
     char id[CLUSTER_ID_BYTES_MAX + 1]; /* of the nodes that name this backup; "": none was seen */
-    bool is_recovery;
-    bool is_served[NODES_MAX];
-    size_t missing;
-    size_t sent;
+    enum restore_kind kind;
+    bool is_served[NODES_MAX]; /* the node's cluster id names this backup */
+    size_t missing;            /* how many nodes are not served */
+    size_t sent;               /* uploads so far */
 };
 
 void restore_suggest(struct client *client,
@@ -44,135 +44,158 @@ void restore_suggest(struct client *client,
     cluster_id_format(&id, text);
 }
 
-static enum ctl_status upload(struct restore *r, size_t node, const struct cluster_id *id)
+static enum ctl_status upload(struct restore *restore, size_t node, const struct cluster_id *id)
 {
-    struct span bytes = buf_span(&r->bytes);
-    if (clock_wall_ms() - id->day_ms > FRESH_MS && !r->ctl->is_forced) {
+    struct span bytes = buf_span(&restore->bytes);
+    if (clock_wall_ms() - id->day_ms > FRESH_MS && !restore->ctl->is_forced) {
         char next[CLUSTER_ID_BYTES_MAX + 1];
-        restore_suggest(r->ctl->client, &r->file, next);
+        restore_suggest(restore->ctl->client, &restore->file, next);
         ctl_error(
             "%s is a stale cluster id. If a cluster has already run with it, its generations would "
             "be reused; use cluster.id=%s, or add --force",
-            r->id, next);
+            restore->id, next);
         return CTL_REJECTED;
     }
-    enum ctl_status status = client_transfer(r->ctl->client, node, "/node/backup", &bytes);
+    enum ctl_status status = client_transfer(restore->ctl->client, node, "/node/backup", &bytes);
     const char *result = "has not accepted";
     if (status == CTL_OK) {
         result = "has accepted";
     } else if (status == CTL_UNKNOWN) {
         result = "may have accepted";
     }
-    fprintf(stderr, "%s %s the backup\n", client_node(r->ctl->client, node), result);
-    r->sent++;
+    fprintf(stderr, "%s %s the backup\n", client_node(restore->ctl->client, node), result);
+    restore->sent++;
     return status;
 }
 
-/* [log]: the node's log status, or NULL. */
-static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
+/* Uploads the backup if the node is waiting for it. [log]: the node's log status, or NULL. */
+static enum ctl_status serve(struct restore *restore, size_t node, const json_t *log)
 {
-    const char *address = client_node(r->ctl->client, node);
+    const char *address = client_node(restore->ctl->client, node);
     const char *text = ctl_text(log, "cluster_id");
     struct cluster_id id;
     cluster_id_parse(text, &id);
-    r->is_served[node] = strcmp(id.backup, r->file.id) == 0;
-    if (!r->is_served[node] && r->is_recovery && json_is_integer(json_object_get(log, "leader"))) {
+    restore->is_served[node] = strcmp(id.backup, restore->file.id) == 0;
+    bool old_cluster_has_leader =
+        !restore->is_served[node] && json_is_integer(json_object_get(log, "leader"));
+    if (restore->kind == RESTORE_RECOVERY && old_cluster_has_leader) {
         ctl_error("%s has a leader again, so the backup is stale; keep the old cluster.id",
                   address);
         return CTL_REJECTED;
     }
-    if (!r->is_served[node]) {
-        r->missing++;
+    if (!restore->is_served[node]) {
+        restore->missing++;
         return CTL_OK;
     }
-    if (r->id[0] != '\0' && strcmp(r->id, text) != 0) {
+    if (restore->id[0] != '\0' && strcmp(restore->id, text) != 0) {
         ctl_error(
             "%s has cluster.id=%s, but another node has %s; use the same id on all nodes, with a "
             "higher restore counter",
-            address, text, r->id);
+            address, text, restore->id);
         return CTL_REJECTED;
     }
-    snprintf(r->id, sizeof r->id, "%s", text);
-    return json_is_true(json_object_get(log, "awaits_backup")) ? upload(r, node, &id) : CTL_OK;
+    snprintf(restore->id, sizeof restore->id, "%s", text);
+    if (!ctl_is_true(log, "awaits_backup")) {
+        return CTL_OK;
+    }
+    return upload(restore, node, &id);
 }
 
 /* All nodes are queried each time, since one that restarts forgets the backup. */
-static enum ctl_status serve_all(struct restore *r)
+static enum ctl_status serve_all(struct restore *restore)
 {
     enum ctl_status status = CTL_OK;
-    r->missing = 0;
-    for (size_t i = 0; status == CTL_OK && client_node(r->ctl->client, i) != NULL; i++) {
-        json_t *log = client_probe_at(r->ctl->client, i, "/node/log");
-        status = serve(r, i, log);
+    restore->missing = 0;
+    for (size_t i = 0; status == CTL_OK && client_node(restore->ctl->client, i) != NULL; i++) {
+        json_t *log = client_probe_at(restore->ctl->client, i, "/node/log");
+        status = serve(restore, i, log);
         json_decref(log);
     }
     return status;
 }
 
-static void print_missing(const struct restore *r, const char *before)
+static void print_missing(const struct restore *restore, const char *before)
 {
     fputs(before, stderr);
-    for (size_t i = 0; client_node(r->ctl->client, i) != NULL; i++) {
-        if (!r->is_served[i]) {
-            fprintf(stderr, " %s", client_node(r->ctl->client, i));
+    for (size_t i = 0; client_node(restore->ctl->client, i) != NULL; i++) {
+        if (!restore->is_served[i]) {
+            fprintf(stderr, " %s", client_node(restore->ctl->client, i));
         }
     }
     fputc('\n', stderr);
 }
 
-static enum ctl_status execute(struct restore *r)
+/* Serves the nodes as the operator starts them. */
+static enum ctl_status await_missing(struct restore *restore, int64_t until_ms)
 {
-    char next[CLUSTER_ID_BYTES_MAX + 1];
-    int64_t until_ms = clock_monotonic_ms() + min(time_limit_left_ms(), WAIT_MS);
-    enum ctl_status status = serve_all(r);
-    restore_suggest(r->ctl->client, &r->file, next);
-    /* A node that there was no time to ask may already have used the suggested id. */
-    if (status == CTL_OK && r->missing > 0 && time_limit_read_ms() > 0) {
-        fprintf(stderr,
-                "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
-                "    cluster.id=%s\n\n",
-                r->id[0] != '\0' ? r->id : next);
-        print_missing(r, "Waiting for");
-    }
-    while (status == CTL_OK && r->missing > 0) {
+    enum ctl_status status = CTL_OK;
+    while (status == CTL_OK && restore->missing > 0) {
         if (clock_monotonic_ms() >= until_ms) {
             print_missing(
-                r,
+                restore,
                 "rosterctl: timed out; run rosterctl backup restore when these nodes use that id:");
             return CTL_UNREACHABLE;
         }
         usleep(PAUSE_US);
-        status = serve_all(r);
+        status = serve_all(restore);
     }
-    if (status == CTL_OK && r->sent == 0) {
-        restore_suggest(r->ctl->client, &r->file, next); /* the nodes may have other ids by now */
+    return status;
+}
+
+static enum ctl_status execute(struct restore *restore)
+{
+    char next[CLUSTER_ID_BYTES_MAX + 1];
+    int64_t until_ms = clock_monotonic_ms() + min(time_limit_left_ms(), WAIT_MS);
+    enum ctl_status status = serve_all(restore);
+    restore_suggest(restore->ctl->client, &restore->file, next);
+    if (status != CTL_OK) {
+        return status;
+    }
+
+    /* A node that there was no time to ask may already have used the suggested id. */
+    bool has_asked_all = time_limit_read_ms() > 0;
+    if (restore->missing > 0 && has_asked_all) {
+        fprintf(stderr,
+                "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
+                "    cluster.id=%s\n\n",
+                restore->id[0] != '\0' ? restore->id : next);
+        print_missing(restore, "Waiting for");
+    }
+    status = await_missing(restore, until_ms);
+    if (status != CTL_OK) {
+        return status;
+    }
+
+    if (restore->sent == 0) {
+        restore_suggest(restore->ctl->client, &restore->file,
+                        next); /* the nodes may have other ids by now */
         fprintf(stderr,
                 "All nodes already have this backup. To restore it again, use cluster.id=%s\n",
                 next);
-    } else if (status == CTL_OK) {
+    } else {
         fputs(
             "The cluster forms when all its nodes have the backup; rosterctl cluster status shows "
             "it.\n",
             stderr);
     }
-    return status;
+    return CTL_OK;
 }
 
-enum ctl_status restore_file(struct ctl *ctl, const char *name, bool is_recovery)
+enum ctl_status restore_file(struct ctl *ctl, const char *name, enum restore_kind kind)
 {
-    struct restore r = {.ctl = ctl, .is_recovery = is_recovery};
-    enum ctl_status status = backup_load(name, &r.bytes, &r.file);
+    struct restore restore = {.ctl = ctl, .kind = kind};
+    enum ctl_status status = backup_load(name, &restore.bytes, &restore.file);
     if (status == CTL_OK) {
-        backup_warn_if_empty(&r.file);
-        status = execute(&r);
+        backup_warn_if_empty(&restore.file);
+        status = execute(&restore);
     }
-    json_decref(r.file.about);
-    buf_close(&r.bytes);
+    json_decref(restore.file.about);
+    buf_close(&restore.bytes);
     return status;
 }
 
 enum ctl_status restore_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
-    return restore_file(ctl, argv[0], false);
+    return restore_file(ctl, argv[0], RESTORE_BACKUP);
 }

@@ -13,7 +13,11 @@ void restore_suggest(struct client *client,
                      const struct backup_file *file,
                      char text[CLUSTER_ID_BYTES_MAX + 1]);
 
-/* With [is_recovery], aborts if the old cluster elects a leader again. */
-enum ctl_status restore_file(struct ctl *ctl, const char *name, bool is_recovery);
+enum restore_kind {
+    RESTORE_BACKUP,
+    RESTORE_RECOVERY, /* aborts if the old cluster elects a leader again */
+};
+
+enum ctl_status restore_file(struct ctl *ctl, const char *name, enum restore_kind kind);
 
 #endif

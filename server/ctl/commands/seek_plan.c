@@ -74,7 +74,9 @@ static json_t *batch_of(const json_t *plan, size_t from)
 /* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
 static bool drop_repeated(json_t *plan)
 {
-    json_t *seen[2] = {json_object(), json_object()}; /* a name may look like another's number */
+    /* These are separate, because a shard's name may look like another's number. */
+    json_t *by_name = json_object();
+    json_t *by_number = json_object();
     json_t *rows = json_copy(plan);
     bool is_valid = true;
     json_array_clear(plan);
@@ -82,7 +84,7 @@ static bool drop_repeated(json_t *plan)
         char key[PLACE_BYTES];
         json_t *row = json_array_get(rows, i);
         snprintf(key, sizeof key, "%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
-        json_t *of_kind = seen[json_object_get(row, "name") != NULL];
+        json_t *of_kind = json_object_get(row, "name") != NULL ? by_name : by_number;
         const json_t *first = json_object_get(of_kind, key);
         if (first == NULL) {
             json_object_set(of_kind, key, row);
@@ -97,8 +99,8 @@ static bool drop_repeated(json_t *plan)
         }
     }
     json_decref(rows);
-    json_decref(seen[0]);
-    json_decref(seen[1]);
+    json_decref(by_name);
+    json_decref(by_number);
     return is_valid;
 }
 
@@ -139,7 +141,7 @@ static enum ctl_status fetch_retired(struct ctl *ctl, const char *topic, json_t 
     const json_t *shards = json_object_get(response, "shards");
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i);
-        if (strcmp(ctl_text(shard, "state"), "retired") == 0) {
+        if (ctl_text_is(shard, "state", "retired")) {
             json_object_set_new(names, seek_plan_shard(shard), json_true());
             json_object_set_new(numbers, ctl_text(shard, "partition"), json_true());
         }
@@ -192,7 +194,7 @@ static void on_signal(int number)
 
 static bool has_status(const json_t *seek, const char *status)
 {
-    return strcmp(ctl_text(seek, "status"), status) == 0;
+    return ctl_text_is(seek, "status", status);
 }
 
 /* Reports whom the seek waits for, unless that owner is a key of [reported]. */
@@ -225,6 +227,25 @@ static void report_wait(const struct ctl *ctl,
     }
 }
 
+/* Replaces [*seek] with its latest description. The seek runs at the server whatever happens here,
+ * so each failure means that its outcome is unknown. */
+static enum ctl_status refresh(struct ctl *ctl, const char *path, const json_t *id, json_t **seek)
+{
+    json_decref(*seek);
+    *seek = NULL;
+    if (is_interrupted) {
+        return CTL_UNKNOWN;
+    }
+    if (client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
+        return CTL_UNKNOWN;
+    }
+    if (!json_equal(id, json_object_get(*seek, "id"))) {
+        ctl_error("another seek has replaced or followed this one");
+        return CTL_UNKNOWN;
+    }
+    return CTL_OK;
+}
+
 /* Replaces [*seek] with its latest description until it has ended, or until [grace_ms] after
  * --timeout. CTL_OK: it is done. */
 static enum ctl_status await_end(struct ctl *ctl,
@@ -247,15 +268,9 @@ static enum ctl_status await_end(struct ctl *ctl,
             report_wait(ctl, group, *seek, reported);
         }
         usleep(POLL_MS * 1000);
-        json_decref(*seek);
-        *seek = NULL;
-        if (is_interrupted || client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
-            status = CTL_UNKNOWN;
-        } else if (!json_equal(id, json_object_get(*seek, "id"))) {
-            ctl_error("another seek has replaced or followed this one");
-            status = CTL_UNKNOWN;
-        }
+        status = refresh(ctl, path, id, seek);
     }
+
     if (status == CTL_OK && !has_status(*seek, "done")) {
         ctl_error("the seek %s. It changed no offset, and its pause has ended.",
                   has_status(*seek, "expired")
@@ -290,6 +305,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
 {
     char *path = client_path("/v1/groups/", report->group, "/offsets");
     enum ctl_status status = CTL_OK;
+    bool is_dry_run = !report->is_done;
     json_array_clear(report->rows);
     for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
         if (is_interrupted) {
@@ -298,16 +314,16 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
         }
         json_t *seek;
         json_t *batch = batch_of(plan, sent);
-        json_t *body = request_of(ctl, batch, !report->is_done);
+        json_t *body = request_of(ctl, batch, is_dry_run);
         status = client_post_idempotent(ctl->client, path, body, &seek);
-        if (!report->is_done && sent == 0) {
+        if (is_dry_run && sent == 0) {
             group_members_warn_of_kafka(
                 seek, report->group,
                 "offsets in Roster's own topics make it Roster's, which stops its Kafka clients");
         }
-        if (!report->is_done) {
-            report->is_new = json_is_true(json_object_get(seek, "is_new"));
-            report->has_members = json_is_true(json_object_get(seek, "has_members"));
+        if (is_dry_run) {
+            report->is_new = ctl_is_true(seek, "is_new");
+            report->has_members = ctl_is_true(seek, "has_members");
         } else if (status == CTL_OK) {
             status = await_end(ctl, report->group, EXPIRY_GRACE_MS, &seek);
         }
@@ -324,7 +340,8 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
 
 static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
-    /* The server keeps only the latest seek, so the undo of earlier batches exists only here. */
+    /* The server keeps only the latest seek, so the undo of earlier batches exists only here. The
+     * first signal therefore only stops the sending, and the undo is still printed. */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
@@ -340,7 +357,8 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
                   report->group);
         status = CTL_UNKNOWN;
     }
-    if (done < json_array_size(plan) && (done > 0 || status == CTL_OK)) {
+    bool has_failed_entirely = done == 0 && status != CTL_OK;
+    if (done < json_array_size(plan) && !has_failed_entirely) {
         ctl_error("only %zu of %zu offsets were set; %s", done, json_array_size(plan),
                   status == CTL_OK ? "the other shards were deleted meanwhile"
                                    : "repeat the command for the rest");
@@ -349,24 +367,44 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
     return status;
 }
 
+/* Cleans up the plan, and fills the report from a dry run. Only one batch is atomic, so all of them
+ * are checked before the first is applied. */
+static enum ctl_status validate(struct ctl *ctl, json_t *plan, struct seek_report *report)
+{
+    if (!drop_repeated(plan)) {
+        return CTL_USAGE;
+    }
+    if (ctl->skips_retired) {
+        enum ctl_status status = drop_retired(ctl, plan);
+        if (status != CTL_OK) {
+            return status;
+        }
+    }
+
+    enum ctl_status status = send_batches(ctl, plan, report);
+    if (status != CTL_OK) {
+        return status;
+    }
+    if (!names_each_once(report->rows)) {
+        return CTL_USAGE;
+    }
+    return CTL_OK;
+}
+
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
     struct seek_report report = {.group = group, .rows = json_array()};
-    enum ctl_status status = drop_repeated(plan) ? CTL_OK : CTL_USAGE;
-    if (status == CTL_OK && ctl->skips_retired) {
-        status = drop_retired(ctl, plan);
+    enum ctl_status status = validate(ctl, plan, &report);
+    if (status == CTL_OK && ctl->executes) {
+        status = execute(ctl, plan, &report);
+    } else if (status == CTL_OK) {
+        status = seek_report_print(ctl, &report);
     }
-    if (status == CTL_OK) {
-        status = send_batches(ctl, plan, &report);
-    }
-    if (status == CTL_OK && !names_each_once(report.rows)) {
-        status = CTL_USAGE;
-    }
-    if (status == CTL_OK) {
-        status = ctl->executes ? execute(ctl, plan, &report) : seek_report_print(ctl, &report);
-    }
+
     if (status == CTL_OK && report.has_members) {
-        group_members_warn_of_racks(ctl->client, group, !ctl->executes);
+        enum group_members_policy policy =
+            ctl->executes ? GROUP_MEMBERS_POLICY_SET : GROUP_MEMBERS_POLICY_PLANNED;
+        group_members_warn_of_racks(ctl->client, group, policy);
     }
     json_decref(report.rows);
     return status;
@@ -388,8 +426,9 @@ enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
         status = await_end(ctl, group, 0, &seek);
     }
     if (status == CTL_OK && !ctl->cancels) {
-        seek_report_print(
-            ctl, &(struct seek_report){group, json_object_get(seek, "offsets"), .is_done = true});
+        const struct seek_report report = {
+            .group = group, .rows = json_object_get(seek, "offsets"), .is_done = true};
+        seek_report_print(ctl, &report);
     }
     json_decref(seek);
     free(path);

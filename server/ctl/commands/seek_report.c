@@ -17,8 +17,7 @@ static json_t *undo_of(const json_t *plan)
         const json_t *item = json_array_get(plan, i);
         json_t *metadata = json_object_get(item, "previous_metadata");
         if (json_is_integer(json_object_get(item, "previous"))) {
-            json_t *row =
-                seek_plan_add(rows, item, json_integer_value(json_object_get(item, "previous")));
+            json_t *row = seek_plan_add(rows, item, ctl_integer(item, "previous"));
             if (json_string_length(metadata) > 0) {
                 json_object_set(row, "metadata", metadata);
             }
@@ -34,7 +33,9 @@ void seek_report_print_import(const struct ctl *ctl, const char *group, const js
     struct buf line = BUF_EMPTY;
     shell_put(&line, "rosterctl group import --execute");
     suggestion_put_connection(&line, ctl);
-    shell_put(&line, group[0] == '-' ? " --" : "");
+    if (group[0] == '-') {
+        shell_put(&line, " --"); /* the name would be taken for an option */
+    }
     shell_put_word(&line, span_from_cstr(group));
     printf("\n%.*s - <<'EOF'\n{\"offsets\": [\n", (int)line.len, (const char *)line.data);
     buf_close(&line);
@@ -86,7 +87,9 @@ static enum ctl_status find_owners(struct ctl *ctl,
                                    json_t *owners)
 {
     size_t i;
-    json_t *row, *response, *sought = json_object();
+    json_t *row;
+    json_t *response;
+    json_t *sought = json_object(); /* its keys are the seek's shards */
     char *path = client_path("/v1/groups/", report->group, "/shards");
     enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
     json_array_foreach(report->rows, i, row)
@@ -101,6 +104,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
             json_object_set_new(owners, ctl_text(owner, "name"), json_array());
         }
     }
+    /* This needs a second pass, since an owner's other shards may precede the sought one. */
     json_array_foreach(json_object_get(response, "shards"), i, row)
     {
         json_t *others = json_object_get(owners, ctl_text(json_object_get(row, "owner"), "name"));
@@ -116,7 +120,10 @@ static enum ctl_status find_owners(struct ctl *ctl,
 
 static void print_owners(const struct ctl *ctl, const char *group, json_t *owners)
 {
-    json_t *index = owners == NULL ? NULL : group_members_fetch_index(ctl->client, group);
+    if (owners == NULL) {
+        return;
+    }
+    json_t *index = group_members_fetch_index(ctl->client, group);
     const char *name;
     json_t *others;
     json_object_foreach(owners, name, others)
@@ -140,7 +147,7 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
 {
     size_t paused = 0;
     for (size_t i = 0; i < json_array_size(report->rows); i++) {
-        if (json_is_true(json_object_get(json_array_get(report->rows, i), "stays_paused"))) {
+        if (ctl_is_true(json_array_get(report->rows, i), "stays_paused")) {
             paused++;
         }
     }
@@ -169,9 +176,13 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
 
 enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *report)
 {
-    json_t *owners =
-        ctl->removes_owner && report->has_members && !report->is_done ? json_object() : NULL;
-    enum ctl_status status = owners == NULL ? CTL_OK : find_owners(ctl, report, owners);
+    json_t *owners = NULL;
+    enum ctl_status status = CTL_OK;
+    bool previews_removal = ctl->removes_owner && !report->is_done;
+    if (previews_removal && report->has_members) {
+        owners = json_object();
+        status = find_owners(ctl, report, owners);
+    }
     if (status == CTL_OK && ctl->is_json) {
         json_t *json = json_pack("{sb sb sO so sO*}", "executed", report->is_done, "is_new",
                                  report->is_new, "offsets", report->rows, "undo",

@@ -37,19 +37,39 @@ static enum ctl_status fetch(struct client *client,
     return status;
 }
 
-/* The partition of a deleted shard is reused, so the name must match too. */
+/* A move covers a range of partitions. */
 static bool includes(const json_t *move, const json_t *shard)
 {
+    bool is_same_topic =
+        json_equal(json_object_get(move, "topic"), json_object_get(shard, "topic"));
+    json_int_t index = ctl_integer(shard, "partition") - ctl_integer(move, "partition");
+    bool is_in_range = index >= 0 && index < ctl_integer(move, "count");
+    if (!is_same_topic || !is_in_range) {
+        return false;
+    }
+
+    /* The partition of a deleted shard is reused, so a name must match too. */
     const char *moved = json_string_value(json_object_get(move, "name"));
-    const char *id = ctl_text(shard, "shard");
+    if (moved == NULL) {
+        return true;
+    }
+    const char *id = ctl_text(shard, "shard"); /* TOPIC/NAME */
     const char *name = id + strlen(ctl_text(shard, "topic")) + 1;
-    json_int_t index = json_integer_value(json_object_get(shard, "partition")) -
-                       json_integer_value(json_object_get(move, "partition"));
-    return json_equal(json_object_get(move, "topic"), json_object_get(shard, "topic")) &&
-           index >= 0 && index < json_integer_value(json_object_get(move, "count")) &&
-           (moved == NULL || strcmp(moved, name) == 0 || table_abbreviates(moved, name));
+    return strcmp(moved, name) == 0 || table_abbreviates(moved, name);
 }
 
+/* The name of the move's member "from" or "to", or NULL if it has none. */
+static const char *member_of(const json_t *move, const char *side, json_t *names)
+{
+    const char *id = json_string_value(json_object_get(move, side));
+    if (id == NULL) {
+        return NULL;
+    }
+    return group_members_lookup(names, id);
+}
+
+/* Adds the shard's recent "moves", oldest first. [rebalances] begins with the newest, and may omit
+ * moves. "may_lack_moves" says whether one of this shard could be among them. */
 static void add_moves(json_t *shard, const json_t *rebalances, json_t *names)
 {
     json_t *found = json_array();
@@ -58,19 +78,16 @@ static void add_moves(json_t *shard, const json_t *rebalances, json_t *names)
          i++) {
         const json_t *rebalance = json_array_get(rebalances, i);
         const json_t *moves = json_object_get(rebalance, "moves");
-        bool is_unknown = json_is_true(json_object_get(rebalance, "has_more_moves")) ||
+        bool is_unknown = ctl_is_true(rebalance, "has_more_moves") ||
                           json_is_null(json_object_get(rebalance, "moved"));
         for (size_t k = json_array_size(moves); k > 0; k--) {
             const json_t *move = json_array_get(moves, k - 1);
-            const char *from = json_string_value(json_object_get(move, "from"));
-            const char *to = json_string_value(json_object_get(move, "to"));
             if (includes(move, shard)) {
-                json_array_insert_new(
-                    found, 0,
+                json_t *row =
                     json_pack("{ss ss ss? ss?}", "began_at", ctl_text(rebalance, "began_at"),
                               "cause", ctl_text(rebalance, "cause"), "from",
-                              from == NULL ? NULL : group_members_lookup(names, from), "to",
-                              to == NULL ? NULL : group_members_lookup(names, to)));
+                              member_of(move, "from", names), "to", member_of(move, "to", names));
+                json_array_insert_new(found, 0, row);
                 is_unknown = false;
             }
         }
@@ -123,7 +140,7 @@ static void print(const json_t *shard)
     table_close(&table);
     list_print_section(json_object_get(shard, "moves"), "MOVED CAUSE ~FROM ~TO",
                        "began_at cause from to");
-    if (json_is_true(json_object_get(shard, "may_lack_moves"))) {
+    if (ctl_is_true(shard, "may_lack_moves")) {
         puts("\nOwners may be missing: the history does not list all moves of a large rebalance.");
     }
 }
@@ -145,7 +162,11 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
         json_object_set_new(owner, "name",
                             json_string(group_members_lookup(names, ctl_text(owner, "name"))));
         add_moves(shard, json_object_get(history, "rebalances"), names);
-        (ctl->is_json ? ctl_print_json : print)(shard);
+        if (ctl->is_json) {
+            ctl_print_json(shard);
+        } else {
+            print(shard);
+        }
         json_decref(names);
     }
     json_decref(history);

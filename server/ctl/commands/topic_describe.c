@@ -14,13 +14,16 @@ enum { TEXT_BYTES = 2 * (LIMIT_SHARD_NAME_BYTES + 1) };
 static void relatives_cell(struct ctl_table *table, const json_t *shards, const json_t *list)
 {
     char text[TEXT_BYTES] = "-";
-    for (size_t i = 0, len = 0; i < json_array_size(list); i++, len = strlen(text)) {
+    size_t len = 0;
+    for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *shard =
             json_array_get(shards, (size_t)json_integer_value(json_array_get(list, i)));
         bool has_name = json_object_get(shard, "name") != NULL;
-        snprintf(text + len, sizeof text - len, "%s%s%s", i == 0 ? "" : ",",
-                 !has_name && json_object_get(shard, "phase") != NULL ? "#" : "",
-                 ctl_text(shard, has_name ? "name" : "partition"));
+        bool is_deleted = !has_name && json_object_get(shard, "phase") != NULL;
+        const char *separator = i == 0 ? "" : ",";
+        const char *label = ctl_text(shard, has_name ? "name" : "partition");
+        snprintf(text + len, sizeof text - len, "%s%s%s", separator, is_deleted ? "#" : "", label);
+        len = strlen(text);
     }
     table_cell(table, text);
 }

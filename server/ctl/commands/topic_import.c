@@ -20,20 +20,20 @@ struct import {
     const char *topic;
     char *holder_group; /* the group that keeps sealed shards from being retired */
     const json_t *shards;
-    bool sends;
+    bool sends; /* false in the walk that only checks */
     bool is_named;
     bool has_holder_group;
-    enum ctl_status status;
+    enum ctl_status status; /* after a failure, nothing is sent or reported */
 };
 
-static json_t *field(const struct import *im, size_t partition, const char *name)
+static json_t *field(const struct import *import, size_t partition, const char *name)
 {
-    return json_object_get(json_array_get(im->shards, partition), name);
+    return json_object_get(json_array_get(import->shards, partition), name);
 }
 
-static bool has_state(const struct import *im, size_t partition, const char *state)
+static bool has_state(const struct import *import, size_t partition, const char *state)
 {
-    return strcmp(ctl_text(json_array_get(im->shards, partition), "state"), state) == 0;
+    return ctl_text_is(json_array_get(import->shards, partition), "state", state);
 }
 
 static size_t number_at(const json_t *list, size_t i)
@@ -41,20 +41,20 @@ static size_t number_at(const json_t *list, size_t i)
     return (size_t)json_integer_value(json_array_get(list, i));
 }
 
-static void require(struct import *im, bool is_true, size_t partition, const char *problem)
+static void require(struct import *import, bool is_true, size_t partition, const char *problem)
 {
-    if (!is_true && im->status == CTL_OK) {
+    if (!is_true && import->status == CTL_OK) {
         ctl_error("partition %zu of the export %s. Nothing was changed.", partition, problem);
-        im->status = CTL_USAGE;
+        import->status = CTL_USAGE;
     }
 }
 
 /* Takes ownership of [path] and [body]. */
-static void submit(struct import *im, const char *method, char *path, json_t *body)
+static void submit(struct import *import, const char *method, char *path, json_t *body)
 {
     json_t *response = NULL;
-    if (im->sends && im->status == CTL_OK) {
-        im->status = client_request(im->ctl->client, method, path, body, &response);
+    if (import->sends && import->status == CTL_OK) {
+        import->status = client_request(import->ctl->client, method, path, body, &response);
     }
     json_decref(response);
     json_decref(body);
@@ -63,13 +63,13 @@ static void submit(struct import *im, const char *method, char *path, json_t *bo
 
 /* ---- Names ---- */
 
-static json_t *names_of(const struct import *im, size_t first, size_t end)
+static json_t *names_of(const struct import *import, size_t first, size_t end)
 {
     json_t *names = json_array();
     for (size_t p = first; p < end; p++) {
-        json_t *name = field(im, p, "name");
+        json_t *name = field(import, p, "name");
         if (name == NULL) {
-            name = field(im, p, "former_name"); /* its deletion makes it a former name again */
+            name = field(import, p, "former_name"); /* its deletion makes it a former name again */
         }
         if (name == NULL) {
             json_array_append_new(names, json_sprintf("~vacant~%zu", p));
@@ -81,27 +81,26 @@ static json_t *names_of(const struct import *im, size_t first, size_t end)
 }
 
 /* Takes ownership of [names]. */
-static void send_names(struct import *im, const char *verb, json_t *names, int64_t weight)
+static void send_names(struct import *import, const char *verb, json_t *names, int64_t weight)
 {
     int64_t count = 0;
-    if (im->sends && im->status == CTL_OK) {
-        im->status = named_shards_send(im->ctl, im->topic, verb, names, weight, &count);
+    if (import->sends && import->status == CTL_OK) {
+        import->status = named_shards_send(import->ctl, import->topic, verb, names, weight, &count);
     }
     json_decref(names);
 }
 
-static void check_names(struct import *im)
+static void check_names(struct import *import)
 {
-    json_t *names = names_of(im, 0, json_array_size(im->shards));
+    json_t *names = names_of(import, 0, json_array_size(import->shards));
     json_t *seen = json_object();
     for (size_t p = 0; p < json_array_size(names); p++) {
         const char *name = json_string_value(json_array_get(names, p));
-        json_int_t weight = json_integer_value(field(im, p, "weight"));
-        require(im,
-                name != NULL && shard_names_is_legal(span_from_cstr(name)) &&
-                    json_object_get(seen, name) == NULL,
-                p, "needs a valid, unique name");
-        require(im, weight >= 0 && weight <= LIMIT_SHARD_WEIGHT, p, "has no valid weight");
+        json_int_t weight = json_integer_value(field(import, p, "weight"));
+        bool is_legal = name != NULL && shard_names_is_legal(span_from_cstr(name));
+        require(import, is_legal && json_object_get(seen, name) == NULL, p,
+                "needs a valid, unique name");
+        require(import, weight >= 0 && weight <= LIMIT_SHARD_WEIGHT, p, "has no valid weight");
         json_object_set_new(seen, name, json_true());
     }
     json_decref(seen);
@@ -109,209 +108,273 @@ static void check_names(struct import *im)
 }
 
 /* The calls that make named shards would add them to a topic that exists. */
-static void check_absent(struct import *im)
+static void check_absent(struct import *import)
 {
     json_t *found = NULL;
-    char *path = client_path("/v1/topics?prefix=", im->topic, "");
-    im->status = client_pages(im->ctl->client, path, "topics", &found);
+    char *path = client_path("/v1/topics?prefix=", import->topic, "");
+    import->status = client_pages(import->ctl->client, path, "topics", &found);
     const json_t *topics = json_object_get(found, "topics");
     for (size_t i = 0; i < json_array_size(topics); i++) {
-        if (strcmp(ctl_text(json_array_get(topics, i), "topic"), im->topic) == 0) {
+        if (ctl_text_is(json_array_get(topics, i), "topic", import->topic)) {
             ctl_error(
                 "topic %s already exists; delete it first, or import under another name. Nothing "
                 "was changed.",
-                im->topic);
-            im->status = CTL_REJECTED;
+                import->topic);
+            import->status = CTL_REJECTED;
         }
     }
     json_decref(found);
     free(path);
 }
 
-static void weigh_and_delete(struct import *im)
+/* Creating a shard that exists sets its weight. Consecutive shards of equal weight are sent
+ * together. */
+static void set_weights(struct import *import)
 {
-    json_t *names = names_of(im, 0, json_array_size(im->shards));
-    json_t *deleted = json_array();
-    for (size_t first = 0, p = 0; p < json_array_size(names); p++) {
-        json_int_t weight = json_integer_value(field(im, p, "weight"));
-        if (weight != json_integer_value(field(im, p + 1, "weight"))) {
-            send_names(im, "create", names_of(im, weight == 0 ? p + 1 : first, p + 1), weight);
-            first = p + 1;
+    size_t first = 0;
+    for (size_t p = 0; p < json_array_size(import->shards); p++) {
+        json_int_t weight = json_integer_value(field(import, p, "weight"));
+        json_int_t next_weight =
+            json_integer_value(field(import, p + 1, "weight")); /* 0 at the end */
+        if (weight == next_weight) {
+            continue;
         }
-        if (strcmp(ctl_text(json_array_get(im->shards, p), "phase"), "live") != 0) {
+        if (weight != 0) {
+            send_names(import, "create", names_of(import, first, p + 1), weight);
+        }
+        first = p + 1;
+    }
+}
+
+/* Deletes the shards that were created only to keep the numbers and the lineage of the others. */
+static void delete_placeholders(struct import *import)
+{
+    json_t *names = names_of(import, 0, json_array_size(import->shards));
+    json_t *deleted = json_array();
+    for (size_t p = 0; p < json_array_size(names); p++) {
+        if (!ctl_text_is(json_array_get(import->shards, p), "phase", "live")) {
             json_array_append(deleted, json_array_get(names, p));
         }
     }
-    send_names(im, "delete", deleted, -1);
+    send_names(import, "delete", deleted, NAMED_SHARDS_NO_WEIGHT);
     json_decref(names);
 }
 
 /* ---- Lineage ---- */
 
-/* Takes ownership of [children], which may be NULL. */
-static void change(struct import *im, const char *route, const json_t *partitions, json_t *children)
+/* Posts [partitions] and their end offsets to a [route] of the topic. Takes ownership of
+ * [children], which may be NULL. */
+static void change(struct import *import,
+                   const char *route,
+                   const json_t *partitions,
+                   json_t *children)
 {
     json_t *ends = json_array();
     json_t *kept = json_array();
     for (size_t i = 0; i < json_array_size(partitions); i++) {
         size_t p = number_at(partitions, i);
-        json_t *end = field(im, p, "end");
-        require(im, json_is_integer(end) && json_integer_value(end) >= 0, p,
+        json_t *end = field(import, p, "end");
+        require(import, json_is_integer(end) && json_integer_value(end) >= 0, p,
                 "needs a non-negative end offset");
         json_t *shard = json_pack("{si sO}", "partition", (int)p, "end", end);
-        if (has_state(im, p, "retired")) {
+        if (has_state(import, p, "retired")) {
             json_object_set_new(shard, "is_retired", json_true());
         }
         json_array_append_new(ends, shard);
-        if (has_state(im, p, "sealed")) {
-            json_array_append_new(kept, json_pack("{ss si si}", "topic", im->topic, "partition",
+        if (has_state(import, p, "sealed")) {
+            json_array_append_new(kept, json_pack("{ss si si}", "topic", import->topic, "partition",
                                                   (int)p, "offset", 0));
         }
     }
+    /* The holder group's offsets come first, or the shards could be retired as soon as they are
+     * sealed. */
     if (json_array_size(kept) > 0) {
-        im->has_holder_group = true;
-        submit(im, "POST", client_path("/v1/groups/", im->holder_group, "/offsets"),
+        import->has_holder_group = true;
+        submit(import, "POST", client_path("/v1/groups/", import->holder_group, "/offsets"),
                json_pack("{sO}", "offsets", kept));
     }
     json_decref(kept);
-    submit(im, "POST", client_path("/v1/topics/", im->topic, route),
+    submit(import, "POST", client_path("/v1/topics/", import->topic, route),
            json_pack("{so so*}", "shards", ends, "children", children));
 }
 
+/* Whether the partition [first] is the first of a split's two children, or the child of a merge. */
+static bool has_valid_parents(const struct import *import, size_t first)
+{
+    const json_t *parents = field(import, first, "parents");
+    size_t count = json_array_size(parents);
+    bool is_split = count == 1 && json_equal(parents, field(import, first + 1, "parents"));
+    bool is_merge = count == 2 && number_at(parents, 0) != number_at(parents, 1);
+    if (!is_split && !is_merge) {
+        return false;
+    }
+
+    for (size_t i = 0; i < count; i++) {
+        size_t parent = number_at(parents, i);
+        bool has_ended_before = parent < first && !has_state(import, parent, "active");
+        bool names_child = number_at(field(import, parent, "children"), 0) == first;
+        if (!has_ended_before || !names_child) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* These two add the partitions that begin at [first], and return where the next ones begin. */
-static size_t add_roots(struct import *im, size_t first)
+static size_t add_roots(struct import *import, size_t first)
 {
     size_t count = first;
-    while (count < json_array_size(im->shards) &&
-           json_array_size(field(im, count, "parents")) == 0) {
+    while (count < json_array_size(import->shards) &&
+           json_array_size(field(import, count, "parents")) == 0) {
         count++;
     }
-    if (im->is_named) {
-        send_names(im, "create", names_of(im, first, count), -1);
+    if (import->is_named) {
+        send_names(import, "create", names_of(import, first, count), NAMED_SHARDS_NO_WEIGHT);
     } else if (first == 0) {
-        submit(im, "POST", client_path("/v1/topics", "", ""),
-               json_pack("{ss si}", "topic", im->topic, "partitions", (int)count));
+        submit(import, "POST", client_path("/v1/topics", "", ""),
+               json_pack("{ss si}", "topic", import->topic, "partitions", (int)count));
     } else {
-        submit(im, "PUT", client_path("/v1/topics/", im->topic, "/partitions"),
+        submit(import, "PUT", client_path("/v1/topics/", import->topic, "/partitions"),
                json_pack("{si}", "partitions", (int)count));
     }
     return count;
 }
 
-static size_t add_children(struct import *im, size_t first)
+static size_t add_children(struct import *import, size_t first)
 {
-    const json_t *parents = field(im, first, "parents");
-    size_t count = json_array_size(parents);
-    bool fits = count == 1 ? json_equal(parents, field(im, first + 1, "parents"))
-                           : count == 2 && number_at(parents, 0) != number_at(parents, 1);
-    for (size_t i = 0; i < count; i++) {
-        size_t p = number_at(parents, i);
-        fits = fits && p < first && !has_state(im, p, "active") &&
-               number_at(field(im, p, "children"), 0) == first;
-    }
-    require(im, fits, first, "has parents that match no split or merge");
-    size_t end = first + (count == 1 ? 2 : 1);
-    change(im, count == 1 ? "/shards/split" : "/shards/merge", parents,
-           im->is_named ? names_of(im, first, end) : NULL);
+    require(import, has_valid_parents(import, first), first,
+            "has parents that match no split or merge");
+
+    const json_t *parents = field(import, first, "parents");
+    bool is_split = json_array_size(parents) == 1;
+    size_t end = first + (is_split ? 2 : 1);
+    json_t *children = import->is_named ? names_of(import, first, end) : NULL;
+    change(import, is_split ? "/shards/split" : "/shards/merge", parents, children);
     return end;
 }
 
-/* Reports the ends of active shards, or seals the others that have no children. */
-static void end_leaves(struct import *im, bool is_active)
+/* A shard with children was sealed by its split or merge. */
+static bool needs_seal(const struct import *import, size_t partition)
 {
-    json_t *part = json_array();
-    size_t count = json_array_size(im->shards);
-    for (size_t p = 0; p < count; p++) {
-        bool is_due = is_active ? !json_is_null(field(im, p, "end"))
-                                : json_array_size(field(im, p, "children")) == 0;
-        if (is_due && has_state(im, p, "active") == is_active) {
-            json_array_append_new(part, json_integer((json_int_t)p));
-        }
-        if (json_array_size(part) >= (p + 1 == count ? 1 : BATCH_SHARDS)) {
-            change(im, is_active ? "/shards/end" : "/shards/seal", part, NULL);
-            json_array_clear(part);
-        }
-    }
-    json_decref(part);
+    return !has_state(import, partition, "active") &&
+           json_array_size(field(import, partition, "children")) == 0;
 }
 
-static void walk(struct import *im)
+static bool needs_end(const struct import *import, size_t partition)
 {
-    size_t count = json_array_size(im->shards);
+    return has_state(import, partition, "active") && !json_is_null(field(import, partition, "end"));
+}
+
+static void change_selected(struct import *import,
+                            const char *route,
+                            bool (*is_selected)(const struct import *, size_t partition))
+{
+    json_t *batch = json_array();
+    for (size_t p = 0; p < json_array_size(import->shards); p++) {
+        if (is_selected(import, p)) {
+            json_array_append_new(batch, json_integer((json_int_t)p));
+        }
+        if (json_array_size(batch) == BATCH_SHARDS) {
+            change(import, route, batch, NULL);
+            json_array_clear(batch);
+        }
+    }
+    if (json_array_size(batch) > 0) {
+        change(import, route, batch, NULL);
+    }
+    json_decref(batch);
+}
+
+static void walk(struct import *import)
+{
+    size_t count = json_array_size(import->shards);
     for (size_t p = 0; p < count; p++) {
-        require(im, json_integer_value(field(im, p, "partition")) == (json_int_t)p, p,
+        require(import, json_integer_value(field(import, p, "partition")) == (json_int_t)p, p,
                 "is missing");
-        require(
-            im,
-            has_state(im, p, "active") || has_state(im, p, "sealed") || has_state(im, p, "retired"),
-            p, "is not active, sealed or retired");
-        require(im, number_at(field(im, p, "children"), 0) < count, p,
+        bool has_ended = has_state(import, p, "sealed") || has_state(import, p, "retired");
+        require(import, has_state(import, p, "active") || has_ended, p,
+                "is not active, sealed or retired");
+        require(import, number_at(field(import, p, "children"), 0) < count, p,
                 "has a child that is missing");
     }
     for (size_t p = 0; p < count;) {
-        p = json_array_size(field(im, p, "parents")) == 0 ? add_roots(im, p) : add_children(im, p);
+        if (json_array_size(field(import, p, "parents")) == 0) {
+            p = add_roots(import, p);
+        } else {
+            p = add_children(import, p);
+        }
     }
-    end_leaves(im, false);
-    end_leaves(im, true);
-    if (im->is_named) {
-        weigh_and_delete(im);
+    change_selected(import, "/shards/seal", needs_seal);
+    change_selected(import, "/shards/end", needs_end);
+    if (import->is_named) {
+        set_weights(import);
+        /* This comes last, because a new shard could take the number of a deleted one. */
+        delete_placeholders(import);
     }
 }
 
-static void print(const struct import *im)
+static void print(const struct import *import)
 {
-    int count = (int)json_array_size(im->shards);
-    if (im->ctl->is_json) {
-        json_t *json = json_pack("{sb si ss?}", "executed", im->sends, "partition_count", count,
-                                 "holder_group", im->has_holder_group ? im->holder_group : NULL);
+    int count = (int)json_array_size(import->shards);
+    if (import->ctl->is_json) {
+        json_t *json =
+            json_pack("{sb si ss?}", "executed", import->sends, "partition_count", count,
+                      "holder_group", import->has_holder_group ? import->holder_group : NULL);
         ctl_print_json(json);
         json_decref(json);
-    } else if (!im->sends) {
+    } else if (!import->sends) {
         printf("Nothing was changed. Add --execute to create the topic %s with %d partitions.\n",
-               im->topic, count);
+               import->topic, count);
     } else {
-        printf("topic %s imported with %d partitions\n", im->topic, count);
-        if (im->has_holder_group) {
+        printf("topic %s imported with %d partitions\n", import->topic, count);
+        if (import->has_holder_group) {
             printf(
                 "The group %s keeps its sealed partitions from being retired. Delete that group "
                 "when you have imported the others.\n",
-                im->holder_group);
+                import->holder_group);
         }
     }
+}
+
+static json_t *load(const char *name, json_error_t *error)
+{
+    if (strcmp(name, "-") == 0) {
+        return json_loadf(stdin, JSON_REJECT_DUPLICATES, error);
+    }
+    return json_load_file(name, JSON_REJECT_DUPLICATES, error);
 }
 
 enum ctl_status topic_import_run(struct ctl *ctl, int argc, char **argv)
 {
     json_error_t error;
-    json_t *file = strcmp(argv[1], "-") == 0
-                       ? json_loadf(stdin, JSON_REJECT_DUPLICATES, &error)
-                       : json_load_file(argv[1], JSON_REJECT_DUPLICATES, &error);
-    struct import im = {.ctl = ctl, .topic = argv[0], .shards = json_object_get(file, "shards")};
+    json_t *file = load(argv[1], &error);
+    struct import import = {
+        .ctl = ctl, .topic = argv[0], .shards = json_object_get(file, "shards")};
     (void)argc;
-    if (json_array_size(im.shards) == 0) {
+    if (json_array_size(import.shards) == 0) {
         ctl_error("%s is not an export of a topic: %s", argv[1],
                   file == NULL ? error.text : "it has no shards");
         json_decref(file);
         return CTL_USAGE;
     }
-    ensure(asprintf(&im.holder_group, "import.%s", im.topic) > 0);
-    im.is_named = field(&im, 0, "phase") != NULL;
-    check_names(&im);
-    walk(&im);
-    if (im.is_named && im.status == CTL_OK) {
-        check_absent(&im);
+    ensure(asprintf(&import.holder_group, "import.%s", import.topic) > 0);
+    import.is_named = field(&import, 0, "phase") != NULL;
+    check_names(&import);
+    walk(&import);
+    if (import.is_named && import.status == CTL_OK) {
+        check_absent(&import);
     }
     if (ctl->executes) {
-        im.sends = true;
-        walk(&im);
+        import.sends = true;
+        walk(&import);
     }
-    if (im.status == CTL_OK) {
-        print(&im);
+    if (import.status == CTL_OK) {
+        print(&import);
     } else if (client_has_changed(ctl->client)) {
         ctl_error("the topic is incomplete; delete it with --execute, and import it again");
-        im.status = CTL_UNKNOWN;
+        import.status = CTL_UNKNOWN;
     }
-    free(im.holder_group);
+    free(import.holder_group);
     json_decref(file);
-    return im.status;
+    return import.status;
 }

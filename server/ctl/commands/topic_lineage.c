@@ -1,35 +1,32 @@
 /* rosterctl topic split, merge, seal and end */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "rpc/base/ensure.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/seek_plan.h"
 #include "server/ctl/ctl.h"
 
-static bool parse_number(const char *text, const char *until, int64_t max, int64_t *out)
-{
-    char *end;
-    errno = 0;
-    long long value = strtoll(text, &end, 10);
-    *out = value;
-    return errno == 0 && end == until && end != text && text[0] >= '0' && text[0] <= '9' &&
-           value <= max;
-}
+/* Whether an operand must have "=END". */
+enum end_rule { END_OPTIONAL, END_REQUIRED };
 
 /* Returns NULL if the operand is wrong, after printing why. */
-static json_t *read_shard(const char *text, bool needs_end)
+static json_t *read_shard(const char *text, enum end_rule rule)
 {
     const char *mark = strrchr(text, '=');
-    const char *end = text + strlen(text);
-    size_t len = (size_t)((mark == NULL ? end : mark) - text);
-    int64_t offset = -1;
-    if (!shard_names_is_legal(span_of(text, len)) || (mark == NULL && needs_end) ||
-        (mark != NULL && !parse_number(mark + 1, end, INT64_MAX, &offset))) {
+    size_t len = strlen(text);
+    json_int_t offset = -1;
+    bool is_end_valid = rule == END_OPTIONAL;
+    if (mark != NULL) {
+        len = (size_t)(mark - text);
+        offset = seek_plan_number(mark + 1);
+        is_end_valid = offset >= 0;
+    }
+    if (!shard_names_is_legal(span_of(text, len)) || !is_end_valid) {
         ctl_error(
             "expected PARTITION=END%s, not %s; PARTITION is a number or a name, END an offset",
-            needs_end ? "" : ", or PARTITION if its end was reported", text);
+            rule == END_REQUIRED ? "" : ", or PARTITION if its end was reported", text);
         return NULL;
     }
     json_t *shard = json_object();
@@ -39,14 +36,14 @@ static json_t *read_shard(const char *text, bool needs_end)
     return shard;
 }
 
-static json_t *read_shards(int count, char **texts, bool needs_end)
+static json_t *read_shards(int count, char **texts, enum end_rule rule)
 {
     json_t *list = json_array();
     json_t *body = json_object();
     ensure(list != NULL && body != NULL);
     json_object_set_new(body, "shards", list);
     for (int i = 0; i < count; i++) {
-        json_t *shard = read_shard(texts[i], needs_end);
+        json_t *shard = read_shard(texts[i], rule);
         if (shard == NULL) {
             json_decref(body);
             return NULL;
@@ -59,9 +56,13 @@ static json_t *read_shards(int count, char **texts, bool needs_end)
 static json_t *read_children(const char *text)
 {
     json_t *children = json_array();
-    for (size_t len; *text != '\0'; text += len + (text[len] == ',')) {
-        len = strcspn(text, ",");
+    while (*text != '\0') {
+        size_t len = strcspn(text, ",");
         json_array_append_new(children, json_stringn(text, len));
+        text += len;
+        if (*text == ',') {
+            text++;
+        }
     }
     return children;
 }
@@ -88,13 +89,13 @@ static void print(const json_t *response, const char *done, const char *names)
 static enum ctl_status change_shards(struct ctl *ctl,
                                      const char *change,
                                      const char *done,
-                                     bool needs_end,
+                                     enum end_rule rule,
                                      int argc,
                                      char **argv)
 {
     char after[32];
     json_t *response = NULL;
-    json_t *body = read_shards(argc - 1, argv + 1, needs_end);
+    json_t *body = read_shards(argc - 1, argv + 1, rule);
     if (body == NULL) {
         return CTL_USAGE;
     }
@@ -117,20 +118,20 @@ static enum ctl_status change_shards(struct ctl *ctl,
 
 enum ctl_status topic_split_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_shards(ctl, "split", "split", false, argc, argv);
+    return change_shards(ctl, "split", "split", END_OPTIONAL, argc, argv);
 }
 
 enum ctl_status topic_merge_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_shards(ctl, "merge", "merged", false, argc, argv);
+    return change_shards(ctl, "merge", "merged", END_OPTIONAL, argc, argv);
 }
 
 enum ctl_status topic_seal_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_shards(ctl, "seal", "sealed", false, argc, argv);
+    return change_shards(ctl, "seal", "sealed", END_OPTIONAL, argc, argv);
 }
 
 enum ctl_status topic_end_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_shards(ctl, "end", "end reported", true, argc, argv);
+    return change_shards(ctl, "end", "end reported", END_REQUIRED, argc, argv);
 }

@@ -71,7 +71,7 @@ enum ctl_status topic_export_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     char *path = client_path("/v1/topics/", argv[0], "/shards");
     enum ctl_status status = client_pages(ctl->client, path, "shards", &topic);
-    size_t count = (size_t)json_integer_value(json_object_get(topic, "partition_count"));
+    size_t count = (size_t)ctl_integer(topic, "partition_count");
     if (count != json_array_size(json_object_get(topic, "shards"))) {
         ctl_error("partitions were added during the export; try again");
         status = CTL_REJECTED;

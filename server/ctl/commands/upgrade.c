@@ -12,11 +12,9 @@ struct levels {
 static struct levels levels_of(const json_t *cluster)
 {
     const json_t *nodes = json_object_get(cluster, "nodes");
-    struct levels levels = {json_integer_value(json_object_get(cluster, "feature_level")),
-                            INT32_MAX, 0};
+    struct levels levels = {.present = ctl_integer(cluster, "feature_level"), .common = INT32_MAX};
     for (size_t i = 0; i < json_array_size(nodes); i++) {
-        json_int_t level =
-            json_integer_value(json_object_get(json_array_get(nodes, i), "highest_feature_level"));
+        json_int_t level = ctl_integer(json_array_get(nodes, i), "highest_feature_level");
         levels.common = min(levels.common, level);
         levels.highest = max(levels.highest, level);
     }
@@ -37,6 +35,17 @@ static void print_nodes(const json_t *nodes)
     table_close(&table);
 }
 
+static const char *explain(struct levels levels)
+{
+    if (levels.common < levels.highest) {
+        return "Some nodes run an older build than others.";
+    }
+    if (levels.present < levels.common) {
+        return "rosterctl upgrade finish raises it; older builds cannot run after that.";
+    }
+    return "It is the highest that all nodes support.";
+}
+
 static void print(const struct ctl *ctl, const json_t *cluster, struct levels levels)
 {
     if (ctl->is_json) {
@@ -47,11 +56,7 @@ static void print(const struct ctl *ctl, const json_t *cluster, struct levels le
         return;
     }
     print_nodes(json_object_get(cluster, "nodes"));
-    printf("\nThe feature level is %lld. %s\n", (long long)levels.present,
-           levels.common < levels.highest ? "Some nodes run an older build than others."
-           : levels.present < levels.common
-               ? "rosterctl upgrade finish raises it; older builds cannot run after that."
-               : "It is the highest that all nodes support.");
+    printf("\nThe feature level is %lld. %s\n", (long long)levels.present, explain(levels));
 }
 
 enum ctl_status upgrade_status_run(struct ctl *ctl, int argc, char **argv)

@@ -10,6 +10,8 @@
 #include "server/ctl/commands/acls.h"
 #include "server/ctl/ctl.h"
 
+enum user_kind { NEW_USER, EXISTING_USER };
+
 /* A generated password is all that stdout gets, so a script can take it from there. */
 static void report(const struct ctl *ctl, const char *user, const char *password, const char *done)
 {
@@ -25,7 +27,7 @@ static void report(const struct ctl *ctl, const char *user, const char *password
     }
 }
 
-static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_new)
+static enum ctl_status set_password(struct ctl *ctl, const char *user, enum user_kind kind)
 {
     char *password = password_get(ctl, user);
     if (password == NULL) {
@@ -37,20 +39,21 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_n
     enum ctl_status status = CTL_USAGE;
     if (body == NULL) {
         ctl_error("the name or the password is not valid UTF-8");
-    } else if (is_new) {
+    } else if (kind == NEW_USER) {
         status = client_request_ignoring(ctl->client, "POST", "/v1/users", body,
                                          ctl->may_exist ? "DUPLICATE_RESOURCE" : NULL, &response);
     } else {
         json_object_del(body, "user");
         status = client_request(ctl->client, "PUT", path, body, &response);
     }
+    /* A success without a change is the ignored DUPLICATE_RESOURCE. */
     bool exists = status == CTL_OK && !client_has_changed(ctl->client);
     if (exists && ctl->is_json) {
         ctl_print_done(ctl, "user", user, "exists");
     } else if (exists) {
         ctl_error("user %s exists; its password was not changed", user);
     } else if (status == CTL_OK) {
-        report(ctl, user, password, is_new ? "added" : "changed");
+        report(ctl, user, password, kind == NEW_USER ? "added" : "changed");
     }
     json_decref(response);
     json_decref(body);
@@ -70,9 +73,11 @@ static const char *check_role(const struct ctl *ctl)
     if (role == NULL) {
         return "--role must be " ROLES_NAMES;
     }
-    return role->needs_names && (ctl->group == NULL || ctl->topic == NULL)
-               ? "this role requires --group and --topic; '*' means all"
-               : NULL;
+    bool has_both = ctl->group != NULL && ctl->topic != NULL;
+    if (role->needs_names && !has_both) {
+        return "this role requires --group and --topic; '*' means all";
+    }
+    return NULL;
 }
 
 enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
@@ -83,14 +88,17 @@ enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("%s", problem);
         return CTL_USAGE;
     }
-    enum ctl_status status = set_password(ctl, argv[0], true);
-    return status == CTL_OK ? acls_on_user_added(ctl, argv[0]) : status;
+    enum ctl_status status = set_password(ctl, argv[0], NEW_USER);
+    if (status != CTL_OK) {
+        return status;
+    }
+    return acls_on_user_added(ctl, argv[0]);
 }
 
 enum ctl_status user_passwd_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
-    return set_password(ctl, argv[0], false);
+    return set_password(ctl, argv[0], EXISTING_USER);
 }
 
 enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)

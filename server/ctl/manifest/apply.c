@@ -23,9 +23,12 @@ struct entry {
 
 static void warn(const struct run *run, struct entry entry, const char *message)
 {
-    bool has_line = entry.declared != NULL;
-    ctl_error("%s%s%s: %s %s: %s", run->ctl->file, has_line ? ":" : "",
-              has_line ? ctl_text(entry.declared, "line") : "", entry.kind, entry.name, message);
+    if (entry.declared == NULL) {
+        ctl_error("%s: %s %s: %s", run->ctl->file, entry.kind, entry.name, message);
+        return;
+    }
+    ctl_error("%s:%s: %s %s: %s", run->ctl->file, ctl_text(entry.declared, "line"), entry.kind,
+              entry.name, message);
 }
 
 static void locate_failure(const struct run *run, struct entry entry)
@@ -35,16 +38,40 @@ static void locate_failure(const struct run *run, struct entry entry)
     }
 }
 
+static bool may_send(const struct run *run)
+{
+    return run->status == CTL_OK && !run->ctl->is_dry_run;
+}
+
 /* Takes ownership of [path] and [body]. */
 static void submit(struct run *run, const char *method, char *path, json_t *body)
 {
     json_t *response = NULL;
-    if (run->status == CTL_OK && !run->ctl->is_dry_run) {
+    if (may_send(run)) {
         run->status = client_request(run->ctl->client, method, path, body, &response);
     }
     json_decref(response);
     json_decref(body);
     free(path);
+}
+
+static void print_change(struct entry entry,
+                         const char *field,
+                         const json_t *from,
+                         const json_t *to)
+{
+    json_t *before = manifest_format(from);
+    json_t *after = manifest_format(to);
+    if (from == NULL) {
+        printf("+ %s %s %s: %s\n", entry.kind, entry.name, field, json_string_value(after));
+    } else if (to == NULL) {
+        printf("- %s %s %s: %s\n", entry.kind, entry.name, field, json_string_value(before));
+    } else {
+        printf("~ %s %s %s: %s -> %s\n", entry.kind, entry.name, field, json_string_value(before),
+               json_string_value(after));
+    }
+    json_decref(before);
+    json_decref(after);
 }
 
 /* [from] is NULL for an addition, and [to] for a removal. */
@@ -56,14 +83,9 @@ static void report(struct run *run, struct entry entry, const char *field, json_
     json_array_append_new(run->changes,
                           json_pack("{ss ss ss sO? sO?}", "kind", entry.kind, "name", entry.name,
                                     "field", field, "from", from, "to", to));
-    json_t *before = manifest_format(from), *after = manifest_format(to);
-    const char *sign = from == NULL ? "+" : to == NULL ? "-" : "~";
     if (!run->ctl->is_json) {
-        printf("%s %s %s %s: %s%s%s\n", sign, entry.kind, entry.name, field,
-               json_string_value(before), *sign == '~' ? " -> " : "", json_string_value(after));
+        print_change(entry, field, from, to);
     }
-    json_decref(before);
-    json_decref(after);
 }
 
 /* Returns a new array with the items of [a] that are not in [b]. */
@@ -80,13 +102,19 @@ static json_t *subtract(const json_t *a, const json_t *b)
 
 /* ---- Group settings and quotas ---- */
 
+static const json_t *or_null(const json_t *value)
+{
+    return value != NULL ? value : json_null();
+}
+
 /* Arrays are compared as sets. An absent value equals null. */
 static bool is_same(const json_t *a, const json_t *b)
 {
     if (!json_is_array(a) || !json_is_array(b)) {
-        return json_equal(a != NULL ? a : json_null(), b != NULL ? b : json_null());
+        return json_equal(or_null(a), or_null(b));
     }
-    json_t *added = subtract(a, b), *removed = subtract(b, a);
+    json_t *added = subtract(a, b);
+    json_t *removed = subtract(b, a);
     size_t count = json_array_size(added) + json_array_size(removed);
     json_decref(added);
     json_decref(removed);
@@ -97,7 +125,8 @@ static bool is_same(const json_t *a, const json_t *b)
 static json_t *changed_values(const struct run *run, struct entry entry)
 {
     const char *key;
-    json_t *value, *changed = json_object();
+    json_t *value;
+    json_t *changed = json_object();
     json_t *declared = json_object_get(entry.declared, "values");
     json_t *current = json_object_get(entry.current, "values");
     json_object_foreach(declared, key, value)
@@ -108,28 +137,39 @@ static json_t *changed_values(const struct run *run, struct entry entry)
     }
     json_object_foreach(current, key, value)
     {
-        if (run->ctl->prunes && !json_is_null(value) && json_object_get(declared, key) == NULL) {
+        bool is_undeclared = !json_is_null(value) && json_object_get(declared, key) == NULL;
+        if (run->ctl->prunes && is_undeclared) {
             json_object_set_new(changed, key, json_null());
         }
     }
     return changed;
 }
 
-static void apply_values(struct run *run, struct entry entry)
+static void submit_values(struct run *run, struct entry entry, json_t *changed)
 {
-    json_t *changed = changed_values(run, entry);
-    json_t *entity =
-        json_object_get(entry.declared != NULL ? entry.declared : entry.current, "entity");
-    if (json_object_size(changed) > 0 && entity == NULL) {
-        submit(run, "PUT", client_path("/v1/groups/", entry.name, "/settings"),
-               json_incref(changed));
-    } else if (json_object_size(changed) > 0) {
+    const json_t *either = entry.declared != NULL ? entry.declared : entry.current;
+    json_t *entity = json_object_get(either, "entity");
+    bool is_quota = entity != NULL;
+    if (is_quota) {
         json_t *body = json_copy(entity);
         json_object_update(body, changed);
         submit(run, "POST", memory_strdup("/v1/quotas"), body);
+    } else {
+        submit(run, "PUT", client_path("/v1/groups/", entry.name, "/settings"),
+               json_incref(changed));
     }
+}
+
+static void apply_values(struct run *run, struct entry entry)
+{
+    json_t *changed = changed_values(run, entry);
+    if (json_object_size(changed) > 0) {
+        submit_values(run, entry, changed);
+    }
+
     const char *field;
-    json_t *value, *current = json_object_get(entry.current, "values");
+    json_t *value;
+    json_t *current = json_object_get(entry.current, "values");
     json_object_foreach(changed, field, value)
     {
         json_t *from = manifest_value(field, json_object_get(current, field));
@@ -144,7 +184,8 @@ static void apply_values(struct run *run, struct entry entry)
 /* Valid values depend on the nodes' configuration. A dry run also works for a read-only user. */
 static void check_group(struct run *run, struct entry entry)
 {
-    json_t *response = NULL, *body = changed_values(run, entry);
+    json_t *response = NULL;
+    json_t *body = changed_values(run, entry);
     char *path = client_path("/v1/groups/", entry.name, "/settings");
     if (json_object_size(body) > 0) {
         json_object_set_new(body, "dry_run", json_true());
@@ -160,36 +201,48 @@ static void check_group(struct run *run, struct entry entry)
 static void apply_group(struct run *run, struct entry entry)
 {
     apply_values(run, entry);
-    char *path = client_path("/v1/groups/", entry.name, "?limit=1");
-    bool is_created = entry.current == NULL && run->status == CTL_OK && !run->ctl->is_dry_run;
-    json_t *group = is_created ? client_probe(run->ctl->client, path) : json_incref(entry.current);
+    json_t *group = json_incref(entry.current);
+    if (group == NULL && may_send(run)) {
+        /* The group did not exist when the cluster was read, so its coordinator is not known yet.
+         */
+        char *path = client_path("/v1/groups/", entry.name, "?limit=1");
+        group = client_probe(run->ctl->client, path);
+        free(path);
+    }
     group_members_warn_of_kafka(group, entry.name, GROUP_SET_NO_EFFECT);
     json_decref(group);
-    free(path);
 }
 
 static void apply_quota(struct run *run, struct entry entry)
 {
     const char *user =
         json_string_value(json_object_get(json_object_get(entry.current, "entity"), "user"));
-    if (entry.declared != NULL || (user != NULL && json_object_get(run->file.acls, user) != NULL)) {
+    /* --prune removes an undeclared quota only if the file lists its user under acls. */
+    bool is_of_declared_user = user != NULL && json_object_get(run->file.acls, user) != NULL;
+    if (entry.declared != NULL || is_of_declared_user) {
         apply_values(run, entry);
     }
 }
 
 /* ---- Topics ---- */
 
+/* A topic that exists must be of the kind that the file declares. */
 static void check_topic(struct run *run, struct entry entry)
 {
-    bool is_named = json_object_get(entry.declared, "shards") != NULL;
-    if (entry.current != NULL &&
-        json_object_get(entry.current, is_named ? "shards" : "partitions") == NULL) {
-        ctl_error("topic %s %s", entry.name,
-                  json_object_size(entry.current) == 0 ? "belongs to Kafka; remove it from the file"
-                  : is_named ? "has numbered shards; declare its partitions"
-                             : "has named shards; declare its shards");
-        run->status = CTL_REJECTED;
+    bool declares_names = json_object_get(entry.declared, "shards") != NULL;
+    const char *kind = declares_names ? "shards" : "partitions";
+    if (entry.current == NULL || json_object_get(entry.current, kind) != NULL) {
+        return;
     }
+
+    if (json_object_size(entry.current) == 0) {
+        ctl_error("topic %s belongs to Kafka; remove it from the file", entry.name);
+    } else if (declares_names) {
+        ctl_error("topic %s has numbered shards; declare its partitions", entry.name);
+    } else {
+        ctl_error("topic %s has named shards; declare its shards", entry.name);
+    }
+    run->status = CTL_REJECTED;
 }
 
 /* Creates or reweights the shards [names], which all have the same declared weight. */
@@ -198,7 +251,7 @@ static void apply_batch(struct run *run, struct entry entry, json_t *names)
     int64_t count = 0;
     json_t *weight = json_object_get(json_object_get(entry.declared, "shards"),
                                      json_string_value(json_array_get(names, 0)));
-    if (run->status == CTL_OK && !run->ctl->is_dry_run) {
+    if (may_send(run)) {
         run->status = named_shards_send(run->ctl, entry.name, "create", names,
                                         json_integer_value(weight), &count);
     }
@@ -220,8 +273,10 @@ static void apply_batch(struct run *run, struct entry entry, json_t *names)
 static void apply_shards(struct run *run, struct entry entry, json_t *shards)
 {
     const char *key;
-    json_t *value, *batches = json_object();
+    json_t *value;
+    json_t *batches = json_object(); /* names by weight, since a request has only one weight */
     if (entry.current == NULL && json_object_size(shards) == 0) {
+        /* No batch will create this topic. */
         submit(run, "POST", client_path("/v1/topics/", entry.name, "/shards"), json_object());
         report(run, entry, "shards", NULL, shards);
     }
@@ -231,9 +286,13 @@ static void apply_shards(struct run *run, struct entry entry, json_t *shards)
         if (json_is_string(old)) {
             ctl_error("shard %s/%s is %s, and is skipped; remove it from the file", entry.name, key,
                       json_string_value(old));
-        } else if (old == NULL || (json_integer_value(value) >= 0 && !json_equal(old, value))) {
-            json_array_append_new(manifest_get_or_add(batches, ctl_text(shards, key), json_array()),
-                                  json_string(key));
+            continue;
+        }
+        bool has_new_weight = json_integer_value(value) >= 0 && !json_equal(old, value);
+        if (old == NULL || has_new_weight) {
+            const char *weight = ctl_text(shards, key);
+            json_t *batch = manifest_get_or_add(batches, weight, json_array());
+            json_array_append_new(batch, json_string(key));
         }
     }
     json_object_foreach(batches, key, value)
@@ -264,31 +323,44 @@ static void apply_topic(struct run *run, struct entry entry)
 
 /* ---- ACLs ---- */
 
-/* Adds the ACLs with [permission] that only the file has, or removes those that it lacks. */
-static void apply_acls(struct run *run, const char *permission, bool removes)
+enum acl_action { ADD, REMOVE };
+
+static const json_t *operations_of(const json_t *entry, const char *permission)
 {
-    const char *user, *key;
-    json_t *entries, *entry;
-    json_t *source = removes ? run->cluster.acls : run->file.acls;
-    json_t *other = removes ? run->file.acls : run->cluster.acls;
+    return json_object_get(json_object_get(entry, "grant"), permission);
+}
+
+/* Adds the ACLs with [permission] that only the file has, or removes those that it lacks. */
+static void apply_acls(struct run *run, enum acl_action action, const char *permission)
+{
+    json_t *source = action == ADD ? run->file.acls : run->cluster.acls;
+    json_t *other = action == ADD ? run->cluster.acls : run->file.acls;
+    const char *user;
+    json_t *entries;
     json_object_foreach(source, user, entries)
     {
+        const char *key;
+        json_t *entry;
         json_object_foreach(entries, key, entry)
         {
-            json_t *grant = json_object_get(entry, "grant");
-            json_t *match =
-                json_object_get(json_object_get(json_object_get(other, user), key), "grant");
-            json_t *rest =
-                subtract(json_object_get(grant, permission), json_object_get(match, permission));
-            if (run->status == CTL_OK && json_array_size(rest) > 0) {
-                struct entry acl = {"acl", user, removes ? NULL : entry, NULL};
-                json_t *body = json_pack("{ss sO}", "user", user, permission, rest);
-                json_object_update_missing(body, grant);
-                submit(run, "POST", memory_strdup(removes ? "/v1/acls/delete" : "/v1/acls"), body);
-                report(run, acl, key, removes ? rest : NULL, removes ? NULL : rest);
+            const json_t *match = json_object_get(json_object_get(other, user), key);
+            json_t *operations =
+                subtract(operations_of(entry, permission), operations_of(match, permission));
+            if (run->status == CTL_OK && json_array_size(operations) > 0) {
+                struct entry acl = {.kind = "acl", .name = user};
+                json_t *body = json_pack("{ss sO}", "user", user, permission, operations);
+                json_object_update_missing(body, json_object_get(entry, "grant"));
+                if (action == ADD) {
+                    acl.declared = entry;
+                    submit(run, "POST", memory_strdup("/v1/acls"), body);
+                    report(run, acl, key, NULL, operations);
+                } else {
+                    submit(run, "POST", memory_strdup("/v1/acls/delete"), body);
+                    report(run, acl, key, operations, NULL);
+                }
                 locate_failure(run, acl);
             }
-            json_decref(rest);
+            json_decref(operations);
         }
     }
 }
@@ -303,7 +375,8 @@ static void visit_all(struct run *run,
                       void (*visit)(struct run *, struct entry))
 {
     const char *name;
-    json_t *value, *both = json_copy(declared);
+    json_t *value;
+    json_t *both = json_copy(declared);
     json_object_update_missing(both, current);
     json_object_foreach(both, name, value)
     {
@@ -317,20 +390,43 @@ static void visit_all(struct run *run,
     json_decref(both);
 }
 
-/* Settings precede the shards that they limit. The order of the ACLs never allows what both the old
- * and the new ones deny. */
 static void apply_all(struct run *run)
 {
+    /* The checks come first, so that a mistake that they find changes nothing. */
     visit_all(run, "topic", run->file.topics, run->cluster.topics, check_topic);
     visit_all(run, "group", run->file.groups, run->cluster.groups, check_group);
+
+    /* Settings precede the shards that they limit. */
     visit_all(run, "group", run->file.groups, run->cluster.groups, apply_group);
     visit_all(run, "topic", run->file.topics, run->cluster.topics, apply_topic);
-    apply_acls(run, "deny", false);
-    apply_acls(run, "allow", false);
+
+    /* Denials are added first and removed last. So at no moment is anything allowed that both the
+     * old and the new ACLs deny. */
+    apply_acls(run, ADD, "deny");
+    apply_acls(run, ADD, "allow");
     visit_all(run, "quota", run->file.quotas, run->cluster.quotas, apply_quota);
     if (run->ctl->prunes) {
-        apply_acls(run, "allow", true);
-        apply_acls(run, "deny", true);
+        apply_acls(run, REMOVE, "allow");
+        apply_acls(run, REMOVE, "deny");
+    }
+}
+
+static void print_result(const struct run *run)
+{
+    size_t count = json_array_size(run->changes);
+    /* After a failure a script still needs the changes that were made. As text they have been
+     * printed one by one. */
+    bool has_result = run->status == CTL_OK || count > 0;
+    if (run->ctl->is_json && has_result) {
+        json_t *result =
+            json_pack("{sb sO}", "executed", !run->ctl->is_dry_run, "changes", run->changes);
+        ctl_print_json(result);
+        json_decref(result);
+    } else if (run->status == CTL_OK && count == 0) {
+        puts("no changes");
+    } else if (run->status == CTL_OK) {
+        const char *done = run->ctl->is_dry_run ? "to apply (dry run)" : "applied";
+        printf("%zu change%s %s\n", count, count == 1 ? "" : "s", done);
     }
 }
 
@@ -345,24 +441,19 @@ enum ctl_status apply_run(struct ctl *ctl, int argc, char **argv)
     struct run run = {.ctl = ctl, .changes = json_array()};
     manifest_init(&run.file);
     manifest_init(&run.cluster);
-    run.status = manifest_read(&run.file, ctl->file) ? manifest_fetch(&run.cluster, ctl, &run.file)
-                                                     : CTL_USAGE;
-    apply_all(&run);
-    size_t count = json_array_size(run.changes);
-    json_t *result = json_pack("{sb so}", "executed", !ctl->is_dry_run, "changes", run.changes);
-    if (ctl->is_json && (run.status == CTL_OK || count > 0)) {
-        ctl_print_json(result);
-    } else if (run.status == CTL_OK && count == 0) {
-        puts("no changes");
-    } else if (run.status == CTL_OK) {
-        printf("%zu change%s %s\n", count, count == 1 ? "" : "s",
-               ctl->is_dry_run ? "to apply (dry run)" : "applied");
+    if (manifest_read(&run.file, ctl->file)) {
+        run.status = manifest_fetch(&run.cluster, ctl, &run.file);
+    } else {
+        run.status = CTL_USAGE;
     }
+
+    apply_all(&run);
+    print_result(&run);
     if (run.status != CTL_OK && client_has_changed(ctl->client)) {
         ctl_error("the manifest was partially applied; it is safe to retry");
         run.status = CTL_UNKNOWN;
     }
-    json_decref(result);
+    json_decref(run.changes);
     manifest_close(&run.file);
     manifest_close(&run.cluster);
     return run.status;

@@ -1,28 +1,41 @@
 #include "server/ctl/manifest/document.h"
 
-#include <errno.h>
 #include <math.h>
 #include <stdarg.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "server/ctl/cli/input.h"
 #include "server/ctl/ctl.h"
 
 static bool read_file(const char *path, struct buf *text)
 {
-    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    while (file != NULL && !feof(file) && !ferror(file)) {
+    FILE *file = input_open(path);
+    if (file == NULL) {
+        return false;
+    }
+    while (!feof(file) && !ferror(file)) {
         uint8_t *end = buf_reserve(text, BUFSIZ);
         text->len += fread(end, 1, BUFSIZ, file);
     }
-    bool is_read = file != NULL && !ferror(file);
+    bool is_read = !ferror(file);
     if (!is_read) {
-        ctl_error("cannot read %s: %s", path, strerror(errno));
+        input_report_error(path);
     }
-    if (file != NULL && file != stdin) {
-        fclose(file);
-    }
+    input_close(file);
     return is_read;
+}
+
+/* An encoding error has only an offset, so its line has to be counted. */
+static yaml_mark_t problem_mark(const yaml_parser_t *parser, struct span text)
+{
+    yaml_mark_t mark = parser->problem_mark;
+    for (size_t i = 0; i < parser->problem_offset && i < text.len; i++) {
+        if (text.data[i] == '\n') {
+            mark.line++;
+        }
+    }
+    return mark;
 }
 
 static void parse(struct document *doc, struct span text)
@@ -32,11 +45,13 @@ static void parse(struct document *doc, struct span text)
     yaml_node_t at = {0};
     ensure(yaml_parser_initialize(&parser));
     yaml_parser_set_input_string(&parser, text.data, text.len);
-    if (!yaml_parser_load(&parser, &doc->yaml) || !yaml_parser_load(&parser, &next)) {
-        at.start_mark = parser.problem_mark;
-        for (size_t i = 0; i < parser.problem_offset && i < text.len; i++) {
-            at.start_mark.line += text.data[i] == '\n'; /* an encoding error has only an offset */
-        }
+    bool is_valid = yaml_parser_load(&parser, &doc->yaml);
+    if (is_valid) {
+        is_valid = yaml_parser_load(&parser, &next);
+    }
+
+    if (!is_valid) {
+        at.start_mark = problem_mark(&parser, text);
         document_fail(doc, &at, "invalid YAML: %s", parser.problem);
     } else if (yaml_document_get_root_node(&doc->yaml) == NULL) {
         document_fail(doc, &at, "the file is empty; write {} to declare nothing");
@@ -51,7 +66,8 @@ static void parse(struct document *doc, struct span text)
 yaml_node_t *document_open(struct document *doc, const char *path)
 {
     struct buf text = BUF_EMPTY;
-    *doc = (struct document){.path = path, .has_failed = !read_file(path, &text)};
+    *doc = (struct document){.path = path};
+    doc->has_failed = !read_file(path, &text);
     if (!doc->has_failed) {
         parse(doc, buf_span(&text));
     }
@@ -82,21 +98,27 @@ int document_line(const yaml_node_t *node)
     return (int)node->start_mark.line + 1;
 }
 
+/* Each of [words] follows a space. */
 static bool is_among(const char *words, const char *word)
 {
-    for (size_t len; *words++ == ' '; words += len) {
-        len = strcspn(words, " ");
+    while (*words == ' ') {
+        words++;
+        size_t len = strcspn(words, " ");
         if (span_equal(span_of(words, len), span_from_cstr(word))) {
             return true;
         }
+        words += len;
     }
     return false;
 }
 
+/* Whether [node] is one of [words], without quotes. */
 static bool is_plain(const yaml_node_t *node, const char *words)
 {
-    return node->type == YAML_SCALAR_NODE && node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
-           is_among(words, (const char *)node->data.scalar.value);
+    if (node->type != YAML_SCALAR_NODE || node->data.scalar.style != YAML_PLAIN_SCALAR_STYLE) {
+        return false;
+    }
+    return is_among(words, (const char *)node->data.scalar.value);
 }
 
 bool document_is_null(const yaml_node_t *node)
@@ -134,9 +156,10 @@ int document_sequence(struct document *doc, const yaml_node_t *node)
     if (node != NULL && node->type != YAML_SEQUENCE_NODE) {
         document_fail(doc, node, "expected a sequence, such as [a, b] or []");
     }
-    return node == NULL || doc->has_failed
-               ? 0
-               : (int)(node->data.sequence.items.top - node->data.sequence.items.start);
+    if (node == NULL || doc->has_failed) {
+        return 0;
+    }
+    return (int)(node->data.sequence.items.top - node->data.sequence.items.start);
 }
 
 yaml_node_t *document_key(struct document *doc, const yaml_node_t *mapping, int at)
@@ -151,8 +174,10 @@ yaml_node_t *document_value(struct document *doc, const yaml_node_t *mapping, in
 
 yaml_node_t *document_get(struct document *doc, const yaml_node_t *mapping, const char *key)
 {
-    for (int i = document_mapping(doc, mapping, NULL); i-- > 0;) {
-        if (strcmp(document_text(doc, document_key(doc, mapping, i)), key) == 0) {
+    int count = document_mapping(doc, mapping, NULL);
+    for (int i = 0; i < count; i++) {
+        const char *name = document_text(doc, document_key(doc, mapping, i));
+        if (strcmp(name, key) == 0) {
             return document_value(doc, mapping, i);
         }
     }
@@ -164,14 +189,21 @@ yaml_node_t *document_item(struct document *doc, const yaml_node_t *sequence, in
     return yaml_document_get_node(&doc->yaml, sequence->data.sequence.items.start[at]);
 }
 
+static bool is_unsupported(const yaml_node_t *scalar)
+{
+    bool is_merge_key = is_plain(scalar, " <<");
+    bool has_tag = strcmp((const char *)scalar->tag, YAML_STR_TAG) != 0;
+    bool has_nul = memchr(scalar->data.scalar.value, 0, scalar->data.scalar.length) != NULL;
+    return is_merge_key || has_tag || has_nul;
+}
+
 const char *document_text(struct document *doc, const yaml_node_t *node)
 {
     if (node->type != YAML_SCALAR_NODE) {
         document_fail(doc, node, "expected a single value, not a mapping or a sequence");
     } else if (document_is_null(node)) {
         document_fail(doc, node, "the value is missing; if null or ~ is a name, quote it");
-    } else if (is_plain(node, " <<") || strcmp((const char *)node->tag, YAML_STR_TAG) != 0 ||
-               memchr(node->data.scalar.value, 0, node->data.scalar.length) != NULL) {
+    } else if (is_unsupported(node)) {
         document_fail(doc, node, "merge keys, tags and NUL characters are not supported");
     } else {
         return (const char *)node->data.scalar.value;
@@ -184,7 +216,8 @@ double document_number(struct document *doc, const yaml_node_t *node)
     char *end;
     const char *text = document_text(doc, node);
     double number = strtod(text, &end);
-    if (end == text || *end != '\0' || !isfinite(number)) {
+    bool is_number = end != text && *end == '\0';
+    if (!is_number || !isfinite(number)) {
         document_fail(doc, node, "expected a number, not '%s'", text);
         return 0;
     }
@@ -194,7 +227,8 @@ double document_number(struct document *doc, const yaml_node_t *node)
 int document_integer(struct document *doc, const yaml_node_t *node, int min, int max)
 {
     double number = document_number(doc, node); /* Helm may write 1e+06 */
-    if (number < min || number > max || number != (int)number) {
+    bool is_in_range = number >= min && number <= max;
+    if (!is_in_range || number != (int)number) {
         document_fail(doc, node, "expected an integer from %d to %d", min, max);
         return 0;
     }

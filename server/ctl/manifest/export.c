@@ -17,41 +17,65 @@ static bool needs_quotes(const char *text)
             return true;
         }
     }
-    return !isalpha((unsigned char)text[0]) && duration_parse(text, 0, INT32_MAX, &ms) != NULL;
+    /* A duration begins with a digit, but its unit makes it a string. */
+    bool is_duration = duration_parse(text, 0, INT32_MAX, &ms) == NULL;
+    return !isalpha((unsigned char)text[0]) && !is_duration;
 }
 
-static int add_scalar(yaml_document_t *yaml, const char *text, bool is_string)
+/* The add functions return the id of the new node. */
+static int add_node(yaml_document_t *yaml, json_t *json, yaml_mapping_style_t style);
+
+static int add_scalar(yaml_document_t *yaml, const char *text, yaml_scalar_style_t style)
 {
-    return yaml_document_add_scalar(
-        yaml, NULL, (const yaml_char_t *)text, -1,
-        is_string && needs_quotes(text) ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
+    return yaml_document_add_scalar(yaml, NULL, (const yaml_char_t *)text, -1, style);
 }
 
-/* Each item of a sequence takes one line. */
-static int add_node(yaml_document_t *yaml, json_t *json, bool is_item)
+static int add_string(yaml_document_t *yaml, const char *text)
 {
-    int node;
+    return add_scalar(yaml, text,
+                      needs_quotes(text) ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
+}
+
+static int add_mapping(yaml_document_t *yaml, json_t *object, yaml_mapping_style_t style)
+{
+    int mapping = yaml_document_add_mapping(yaml, NULL, style);
     const char *key;
     json_t *value;
-    if (json_is_object(json)) {
-        node = yaml_document_add_mapping(
-            yaml, NULL, is_item ? YAML_FLOW_MAPPING_STYLE : YAML_ANY_MAPPING_STYLE);
-        json_object_foreach(json, key, value)
-        {
-            ensure(yaml_document_append_mapping_pair(yaml, node, add_scalar(yaml, key, true),
-                                                     add_node(yaml, value, false)));
-        }
-    } else if (json_is_array(json)) {
-        node = yaml_document_add_sequence(yaml, NULL, YAML_ANY_SEQUENCE_STYLE);
-        for (size_t i = 0; i < json_array_size(json); i++) {
-            ensure(yaml_document_append_sequence_item(
-                yaml, node, add_node(yaml, json_array_get(json, i), true)));
-        }
-    } else {
-        value = manifest_format(json);
-        node = add_scalar(yaml, json_string_value(value), json_is_string(json));
-        json_decref(value);
+    json_object_foreach(object, key, value)
+    {
+        int key_node = add_string(yaml, key);
+        int value_node = add_node(yaml, value, YAML_ANY_MAPPING_STYLE);
+        ensure(yaml_document_append_mapping_pair(yaml, mapping, key_node, value_node));
     }
+    return mapping;
+}
+
+static int add_sequence(yaml_document_t *yaml, const json_t *array)
+{
+    int sequence = yaml_document_add_sequence(yaml, NULL, YAML_ANY_SEQUENCE_STYLE);
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        /* In the flow style each item takes one line. */
+        int item = add_node(yaml, json_array_get(array, i), YAML_FLOW_MAPPING_STYLE);
+        ensure(yaml_document_append_sequence_item(yaml, sequence, item));
+    }
+    return sequence;
+}
+
+/* [style] applies if [json] is an object. */
+static int add_node(yaml_document_t *yaml, json_t *json, yaml_mapping_style_t style)
+{
+    if (json_is_object(json)) {
+        return add_mapping(yaml, json, style);
+    }
+    if (json_is_array(json)) {
+        return add_sequence(yaml, json);
+    }
+    if (json_is_string(json)) {
+        return add_string(yaml, json_string_value(json));
+    }
+    json_t *text = manifest_format(json);
+    int node = add_scalar(yaml, json_string_value(text), YAML_ANY_SCALAR_STYLE);
+    json_decref(text);
     return node;
 }
 
@@ -61,11 +85,12 @@ static void print_yaml(json_t *json)
     yaml_emitter_t emitter;
     ensure(yaml_document_initialize(&yaml, NULL, NULL, NULL, true, true));
     ensure(yaml_emitter_initialize(&emitter));
-    add_node(&yaml, json, false);
+    add_node(&yaml, json, YAML_ANY_MAPPING_STYLE);
     yaml_emitter_set_output_file(&emitter, stdout);
     yaml_emitter_set_unicode(&emitter, true);
     yaml_emitter_set_width(&emitter, -1);
-    ensure(yaml_emitter_dump(&emitter, &yaml) || ferror(stdout)); /* it frees the document */
+    bool is_written = yaml_emitter_dump(&emitter, &yaml); /* it frees the document */
+    ensure(is_written || ferror(stdout));                 /* main.c reports a write error */
     yaml_emitter_delete(&emitter);
 }
 
@@ -73,67 +98,108 @@ static void print_yaml(json_t *json)
 static void add_topic(json_t *topics, const char *name, json_t *entry)
 {
     const char *shard;
-    json_t *weight, *shards = json_object_get(entry, "shards");
-    json_t *topic = shards == NULL ? json_incref(entry) : json_pack("{s[]}", "shards");
+    json_t *weight;
+    json_t *shards = json_object_get(entry, "shards");
+    if (shards == NULL) {
+        json_object_set(topics, name, entry);
+        return;
+    }
+
+    json_t *topic = json_pack("{s[]}", "shards");
     json_object_foreach(shards, shard, weight)
     {
         if (json_is_integer(weight)) {
             json_array_append_new(json_object_get(topic, "shards"), json_string(shard));
         }
         if (json_integer_value(weight) > 0) {
-            json_object_set(manifest_get_or_add(topic, "weights", json_object()), shard, weight);
+            json_t *weights = manifest_get_or_add(topic, "weights", json_object());
+            json_object_set(weights, shard, weight);
         }
     }
     json_object_set_new(topics, name, topic);
 }
 
-static json_t *to_file_format(const struct manifest *manifest)
+static json_t *export_topics(const struct manifest *manifest)
 {
-    const char *name, *key;
-    json_t *entry, *value;
-    json_t *topics = json_object(), *groups = json_object(), *acls = json_object();
-    json_t *quotas = json_array();
+    const char *name;
+    json_t *entry;
+    json_t *topics = json_object();
     json_object_foreach(manifest->topics, name, entry)
     {
-        if (json_object_size(entry) > 0) {
+        bool is_kafkas = json_object_size(entry) == 0;
+        if (!is_kafkas) {
             add_topic(topics, name, entry);
         }
     }
+    return topics;
+}
+
+/* Omits the groups that have only default settings. */
+static json_t *export_groups(const struct manifest *manifest)
+{
+    const char *name, *key;
+    json_t *entry, *value;
+    json_t *groups = json_object();
     json_object_foreach(manifest->groups, name, entry)
     {
         json_object_foreach(json_object_get(entry, "values"), key, value)
         {
             if (!json_is_null(value)) {
-                json_object_set_new(manifest_get_or_add(groups, name, json_object()),
-                                    manifest_key(key), manifest_value(key, value));
+                json_t *group = manifest_get_or_add(groups, name, json_object());
+                json_object_set_new(group, manifest_key(key), manifest_value(key, value));
             }
         }
     }
+    return groups;
+}
+
+static json_t *export_acls(const struct manifest *manifest)
+{
+    const char *name, *key;
+    json_t *entry, *value;
+    json_t *acls = json_object();
     json_object_foreach(manifest->acls, name, entry)
     {
         json_object_foreach(entry, key, value)
         {
             json_t *grant = json_copy(json_object_get(value, "grant"));
-            if (strcmp(ctl_text(grant, "host"), "*") == 0) {
+            if (ctl_text_is(grant, "host", "*")) {
                 json_object_del(grant, "host");
             }
-            json_array_append_new(manifest_get_or_add(acls, name, json_array()), grant);
+            json_t *grants = manifest_get_or_add(acls, name, json_array());
+            json_array_append_new(grants, grant);
         }
     }
+    return acls;
+}
+
+static json_t *export_quotas(const struct manifest *manifest)
+{
+    const char *name, *key;
+    json_t *entry, *value;
+    json_t *quotas = json_array();
     json_object_foreach(manifest->quotas, name, entry)
     {
         json_t *quota = json_object();
         json_object_foreach(json_object_get(entry, "entity"), key, value)
         {
-            json_object_set_new(
-                quota, key,
-                json_is_null(value) ? json_string(MANIFEST_DEFAULT_ENTITY) : json_incref(value));
+            if (json_is_null(value)) {
+                json_object_set_new(quota, key, json_string(MANIFEST_DEFAULT_ENTITY));
+            } else {
+                json_object_set(quota, key, value);
+            }
         }
         json_object_update(quota, json_object_get(entry, "values"));
         json_array_append_new(quotas, quota);
     }
-    return json_pack("{so so so so}", "topics", topics, "groups", groups, "acls", acls, "quotas",
-                     quotas);
+    return quotas;
+}
+
+static json_t *to_file_format(const struct manifest *manifest)
+{
+    return json_pack("{so so so so}", "topics", export_topics(manifest), "groups",
+                     export_groups(manifest), "acls", export_acls(manifest), "quotas",
+                     export_quotas(manifest));
 }
 
 enum ctl_status export_run(struct ctl *ctl, int argc, char **argv)

@@ -47,14 +47,20 @@ void manifest_add_acl(struct manifest *manifest, const char *user, const struct 
     const char *resource = acl_value_name(ACL_FIELD_RESOURCE, acl->resource);
     json_t *name =
         json_pack("s%+", acl->name.data, acl->name.len, acl->pattern == ACL_PREFIXED ? "*" : "");
-    json_t *grant = acl->resource == ACL_CLUSTER
-                        ? json_pack("{s[] sb}", permission, "cluster", true)
-                        : json_pack("{s[] s+[O]}", permission, resource, "s", name);
+    json_t *grant;
+    if (acl->resource == ACL_CLUSTER) {
+        grant = json_pack("{s[] sb}", permission, "cluster", true);
+    } else {
+        /* "s+" joins two strings, so the key is "groups" or "topics". */
+        grant = json_pack("{s[] s+[O]}", permission, resource, "s", name);
+    }
     json_object_set_new(grant, "host", json_pack("s%", acl->host.data, acl->host.len));
+
+    /* ACLs that differ only in their operation share an entry. */
     json_t *key = json_sprintf("%s=%s host=%s %s", resource, json_string_value(name),
                                ctl_text(grant, "host"), permission);
-    json_t *entry = manifest_get_or_add(manifest_get_or_add(manifest->acls, user, json_object()),
-                                        json_string_value(key),
+    json_t *entries = manifest_get_or_add(manifest->acls, user, json_object());
+    json_t *entry = manifest_get_or_add(entries, json_string_value(key),
                                         json_pack("{si so}", "line", line, "grant", grant));
     json_t *operations = json_object_get(json_object_get(entry, "grant"), permission);
     json_t *operation = json_string(acl_value_name(ACL_FIELD_OPERATION, acl->operation));
@@ -93,18 +99,30 @@ json_t *manifest_value(const char *field, json_t *value)
     return json_is_null(value) ? NULL : json_incref(value);
 }
 
+/* 17 digits represent every double exactly, but show 0.1 as 0.10000000000000001. */
+static json_t *format_number(double number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%.15g", number);
+    if (strtod(text, NULL) != number) {
+        return json_sprintf("%.17g", number);
+    }
+    return json_string(text);
+}
+
 json_t *manifest_format(const json_t *value)
 {
     if (json_is_number(value)) {
-        char text[32];
-        double number = json_number_value(value);
-        snprintf(text, sizeof text, "%.15g", number);
-        return strtod(text, NULL) == number ? json_string(text) : json_sprintf("%.17g", number);
+        return format_number(json_number_value(value));
     }
-    json_t *text = json_string(json_is_string(value)  ? json_string_value(value)
-                               : json_is_true(value)  ? "true"
-                               : json_is_false(value) ? "false"
-                                                      : "");
+    if (json_is_string(value)) {
+        return json_string(json_string_value(value));
+    }
+    if (json_is_boolean(value)) {
+        return json_string(json_is_true(value) ? "true" : "false");
+    }
+
+    json_t *text = json_string("");
     for (size_t i = 0; i < json_array_size(value); i++) {
         json_t *longer = json_pack("s++", json_string_value(text), i > 0 ? "," : "",
                                    json_string_value(json_array_get(value, i)));
@@ -131,8 +149,12 @@ static bool is_text(json_t *item)
     json_object_foreach(item, key, value)
     {
         const char *text = json_string_value(value);
-        if (text != NULL &&
-            (strlen(text) != json_string_length(value) || strstr(text, "\xef\xbf\xbd") != NULL)) {
+        if (text == NULL) {
+            continue;
+        }
+        bool has_nul = strlen(text) != json_string_length(value);
+        bool has_replacement = strstr(text, "\xef\xbf\xbd") != NULL; /* U+FFFD */
+        if (has_nul || has_replacement) {
             return false;
         }
     }
@@ -146,36 +168,48 @@ static void warn_skipped(const json_t *item)
     free(text);
 }
 
+/* Adds the weight of a named shard, or the reason why it must not be created. */
+static void add_shard(json_t *shards, const json_t *shard)
+{
+    if (ctl_text_is(shard, "phase", "vacant")) {
+        if (json_object_get(shard, "former_name") != NULL) {
+            json_object_set_new(shards, ctl_text(shard, "former_name"),
+                                json_string("a deleted parent"));
+        }
+        return;
+    }
+
+    const char *field = "weight";
+    if (!ctl_text_is(shard, "phase", "live")) {
+        field = "phase";
+    } else if (!ctl_text_is(shard, "state", "active")) {
+        field = "state";
+    }
+    json_object_set(shards, ctl_text(shard, "name"), json_object_get(shard, field));
+}
+
 static void fetch_topic(struct fetch *fetch, json_t *item)
 {
     const char *name = ctl_text(item, "topic");
     if (fetch->scope != NULL && json_object_get(fetch->scope->topics, name) == NULL) {
         return;
     }
-    json_t *page, *topic = manifest_get_or_add(fetch->manifest->topics, name, json_object());
-    if (json_is_true(json_object_get(item, "is_kafkas"))) {
+    json_t *page;
+    json_t *topic = manifest_get_or_add(fetch->manifest->topics, name, json_object());
+    if (ctl_is_true(item, "is_kafkas")) {
         return;
     }
     char *path = client_path("/v1/topics/", name, "/shards");
     fetch->status = client_pages(fetch->client, path, "shards", &page);
     const json_t *list = json_object_get(page, "shards");
     bool is_named = json_object_get(json_array_get(list, 0), "phase") != NULL;
-    json_t *shards = is_named ? manifest_get_or_add(topic, "shards", json_object()) : NULL;
-    if (!is_named) {
-        json_object_set(topic, "partitions", json_object_get(page, "partition_count"));
-    }
-    for (size_t i = 0; is_named && i < json_array_size(list); i++) {
-        const json_t *shard = json_array_get(list, i);
-        const char *phase = ctl_text(shard, "phase");
-        const char *field = strcmp(phase, "live") != 0                        ? "phase"
-                            : strcmp(ctl_text(shard, "state"), "active") != 0 ? "state"
-                                                                              : "weight";
-        if (strcmp(phase, "vacant") != 0) {
-            json_object_set(shards, ctl_text(shard, "name"), json_object_get(shard, field));
-        } else if (json_object_get(shard, "former_name") != NULL) {
-            json_object_set_new(shards, ctl_text(shard, "former_name"),
-                                json_string("a deleted parent"));
+    if (is_named) {
+        json_t *shards = manifest_get_or_add(topic, "shards", json_object());
+        for (size_t i = 0; i < json_array_size(list); i++) {
+            add_shard(shards, json_array_get(list, i));
         }
+    } else {
+        json_object_set(topic, "partitions", json_object_get(page, "partition_count"));
     }
     json_decref(page);
     free(path);
@@ -188,7 +222,8 @@ static void fetch_group(struct fetch *fetch, json_t *item)
         return;
     }
     /* Only a stale read is served for a group that has moved back to Kafka. */
-    json_t *policy, *coordinator = json_object_get(item, "coordinator");
+    json_t *policy;
+    json_t *coordinator = json_object_get(item, "coordinator");
     char *path =
         client_path("/v1/groups/", name, coordinator == NULL ? "/policy" : "/policy?stale=true");
     fetch->status =
@@ -204,10 +239,37 @@ static void fetch_group(struct fetch *fetch, json_t *item)
     free(path);
 }
 
+static bool has_user_prefix(const char *text)
+{
+    return strncmp(text, "User:", strlen("User:")) == 0;
+}
+
+/* Whether a grant in a file can express [acl]. Kafka's tools can create ACLs for which there is
+ * none. [name] is that of the resource. */
+static bool has_grant(const struct acl *acl, const char *user, const char *name)
+{
+    if (acl_validate_filter(acl) != NULL) {
+        return false;
+    }
+    if (user[0] == '\0' || has_user_prefix(user)) {
+        return false;
+    }
+
+    /* A grant is for topics, groups or the cluster, and the cluster has no prefixes. In its names a
+     * '*' marks a prefix, or alone means all. */
+    bool has_star = strchr(name, '*') != NULL;
+    if (acl->pattern != ACL_LITERAL) {
+        return acl->resource <= ACL_GROUP && !has_star;
+    }
+    bool is_valid_name = !has_star || strcmp(name, "*") == 0;
+    return acl->resource <= ACL_CLUSTER && is_valid_name;
+}
+
 static void fetch_acl(struct fetch *fetch, json_t *item)
 {
-    const char *principal = ctl_text(item, "principal"), *name = ctl_text(item, "name");
-    const char *user = strncmp(principal, "User:", 5) == 0 ? principal + 5 : "";
+    const char *principal = ctl_text(item, "principal");
+    const char *name = ctl_text(item, "name");
+    const char *user = has_user_prefix(principal) ? principal + strlen("User:") : "";
     if (fetch->scope != NULL && json_object_get(fetch->scope->acls, user) == NULL) {
         return;
     }
@@ -219,11 +281,7 @@ static void fetch_acl(struct fetch *fetch, json_t *item)
         .name = span_from_cstr(name),
         .host = span_from_cstr(ctl_text(item, "host")),
     };
-    /* Kafka's tools can create ACLs for which there is no grant. */
-    bool is_literal = acl.pattern == ACL_LITERAL;
-    if (is_text(item) && acl_validate_filter(&acl) == NULL && user[0] != '\0' &&
-        strncmp(user, "User:", 5) != 0 && acl.resource <= (is_literal ? ACL_CLUSTER : ACL_GROUP) &&
-        (strchr(name, '*') == NULL || (is_literal && name[1] == '\0'))) {
+    if (is_text(item) && has_grant(&acl, user, name)) {
         manifest_add_acl(fetch->manifest, user, &acl, 0);
     } else {
         warn_skipped(item);
@@ -232,8 +290,10 @@ static void fetch_acl(struct fetch *fetch, json_t *item)
 
 static void fetch_quota(struct fetch *fetch, json_t *item)
 {
-    if (!is_text(item) || strcmp(ctl_text(item, "user"), MANIFEST_DEFAULT_ENTITY) == 0 ||
-        strcmp(ctl_text(item, "client_id"), MANIFEST_DEFAULT_ENTITY) == 0) {
+    /* In a file this name would mean the default entity. */
+    bool has_reserved_name = ctl_text_is(item, "user", MANIFEST_DEFAULT_ENTITY) ||
+                             ctl_text_is(item, "client_id", MANIFEST_DEFAULT_ENTITY);
+    if (!is_text(item) || has_reserved_name) {
         warn_skipped(item);
         return;
     }
@@ -243,19 +303,27 @@ static void fetch_quota(struct fetch *fetch, json_t *item)
         json_object_set(entity, key, json_object_get(item, key));
         json_object_del(item, key);
     }
-    json_object_update(manifest_add_quota(fetch->manifest, entity, 0), item);
+    /* What remains of the item are its quotas. */
+    json_t *values = manifest_add_quota(fetch->manifest, entity, 0);
+    json_object_update(values, item);
 }
 
 static void fetch_list(struct fetch *fetch,
                        const char *items,
                        void (*add)(struct fetch *, json_t *))
 {
+    if (fetch->status != CTL_OK) {
+        return;
+    }
     json_t *page = NULL;
     char *path = client_path("/v1/", items, "");
-    if (fetch->status == CTL_OK) {
-        fetch->status = add == fetch_acl ? client_request(fetch->client, "GET", path, NULL, &page)
-                                         : client_pages(fetch->client, path, items, &page);
+    bool has_pages = strcmp(items, "acls") != 0;
+    if (has_pages) {
+        fetch->status = client_pages(fetch->client, path, items, &page);
+    } else {
+        fetch->status = client_request(fetch->client, "GET", path, NULL, &page);
     }
+
     const json_t *list = json_object_get(page, items);
     for (size_t i = 0; fetch->status == CTL_OK && i < json_array_size(list); i++) {
         add(fetch, json_array_get(list, i));
@@ -283,7 +351,9 @@ enum ctl_status manifest_fetch(struct manifest *manifest,
     if (has_users) {
         fetch_list(&fetch, "acls", fetch_acl);
     }
-    if (scope == NULL || json_object_size(scope->quotas) > 0 || (has_users && ctl->prunes)) {
+    bool has_quotas = scope == NULL || json_object_size(scope->quotas) > 0;
+    bool prunes_quotas = has_users && ctl->prunes; /* those of the declared users */
+    if (has_quotas || prunes_quotas) {
         fetch_list(&fetch, "quotas", fetch_quota);
     }
     return fetch.status;

@@ -1,10 +1,12 @@
-/* Reads and validates a manifest file. */
+/* Reads and validates a manifest file. Only the first error is reported, and after it the document
+ * looks empty (document.h). So these functions need not return early. */
 #include "rpc/base/buf.h"
 #include "server/config/grant.h"
 #include "server/core/limits.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
 #include "server/ctl/commands/group_set.h"
+#include "server/ctl/commands/named_shards.h"
 #include "server/ctl/manifest/document.h"
 #include "server/ctl/manifest/manifest.h"
 
@@ -32,13 +34,18 @@ static json_t *read_shards(struct document *doc,
         } else if (i == LIMIT_PARTITIONS) {
             document_fail(doc, item, "a topic has at most %d shards", LIMIT_PARTITIONS);
         }
-        json_object_set_new(shards, name, json_integer(-1));
+        json_object_set_new(shards, name, json_integer(NAMED_SHARDS_NO_WEIGHT));
     }
-    for (int i = 0, count = document_mapping(doc, weights, NULL); i < count; i++) {
+    int count = document_mapping(doc, weights, NULL);
+    for (int i = 0; i < count; i++) {
         const yaml_node_t *key = document_key(doc, weights, i);
         int weight = document_integer(doc, document_value(doc, weights, i), 0, LIMIT_SHARD_WEIGHT);
-        if (json_integer_set(json_object_get(shards, document_text(doc, key)), weight) != 0) {
-            document_fail(doc, key, "'%s' is not in the topic's shards", document_text(doc, key));
+        const char *name = document_text(doc, key);
+        json_t *shard = json_object_get(shards, name);
+        if (shard == NULL) {
+            document_fail(doc, key, "'%s' is not in the topic's shards", name);
+        } else {
+            json_integer_set(shard, weight);
         }
     }
     return shards;
@@ -53,19 +60,21 @@ static void read_topic(struct manifest *manifest,
     const yaml_node_t *partitions = document_get(doc, node, "partitions");
     const yaml_node_t *shards = document_get(doc, node, "shards");
     json_t *topic = json_pack("{si}", "line", document_line(key));
-    if (!topic_name_is_legal(span_from_cstr(document_text(doc, key)))) {
+    const char *name = document_text(doc, key);
+    if (!topic_name_is_legal(span_from_cstr(name))) {
         document_fail(doc, key, "a topic name must be 1 to %d characters of a-z, A-Z, 0-9 and ._-",
                       LIMIT_TOPIC_NAME_BYTES);
     } else if (partitions != NULL && count == 1) {
-        json_object_set_new(topic, "partitions",
-                            json_integer(document_integer(doc, partitions, 1, LIMIT_PARTITIONS)));
+        int partitions_count = document_integer(doc, partitions, 1, LIMIT_PARTITIONS);
+        json_object_set_new(topic, "partitions", json_integer(partitions_count));
     } else if (partitions == NULL && shards != NULL) {
-        json_object_set_new(topic, "shards",
-                            read_shards(doc, shards, document_get(doc, node, "weights")));
+        const yaml_node_t *weights = document_get(doc, node, "weights");
+        json_t *weights_by_name = read_shards(doc, shards, weights);
+        json_object_set_new(topic, "shards", weights_by_name);
     } else {
         document_fail(doc, key, "a topic needs either partitions, or shards with optional weights");
     }
-    json_object_set_new(manifest->topics, document_text(doc, key), topic);
+    json_object_set_new(manifest->topics, name, topic);
 }
 
 static json_t *read_setting(struct document *doc,
@@ -76,17 +85,33 @@ static json_t *read_setting(struct document *doc,
     if (node->type == YAML_SEQUENCE_NODE && strcmp(option->key, "disabled_findings") == 0) {
         value = json_array();
         for (int i = 0; i < document_sequence(doc, node); i++) {
-            json_array_append_new(value,
-                                  json_string(document_text(doc, document_item(doc, node, i))));
+            const char *code = document_text(doc, document_item(doc, node, i));
+            json_array_append_new(value, json_string(code));
         }
     } else {
-        check(doc, node, group_set_parse(option, document_text(doc, node), &value));
+        const char *text = document_text(doc, node);
+        const char *error = group_set_parse(option, text, &value);
+        check(doc, node, error);
     }
+
+    /* An empty list is the default, and must compare equal to it. */
     if (json_is_array(value) && json_array_size(value) == 0) {
         json_decref(value);
         return json_null();
     }
     return value;
+}
+
+static void check_group_keys(struct document *doc, const yaml_node_t *node)
+{
+    struct buf keys = BUF_EMPTY;
+    for (const struct group_set_option *option = group_set_options; option->key != NULL; option++) {
+        buf_put_u8(&keys, ' ');
+        buf_append(&keys, option->key, strlen(option->key));
+    }
+    buf_put_u8(&keys, '\0');
+    document_mapping(doc, node, (const char *)keys.data);
+    buf_close(&keys);
 }
 
 static void read_group(struct manifest *manifest,
@@ -98,26 +123,25 @@ static void read_group(struct manifest *manifest,
     if (strlen(name) > LIMIT_GROUP_ID_BYTES) {
         document_fail(doc, key, "a group name has at most %d bytes", LIMIT_GROUP_ID_BYTES);
     }
-    struct buf keys = BUF_EMPTY;
     json_t *values = json_object();
     for (const struct group_set_option *option = group_set_options; option->key != NULL; option++) {
         const yaml_node_t *value = document_get(doc, node, option->key);
         if (value != NULL) {
-            json_object_set_new(values, option->field, read_setting(doc, option, value));
+            json_t *setting = read_setting(doc, option, value);
+            json_object_set_new(values, option->field, setting);
         }
-        buf_put_u8(&keys, ' ');
-        buf_append(&keys, option->key, strlen(option->key));
     }
-    buf_put_u8(&keys, '\0');
-    document_mapping(doc, node, (const char *)keys.data);
-    buf_close(&keys);
+    check_group_keys(doc, node);
     json_object_set_new(manifest->groups, name,
                         json_pack("{si so}", "line", document_line(key), "values", values));
 }
 
 static struct span read_optional(struct document *doc, const yaml_node_t *node)
 {
-    return node == NULL ? SPAN_NULL : span_from_cstr(document_text(doc, node));
+    if (node == NULL) {
+        return SPAN_NULL;
+    }
+    return span_from_cstr(document_text(doc, node));
 }
 
 static struct grant_list read_list(struct document *doc,
@@ -135,6 +159,16 @@ static struct grant_list read_list(struct document *doc,
     return list;
 }
 
+static bool read_boolean(struct document *doc, const yaml_node_t *node)
+{
+    const char *text = document_text(doc, node);
+    bool is_true = strcmp(text, "true") == 0;
+    if (!is_true && strcmp(text, "false") != 0) {
+        document_fail(doc, node, "expected true or false");
+    }
+    return is_true;
+}
+
 static void read_grant(struct manifest *manifest,
                        struct document *doc,
                        const char *user,
@@ -145,22 +179,19 @@ static void read_grant(struct manifest *manifest,
     arena_init(&arena, SIZE_MAX);
     document_mapping(doc, node, " role allow deny groups topics cluster host");
     const yaml_node_t *cluster = document_get(doc, node, "cluster");
-    struct grant_fields fields = {
-        .user = span_from_cstr(user),
-        .host = read_optional(doc, document_get(doc, node, "host")),
-        .role = read_optional(doc, document_get(doc, node, "role")),
-        .allow = read_list(doc, document_get(doc, node, "allow"), &arena),
-        .deny = read_list(doc, document_get(doc, node, "deny"), &arena),
-        .groups = read_list(doc, document_get(doc, node, "groups"), &arena),
-        .topics = read_list(doc, document_get(doc, node, "topics"), &arena),
-        .has_cluster = cluster != NULL,
-        .is_cluster = cluster != NULL && strcmp(document_text(doc, cluster), "true") == 0,
-    };
-    if (cluster != NULL && !fields.is_cluster &&
-        strcmp(document_text(doc, cluster), "false") != 0) {
-        document_fail(doc, cluster, "expected true or false");
+    struct grant_fields fields = {.user = span_from_cstr(user), .has_cluster = cluster != NULL};
+    fields.host = read_optional(doc, document_get(doc, node, "host"));
+    fields.role = read_optional(doc, document_get(doc, node, "role"));
+    fields.allow = read_list(doc, document_get(doc, node, "allow"), &arena);
+    fields.deny = read_list(doc, document_get(doc, node, "deny"), &arena);
+    fields.groups = read_list(doc, document_get(doc, node, "groups"), &arena);
+    fields.topics = read_list(doc, document_get(doc, node, "topics"), &arena);
+    if (cluster != NULL) {
+        fields.is_cluster = read_boolean(doc, cluster);
     }
-    check(doc, node, grant_expand(&fields, &arena, &grant));
+
+    const char *error = grant_expand(&fields, &arena, &grant);
+    check(doc, node, error);
     for (int32_t i = 0; i < grant.count; i++) {
         manifest_add_acl(manifest, user, &grant.acls[i], document_line(node));
     }
@@ -192,22 +223,27 @@ static json_t *read_entity(struct document *doc,
         const yaml_node_t *value = document_get(doc, node, manifest_entity_keys[type]);
         if (value != NULL) {
             const char *name = document_text(doc, value);
-            name = strcmp(name, MANIFEST_DEFAULT_ENTITY) == 0 ? NULL : name;
-            check(doc, value,
-                  quota_entity_add(entity, span_from_cstr(quota_entity_types[type]),
-                                   span_from_cstr(name), arena));
+            if (strcmp(name, MANIFEST_DEFAULT_ENTITY) == 0) {
+                name = NULL;
+            }
+            const char *error = quota_entity_add(entity, span_from_cstr(quota_entity_types[type]),
+                                                 span_from_cstr(name), arena);
+            check(doc, value, error);
         }
     }
     check(doc, node, quota_entity_validate(entity));
     json_t *json = json_object();
+    if (doc->has_failed) {
+        return json;
+    }
+
     int32_t count = 0;
-    const struct client_quota_part *parts =
-        doc->has_failed ? NULL : quota_entity_parts(entity, arena, &count);
+    const struct client_quota_part *parts = quota_entity_parts(entity, arena, &count);
     for (int32_t i = 0; i < count; i++) {
         struct span name = parts[i].entity_name;
-        json_object_set_new(
-            json, manifest_entity_keys[quota_entity_find_type(parts[i].entity_type)],
-            span_is_null(name) ? json_null() : json_pack("s%", name.data, name.len));
+        const char *key = manifest_entity_keys[quota_entity_find_type(parts[i].entity_type)];
+        json_t *value = span_is_null(name) ? json_null() : json_pack("s%", name.data, name.len);
+        json_object_set_new(json, key, value);
     }
     return json;
 }
@@ -220,8 +256,8 @@ static void read_quota(struct manifest *manifest, struct document *doc, const ya
     document_mapping(doc, node,
                      " user client_id ip request_percentage controller_mutation_rate "
                      "producer_byte_rate consumer_byte_rate connection_creation_rate");
-    json_t *values =
-        manifest_add_quota(manifest, read_entity(doc, node, &entity, &arena), document_line(node));
+    json_t *listed = read_entity(doc, node, &entity, &arena);
+    json_t *values = manifest_add_quota(manifest, listed, document_line(node));
     if (values == NULL) {
         document_fail(doc, node, "duplicate entity; declare all its quotas in one item");
     }
@@ -240,7 +276,10 @@ static void read_quota(struct manifest *manifest, struct document *doc, const ya
 static const yaml_node_t *section(struct document *doc, const yaml_node_t *root, const char *key)
 {
     const yaml_node_t *node = document_get(doc, root, key);
-    return node == NULL || document_is_null(node) ? NULL : node;
+    if (node == NULL || document_is_null(node)) {
+        return NULL;
+    }
+    return node;
 }
 
 bool manifest_read(struct manifest *manifest, const char *path)
@@ -257,7 +296,8 @@ bool manifest_read(struct manifest *manifest, const char *path)
     document_mapping(&doc, root, " topics groups acls quotas");
     for (size_t k = 0; k < sizeof mappings / sizeof mappings[0]; k++) {
         const yaml_node_t *node = section(&doc, root, mappings[k].key);
-        for (int i = 0, count = document_mapping(&doc, node, NULL); i < count; i++) {
+        int count = document_mapping(&doc, node, NULL);
+        for (int i = 0; i < count; i++) {
             mappings[k].read_entry(manifest, &doc, document_key(&doc, node, i),
                                    document_value(&doc, node, i));
         }
