@@ -44,6 +44,8 @@ bool admin_open(struct admin *admin,
 {
     const struct config *config = server->config;
     *admin = (struct admin){.server = server, .started_ms = clock_wall_ms(), .workers = workers};
+
+    /* The status line is logged with or without a port. */
     server->admin = (struct server_part){.report = report, .ctx = admin};
     if (!config->has_admin) {
         return true;
@@ -52,6 +54,7 @@ bool admin_open(struct admin *admin,
                    &config->admin, message, message_len)) {
         return false;
     }
+
     int64_t connections_max = server_admin_descriptors(config);
     if (connections_max < config->admin_connections_max) {
         log_event(LOG_LEVEL_INFO,
@@ -59,6 +62,7 @@ bool admin_open(struct admin *admin,
                   "uses most of the open file limit\"",
                   (long long)connections_max);
     }
+
     const struct port_options options = {
         .name = "admin",
         .listener = &config->listener[CONFIG_LISTENER_ADMIN],

@@ -10,11 +10,12 @@
 
 enum { STATE_FULL_PERCENT = 95, CERTIFICATE_LEFT_S = 3 * 86400, MIRROR_LAG_MS = 60000 };
 
+/* What a finding is about. */
 struct subject {
     struct buf *out;
-    const char *scope;
+    const char *scope; /* "cluster", "node" or "gateway" */
     const char *name;
-    const char *command;
+    const char *command; /* shows the details; may be NULL */
 };
 
 static void add(const struct subject *subject,
@@ -37,63 +38,88 @@ static void add(const struct subject *subject,
 bool cluster_findings_is_up(const struct driver *driver, uint64_t node_id)
 {
     struct raftlog_progress progress;
-    return raftlog_progress(driver->log, node_id, &progress) && !progress.is_down &&
-           (node_id == driver->node_id || driver_is_peer_active(driver, node_id));
+    if (!raftlog_progress(driver->log, node_id, &progress)) {
+        return false;
+    }
+    if (progress.is_down) {
+        return false;
+    }
+    return node_id == driver->node_id || driver_is_peer_active(driver, node_id);
+}
+
+struct node_counts {
+    int members;
+    int voters;     /* those that are up, and may vote */
+    bool has_space; /* one of the voters has enough free disk space */
+};
+
+/* Writes the findings about one member of the cluster, and counts it. */
+static void check_node(struct buf *out,
+                       const struct driver *driver,
+                       uint64_t node_id,
+                       struct node_counts *counts)
+{
+    char id[24];
+    snprintf(id, sizeof id, "%llu", (unsigned long long)node_id);
+    const struct subject node = {.out = out, .scope = "node", .name = id};
+    struct raftlog_progress progress = {0};
+    raftlog_progress(driver->log, node_id, &progress);
+
+    if (progress.is_disk_low) {
+        add(&node, "error", "disk_full",
+            "The node last reported too little free disk space (disk.free.min.bytes)",
+            "Never remove files from data.dir. Enlarge its disk, or remove other files.");
+    }
+    bool is_up = cluster_findings_is_up(driver, node_id);
+    if (is_up && progress.loses_large_packets) {
+        add(&node, "error", "large_packets_lost",
+            "Small packets pass between this node and the others, but full-size ones are lost",
+            "The likely cause is an MTU that is larger than the network's. Lower the MTU of "
+            "the node's interface, or repair the network.");
+    }
+
+    counts->members++;
+    if (!is_up) {
+        char text[128];
+        snprintf(text, sizeof text, "The node does not respond to node %llu",
+                 (unsigned long long)driver->node_id);
+        add(&node, "error", "node_down", text,
+            "Stop no other node. Start this one, restart it if it hangs, or repair its "
+            "network.");
+    } else if (!progress.may_vote) {
+        add(&node, "warning", "node_not_voting",
+            "The node's data directory is new, so it cannot vote until it has caught up",
+            "Stop no other node. If this lasts, start those that raftlog_waiting names in its "
+            "log.");
+    } else {
+        counts->voters++;
+        if (!progress.is_disk_low) {
+            counts->has_space = true;
+        }
+    }
 }
 
 static void check_nodes(const struct subject *cluster, const struct driver *driver)
 {
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
-    char id[24];
-    char text[128];
-    const struct subject node = {cluster->out, "node", id, NULL};
-    int members = 0;
-    int voters = 0;
-    bool has_space = false;
-    for (size_t i = 0, count = raftlog_nodes(driver->log, nodes); i < count; i++) {
-        if (!nodes[i].is_member) {
-            continue;
-        }
-        struct raftlog_progress progress = {0};
-        raftlog_progress(driver->log, nodes[i].id, &progress);
-        snprintf(id, sizeof id, "%llu", (unsigned long long)nodes[i].id);
-        members++;
-        if (progress.is_disk_low) {
-            add(&node, "error", "disk_full",
-                "The node last reported too little free disk space (disk.free.min.bytes)",
-                "Never remove files from data.dir. Enlarge its disk, or remove other files.");
-        }
-        bool is_up = cluster_findings_is_up(driver, nodes[i].id);
-        if (is_up && progress.loses_large_packets) {
-            add(&node, "error", "large_packets_lost",
-                "Small packets pass between this node and the others, but full-size ones are lost",
-                "The likely cause is an MTU that is larger than the network's. Lower the MTU of "
-                "the node's interface, or repair the network.");
-        }
-        if (!is_up) {
-            snprintf(text, sizeof text, "The node does not respond to node %llu",
-                     (unsigned long long)driver->node_id);
-            add(&node, "error", "node_down", text,
-                "Stop no other node. Start this one, restart it if it hangs, or repair its "
-                "network.");
-        } else if (!progress.may_vote) {
-            add(&node, "warning", "node_not_voting",
-                "The node's data directory is new, so it cannot vote until it has caught up",
-                "Stop no other node. If this lasts, start those that raftlog_waiting names in its "
-                "log.");
-        } else {
-            voters++;
-            has_space |= !progress.is_disk_low;
+    size_t nodes_count = raftlog_nodes(driver->log, nodes);
+    struct node_counts counts = {0};
+    for (size_t i = 0; i < nodes_count; i++) {
+        if (nodes[i].is_member) {
+            check_node(cluster->out, driver, nodes[i].id, &counts);
         }
     }
-    if (2 * voters <= members) {
+
+    bool has_majority = 2 * counts.voters > counts.members;
+    if (!has_majority) {
+        char text[128];
         snprintf(text, sizeof text,
                  "Node %llu has no quorum: it reaches %d of %d voters, itself included",
-                 (unsigned long long)driver->node_id, voters, members);
+                 (unsigned long long)driver->node_id, counts.voters, counts.members);
         add(cluster, "error", "no_leader", text,
             "Repair the nodes above. If most have lost their data, follow "
             "docs/operations/backup.md.");
-    } else if (!has_space) {
+    } else if (!counts.has_space) {
         add(cluster, "error", "no_leader",
             "No node can accept commits, because their disks are full",
             "Free disk space on the nodes above. The cluster then recovers by itself.");
@@ -108,8 +134,8 @@ static void check_certificates(struct buf *out, const struct server *server)
     for (size_t i = 0; i < CONFIG_LISTENER_SLOTS; i++) {
         const struct tls_listener *listener = &server->tls.listener[i];
         int64_t left_s = listener->info.chain_expires_s - clock_wall_ms() / 1000;
-        if (listener->context != NULL && listener->info.serial[0] != '\0' &&
-            left_s < CERTIFICATE_LEFT_S) {
+        bool has_certificate = listener->context != NULL && listener->info.serial[0] != '\0';
+        if (has_certificate && left_s < CERTIFICATE_LEFT_S) {
             snprintf(text, sizeof text, "The certificate of the listener %.64s %s",
                      listener->config->name,
                      left_s < 0 ? "has expired" : "expires within three days");
@@ -150,15 +176,16 @@ static void check_gateway(struct buf *out, const struct server *server)
     if (refresh->problem == METADATA_SYNC_NOT_YET) {
         add(&gateway, "unknown", "kafka_not_observed", "This leader has not heard from Kafka yet",
             "Check again in a few seconds.");
-    } else if (refresh->problem != METADATA_SYNC_OK) {
-        add(&gateway, "error",
-            refresh->problem == METADATA_SYNC_NO_RESPONSE ? "kafka_unreachable"
-                                                          : "kafka_refresh_failed",
-            "The leader cannot refresh Kafka's metadata", gateway_status_remedy(refresh));
+        return;
     }
     if (refresh->problem != METADATA_SYNC_OK) {
+        bool is_unreachable = refresh->problem == METADATA_SYNC_NO_RESPONSE;
+        const char *code = is_unreachable ? "kafka_unreachable" : "kafka_refresh_failed";
+        add(&gateway, "error", code, "The leader cannot refresh Kafka's metadata",
+            gateway_status_remedy(refresh));
         return; /* the rest would be symptoms */
     }
+
     gateway.command = "rosterctl gateway status";
     const struct broker_map *map = gateway_status_frontend(server)->broker_map;
     for (int32_t i = 0; map != NULL && i < map->brokers_count; i++) {
@@ -190,10 +217,12 @@ void cluster_findings_write(struct buf *out,
     const struct subject cluster = {out, "cluster", server->config->cluster_id, NULL};
     json_writer_set_array(out, "findings");
     check_nodes(&cluster, &server->driver);
-    if (state_size_total(state_totals(driver_state(&server->driver))) >
-        (uint64_t)server->config->state_bytes_max / 100 * STATE_FULL_PERCENT) {
+
+    uint64_t state_bytes = state_size_total(state_totals(driver_state(&server->driver)));
+    if (state_bytes > (uint64_t)server->config->state_bytes_max / 100 * STATE_FULL_PERCENT) {
         add(&cluster, "warning", "state_full",
-            "The state is at or near its limit, where new groups, topics and offsets are rejected",
+            "The state is at or near its limit, where new groups, topics and offsets are "
+            "rejected",
             "Delete obsolete groups and topics, or raise coordinator.max.state.bytes on all "
             "nodes.");
     }
@@ -203,6 +232,8 @@ void cluster_findings_write(struct buf *out,
             "Set them by NTP before you restart a node.");
     }
     check_certificates(out, server);
+
+    /* Only the leader refreshes Kafka's metadata, and mirrors offsets. */
     if (server->to_kafka != NULL && driver_is_leading(&server->driver)) {
         check_gateway(out, server);
         check_moves(out, server);

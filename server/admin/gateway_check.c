@@ -18,7 +18,12 @@
 /* Probed in place of a name that was not given. Only a wildcard ACL should match it. */
 #define UNUSED_NAME SPAN_LITERAL("unused.6f1c0b7e.roster-check")
 
-enum { TOPICS_MAX = 32, PERMISSIONS_MAX = 2 * TOPICS_MAX + 6, TXN_VERSION = 3 };
+enum {
+    TOPICS_MAX = 32,
+    /* Two for each topic, three for the group, two for its ledger, and the transactional id. */
+    PERMISSIONS_MAX = 2 * TOPICS_MAX + 6,
+    TXN_VERSION = 3, /* of TxnOffsetCommit */
+};
 
 struct permission {
     enum acl_operation operation;
@@ -28,6 +33,7 @@ struct permission {
     bool is_decided, is_allowed;
 };
 
+/* A broker that is checked. */
 struct target {
     struct check *check;
     struct endpoint at;
@@ -38,11 +44,15 @@ struct target {
 /* Lives in the arena of its exchange. */
 struct check {
     struct exchange *exchange;
-    struct target *targets, *prober;
+    struct target *targets;
+    struct target *prober; /* the first that was usable; NULL: none yet */
     size_t targets_count, targets_left;
     struct permission permissions[PERMISSIONS_MAX];
-    size_t permissions_count, probed;
+    size_t permissions_count;
+    size_t probed; /* they are probed one at a time, and this many are done */
     struct acl_probe probe;
+
+    /* The request that probes the transactional id. */
     struct txn_offset_commit_request_topic txn_topic;
     struct txn_offset_commit_request txn_body;
     struct request txn;
@@ -61,7 +71,15 @@ static void write_target(struct buf *out, const struct target *target)
     json_writer_end_object(out);
 }
 
-static void write_permission(struct buf *out, const struct permission *p)
+static const char *result_of(const struct permission *permission)
+{
+    if (!permission->is_decided) {
+        return "untested";
+    }
+    return permission->is_allowed ? "ok" : "failed";
+}
+
+static void write_permission(struct buf *out, const struct permission *permission)
 {
     static const char *const operations[] = {[ACL_READ] = "Read",
                                              [ACL_WRITE] = "Write",
@@ -70,18 +88,16 @@ static void write_permission(struct buf *out, const struct permission *p)
     static const char *const resources[] = {
         [ACL_TOPIC] = "topic", [ACL_GROUP] = "group", [ACL_TRANSACTIONAL_ID] = "transactional-id"};
     json_writer_begin_object(out);
-    json_writer_set_string(out, "operation", operations[p->operation]);
-    json_writer_set_string(out, "resource", resources[p->resource]);
-    json_writer_set_text(out, "name", p->name.len > 0 ? p->name : SPAN_LITERAL("*"));
-    json_writer_set_string(out, "purpose", p->purpose);
-    json_writer_set_string(out, "result",
-                           !p->is_decided  ? "untested"
-                           : p->is_allowed ? "ok"
-                                           : "failed");
+    json_writer_set_string(out, "operation", operations[permission->operation]);
+    json_writer_set_string(out, "resource", resources[permission->resource]);
+    json_writer_set_text(out, "name",
+                         permission->name.len > 0 ? permission->name : SPAN_LITERAL("*"));
+    json_writer_set_string(out, "purpose", permission->purpose);
+    json_writer_set_string(out, "result", result_of(permission));
     json_writer_end_object(out);
 }
 
-/* NULL: Kafka derives it from a token or a certificate. */
+/* The gateway's user in Kafka. NULL: Kafka derives it from a token or a certificate. */
 static const char *user_of(const struct config *config)
 {
     if (config->listener[CONFIG_LISTENER_KAFKA].has_sasl) {
@@ -113,7 +129,7 @@ static void respond(const struct check *check)
 
 /* ---- Ending ---- */
 
-/* With NULL, finds an unused one. */
+/* Finds the exchange's slot among the running checks. With NULL, finds an unused one. */
 static struct exchange **slot_of(struct admin *admin, const struct exchange *exchange)
 {
     for (size_t i = 0; i < ADMIN_GATEWAY_CHECKS; i++) {
@@ -124,6 +140,7 @@ static struct exchange **slot_of(struct admin *admin, const struct exchange *exc
     return NULL;
 }
 
+/* Also called before all targets have finished, if the client hangs up or the node stops. */
 static void end_check(struct exchange *exchange)
 {
     struct check *check = exchange->context;
@@ -137,7 +154,9 @@ static void end_check(struct exchange *exchange)
     } else {
         reject_shutting_down(exchange);
     }
-    *slot_of(exchange->port->options.owner, exchange) = NULL;
+
+    struct exchange **slot = slot_of(exchange->port->options.owner, exchange);
+    *slot = NULL;
     exchange->on_disconnect = NULL;
     exchange_resume(exchange);
 }
@@ -157,7 +176,8 @@ static void end_session(struct broker_session *session, enum upstream_error erro
     broker_session_free(session);
     target->session = NULL;
     target->error = error;
-    if (--target->check->targets_left == 0) {
+    target->check->targets_left--;
+    if (target->check->targets_left == 0) {
         end_check(target->check->exchange);
     }
 }
@@ -172,19 +192,21 @@ static struct span probed_name(struct span name)
 static void send_probe(struct check *check)
 {
     struct broker_session *session = check->prober->session;
-    const struct permission *p = &check->permissions[check->probed];
-    struct buf frame = BUF_EMPTY;
     if (check->probed == check->permissions_count) {
         end_session(session, UPSTREAM_ERROR_NONE);
         return;
     }
-    if (p->resource == ACL_TRANSACTIONAL_ID) {
+
+    const struct permission *permission = &check->permissions[check->probed];
+    struct buf frame = BUF_EMPTY;
+    if (permission->resource == ACL_TRANSACTIONAL_ID) {
         txn_authz_write(&check->txn, &frame);
     } else {
-        check->probe = (struct acl_probe){.kind = acl_probe_kind_of(p->operation, p->resource),
-                                          .correlation_id = ++session->last_id,
-                                          .count = 1,
-                                          .names = {probed_name(p->name)}};
+        check->probe = (struct acl_probe){
+            .kind = acl_probe_kind_of(permission->operation, permission->resource),
+            .correlation_id = ++session->last_id,
+            .count = 1,
+            .names = {probed_name(permission->name)}};
         acl_probe_write(&check->probe, &frame);
     }
     broker_session_send(session, &frame, session->conns->config->gateway_request_ms);
@@ -193,14 +215,15 @@ static void send_probe(struct check *check)
 static void on_responded(struct broker_session *session, struct buf *frame)
 {
     struct check *check = ((struct target *)session->ctx)->check;
-    struct permission *p = &check->permissions[check->probed++];
-    if (p->resource == ACL_TRANSACTIONAL_ID) {
+    struct permission *permission = &check->permissions[check->probed++];
+    if (permission->resource == ACL_TRANSACTIONAL_ID) {
         int16_t error = txn_authz_read(&check->txn, buf_span(frame));
-        p->is_allowed = error == KAFKA_NONE;
-        p->is_decided = p->is_allowed || error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        permission->is_allowed = error == KAFKA_NONE;
+        permission->is_decided =
+            permission->is_allowed || error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     } else {
-        p->is_decided = acl_probe_read(&check->probe, buf_span(frame));
-        p->is_allowed = (check->probe.allowed[0] & 1 << p->operation) != 0;
+        permission->is_decided = acl_probe_read(&check->probe, buf_span(frame));
+        permission->is_allowed = (check->probe.allowed[0] & (1 << permission->operation)) != 0;
     }
     send_probe(check);
 }
@@ -231,6 +254,7 @@ static void on_ready(struct broker_session *session)
     if (!has_versions(&session->versions)) {
         end_session(session, UPSTREAM_ERROR_VERSION);
     } else if (target->check->prober != NULL) {
+        /* All brokers share the ACLs, so one session probes them. */
         end_session(session, UPSTREAM_ERROR_NONE);
     } else {
         target->check->prober = target;
@@ -250,18 +274,31 @@ static void need(struct check *check,
         (struct permission){operation, resource, name, .purpose = purpose};
 }
 
+static void need_topic(struct check *check, struct span topic)
+{
+    need(check, ACL_DESCRIBE, ACL_TOPIC, topic, "read metadata");
+    need(check, ACL_READ, ACL_TOPIC, topic, "mirror offsets");
+    check->txn_topic.name = probed_name(topic);
+}
+
 /* Returns false if the query exceeds a limit. */
 static bool list_permissions(struct check *check, const struct query *query, struct arena *arena)
 {
-    struct span topics = query->topic, topic = SPAN_EMPTY, group = query->group;
-    for (int n = 0; endpoint_next_item(&topics, &topic) || n == 0; n++) {
-        if (n == TOPICS_MAX) {
+    struct span topics = query->topic;
+    struct span topic = SPAN_EMPTY;
+    int topics_count = 0;
+    while (endpoint_next_item(&topics, &topic)) {
+        if (topics_count == TOPICS_MAX) {
             return false;
         }
-        need(check, ACL_DESCRIBE, ACL_TOPIC, topic, "read metadata");
-        need(check, ACL_READ, ACL_TOPIC, topic, "mirror offsets");
-        check->txn_topic.name = probed_name(topic);
+        need_topic(check, topic);
+        topics_count++;
     }
+    if (topics_count == 0) {
+        need_topic(check, topic); /* it is empty, which stands for the wildcard */
+    }
+
+    struct span group = query->group;
     need(check, ACL_DESCRIBE, ACL_GROUP, group, "import offsets");
     need(check, ACL_READ, ACL_GROUP, group, "mirror offsets");
     need(check, ACL_DELETE, ACL_GROUP, group, "delete groups and offsets");
@@ -282,6 +319,8 @@ static bool list_permissions(struct check *check, const struct query *query, str
         check->txn =
             (struct request){.api_version = TXN_VERSION, .body = &check->txn_body, .arena = arena};
     }
+
+    /* Each name must fit into a Kafka string, and none is longer than the URL that it came from. */
     return check->exchange->target.len + LEDGER_PREFIX.len <= RPC_STRING_BYTES_MAX;
 }
 
@@ -308,8 +347,10 @@ static void add_targets(struct check *check, const struct server *server)
             add_target(check, &map->brokers[i].at);
         }
     }
-    bool has_brokers = check->targets_count > 0;
-    for (size_t i = 0; !has_brokers && i < config->servers_count; i++) {
+    if (check->targets_count > 0) {
+        return;
+    }
+    for (size_t i = 0; i < config->servers_count; i++) {
         add_target(check, &config->servers[i]);
     }
 }

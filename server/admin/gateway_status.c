@@ -18,13 +18,19 @@ const struct metadata_sync_status *gateway_status_refresh(const struct server *s
 {
     static const struct metadata_sync_status none = {.problem = METADATA_SYNC_NOT_YET,
                                                      .refreshed_ms = -1};
-    return server->to_kafka == NULL ? &none : metadata_sync_status(server->to_kafka->metadata_sync);
+    if (server->to_kafka == NULL) {
+        return &none;
+    }
+    return metadata_sync_status(server->to_kafka->metadata_sync);
 }
 
 const struct offset_sync_counters *gateway_status_sync_counters(const struct server *server)
 {
     static const struct offset_sync_counters none;
-    return server->to_kafka == NULL ? &none : offset_sync_counters(server->to_kafka->offset_sync);
+    if (server->to_kafka == NULL) {
+        return &none;
+    }
+    return offset_sync_counters(server->to_kafka->offset_sync);
 }
 
 const struct frontend *gateway_status_frontend(const struct server *server)
@@ -35,20 +41,21 @@ const struct frontend *gateway_status_frontend(const struct server *server)
 
 bool gateway_status_is_unserved(const struct server *server, const struct broker_map_broker *broker)
 {
-    bool any = false;
     for (size_t i = 0; i < server->config->listeners_count; i++) {
-        any =
-            any || (server->config->gateway.ports[i].count > 0 && !broker->endpoints[i].is_served);
+        bool has_gateway_ports = server->config->gateway.ports[i].count > 0;
+        if (has_gateway_ports && !broker->endpoints[i].is_served) {
+            return true;
+        }
     }
-    return any;
+    return false;
 }
 
 const char *gateway_status_remedy(const struct metadata_sync_status *status)
 {
-    bool has_error =
-        status->problem == METADATA_SYNC_NO_RESPONSE && status->error != UPSTREAM_ERROR_NONE;
-    return has_error ? upstream_error_remedy(status->error)
-                     : metadata_sync_problem_remedy(status->problem);
+    if (status->problem == METADATA_SYNC_NO_RESPONSE && status->error != UPSTREAM_ERROR_NONE) {
+        return upstream_error_remedy(status->error);
+    }
+    return metadata_sync_problem_remedy(status->problem);
 }
 
 /* ---- Brokers ---- */
@@ -168,6 +175,7 @@ static void write_groups(struct buf *out,
 void gateway_status_respond(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
+    /* Counting may yield, so it comes before any pointer into the state is taken. */
     struct stages stages = count_stages(exchange);
     const struct kafka_cluster *known = kafka_cluster_of(exchange_state(exchange));
     bool refreshes = server->to_kafka != NULL && driver_is_leading(&server->driver);
@@ -182,6 +190,8 @@ void gateway_status_respond(struct exchange *exchange, const void *response)
         json_writer_set_null(out, "refresh");
     }
     write_groups(out, "groups", server, stages);
+
+    /* The brokers may change during a yield, so each one is looked up by its id. */
     json_writer_set_array(out, "brokers");
     uint64_t id = exchange->query.after[0];
     const struct record_kafka_broker *broker = broker_from(exchange, id);

@@ -24,8 +24,10 @@ struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t gro
 static const struct topic *topic_of(const struct group_topics *topics, uint64_t id)
 {
     const struct topic *topic = state_topic_by_id(exchange_state(topics->exchange), id);
-    return topic != NULL && authz_may_describe(topics->exchange, ACL_TOPIC, topic->name) ? topic
-                                                                                         : NULL;
+    if (topic == NULL || !authz_may_describe(topics->exchange, ACL_TOPIC, topic->name)) {
+        return NULL;
+    }
+    return topic;
 }
 
 /* A group that was deleted during a yield looks like an empty one. */
@@ -41,34 +43,47 @@ static const struct group *group_of(const struct group_topics *topics)
 static int32_t find(const struct group_topics *topics, uint64_t id)
 {
     int32_t low = 0;
-    for (int32_t high = topics->count; low < high;) {
+    int32_t high = topics->count;
+    while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        bool is_later = id > topics->ids[middle];
-        low = is_later ? middle + 1 : low;
-        high = is_later ? high : middle;
+        if (topics->ids[middle] < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     return low;
 }
 
+/* Notes that the group uses the topic. */
 static void add(struct group_topics *topics, uint64_t id)
 {
-    if (id < topics->from || (topics->count == topics->cap && id > topics->ids[topics->cap - 1])) {
+    bool is_full = topics->count == topics->cap;
+    bool is_after_page = is_full && id > topics->ids[topics->cap - 1];
+    if (id < topics->from || is_after_page) {
         return;
     }
-    int32_t low = find(topics, id);
-    bool is_listed = low < topics->count && topics->ids[low] == id;
-    if (is_listed && topics->uses != NULL) {
-        topics->uses[low].is_used = true;
-    }
-    if (is_listed || topics->uses != NULL) {
+    int32_t at = find(topics, id);
+    bool is_listed = at < topics->count && topics->ids[at] == id;
+
+    /* The list of all topics is fixed. It lacks only those created during the scan. */
+    if (topics->uses != NULL) {
+        if (is_listed) {
+            topics->uses[at].is_used = true;
+        }
         return;
     }
-    if (topics->count < topics->cap) {
+
+    if (is_listed) {
+        return;
+    }
+    /* A full list loses its last topic, which then belongs to a later page. */
+    if (!is_full) {
         topics->count++;
     }
-    memmove(topics->ids + low + 1, topics->ids + low,
-            (size_t)(topics->count - 1 - low) * sizeof *topics->ids);
-    topics->ids[low] = id;
+    memmove(topics->ids + at + 1, topics->ids + at,
+            (size_t)(topics->count - 1 - at) * sizeof *topics->ids);
+    topics->ids[at] = id;
 }
 
 void group_topics_add_committed(struct group_topics *topics)
@@ -113,7 +128,8 @@ static void set_owner(struct group_topics *topics,
 {
     struct exchange *exchange = topics->exchange;
     int32_t at = find(topics, topic->id);
-    if (topics->uses == NULL || at == topics->count || topics->ids[at] != topic->id) {
+    bool is_listed = at < topics->count && topics->ids[at] == topic->id;
+    if (topics->uses == NULL || !is_listed) {
         return;
     }
     struct topic_use *use = &topics->uses[at];
@@ -122,8 +138,9 @@ static void set_owner(struct group_topics *topics,
         use->owners = arena_alloc_yielding(
             &exchange->arena, (size_t)use->owners_count * sizeof member, exchange->yield);
     }
-    for (struct reader r = reader_of(partitions); reader_left(&r) > 0;) {
-        uint32_t partition = reader_be32(&r);
+    struct reader reader = reader_of(partitions);
+    while (reader_left(&reader) > 0) {
+        uint32_t partition = reader_be32(&reader);
         if (partition < (uint32_t)use->owners_count) {
             use->owners[partition] = member;
         }
@@ -137,17 +154,21 @@ static void add_classic_assignment(struct group_topics *topics,
                                    uint64_t member)
 {
     struct exchange *exchange = topics->exchange;
+    /* The bytes are copied, because the member may be freed during a yield. */
     exchange->scratch.len = 0;
     buf_append(&exchange->scratch, assignment.data, assignment.len);
-    struct reader r = reader_of(buf_span(&exchange->scratch));
-    reader_be16(&r); /* the version */
-    for (uint32_t left = reader_be32(&r); left > 0 && !reader_is_failed(&r); left--) {
-        uint16_t len = reader_be16(&r);
-        const uint8_t *name = reader_take(&r, len);
-        size_t bytes = (size_t)reader_be32(&r) * sizeof(int32_t);
-        const uint8_t *partitions = reader_take(&r, bytes);
-        const struct topic *topic =
-            reader_is_failed(&r) ? NULL : state_topic(exchange_state(exchange), span_of(name, len));
+    struct reader reader = reader_of(buf_span(&exchange->scratch));
+    reader_be16(&reader); /* the version */
+    for (uint32_t left = reader_be32(&reader); left > 0 && !reader_is_failed(&reader); left--) {
+        uint16_t len = reader_be16(&reader);
+        const uint8_t *name = reader_take(&reader, len);
+        size_t bytes = (size_t)reader_be32(&reader) * sizeof(int32_t);
+        const uint8_t *partitions = reader_take(&reader, bytes);
+
+        const struct topic *topic = NULL;
+        if (!reader_is_failed(&reader)) {
+            topic = state_topic(exchange_state(exchange), span_of(name, len));
+        }
         if (topic != NULL) {
             add(topics, topic->id);
             set_owner(topics, topic, span_of(partitions, bytes), member);
@@ -167,7 +188,8 @@ static const struct member *previous_member(const struct group_topics *topics, i
     if (*at == 0 || !span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         return NULL;
     }
-    const struct member *member = group->members[--*at];
+    (*at)--;
+    const struct member *member = group->members[*at];
     yield->steps += member_bytes(member) / YIELD_STEP_BYTES;
     return member;
 }
@@ -216,9 +238,12 @@ struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t g
         .uses = arena_alloc_raw(&exchange->arena, cap * sizeof *topics.uses),
         .cap = (int32_t)cap,
     };
-    const struct topic *topic;
     uint64_t at = 0;
-    while (topics.count < topics.cap && (topic = state_next_topic(state, &at)) != NULL) {
+    while (topics.count < topics.cap) {
+        const struct topic *topic = state_next_topic(state, &at);
+        if (topic == NULL) {
+            break;
+        }
         topics.uses[topics.count] = (struct topic_use){0};
         topics.ids[topics.count++] = topic->id;
         yield_steps(exchange->yield, 1);
@@ -237,12 +262,15 @@ const struct member *group_topics_owner(const struct group_topics *topics,
     if (group->consumer != NULL) {
         return consumer_owner(group, topics->ids[index], partition);
     }
-    uint64_t id = partition < use->owners_count ? use->owners[partition] : 0;
-    return id == 0 ? NULL : group_member_by_id(group, id);
+    if (partition >= use->owners_count || use->owners[partition] == 0) {
+        return NULL;
+    }
+    return group_member_by_id(group, use->owners[partition]);
 }
 
 bool group_topics_next(const struct group_topics *topics, struct group_topics_cursor *cursor)
 {
+    /* The previous page may have ended in the middle of a topic. */
     int32_t first = (int32_t)(topics->exchange->query.after[1] & INT32_MAX);
     for (; cursor->index < topics->count; cursor->index++) {
         uint64_t id = topics->ids[cursor->index];
@@ -253,14 +281,22 @@ bool group_topics_next(const struct group_topics *topics, struct group_topics_cu
             cursor->partition = id == topics->from ? first : 0;
         }
         cursor->topic = id;
-        if (topic != NULL && !span_is_null(topics->exchange->query.shard)) {
+        if (topic == NULL) {
+            continue;
+        }
+
+        /* With a filter, skip to that shard. If it is missing or behind the cursor, skip the topic.
+         */
+        if (!span_is_null(topics->exchange->query.shard)) {
             int32_t only = shard_names_find(topic, topics->exchange->query.shard);
             cursor->partition = only >= cursor->partition ? only : topic->partitions_count;
         }
-        if (topic != NULL && cursor->partition < topic->partitions_count) {
+        if (cursor->partition < topic->partitions_count) {
             return true;
         }
     }
+
+    /* A full list may have left out later topics. */
     cursor->topic = topics->count == topics->cap ? cursor->topic + 1 : 0;
     cursor->partition = 0;
     return false;
@@ -268,8 +304,15 @@ bool group_topics_next(const struct group_topics *topics, struct group_topics_cu
 
 bool group_topics_include(struct exchange *exchange, uint64_t group, uint64_t topic)
 {
+    /* A page that starts at the topic and has room for one contains it if it is in use. */
     uint64_t found = 0;
-    struct group_topics topics = {exchange, group, .from = topic, .ids = &found, .cap = 1};
+    struct group_topics topics = {
+        .exchange = exchange,
+        .group = group,
+        .from = topic,
+        .ids = &found,
+        .cap = 1,
+    };
     int32_t at = INT32_MAX;
     for (const struct member *member; (member = previous_member(&topics, &at)) != NULL;) {
         const struct topic *wanted = topic_of(&topics, topic);

@@ -10,7 +10,7 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
-/* With NULL, finds an unused one. */
+/* Finds the exchange's listing. With NULL, finds an unused one. */
 static struct kafka_groups_listing *listing_of(struct admin *admin, const struct exchange *exchange)
 {
     for (size_t i = 0; i < ADMIN_GROUP_LISTINGS; i++) {

@@ -8,7 +8,7 @@
 #include "server/kafka/latest_offset.h"
 #include "server/server.h"
 
-/* With NULL, finds an unused one. */
+/* Finds the exchange's lookup. With NULL, finds an unused one. */
 static struct kafka_offsets_lookup *lookup_of(struct admin *admin, const struct exchange *exchange)
 {
     for (size_t i = 0; i < ADMIN_OFFSET_LOOKUPS; i++) {
@@ -21,6 +21,7 @@ static struct kafka_offsets_lookup *lookup_of(struct admin *admin, const struct 
 
 static void on_offsets(void *ctx)
 {
+    /* The slot is released first, because done() may end the exchange. */
     struct kafka_offsets_lookup *slot = ctx;
     struct kafka_offsets_lookup lookup = *slot;
     slot->exchange = NULL;

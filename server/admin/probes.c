@@ -65,10 +65,14 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     } else if (!driver_has_caught_up(driver)) {
         why_not = "this node has started and has not applied the whole log yet";
     }
-    const char *role =
-        driver_is_leading(driver) ? "this node is the leader" : "this node is a follower";
-    snprintf(text, PROBES_TEXT_BYTES, "%s", why_not != NULL ? why_not : role);
-    return why_not == NULL;
+    if (why_not != NULL) {
+        snprintf(text, PROBES_TEXT_BYTES, "%s", why_not);
+        return false;
+    }
+
+    const char *role = driver_is_leading(driver) ? "the leader" : "a follower";
+    snprintf(text, PROBES_TEXT_BYTES, "this node is %s", role);
+    return true;
 }
 
 static void respond(struct exchange *exchange, unsigned status, const char *state, const char *text)
@@ -92,5 +96,9 @@ void probes_readyz(struct exchange *exchange, const void *response)
     bool is_ready = probes_is_ready(exchange->server, text);
     (void)response;
     exchange->retry_later = !is_ready;
-    respond(exchange, is_ready ? 200 : 503, is_ready ? "ready" : "not ready", text);
+    if (is_ready) {
+        respond(exchange, 200, "ready", text);
+    } else {
+        respond(exchange, 503, "not ready", text);
+    }
 }

@@ -52,6 +52,9 @@ void family_groups_partitions(struct exposition *out,
                               enum exposition_unit unit);
 void family_groups_unowned(struct exposition *out, const struct group_scan *scan);
 void family_groups_health(struct exposition *out, const struct group_scan *scan);
-void family_groups_findings(struct exposition *out, const struct group_scan *scan, bool of_shards);
+enum family_findings { FAMILY_BY_GROUP, FAMILY_BY_SHARD };
+void family_groups_findings(struct exposition *out,
+                            const struct group_scan *scan,
+                            enum family_findings kind);
 
 #endif

@@ -32,6 +32,7 @@ void family_groups_epochs(struct exposition *out, const struct coordinator_count
 
 void family_groups_protocols(struct exposition *out, const struct group_scan *scan)
 {
+    /* The states of a protocol are adjacent, so its sum is written after the last of them. */
     uint64_t sum = 0;
     for (int i = 0; i < GROUP_STATES; i++) {
         const char *type = group_state_all[i].type;
@@ -59,6 +60,17 @@ void family_groups_states(struct exposition *out,
     }
 }
 
+/* Writes one series, and may yield. */
+static void put_series(struct exposition *out,
+                       const char *labels,
+                       int64_t value,
+                       enum exposition_unit unit)
+{
+    exposition_value(out, labels, value, unit);
+    yield_steps(out->yield, SERIES_STEPS + (int64_t)(strlen(labels) / YIELD_STEP_BYTES));
+}
+
+/* The same for the int64_t at the offset [field] of [row]. */
 static void put_field(struct exposition *out,
                       const char *labels,
                       const void *row,
@@ -67,8 +79,7 @@ static void put_field(struct exposition *out,
 {
     int64_t value;
     memcpy(&value, (const char *)row + field, sizeof value);
-    exposition_value(out, labels, value, unit);
-    yield_steps(out->yield, SERIES_STEPS + (int64_t)(strlen(labels) / YIELD_STEP_BYTES));
+    put_series(out, labels, value, unit);
 }
 
 void family_groups_each(struct exposition *out,
@@ -97,10 +108,13 @@ void family_groups_unowned(struct exposition *out, const struct group_scan *scan
                                                          "limit", "unassigned"};
     for (int32_t i = 0; i < scan->groups_count; i++) {
         const struct group_scan_group *group = &scan->groups[i];
-        for (int k = 0; group->stalled_ms >= 0 && k < UNOWNED_REASONS; k++) {
-            put_field(out,
-                      exposition_print(out->arena, "%s,reason=\"%s\"", group->labels, reasons[k]),
-                      &group->unowned[k], 0, EXPOSITION_WHOLE);
+        if (group->stalled_ms < 0) {
+            continue; /* the health monitor has no result for it */
+        }
+        for (int k = 0; k < UNOWNED_REASONS; k++) {
+            const char *labels =
+                exposition_print(out->arena, "%s,reason=\"%s\"", group->labels, reasons[k]);
+            put_series(out, labels, group->unowned[k], EXPOSITION_WHOLE);
         }
     }
 }
@@ -112,18 +126,20 @@ void family_groups_health(struct exposition *out, const struct group_scan *scan)
         if (group->verdict != NULL) {
             const char *labels =
                 exposition_print(out->arena, "%s,verdict=\"%s\"", group->labels, group->verdict);
-            put_field(out, labels, &(int64_t){1}, 0, EXPOSITION_WHOLE);
+            put_series(out, labels, 1, EXPOSITION_WHOLE);
         }
     }
 }
 
-void family_groups_findings(struct exposition *out, const struct group_scan *scan, bool of_shards)
+void family_groups_findings(struct exposition *out,
+                            const struct group_scan *scan,
+                            enum family_findings kind)
 {
     for (int32_t i = 0; i < scan->groups_count; i++) {
         const struct group_scan_series *series =
-            of_shards ? scan->groups[i].shard_findings : scan->groups[i].findings;
+            kind == FAMILY_BY_SHARD ? scan->groups[i].shard_findings : scan->groups[i].findings;
         for (; series != NULL; series = series->next) {
-            put_field(out, series->labels, &series->value, 0, EXPOSITION_WHOLE);
+            put_series(out, series->labels, series->value, EXPOSITION_WHOLE);
         }
     }
 }

@@ -5,6 +5,8 @@
 #include "server/admin/metrics/family.h"
 #include "server/gateway/proxy/proxy.h"
 
+enum { BROKER_STEPS = 4 };
+
 static uint64_t value_of(const struct server *server,
                          const struct broker_map_broker *broker,
                          enum family_broker what,
@@ -34,15 +36,18 @@ void family_kafka_brokers(struct exposition *out,
     int32_t last_id = -1;
     for (int32_t i = 0; broker_map != NULL && i < broker_map->brokers_count; i++) {
         const struct broker_map_broker *broker = &broker_map->brokers[i];
-        if (broker->id <= last_id || (!broker->is_listed && what != FAMILY_BROKER_COUNTER)) {
+        /* A broker that Kafka no longer lists keeps its counters, but has no status. */
+        bool is_shown = broker->is_listed || what == FAMILY_BROKER_COUNTER;
+        if (broker->id <= last_id || !is_shown) {
             continue;
         }
+
         last_id = broker->id;
-        exposition_whole(out, exposition_print(out->arena, "broker=\"%d\"", broker->id),
-                         value_of(server, broker, what, field));
-        if (yield_steps(out->yield, 4)) {
+        const char *labels = exposition_print(out->arena, "broker=\"%d\"", broker->id);
+        exposition_whole(out, labels, value_of(server, broker, what, field));
+        if (yield_steps(out->yield, BROKER_STEPS)) {
             broker_map = gateway_status_frontend(server)->broker_map;
-            i = -1;
+            i = -1; /* start over, and skip those up to [last_id] */
         }
     }
 }

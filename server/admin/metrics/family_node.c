@@ -100,6 +100,12 @@ void family_node_limits(struct exposition *out,
     struct raftlog_stats log;
     raftlog_stats(server->driver.log, &log);
     bool has_offset_caps = config->offsets_per_user_max > 0 || config->offsets_per_ip_max > 0;
+    int64_t peak_offsets = has_offset_caps ? scan->peak_offsets : -1;
+    int64_t workers_max = config->workers_connections_max;
+    if (config->has_workers) {
+        workers_max = (int64_t)admin->workers->options.connections_max;
+    }
+
     const struct {
         const char *key;
         int64_t max;
@@ -112,8 +118,7 @@ void family_node_limits(struct exposition *out,
          scan->peak_partitions},
         {"coordinator.max.state.bytes", config->state_bytes_max, state_size_total(totals),
          scan->peak_bytes},
-        {"coordinator.max.offsets", config->offsets_max, totals->offsets,
-         has_offset_caps ? scan->peak_offsets : -1},
+        {"coordinator.max.offsets", config->offsets_max, totals->offsets, peak_offsets},
         {"max.connections", config->connections_max, server->conns.count, -1},
         {"max.connections.unauthenticated", config->unauth_max, server->conns.unauth.count, -1},
         {"queued.max.bytes", config->queued_bytes_max, server->conns.budget.used, -1},
@@ -121,21 +126,22 @@ void family_node_limits(struct exposition *out,
         {"admin.max.connections", (int64_t)admin->port.options.connections_max,
          admin->port.conns_count, -1},
         {"admin.max.requests", config->admin_requests_max, admin->port.served_count, -1},
-        {"workers.max.connections",
-         config->has_workers ? (int64_t)admin->workers->options.connections_max
-                             : config->workers_connections_max,
-         admin->workers->conns_count, -1},
+        {"workers.max.connections", workers_max, admin->workers->conns_count, -1},
         {"workers.queued.max.bytes", config->workers_queued_bytes_max, admin->workers->queued_bytes,
          -1},
     };
-    bool has_quotas = config->percent_per_ip_max < 100 || config->percent_per_user_max < 100 ||
-                      config->groups_per_user_max > 0 || has_offset_caps;
+
+    bool has_shares = config->percent_per_ip_max < 100 || config->percent_per_user_max < 100;
+    bool has_caps = config->groups_per_user_max > 0 || has_offset_caps;
+    bool has_quotas = has_shares || has_caps;
+    bool has_peaks = has_quotas && scan->is_leader; /* only the leader scans the groups */
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         const char *labels = exposition_print(out->arena, "limit=\"%s\"", limits[i].key);
-        if (column != FAMILY_QUOTA) {
-            exposition_whole(out, labels,
-                             column == FAMILY_MAX ? (uint64_t)limits[i].max : limits[i].used);
-        } else if (scan->is_leader && limits[i].peak >= 0 && has_quotas) {
+        if (column == FAMILY_MAX) {
+            exposition_whole(out, labels, (uint64_t)limits[i].max);
+        } else if (column == FAMILY_USED) {
+            exposition_whole(out, labels, limits[i].used);
+        } else if (has_peaks && limits[i].peak >= 0) {
             exposition_value(out, labels, limits[i].peak, EXPOSITION_MICRO);
         }
     }

@@ -15,6 +15,7 @@
 enum {
     SMALL_LAG = 1000, /* a lag below this does not raise a group's rank */
     ID_BITS = 56,     /* of a key; the bits above have the rank */
+    GROUP_STEPS = 2,  /* to rank a group, apart from its offsets */
     SERIES_STEPS = 8  /* to make the labels of a series */
 };
 
@@ -37,23 +38,29 @@ struct scanner {
 
 static int64_t clamped(wide_lag sum)
 {
-    return sum > INT64_MAX ? INT64_MAX : (int64_t)(sum < 0 ? 0 : sum);
+    if (sum < 0) {
+        return 0;
+    }
+    return sum > INT64_MAX ? INT64_MAX : (int64_t)sum;
 }
 
+/* [*peak] is in millionths. A [quota] of 0 is unlimited. */
 static void update_peak(int64_t *peak, int64_t used, int64_t quota)
 {
-    *peak = max(*peak, quota == 0 ? 0 : used * 1000000 / quota);
+    if (quota != 0) {
+        *peak = max(*peak, used * 1000000 / quota);
+    }
 }
 
-static void update_quota_peaks(struct scanner *s, uint64_t creator)
+static void update_quota_peaks(struct scanner *scanner, uint64_t creator)
 {
-    if (creator == s->creator) {
+    if (creator == scanner->creator) {
         return;
     }
-    struct group_scan *scan = s->scan;
-    struct usage usage = state_usage(s->state, creator);
-    s->creator = creator;
-    struct usage quota = coordinator_quota_of(s->limits, creator);
+    struct group_scan *scan = scanner->scan;
+    struct usage usage = state_usage(scanner->state, creator);
+    scanner->creator = creator;
+    struct usage quota = coordinator_quota_of(scanner->limits, creator);
     update_peak(&scan->peak_groups, usage.groups, quota.groups);
     update_peak(&scan->peak_topics, usage.topics, quota.topics);
     update_peak(&scan->peak_partitions, usage.partitions, quota.partitions);
@@ -65,86 +72,154 @@ static void update_quota_peaks(struct scanner *s, uint64_t creator)
 
 static void add_lag(struct group_scan_group *sum, const struct lag *lag)
 {
-    if (lag->offsets >= 0) {
-        sum->lag = clamped((wide_lag)max(sum->lag, 0) + lag->offsets);
-    }
+    sum->lag = lag_sum(sum->lag, lag->offsets);
     sum->time_lag_ms = max(sum->time_lag_ms, lag->time_ms);
-    if (lag->commit_age_ms >= 0 &&
-        (sum->commit_age_ms < 0 || lag->commit_age_ms < sum->commit_age_ms)) {
+
+    /* The group's commit age is that of its latest commit. */
+    if (lag->commit_age_ms < 0) {
+        return;
+    }
+    if (sum->commit_age_ms < 0 || lag->commit_age_ms < sum->commit_age_ms) {
         sum->commit_age_ms = lag->commit_age_ms;
     }
 }
 
-static const char *shard_labels(struct scanner *s, const char *group, struct shard_id id)
+static const char *shard_labels(struct scanner *scanner, const char *group, struct shard_id id)
 {
     struct shard_digits digits;
     struct span name = shard_names_of(id.topic, id.partition, &digits);
-    s->yield->steps += SERIES_STEPS;
-    return exposition_print(s->arena, "%s,topic=\"%.*s\",partition=\"%d\",shard=\"%.*s\"", group,
-                            (int)id.topic->name.len, (const char *)id.topic->name.data,
+    scanner->yield->steps += SERIES_STEPS;
+    return exposition_print(scanner->arena, "%s,topic=\"%.*s\",partition=\"%d\",shard=\"%.*s\"",
+                            group, (int)id.topic->name.len, (const char *)id.topic->name.data,
                             id.partition, (int)name.len,
                             name.len == 0 ? "" : (const char *)name.data);
 }
 
-static void add_series(struct scanner *s,
+static void add_series(struct scanner *scanner,
                        const struct group_scan_series **list,
                        const char *labels,
                        const struct finding *finding,
                        int64_t value)
 {
     const struct finding_kind *kind = &finding_kinds[finding->code];
-    struct group_scan_series *series = arena_alloc(s->arena, sizeof *series);
-    *series =
-        (struct group_scan_series){exposition_print(s->arena, "%s,code=\"%s\",level=\"%s\"", labels,
-                                                    kind->code, finding_severities[kind->severity]),
-                                   value, *list};
+    struct group_scan_series *series = arena_alloc(scanner->arena, sizeof *series);
+    series->labels = exposition_print(scanner->arena, "%s,code=\"%s\",level=\"%s\"", labels,
+                                      kind->code, finding_severities[kind->severity]);
+    series->value = value;
+    series->next = *list;
     *list = series;
-    s->yield->steps += SERIES_STEPS;
+    scanner->yield->steps += SERIES_STEPS;
 }
 
-static void add_health(struct scanner *s, struct group_scan_group *sum, const struct group *group)
+/* Adds a series for the finding, and one for each of its example shards while the limit allows. */
+static void add_finding(struct scanner *scanner,
+                        struct group_scan_group *sum,
+                        const struct finding *finding)
 {
-    const struct group_health *health = health_of_group(health_of(s->exchange), group);
-    if (health == NULL) {
-        sum->stalled_ms = sum->load_milli = -1;
-        return;
-    }
-    sum->verdict = health_verdict(health);
-    sum->severity = health->severity;
-    sum->stalled_ms = health->stalled_ms;
-    sum->load_milli = health->load < 1e15 ? (int64_t)(health->load * 1000 + 0.5) : INT64_MAX;
-    if (health->stalled_ms < 0) {
-        sum->load_milli = -1;
-    }
-    for (int i = 0; i < UNOWNED_REASONS; i++) {
-        sum->unowned[i] = health->unowned[i];
-    }
-    for (int32_t i = 0; sum->labels != NULL && i < health->findings_count; i++) {
-        const struct finding *finding = &health->findings[i];
-        add_series(s, &sum->findings, sum->labels, finding, finding->count);
-        for (int32_t k = 0; k < finding->shards_count; k++) {
-            struct shard_id id = health_report_shard(s->exchange, finding->shards[k]);
-            if (id.topic != NULL && s->shard_findings_count++ < s->partitions_max) {
-                add_series(s, &sum->shard_findings, shard_labels(s, sum->labels, id), finding, 1);
-            }
+    add_series(scanner, &sum->findings, sum->labels, finding, finding->count);
+    for (int32_t i = 0; i < finding->shards_count; i++) {
+        struct shard_id id = health_report_shard(scanner->exchange, finding->shards[i]);
+        if (id.topic != NULL && scanner->shard_findings_count < scanner->partitions_max) {
+            const char *labels = shard_labels(scanner, sum->labels, id);
+            add_series(scanner, &sum->shard_findings, labels, finding, 1);
+            scanner->shard_findings_count++;
         }
     }
 }
 
-static void keep_partition(struct scanner *s,
+/* The group's load, rounded to thousandths; -1: it has not been checked yet. */
+static int64_t load_milli_of(const struct group_health *health)
+{
+    if (health->stalled_ms < 0) {
+        return -1;
+    }
+    bool fits = health->load < 1e15;
+    if (!fits) {
+        return INT64_MAX;
+    }
+    return (int64_t)(health->load * 1000 + 0.5);
+}
+
+static void add_health(struct scanner *scanner,
+                       struct group_scan_group *sum,
+                       const struct group *group)
+{
+    const struct group_health *health = health_of_group(health_of(scanner->exchange), group);
+    if (health == NULL) {
+        sum->stalled_ms = -1;
+        sum->load_milli = -1;
+        return;
+    }
+
+    sum->verdict = health_verdict(health);
+    sum->severity = health->severity;
+    sum->stalled_ms = health->stalled_ms;
+    sum->load_milli = load_milli_of(health);
+    for (int i = 0; i < UNOWNED_REASONS; i++) {
+        sum->unowned[i] = health->unowned[i];
+    }
+
+    if (sum->labels == NULL) {
+        return; /* the group is only being ranked */
+    }
+    for (int32_t i = 0; i < health->findings_count; i++) {
+        add_finding(scanner, sum, &health->findings[i]);
+    }
+}
+
+static void keep_partition(struct scanner *scanner,
                            const char *group,
                            const struct topic *topic,
                            int32_t partition,
                            struct lag lag)
 {
-    const char *labels = shard_labels(s, group, (struct shard_id){topic, partition});
-    s->scan->partitions[s->scan->partitions_count++] = (struct group_scan_partition){labels, lag};
+    const char *labels = shard_labels(scanner, group, (struct shard_id){topic, partition});
+    scanner->scan->partitions[scanner->scan->partitions_count++] =
+        (struct group_scan_partition){labels, lag};
 }
 
-/* [labels]: those of a group that is shown, or NULL. If offsets are deleted during a yield, others
- * may be missed. Reading from the last row to the first would find some twice, and Prometheus
- * rejects that. */
-static struct group_scan_group sum_up(struct scanner *s,
+/* Adds up the lags of the group's offsets. If some are deleted during a yield, others may be
+ * missed. Reading from the last row to the first would find some twice, and Prometheus rejects
+ * that. */
+static void add_offsets(struct scanner *scanner,
+                        struct group_scan_group *sum,
+                        const struct group_slot *slot)
+{
+    /* A group gets series for its partitions only if all of them fit. It may gain offsets during a
+     * yield, so no more than [count] are read. */
+    uint32_t count = slot->committed->offsets.count;
+    uint32_t room = (uint32_t)(scanner->partitions_max - scanner->scan->partitions_count);
+    bool shows_partitions = sum->labels != NULL && count <= room;
+
+    uint64_t id = slot->committed->id;
+    const struct topic *topic = NULL;
+    uint32_t at = 0;
+    for (uint32_t i = 0; i < count && slot != NULL; i++) {
+        const struct offset_row *row = offsets_next(&slot->committed->offsets, &at);
+        if (row == NULL) {
+            break;
+        }
+        if (topic == NULL || topic->id != row->topic) {
+            topic = state_topic_by_id(scanner->state, row->topic);
+        }
+        if (topic != NULL) {
+            struct lag lag = lag_of(health_of(scanner->exchange), slot, topic, row->partition, row,
+                                    scanner->wall_ms);
+            add_lag(sum, &lag);
+            if (shows_partitions && authz_may_describe(scanner->exchange, ACL_TOPIC, topic->name)) {
+                keep_partition(scanner, sum->labels, topic, row->partition, lag);
+            }
+        }
+
+        if (yield_step(scanner->yield, offset_row_metadata(row).len)) {
+            slot = state_group_by_id(scanner->state, id);
+            topic = NULL;
+        }
+    }
+}
+
+/* [labels]: those of a group that is shown, or NULL if it is only being ranked. May yield. */
+static struct group_scan_group sum_up(struct scanner *scanner,
                                       const struct group_slot *slot,
                                       const char *labels)
 {
@@ -159,31 +234,8 @@ static struct group_scan_group sum_up(struct scanner *s,
         .commit_age_ms = -1,
         .failing_shards = group_view_failing_shards(slot),
     };
-    add_health(s, &sum, group);
-    uint64_t id = group->id;
-    uint32_t count = group->offsets.count;
-    bool keeps =
-        labels != NULL && count <= (uint32_t)(s->partitions_max - s->scan->partitions_count);
-    const struct topic *topic = NULL;
-    const struct offset_row *row;
-    for (uint32_t at = 0; slot != NULL && count-- > 0 &&
-                          (row = offsets_next(&slot->committed->offsets, &at)) != NULL;) {
-        if (topic == NULL || topic->id != row->topic) {
-            topic = state_topic_by_id(s->state, row->topic);
-        }
-        if (topic != NULL) {
-            struct lag lag =
-                lag_of(health_of(s->exchange), slot, topic, row->partition, row, s->wall_ms);
-            add_lag(&sum, &lag);
-            if (keeps && authz_may_describe(s->exchange, ACL_TOPIC, topic->name)) {
-                keep_partition(s, labels, topic, row->partition, lag);
-            }
-        }
-        if (yield_step(s->yield, offset_row_metadata(row).len)) {
-            slot = state_group_by_id(s->state, id);
-            topic = NULL;
-        }
-    }
+    add_health(scanner, &sum, group);
+    add_offsets(scanner, &sum, slot);
     return sum;
 }
 
@@ -191,77 +243,92 @@ static struct group_scan_group sum_up(struct scanner *s,
  * with members. The result is below 256. */
 static uint64_t rank_of(const struct group_scan_group *group)
 {
-    uint64_t urgency = group->is_rebalancing && group->severity < SEVERITY_WARNING
-                           ? SEVERITY_WARNING
-                           : group->severity;
+    uint64_t urgency = group->severity;
+    if (group->is_rebalancing && urgency < SEVERITY_WARNING) {
+        urgency = SEVERITY_WARNING;
+    }
     uint64_t digits = 0;
     for (int64_t lag = group->lag; lag >= SMALL_LAG; lag /= 10) {
         digits++;
     }
-    return urgency << 6 | digits << 1 | (group->members > 0);
+    uint64_t has_members = group->members > 0 ? 1 : 0;
+    return (urgency << 6) | (digits << 1) | has_members; /* of two, five and one bits */
 }
 
 /* ---- All groups ---- */
 
 /* Counts everything as omitted, and sorts the keys of the chosen groups. Returns their number. */
-static int32_t choose(struct scanner *s, struct top_k *chosen)
+static int32_t choose(struct scanner *scanner, struct top_k *chosen)
 {
     uint64_t at = 0;
-    for (const struct group_slot *slot; (slot = state_next_group(s->state, &at)) != NULL;) {
+    for (const struct group_slot *slot; (slot = state_next_group(scanner->state, &at)) != NULL;) {
         uint64_t id = slot->committed->id;
-        s->scan->by_state[group_state_of(slot)]++;
-        s->scan->omitted_groups++;
-        s->scan->omitted_partitions += slot->committed->offsets.count;
-        update_quota_peaks(s, slot->committed->creator);
-        bool is_shown = authz_may_describe(s->exchange, ACL_GROUP, slot->committed->name);
-        struct group_scan_group sum = sum_up(s, slot, NULL);
-        s->omitted_lag += max(sum.lag, 0);
+        scanner->scan->by_state[group_state_of(slot)]++;
+        scanner->scan->omitted_groups++;
+        scanner->scan->omitted_partitions += slot->committed->offsets.count;
+        update_quota_peaks(scanner, slot->committed->creator);
+        bool is_shown = authz_may_describe(scanner->exchange, ACL_GROUP, slot->committed->name);
+        struct group_scan_group sum = sum_up(scanner, slot, NULL);
+        scanner->omitted_lag += max(sum.lag, 0);
         if (is_shown) {
-            top_k_offer(chosen, ~rank_of(&sum) << ID_BITS | id);
+            /* The smallest keys are chosen: the highest ranks, and within a rank the oldest groups.
+             */
+            uint64_t key = (~rank_of(&sum) << ID_BITS) | id;
+            top_k_offer(chosen, key);
         }
-        yield_steps(s->yield, 2);
+        yield_steps(scanner->yield, GROUP_STEPS);
     }
     int32_t count = chosen->count;
-    for (; chosen->count > 0; yield_steps(s->yield, 1)) {
+    while (chosen->count > 0) {
         top_k_pop(chosen);
+        yield_steps(scanner->yield, 1);
     }
     return count;
 }
 
-static void keep_group(struct scanner *s, const struct group_slot *slot)
+static void keep_group(struct scanner *scanner, const struct group_slot *slot)
 {
-    const char *name = exposition_escape(s->arena, slot->committed->name);
-    struct group_scan_group sum = sum_up(s, slot, exposition_print(s->arena, "group=\"%s\"", name));
-    s->scan->groups[s->scan->groups_count++] = sum;
-    s->omitted_lag -= max(sum.lag, 0);
+    const char *name = exposition_escape(scanner->arena, slot->committed->name);
+    const char *labels = exposition_print(scanner->arena, "group=\"%s\"", name);
+    struct group_scan_group sum = sum_up(scanner, slot, labels);
+    scanner->scan->groups[scanner->scan->groups_count++] = sum;
+    scanner->omitted_lag -= max(sum.lag, 0);
 }
 
-static void scan_groups(struct scanner *s, int32_t limit)
+/* The first pass ranks all groups. The second builds the series of the best [limit], so that the
+ * memory does not depend on the number of groups. */
+static void scan_groups(struct scanner *scanner, int32_t limit)
 {
-    struct group_scan *scan = s->scan;
-    struct top_k chosen = {arena_alloc_raw(s->arena, (size_t)limit * sizeof(uint64_t)), limit, 0};
-    int32_t count = choose(s, &chosen);
-    scan->groups = arena_alloc_raw(s->arena, (size_t)count * sizeof *scan->groups);
+    struct group_scan *scan = scanner->scan;
+    struct top_k chosen = {
+        .numbers = arena_alloc_raw(scanner->arena, (size_t)limit * sizeof(uint64_t)),
+        .cap = limit,
+    };
+    int32_t count = choose(scanner, &chosen);
+    scan->groups = arena_alloc_raw(scanner->arena, (size_t)count * sizeof *scan->groups);
     scan->partitions =
-        arena_alloc_raw(s->arena, (size_t)s->partitions_max * sizeof *scan->partitions);
-    for (int32_t i = 0; i < count; i++, yield_steps(s->yield, SERIES_STEPS)) {
+        arena_alloc_raw(scanner->arena, (size_t)scanner->partitions_max * sizeof *scan->partitions);
+    for (int32_t i = 0; i < count; i++) {
         uint64_t id = chosen.numbers[i] & ((UINT64_C(1) << ID_BITS) - 1);
-        const struct group_slot *slot = state_group_by_id(s->state, id);
+        const struct group_slot *slot = state_group_by_id(scanner->state, id);
         if (slot != NULL) {
-            keep_group(s, slot);
+            keep_group(scanner, slot);
         }
+        yield_steps(scanner->yield, SERIES_STEPS);
     }
+
+    /* Lags and offsets may have changed between the passes, so the differences can be off. */
     scan->omitted_groups -= count;
-    scan->omitted_lag = scan->omitted_groups == 0 ? 0 : clamped(s->omitted_lag);
+    scan->omitted_lag = scan->omitted_groups == 0 ? 0 : clamped(scanner->omitted_lag);
     scan->omitted_partitions = max(scan->omitted_partitions - scan->partitions_count, 0);
 }
 
 const struct group_scan *group_scan_run(struct exchange *exchange)
 {
     const struct config *config = exchange->server->config;
-    struct scanner s = {
+    struct scanner scanner = {
         .exchange = exchange,
-        .scan = arena_alloc(&exchange->arena, sizeof *s.scan),
+        .scan = arena_alloc(&exchange->arena, sizeof *scanner.scan),
         .limits = driver_limits(&exchange->server->driver),
         .state = exchange_state(exchange),
         .arena = &exchange->arena,
@@ -269,14 +336,14 @@ const struct group_scan *group_scan_run(struct exchange *exchange)
         .wall_ms = clock_wall_ms(),
         .partitions_max = (int32_t)config->metrics_partitions_max,
     };
-    s.scan->is_leader = driver_is_leading(&exchange->server->driver);
-    if (s.scan->is_leader) {
+    scanner.scan->is_leader = driver_is_leading(&exchange->server->driver);
+    if (scanner.scan->is_leader) {
         uint64_t at = 0;
-        for (const struct topic *topic; (topic = state_next_topic(s.state, &at)) != NULL;) {
-            update_quota_peaks(&s, topic->creator);
-            yield_steps(s.yield, 1);
+        for (const struct topic *topic; (topic = state_next_topic(scanner.state, &at)) != NULL;) {
+            update_quota_peaks(&scanner, topic->creator);
+            yield_steps(scanner.yield, 1);
         }
-        scan_groups(&s, (int32_t)config->metrics_groups_max);
+        scan_groups(&scanner, (int32_t)config->metrics_groups_max);
     }
-    return s.scan;
+    return scanner.scan;
 }

@@ -23,7 +23,7 @@
 #define EACH_BROKER(field) \
     family_kafka_brokers(out, server, FAMILY_BROKER_COUNTER, offsetof(struct proxy_counters, field))
 #define ON_GATEWAY(value) (server->to_kafka == NULL ? -1 : (int64_t)(value))
-#define ON_LEADING_GATEWAY(value) (driver_is_leading(&server->driver) ? ON_GATEWAY(value) : -1)
+#define ON_LEADING_GATEWAY(value) (is_leading_gateway(server) ? (int64_t)(value) : -1)
 #define EACH_GROUP(field, unit) \
     family_groups_each(out, scan, offsetof(struct group_scan_group, field), unit)
 #define EACH_PARTITION(field, unit) \
@@ -43,23 +43,31 @@
 #define EACH_COUNTER(prefix, status_prefix, name, value, help) \
     put_counter(out, prefix, name, value, help);
 
+static bool is_leading_gateway(const struct server *server)
+{
+    return driver_is_leading(&server->driver) && server->to_kafka != NULL;
+}
+
 static void put_counter(struct exposition *out,
                         const char *prefix,
                         const char *name,
                         uint64_t value,
                         const char *help)
 {
-    if (!family_node_is_limit(name)) {
-        exposition_family(out, "counter", exposition_print(out->arena, "%s%s_total", prefix, name),
-                          exposition_print(out->arena, "%c%s.", toupper(help[0]), help + 1));
-        exposition_whole(out, "", value);
+    if (family_node_is_limit(name)) {
+        return; /* it is a series of roster_limit_hits_total */
     }
+    const char *metric = exposition_print(out->arena, "%s%s_total", prefix, name);
+    const char *sentence = exposition_print(out->arena, "%c%s.", toupper(help[0]), help + 1);
+    exposition_family(out, "counter", metric, sentence);
+    exposition_whole(out, "", value);
 }
 
 static void put_metrics(struct exposition *out,
                         const struct admin *admin,
                         const struct group_scan *scan)
 {
+    /* The rows of metrics.def refer to these variables. */
     const struct server *server = admin->server;
     const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
     const struct state_totals *totals = state_totals(driver_state(&server->driver));
@@ -74,7 +82,8 @@ static void scrape(struct exchange *exchange, const void *response)
     const struct group_scan *scan = group_scan_run(exchange);
     struct admin *admin = exchange->port->options.owner;
     (void)response;
-    if (exchange->server->stop_phase != STOP_CLOSING) { /* else the log may be gone by now */
+    /* The node may have closed its log while the scan yielded. */
+    if (exchange->server->stop_phase != STOP_CLOSING) {
         put_metrics(&out, admin, scan);
         respond_written(exchange, 200, "text/plain; version=0.0.4; charset=utf-8");
     }

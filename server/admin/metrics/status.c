@@ -37,6 +37,7 @@ static void add(struct buf *line, const char *prefix, const char *name, uint64_t
 
 void status_log(const struct admin *admin)
 {
+    /* The rows of metrics.def refer to these variables. */
     struct server *server = admin->server;
     struct buf line = BUF_EMPTY;
     const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
