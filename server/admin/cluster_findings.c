@@ -70,6 +70,7 @@ static void check_node(struct buf *out,
             "The node last reported too little free disk space (disk.free.min.bytes)",
             "Never remove files from data.dir. Enlarge its disk, or remove other files.");
     }
+
     bool is_up = cluster_findings_is_up(driver, node_id);
     if (is_up && progress.loses_large_packets) {
         add(&node, "error", "large_packets_lost",
@@ -153,7 +154,8 @@ static void check_moves(struct buf *out, const struct server *server)
                                     "rosterctl gateway groups"};
     const struct state *state = driver_state(&server->driver);
     uint64_t at = 0;
-    for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
+    const struct group_route *route;
+    while ((route = group_routes_next(state, &at)) != NULL) {
         if (group_routes_is_leaving(state, route->name)) {
             struct log_text name;
             char text[sizeof name.bytes + 80];
@@ -201,6 +203,7 @@ static void check_gateway(struct buf *out, const struct server *server)
         add(&gateway, "warning", "topics_hidden", "Groups cannot use some of Kafka's topics",
             "List them, each with its remedy.");
     }
+
     /* Members in Kafka block the mirror, and the group's finding split_group reports them. */
     const struct offset_sync_counters *mirror = gateway_status_sync_counters(server);
     if (mirror->lag_ms > MIRROR_LAG_MS && mirror->groups_bypassing == 0) {

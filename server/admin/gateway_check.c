@@ -357,9 +357,9 @@ static void add_targets(struct check *check, const struct server *server)
 
 void gateway_check_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     struct exchange **slot = slot_of(exchange->port->options.owner, NULL);
     struct check *check = arena_alloc(&exchange->arena, sizeof *check);
-    (void)response;
     check->exchange = exchange;
     if (!list_permissions(check, &exchange->query, &exchange->arena)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,

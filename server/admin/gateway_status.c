@@ -96,8 +96,8 @@ static void write_broker(struct buf *out,
     write_endpoints(out, "endpoints", exchange->server, broker->id);
     json_writer_set_array(out, "unserved_by");
     uint64_t at = 0;
-    for (const struct node *node;
-         (node = state_next_node(exchange_state(exchange), &at)) != NULL;) {
+    const struct node *node;
+    while ((node = state_next_node(exchange_state(exchange), &at)) != NULL) {
         if (node_lists_unserved(node, broker->id)) {
             json_writer_number(out, (int64_t)node->id);
         }
@@ -142,8 +142,8 @@ static struct stages count_stages(struct exchange *exchange)
 {
     struct stages stages = {0};
     uint64_t at = 0;
-    for (const struct group_slot *slot;
-         (slot = state_next_group(exchange_state(exchange), &at)) != NULL;) {
+    const struct group_slot *slot;
+    while ((slot = state_next_group(exchange_state(exchange), &at)) != NULL) {
         if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN) {
             stages.taken++;
         }
@@ -174,12 +174,13 @@ static void write_groups(struct buf *out,
 
 void gateway_status_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct server *server = exchange->server;
     /* Counting may yield, so it comes before any pointer into the state is taken. */
     struct stages stages = count_stages(exchange);
     const struct kafka_cluster *known = kafka_cluster_of(exchange_state(exchange));
     bool refreshes = server->to_kafka != NULL && driver_is_leading(&server->driver);
-    (void)response;
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_bool(out, "is_on", server->config->gateway.is_on);
     json_writer_set_text(out, "cluster_id", known == NULL ? SPAN_NULL : known->record.cluster_id);

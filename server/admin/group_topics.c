@@ -91,7 +91,8 @@ void group_topics_add_committed(struct group_topics *topics)
     const struct group *group = group_of(topics);
     uint64_t last = 0;
     uint32_t at = group->offsets.count;
-    for (const struct offset_row *row; (row = offsets_previous(&group->offsets, &at)) != NULL;) {
+    const struct offset_row *row;
+    while ((row = offsets_previous(&group->offsets, &at)) != NULL) {
         if (row->topic != last) {
             last = row->topic;
             add(topics, last);
@@ -100,6 +101,7 @@ void group_topics_add_committed(struct group_topics *topics)
             group = group_of(topics);
         }
     }
+
     /* The ranges are sorted, so only the first topics can be on this page. */
     const struct range_set *started = &group_shards_of(group)->started;
     int32_t first =
@@ -132,12 +134,14 @@ static void set_owner(struct group_topics *topics,
     if (topics->uses == NULL || !is_listed) {
         return;
     }
+
     struct topic_use *use = &topics->uses[at];
     if (use->owners == NULL) {
         use->owners_count = topic->partitions_count;
         use->owners = arena_alloc_yielding(
             &exchange->arena, (size_t)use->owners_count * sizeof member, exchange->yield);
     }
+
     struct reader reader = reader_of(partitions);
     while (reader_left(&reader) > 0) {
         uint32_t partition = reader_be32(&reader);
@@ -197,7 +201,8 @@ static const struct member *previous_member(const struct group_topics *topics, i
 void group_topics_add_assigned(struct group_topics *topics)
 {
     int32_t at = INT32_MAX;
-    for (const struct member *member; (member = previous_member(topics, &at)) != NULL;) {
+    const struct member *member;
+    while ((member = previous_member(topics, &at)) != NULL) {
         if (member->consumer != NULL) {
             add_ranges(topics, consumer_owned(member));
             add_ranges(topics, consumer_revoking(member));
@@ -211,7 +216,8 @@ void group_topics_add_subscribed(struct group_topics *topics)
 {
     const struct consumer_subscription *last = NULL; /* most members share theirs */
     int32_t at = INT32_MAX;
-    for (const struct member *member; (member = previous_member(topics, &at)) != NULL;) {
+    const struct member *member;
+    while ((member = previous_member(topics, &at)) != NULL) {
         if (member->consumer == NULL || member->consumer->subscription == last) {
             continue;
         }
@@ -314,7 +320,8 @@ bool group_topics_include(struct exchange *exchange, uint64_t group, uint64_t to
         .cap = 1,
     };
     int32_t at = INT32_MAX;
-    for (const struct member *member; (member = previous_member(&topics, &at)) != NULL;) {
+    const struct member *member;
+    while ((member = previous_member(&topics, &at)) != NULL) {
         const struct topic *wanted = topic_of(&topics, topic);
         if (wanted != NULL && group_member_subscribes(group_of(&topics), member, wanted)) {
             return true;

@@ -104,6 +104,7 @@ void kafka_groups_begin(struct exchange *exchange)
         reject_shutting_down(exchange);
         return;
     }
+
     struct kafka_groups_listing *listing = listing_of(exchange->port->options.owner, NULL);
     if (listing == NULL) {
         exchange->retry_later = true;
@@ -112,6 +113,7 @@ void kafka_groups_begin(struct exchange *exchange)
                       ADMIN_GROUP_LISTINGS);
         return;
     }
+
     *listing = (struct kafka_groups_listing){.exchange = exchange};
     exchange->on_disconnect = cancel;
     exchange->is_suspended = true;

@@ -68,6 +68,7 @@ void kafka_offsets_begin(struct exchange *exchange,
                       ADMIN_OFFSET_LOOKUPS);
         return;
     }
+
     query->times[KAFKA_OFFSETS_START] = TIMESTAMP_EARLIEST;
     query->times[KAFKA_OFFSETS_END] = TIMESTAMP_LATEST;
     query->times[KAFKA_OFFSETS_AT] = at_ms;

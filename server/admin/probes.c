@@ -28,7 +28,8 @@ static void describe_leaderless(const struct server *server, char text[PROBES_TE
     const char *before = "this node has no leader, and cannot reach these nodes:";
     size_t at = 0;
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
-    for (size_t i = 0, count = raftlog_nodes(server->driver.log, nodes); i < count; i++) {
+    size_t count = raftlog_nodes(server->driver.log, nodes);
+    for (size_t i = 0; i < count; i++) {
         uint64_t id = nodes[i].id;
         if (id != server->driver.node_id && !driver_is_peer_active(&server->driver, id)) {
             at += (size_t)snprintf(text + at, PROBES_TEXT_BYTES - at, "%s %llu", before,
@@ -48,6 +49,7 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
         snprintf(text, PROBES_TEXT_BYTES, "this node is shutting down");
         return false;
     }
+
     struct raftlog_stats stats = {0};
     raftlog_stats(driver->log, &stats);
     const char *why_not = NULL;
@@ -84,17 +86,17 @@ static void respond(struct exchange *exchange, unsigned status, const char *stat
 
 void probes_startedz(struct exchange *exchange, const void *response)
 {
+    (void)response;
     char text[PROBES_TEXT_BYTES];
     bool is_ready = probes_is_ready(exchange->server, text);
-    (void)response;
     respond(exchange, 200, is_ready ? "started and ready" : "started, not ready", text);
 }
 
 void probes_readyz(struct exchange *exchange, const void *response)
 {
+    (void)response;
     char text[PROBES_TEXT_BYTES];
     bool is_ready = probes_is_ready(exchange->server, text);
-    (void)response;
     exchange->retry_later = !is_ready;
     if (is_ready) {
         respond(exchange, 200, "ready", text);

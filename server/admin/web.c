@@ -32,9 +32,9 @@ static const struct {
 
 void web_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     struct span name =
         span_is_null(exchange->parts[0]) ? SPAN_LITERAL("index.html") : exchange->parts[0];
-    (void)response;
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         if (span_equal(name, span_from_cstr(files[i].name))) {
             exchange->policy = policy;

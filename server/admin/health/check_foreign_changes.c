@@ -56,12 +56,14 @@ void check_foreign_changes(struct check *check)
     if (changes == NULL) {
         return;
     }
+
     struct finding *finding = &check->findings[FINDING_CHANGED_IN_KAFKA];
     finding->count = changes->count;
     finding->remedy = choose_remedy(check, changes);
     for (int32_t i = 0; i < changes->count; i++) {
         finding_add_shard(finding, changes->items[i].topic, changes->items[i].partition);
     }
+
     const struct foreign_change *first = &changes->items[0];
     const char *rest = changes->has_more ? "; more shards were changed than are counted" : "";
     if (first->kafka_offset < 0) {

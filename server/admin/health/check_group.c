@@ -100,6 +100,7 @@ static void explain_unowned(struct check *check)
     if (group->consumer == NULL || members <= 0) {
         return;
     }
+
     int32_t limit = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
     int32_t needed = (check->shards_count + members - 1) / members;
     if (limit > 0 && needed > limit) {

@@ -208,6 +208,7 @@ static void check_unsubscribed(struct check *check, const struct sample *sample)
         check_progress_report_uncertain(check, sample);
         return;
     }
+
     bool is_first = check_report(check, FINDING_NO_SUBSCRIBER, sample);
     if (is_first && !is_empty) {
         check->findings[FINDING_NO_SUBSCRIBER].remedy = REMEDY_LEFT_TOPIC;
@@ -278,6 +279,7 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     } else {
         sample->owner = group_member_by_id(group, sample->track->classic_owner);
     }
+
     sample->track->classic_owner = 0; /* the next check finds it anew */
     sample->row = offsets_find(&group->offsets, topic->id, sample->partition);
     sample->raw =

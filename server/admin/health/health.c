@@ -334,6 +334,7 @@ static bool advance(struct health *health, struct yield *yield)
         health->cursor = 0;
         return false;
     }
+
     health->cursor = after_group;
     if (is_monitored(health, slot->committed)) {
         run_check(health, slot, yield);

@@ -109,6 +109,7 @@ static bool put_offsets(struct buf *line, struct exchange *exchange, const struc
     if (changes == NULL || changes->has_more) {
         return false;
     }
+
     int32_t count = 0;
     shell_put(line, " - <<<$'");
     for (int32_t i = 0; i < changes->count; i++) {
@@ -164,6 +165,7 @@ static struct span format_command(struct buf *line,
     if (remedy->verb == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name)) {
         return SPAN_NULL;
     }
+
     struct span words[1 + FINDING_EXAMPLES];
     int32_t count = find_operands(exchange, group, finding, words);
     bool has_dash = false;
@@ -183,6 +185,7 @@ static struct span format_command(struct buf *line,
         put_options(line, finding);
         shell_put(line, " --");
     }
+
     for (int32_t i = 0; i < count; i++) {
         shell_put_word(line, words[i]);
     }
@@ -224,6 +227,7 @@ static void write_finding(struct buf *out,
         }
     }
     json_writer_end_array(out);
+
     json_writer_set_array(out, "members");
     for (int32_t i = 0; i < finding->members_count; i++) {
         const struct member *member = group_member_by_id(group, finding->members[i]);
@@ -253,6 +257,7 @@ void health_report_set(struct exchange *exchange, const struct group *group)
         }
     }
     json_writer_end_array(out);
+
     json_writer_set_array(out, "findings");
     for (int32_t i = 0; health != NULL && i < health->findings_count; i++) {
         struct finding finding = health->findings[i];
@@ -267,8 +272,8 @@ void health_report_set(struct exchange *exchange, const struct group *group)
 
 void group_health_respond(struct exchange *exchange, const void *response)
 {
-    const struct group_slot *slot = group_summary_find(exchange);
     (void)response;
+    const struct group_slot *slot = group_summary_find(exchange);
     if (slot != NULL) {
         struct buf *out = respond_begin_json(exchange);
         json_writer_set_text(out, "group", slot->committed->name);

@@ -15,6 +15,7 @@ enum shard_status shard_status_of(const struct health *health,
     if (owner == NULL && lineage_is_withheld(group, topic, partition)) {
         return SHARD_STATUS_INACTIVE;
     }
+
     bool is_server_assigned = owner != NULL && owner->consumer != NULL;
     if (is_server_assigned &&
         assigned_ranges_find(consumer_revoking(owner), topic->id, partition) != NULL) {
@@ -31,6 +32,7 @@ enum shard_status shard_status_of(const struct health *health,
     if (shard_view_failure(slot, topic->id, partition).is_failing) {
         return SHARD_STATUS_FAILING;
     }
+
     bool is_away = is_server_assigned && owner->consumer->is_away;
     if (owner == NULL || is_away) {
         return SHARD_STATUS_UNOWNED;

@@ -29,7 +29,8 @@ void family_node_role(struct exposition *out, const struct server *server)
 void family_node_peers(struct exposition *out, const struct server *server)
 {
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
-    for (size_t i = 0, count = raftlog_nodes(server->driver.log, nodes); i < count; i++) {
+    size_t count = raftlog_nodes(server->driver.log, nodes);
+    for (size_t i = 0; i < count; i++) {
         unsigned long long id = nodes[i].id;
         if (nodes[i].is_member && id != server->driver.node_id) {
             exposition_whole(out, exposition_print(out->arena, "peer=\"%llu\"", id),
@@ -64,7 +65,8 @@ void family_node_listeners(struct exposition *out, const struct server *server, 
 
 void family_node_responses(struct exposition *out, const struct server *server)
 {
-    for (const struct api *api = NULL; (api = api_next(api)) != NULL;) {
+    const struct api *api = NULL;
+    while ((api = api_next(api)) != NULL) {
         for (int i = 0; i < KAFKA_ERRORS; i++) {
             int error = KAFKA_UNKNOWN_SERVER_ERROR + i;
             uint64_t count = server->conns.responses[api->row].by_error[i];
@@ -79,7 +81,8 @@ void family_node_responses(struct exposition *out, const struct server *server)
 
 void family_node_waits(struct exposition *out, const struct server *server)
 {
-    for (const struct api *api = NULL; (api = api_next(api)) != NULL;) {
+    const struct api *api = NULL;
+    while ((api = api_next(api)) != NULL) {
         if (coordinator_serves(api->key)) {
             exposition_histogram(out, exposition_print(out->arena, "api=\"%s\"", api->name),
                                  &server->conns.responses[api->row].waits);

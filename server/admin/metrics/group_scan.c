@@ -261,7 +261,8 @@ static uint64_t rank_of(const struct group_scan_group *group)
 static int32_t choose(struct scanner *scanner, struct top_k *chosen)
 {
     uint64_t at = 0;
-    for (const struct group_slot *slot; (slot = state_next_group(scanner->state, &at)) != NULL;) {
+    const struct group_slot *slot;
+    while ((slot = state_next_group(scanner->state, &at)) != NULL) {
         uint64_t id = slot->committed->id;
         scanner->scan->by_state[group_state_of(slot)]++;
         scanner->scan->omitted_groups++;
@@ -278,6 +279,7 @@ static int32_t choose(struct scanner *scanner, struct top_k *chosen)
         }
         yield_steps(scanner->yield, GROUP_STEPS);
     }
+
     int32_t count = chosen->count;
     while (chosen->count > 0) {
         top_k_pop(chosen);
@@ -339,7 +341,8 @@ const struct group_scan *group_scan_run(struct exchange *exchange)
     scanner.scan->is_leader = driver_is_leading(&exchange->server->driver);
     if (scanner.scan->is_leader) {
         uint64_t at = 0;
-        for (const struct topic *topic; (topic = state_next_topic(scanner.state, &at)) != NULL;) {
+        const struct topic *topic;
+        while ((topic = state_next_topic(scanner.state, &at)) != NULL) {
             update_quota_peaks(&scanner, topic->creator);
             yield_steps(scanner.yield, 1);
         }

@@ -78,10 +78,10 @@ static void put_metrics(struct exposition *out,
 
 static void scrape(struct exchange *exchange, const void *response)
 {
+    (void)response;
     struct exposition out = {&exchange->text, &exchange->arena, exchange->yield, NULL};
     const struct group_scan *scan = group_scan_run(exchange);
     struct admin *admin = exchange->port->options.owner;
-    (void)response;
     /* The node may have closed its log while the scan yielded. */
     if (exchange->server->stop_phase != STOP_CLOSING) {
         put_metrics(&out, admin, scan);
@@ -92,8 +92,8 @@ static void scrape(struct exchange *exchange, const void *response)
 
 void metrics_respond(struct exchange *exchange, const void *response)
 {
-    struct admin *admin = exchange->port->options.owner;
     (void)response;
+    struct admin *admin = exchange->port->options.owner;
     if (admin->scrapes == ADMIN_SCRAPES) {
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_THROTTLING_QUOTA_EXCEEDED,

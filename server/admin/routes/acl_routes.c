@@ -19,8 +19,10 @@
 /* Rejects null: as an omitted field, it would widen the grant. */
 static bool read_text(struct exchange *exchange, const char *name, struct span *text)
 {
-    return json_object_get(exchange->json, name) == NULL ||
-           body_text(exchange, exchange->json, name, text);
+    if (json_object_get(exchange->json, name) == NULL) {
+        return true;
+    }
+    return body_text(exchange, exchange->json, name, text);
 }
 
 static bool read_list(struct exchange *exchange,
@@ -31,31 +33,55 @@ static bool read_list(struct exchange *exchange,
     return body_texts(exchange, exchange->json, name, max, &list->at, &list->count);
 }
 
+/* A body describes either new ACLs, or filters for the ACLs to delete. */
+enum grant_use { AS_ACLS, AS_FILTERS };
+
 /* Returns false after sending an error response. */
-static bool read_grant(struct exchange *exchange, bool are_filters, struct grant *grant)
+static bool read_grant(struct exchange *exchange, enum grant_use use, struct grant *grant)
 {
     const json_t *cluster = json_object_get(exchange->json, "cluster");
     struct grant_fields fields = {.has_cluster = cluster != NULL,
                                   .is_cluster = json_is_true(cluster),
-                                  .are_filters = are_filters};
-    if (!body_has_only(exchange, exchange->json,
-                       are_filters ? "user host role allow deny groups topics cluster dry_run"
-                                   : "user host role allow deny groups topics cluster") ||
-        !body_text(exchange, exchange->json, "user", &fields.user) ||
-        !read_text(exchange, "host", &fields.host) || !read_text(exchange, "role", &fields.role) ||
-        !read_list(exchange, "allow", ACL_TWO_PHASE_COMMIT, &fields.allow) ||
-        !read_list(exchange, "deny", ACL_TWO_PHASE_COMMIT, &fields.deny) ||
-        !read_list(exchange, "groups", ADMIN_GRANTED_NAMES, &fields.groups) ||
-        !read_list(exchange, "topics", ADMIN_GRANTED_NAMES, &fields.topics)) {
+                                  .are_filters = use == AS_FILTERS};
+    const char *names = fields.are_filters
+                            ? "user host role allow deny groups topics cluster dry_run"
+                            : "user host role allow deny groups topics cluster";
+    if (!body_has_only(exchange, exchange->json, names)) {
         return false;
     }
-    const char *error = cluster == NULL || json_is_boolean(cluster)
-                            ? grant_expand(&fields, &exchange->arena, grant)
-                            : "\"cluster\" must be true or false.";
+    if (!body_text(exchange, exchange->json, "user", &fields.user)) {
+        return false;
+    }
+    if (!read_text(exchange, "host", &fields.host)) {
+        return false;
+    }
+    if (!read_text(exchange, "role", &fields.role)) {
+        return false;
+    }
+    if (!read_list(exchange, "allow", ACL_TWO_PHASE_COMMIT, &fields.allow)) {
+        return false;
+    }
+    if (!read_list(exchange, "deny", ACL_TWO_PHASE_COMMIT, &fields.deny)) {
+        return false;
+    }
+    if (!read_list(exchange, "groups", ADMIN_GRANTED_NAMES, &fields.groups)) {
+        return false;
+    }
+    if (!read_list(exchange, "topics", ADMIN_GRANTED_NAMES, &fields.topics)) {
+        return false;
+    }
+
+    if (cluster != NULL && !json_is_boolean(cluster)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"cluster\" must be true or false.");
+        return false;
+    }
+
+    const char *error = grant_expand(&fields, &exchange->arena, grant);
     if (error != NULL) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "%s", error);
+        return false;
     }
-    return error == NULL;
+    return true;
 }
 
 static void begin_list(struct exchange *exchange)
@@ -85,11 +111,11 @@ static void add(struct exchange *exchange, const struct acl *acl)
 /* Not paginated: positions shift, so a cursor could skip an ACL. */
 void acl_routes_respond(struct exchange *exchange, const void *response)
 {
-    struct acls_cursor walk = {0};
     (void)response;
+    struct acls_cursor walk = {0};
     begin_list(exchange);
-    for (const struct acl *acl;
-         (acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL;) {
+    const struct acl *acl;
+    while ((acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL) {
         add(exchange, acl);
     }
     page_respond(exchange, false, 0, 0);
@@ -99,7 +125,7 @@ void acl_routes_add_begin(struct exchange *exchange)
 {
     struct create_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct grant grant;
-    if (!read_grant(exchange, false, &grant)) {
+    if (!read_grant(exchange, AS_ACLS, &grant)) {
         return;
     }
     request->creations_count = grant.count;
@@ -134,8 +160,8 @@ static void list_matches(struct exchange *exchange, const struct grant *filters)
 {
     struct acls_cursor walk = {0};
     begin_list(exchange);
-    for (const struct acl *acl;
-         (acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL;) {
+    const struct acl *acl;
+    while ((acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL) {
         for (int32_t i = 0; i < filters->count; i++) {
             yield_steps(exchange->yield, 1);
             if (acl_matches(&filters->acls[i], acl)) {
@@ -151,21 +177,25 @@ void acl_routes_remove_begin(struct exchange *exchange)
 {
     struct delete_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct grant grant;
-    if (!read_grant(exchange, true, &grant)) {
+    if (!read_grant(exchange, AS_FILTERS, &grant)) {
         return;
     }
+
     const json_t *dry_run = json_object_get(exchange->json, "dry_run");
     if (dry_run != NULL && !json_is_boolean(dry_run)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"dry_run\" must be true or false.");
         return;
     }
+
+    /* DeleteAcls has no dry run, so that is a read whose body carries the filters to respond(). */
     if (json_is_true(dry_run)) {
         struct grant *filters = arena_alloc(&exchange->arena, sizeof *filters);
         *filters = grant;
         exchange_call_large(exchange, REQUEST_READ, 0, filters);
         return;
     }
+
     request->filters_count = grant.count;
     request->filters =
         arena_alloc(&exchange->arena, (size_t)grant.count * sizeof *request->filters);
@@ -181,6 +211,7 @@ void acl_routes_remove_respond(struct exchange *exchange, const void *response)
         list_matches(exchange, exchange->req.body);
         return;
     }
+
     const struct delete_acls_response *deleted = response;
     const struct delete_acls_response_result *results = deleted->filter_results;
     for (int32_t i = 0; i < deleted->filter_results_count; i++) {
@@ -189,6 +220,7 @@ void acl_routes_remove_respond(struct exchange *exchange, const void *response)
             return;
         }
     }
+
     begin_list(exchange);
     for (int32_t i = 0; i < deleted->filter_results_count; i++) {
         for (int32_t k = 0; k < results[i].matching_acls_count; k++) {

@@ -14,14 +14,16 @@
 static bool acquire_transfer(struct exchange *exchange)
 {
     struct server *server = exchange->server;
-    if (server->stop_phase != STOP_RUNNING || server->backups.is_in_transit) {
+    bool is_stopping = server->stop_phase != STOP_RUNNING;
+    if (is_stopping || server->backups.is_in_transit) {
+        const char *reason = is_stopping ? "is shutting down" : "is busy with another backup";
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_COORDINATOR_NOT_AVAILABLE, "This node %s. Try again.",
-                      server->stop_phase != STOP_RUNNING ? "is shutting down"
-                                                         : "is busy with another backup");
+                      reason);
         return false;
     }
-    exchange->has_backup = server->backups.is_in_transit = true;
+    server->backups.is_in_transit = true;
+    exchange->has_backup = true;
     return true;
 }
 
@@ -40,24 +42,30 @@ static void on_copied(void *ctx, struct buf file)
     exchange_resume(exchange);
 }
 
-static void send_copy(struct exchange *exchange, bool with_tail)
+enum copy_extent { APPLIED_STATE, WITH_LOG_TAIL };
+
+static void send_copy(struct exchange *exchange, enum copy_extent extent)
 {
-    if (acquire_transfer(exchange)) {
-        exchange->is_suspended = true;
-        backup_job_start(exchange->env->config, exchange->env->driver, with_tail, on_copied,
-                         exchange);
+    if (!acquire_transfer(exchange)) {
+        return;
     }
+    exchange->is_suspended = true;
+    backup_job_start(exchange->env->config, exchange->env->driver, extent == WITH_LOG_TAIL,
+                     on_copied, exchange);
 }
 
 void backup_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    send_copy(exchange, false);
+    send_copy(exchange, APPLIED_STATE);
 }
 
 static bool find_end(const struct server *server, uint64_t *term, uint64_t *index)
 {
-    return server->stop_phase == STOP_RUNNING && raftlog_tail_end(server->driver.log, term, index);
+    if (server->stop_phase != STOP_RUNNING) {
+        return false; /* the log may be closed already */
+    }
+    return raftlog_tail_end(server->driver.log, term, index);
 }
 
 static bool awaits_backup(const struct server *server)
@@ -66,11 +74,15 @@ static bool awaits_backup(const struct server *server)
            raftlog_awaits_initial_snapshot(server->driver.log);
 }
 
+static bool is_reachable(const struct driver *driver, uint64_t node_id)
+{
+    return node_id == driver->node_id || driver_is_peer_active(driver, node_id);
+}
+
 /* A non-voter never campaigns, so its leader id may refer to a dead node. */
 static uint64_t reachable_leader(const struct driver *driver)
 {
-    uint64_t id = driver->leader_id;
-    return id == driver->node_id || driver_is_peer_active(driver, id) ? id : 0;
+    return is_reachable(driver, driver->leader_id) ? driver->leader_id : 0;
 }
 
 static void write_nodes(struct buf *out, const struct driver *driver)
@@ -83,15 +95,19 @@ static void write_nodes(struct buf *out, const struct driver *driver)
     json_writer_set_array(out, "hears");
     for (size_t i = 0; i < count; i++) {
         uint64_t id = nodes[i].id;
-        if (nodes[i].is_member) {
-            members++;
+        if (!nodes[i].is_member) {
+            continue;
         }
+        members++;
+        if (!is_reachable(driver, id)) {
+            continue;
+        }
+        json_writer_number(out, (int64_t)id);
+
         struct raftlog_progress progress;
-        if (nodes[i].is_member && (id == driver->node_id || driver_is_peer_active(driver, id))) {
-            json_writer_number(out, (int64_t)id);
-            if (raftlog_progress(driver->log, id, &progress) && progress.may_vote) {
-                voters++;
-            }
+        bool is_known = raftlog_progress(driver->log, id, &progress);
+        if (is_known && progress.may_vote) {
+            voters++;
         }
     }
     json_writer_end_array(out);
@@ -100,13 +116,13 @@ static void write_nodes(struct buf *out, const struct driver *driver)
 
 void backup_log_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct server *server = exchange->server;
     struct buf *out = respond_begin_json(exchange);
     uint64_t term = 0;
     uint64_t index = 0;
     uint64_t leader = reachable_leader(&server->driver);
     bool has_log = find_end(server, &term, &index);
-    (void)response;
     json_writer_set_string(out, "cluster_id", server->config->cluster_id);
     json_writer_set_optional(out, "leader", leader == 0 ? -1 : (int64_t)leader);
     json_writer_set_optional(out, "last_term", has_log ? (int64_t)term : -1);
@@ -118,9 +134,9 @@ void backup_log_respond(struct exchange *exchange, const void *response)
 
 void backup_salvage_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     uint64_t term;
     uint64_t index;
-    (void)response;
     if (reachable_leader(&exchange->server->driver) != 0) {
         respond_error(
             exchange, 409, KAFKA_POLICY_VIOLATION,
@@ -130,11 +146,12 @@ void backup_salvage_respond(struct exchange *exchange, const void *response)
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
                       "This node has no log. Try another node.");
     } else {
-        send_copy(exchange, true);
+        send_copy(exchange, WITH_LOG_TAIL);
     }
 }
 
-static bool rejects_backup(struct exchange *exchange)
+/* Returns true if it has rejected the request. */
+static bool reject_unless_waiting(struct exchange *exchange)
 {
     if (!awaits_backup(exchange->server)) {
         respond_error(
@@ -147,7 +164,7 @@ static bool rejects_backup(struct exchange *exchange)
 
 void backup_restore_begin(struct exchange *exchange)
 {
-    if (!rejects_backup(exchange)) {
+    if (!reject_unless_waiting(exchange)) {
         acquire_transfer(exchange);
     }
 }
@@ -155,7 +172,8 @@ void backup_restore_begin(struct exchange *exchange)
 void backup_restore_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    if (rejects_backup(exchange)) {
+    /* The node may have stopped waiting during the upload. */
+    if (reject_unless_waiting(exchange)) {
         return;
     }
     const char *problem =

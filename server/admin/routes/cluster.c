@@ -46,6 +46,11 @@ static void write_node(struct buf *out, const struct driver *driver, const struc
     bool is_self = node->id == driver->node_id;
     struct raftlog_progress progress = {0};
     bool is_known = raftlog_progress(driver->log, node->id, &progress);
+    const char *peer_tls = NULL;
+    if (!is_self && driver_is_peer_active(driver, node->id)) {
+        peer_tls = raftlog_protection_text(progress.protection);
+    }
+
     json_writer_begin_object(out);
     json_writer_set_unsigned(out, "id", node->id);
     json_writer_set_text(out, "rack", node->rack);
@@ -54,10 +59,7 @@ static void write_node(struct buf *out, const struct driver *driver, const struc
     json_writer_set_optional(out, "silent_ms", is_known ? (int64_t)progress.silent_ms : -1);
     json_writer_set_bool(out, "may_vote", progress.may_vote);
     json_writer_set_optional(out, "index", is_known ? (int64_t)progress.applied_index : -1);
-    json_writer_set_string(out, "peer_tls",
-                           is_self || !driver_is_peer_active(driver, node->id)
-                               ? NULL
-                               : raftlog_protection_text(progress.protection));
+    json_writer_set_string(out, "peer_tls", peer_tls);
     json_writer_set_number(out, "highest_feature_level", node->feature_level);
     write_listeners(out, "listeners", node);
     write_endpoint(out, "admin", node->admin_host, node->admin_port);
@@ -65,23 +67,40 @@ static void write_node(struct buf *out, const struct driver *driver, const struc
     json_writer_end_object(out);
 }
 
-/* A node's own registration is newer than the registry, and is known without a majority, too. */
+/* Writes a node with its newest known registration. */
+static void write_raft_node(struct buf *out,
+                            const struct driver *driver,
+                            const struct raftlog_node *peer)
+{
+    /* What the node has announced is newer than the registry, and is known without a majority. */
+    if (peer->registration.len > 0) {
+        struct node *announced = node_new(peer->id, peer->registration);
+        if (announced != NULL) {
+            write_node(out, driver, announced);
+            free(announced);
+            return;
+        }
+    }
+
+    const struct node *registered = state_node(driver_state(driver), peer->id);
+    const struct node unknown = {.id = peer->id};
+    write_node(out, driver, registered != NULL ? registered : &unknown);
+}
+
+enum node_list { MEMBERS, LEARNERS };
+
 static void write_nodes(struct buf *out,
                         const char *name,
                         const struct driver *driver,
-                        bool are_members)
+                        enum node_list list)
 {
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    size_t count = raftlog_nodes(driver->log, nodes);
     json_writer_set_array(out, name);
-    for (size_t i = 0, count = raftlog_nodes(driver->log, nodes); i < count; i++) {
-        if (nodes[i].is_member == are_members) {
-            const struct node unknown = {.id = nodes[i].id};
-            struct node *met =
-                nodes[i].registration.len > 0 ? node_new(unknown.id, nodes[i].registration) : NULL;
-            const struct node *node =
-                met != NULL ? met : state_node(driver_state(driver), unknown.id);
-            write_node(out, driver, node != NULL ? node : &unknown);
-            free(met);
+    for (size_t i = 0; i < count; i++) {
+        enum node_list belongs_to = nodes[i].is_member ? MEMBERS : LEARNERS;
+        if (belongs_to == list) {
+            write_raft_node(out, driver, &nodes[i]);
         }
     }
     json_writer_end_array(out);
@@ -92,8 +111,8 @@ static void write_certificates(struct buf *out,
                                const struct tls_listeners *listeners)
 {
     json_writer_set_array(out, name);
-    for (const struct tls_listener *listener = listeners->listener;
-         listener < listeners->listener + CONFIG_LISTENER_SLOTS; listener++) {
+    for (size_t i = 0; i < CONFIG_LISTENER_SLOTS; i++) {
+        const struct tls_listener *listener = &listeners->listener[i];
         if (listener->context != NULL && listener->info.serial[0] != '\0') {
             json_writer_begin_object(out);
             json_writer_set_string(out, "listener", listener->config->name);
@@ -138,27 +157,28 @@ static void write_totals(struct buf *out,
 
 void cluster_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct server *server = exchange->server;
     const struct state *state = exchange_state(exchange);
     const struct state_totals *totals = state_totals(state);
-    struct buf *out = respond_begin_json(exchange);
-    struct raftlog_stats stats;
-    char hash[20];
     uint64_t leader = server->driver.leader_id;
-    (void)response;
+    uint64_t term = totals->term & UINT32_MAX; /* without its configuration epoch */
+    struct raftlog_stats stats;
     raftlog_stats(server->driver.log, &stats);
+    char hash[20];
     snprintf(hash, sizeof hash, "%016llx", (unsigned long long)totals->hash);
+
+    struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "cluster_id", server->config->cluster_id);
     json_writer_set_unsigned(out, "node", server->driver.node_id);
     json_writer_set_optional(out, "leader", leader == 0 ? -1 : (int64_t)leader);
     json_writer_set_unsigned(out, "config_epoch", stats.config_epoch);
-    json_writer_set_unsigned(out, "term",
-                             totals->term & UINT32_MAX); /* without its configuration epoch */
+    json_writer_set_unsigned(out, "term", term);
     json_writer_set_unsigned(out, "index", totals->index);
     json_writer_set_string(out, "state_hash", hash);
     json_writer_set_number(out, "feature_level", totals->feature_level);
-    write_nodes(out, "nodes", &server->driver, true);
-    write_nodes(out, "learners", &server->driver, false);
+    write_nodes(out, "nodes", &server->driver, MEMBERS);
+    write_nodes(out, "learners", &server->driver, LEARNERS);
     write_own(out, "own", server, &stats);
     cluster_findings_write(out, server, &stats);
     if (authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)) {

@@ -22,12 +22,20 @@ static void write_members(struct buf *out, const char *name, const struct raftlo
 {
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
     struct buf text = BUF_EMPTY;
-    for (size_t i = 0, count = raftlog_nodes(log, nodes); i < count && nodes[i].is_member; i++) {
+    size_t count = raftlog_nodes(log, nodes);
+    for (size_t i = 0; i < count && nodes[i].is_member; i++) {
         char item[MESSAGE_BYTES];
-        bool is_v6 = strchr(nodes[i].host, ':') != NULL;
-        int len = snprintf(item, sizeof item, "%s%llu@%s%s%s:%d", i == 0 ? "" : ",",
-                           (unsigned long long)nodes[i].id, is_v6 ? "[" : "", nodes[i].host,
-                           is_v6 ? "]" : "", nodes[i].port);
+        const char *comma = i == 0 ? "" : ",";
+        unsigned long long id = nodes[i].id;
+        bool is_ipv6 = strchr(nodes[i].host, ':') != NULL;
+        int len;
+        if (is_ipv6) {
+            len = snprintf(item, sizeof item, "%s%llu@[%s]:%d", comma, id, nodes[i].host,
+                           nodes[i].port);
+        } else {
+            len = snprintf(item, sizeof item, "%s%llu@%s:%d", comma, id, nodes[i].host,
+                           nodes[i].port);
+        }
         buf_append(&text, item, (size_t)len);
     }
     json_writer_set_text(out, name, buf_span(&text));
@@ -49,6 +57,21 @@ static void respond(struct exchange *exchange, enum raftlog_outcome outcome, con
 
 /* ---- The nodes ---- */
 
+/* Returns false unless [list] is a short enough array of valid ids. */
+static bool parse_ids(const json_t *list, uint64_t ids[RAFTLOG_NODES_MAX])
+{
+    if (!json_is_array(list) || json_array_size(list) > RAFTLOG_NODES_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        ids[i] = (uint64_t)json_integer_value(json_array_get(list, i)); /* 0 for any other type */
+        if (ids[i] < 1 || ids[i] > INT32_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool read_ids(struct exchange *exchange,
                      const char *name,
                      const uint64_t **out,
@@ -58,17 +81,16 @@ static bool read_ids(struct exchange *exchange,
     uint64_t *ids = arena_alloc(&exchange->arena, RAFTLOG_NODES_MAX * sizeof *ids);
     *out = ids;
     *count = json_array_size(list);
-    bool is_good = list == NULL || (json_is_array(list) && *count <= RAFTLOG_NODES_MAX);
-    for (size_t i = 0; is_good && i < *count; i++) {
-        ids[i] = (uint64_t)json_integer_value(json_array_get(list, i));
-        is_good = ids[i] >= 1 && ids[i] <= INT32_MAX;
+    if (list == NULL) {
+        return true;
     }
-    if (!is_good) {
+    if (!parse_ids(list, ids)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "\"%s\" must be an array of at most %d node ids, each from 1 to %d.", name,
                       RAFTLOG_NODES_MAX, INT32_MAX);
+        return false;
     }
-    return is_good;
+    return true;
 }
 
 void cluster_change_nodes_begin(struct exchange *exchange)
@@ -79,23 +101,31 @@ void cluster_change_nodes_begin(struct exchange *exchange)
         (struct raftlog_change){.nodes_max = CONFIG_PEERS_MAX, .is_forced = json_is_true(force)};
     if (force != NULL && !json_is_boolean(force)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"force\" must be true or false.");
-    } else if (body_has_only(exchange, exchange->json, "add remove force") &&
-               read_ids(exchange, "add", &change->add, &change->add_count) &&
-               read_ids(exchange, "remove", &change->remove, &change->remove_count)) {
-        exchange_call(exchange, REQUEST_READ, 0, change);
+        return;
     }
+    if (!body_has_only(exchange, exchange->json, "add remove force")) {
+        return;
+    }
+    if (!read_ids(exchange, "add", &change->add, &change->add_count)) {
+        return;
+    }
+    if (!read_ids(exchange, "remove", &change->remove, &change->remove_count)) {
+        return;
+    }
+    exchange_call(exchange, REQUEST_READ, 0, change);
 }
 
 void cluster_change_nodes_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct raftlog_change *change = exchange->req.body;
     char message[MESSAGE_BYTES];
-    (void)response;
     if (reject_if_follower(exchange)) {
         return;
     }
-    respond(exchange, raftlog_change(exchange->server->driver.log, change, message, sizeof message),
-            message);
+    enum raftlog_outcome outcome =
+        raftlog_change(exchange->server->driver.log, change, message, sizeof message);
+    respond(exchange, outcome, message);
 }
 
 /* ---- The leader ---- */
@@ -103,22 +133,24 @@ void cluster_change_nodes_respond(struct exchange *exchange, const void *respons
 void cluster_change_leader_begin(struct exchange *exchange)
 {
     int64_t *id = arena_alloc(&exchange->arena, sizeof *id);
-    if (body_has_only(exchange, exchange->json, "node") &&
-        body_number(exchange, exchange->json, "node", 1, INT32_MAX, NULL, id)) {
-        exchange_call(exchange, REQUEST_READ, 0, id);
+    if (!body_has_only(exchange, exchange->json, "node")) {
+        return;
     }
+    if (!body_number(exchange, exchange->json, "node", 1, INT32_MAX, NULL, id)) {
+        return;
+    }
+    exchange_call(exchange, REQUEST_READ, 0, id);
 }
 
 void cluster_change_leader_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const int64_t *id = exchange->req.body;
     char message[MESSAGE_BYTES];
-    (void)response;
     if (reject_if_follower(exchange)) {
         return;
     }
-    respond(
-        exchange,
-        raftlog_transfer_to(exchange->server->driver.log, (uint64_t)*id, message, sizeof message),
-        message);
+    enum raftlog_outcome outcome =
+        raftlog_transfer_to(exchange->server->driver.log, (uint64_t)*id, message, sizeof message);
+    respond(exchange, outcome, message);
 }

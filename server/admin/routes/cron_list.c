@@ -31,21 +31,35 @@ struct cron_record {
 static int64_t parse_time(const char *text)
 {
     struct tm at = {0};
-    return strptime(text, "%FT%TZ", &at) == NULL ? -1 : (int64_t)timegm(&at) * 1000;
+    if (strptime(text, "%FT%TZ", &at) == NULL) {
+        return -1;
+    }
+    return (int64_t)timegm(&at) * 1000;
 }
 
+/* Parses the metadata "TIME RESULT next=TIME [previous=RESULT] schedule=SCHEDULE". Returns false if
+ * it has another form, or [row] is NULL. */
 static bool parse(const struct offset_row *row, struct cron_record *job)
 {
-    struct span saved = offset_row_metadata(row);
-    char text[128] = "";
-    char next[24];
-    span_copy((uint8_t *)text, span_of(saved.data, min(saved.len, sizeof text - 1)));
-    const char *mark = strstr(text, " schedule=");
-    job->previous[0] = '\0';
-    if (mark == NULL ||
-        sscanf(text, "%*s %23s next=%23s previous=%23s", job->result, next, job->previous) < 2) {
+    if (row == NULL) {
         return false;
     }
+    struct span saved = offset_row_metadata(row);
+    char text[128] = "";
+    span_copy((uint8_t *)text, span_of(saved.data, min(saved.len, sizeof text - 1)));
+    const char *mark = strstr(text, " schedule=");
+    if (mark == NULL) {
+        return false;
+    }
+
+    char next[24];
+    job->previous[0] = '\0';
+    int fields = sscanf(text, "%*s %23s next=%23s previous=%23s", job->result, next, job->previous);
+    if (fields < 2) {
+        return false;
+    }
+
+    /* [text] may end in the middle of the schedule. */
     size_t skipped = (size_t)(mark - text) + strlen(" schedule=");
     job->schedule = span_of(saved.data + skipped, saved.len - skipped);
     job->last_ms = parse_time(text);
@@ -63,20 +77,31 @@ static void write_job(struct buf *out,
         group->consumer != NULL && consumer_owner(group, row->topic, row->partition) != NULL;
     bool is_paused = group_policy_pause(group, row->topic, row->partition) != NULL;
     bool is_new = strcmp(job->result, "new") == 0;
-    const char *result = is_new ? "" : job->result;
-    const char *state = is_paused ? "paused" : is_owned ? "scheduled" : "unowned";
-    if (strcmp(result, "begun") == 0) {
-        result = is_owned ? job->previous : "interrupted";
-        state = is_owned ? "running" : state;
-    }
-    int64_t next_ms = is_owned && !is_paused ? job->next_ms : -1;
+    bool has_begun = strcmp(job->result, "begun") == 0;
+    bool is_running = has_begun && is_owned;
+    bool is_scheduled = is_owned && !is_paused;
+    int64_t next_ms = is_scheduled ? job->next_ms : -1;
     bool is_overdue = next_ms >= 0 && clock_wall_ms() > next_ms + OVERDUE_MS;
-    if (is_overdue && strcmp(state, "running") == 0) {
-        state = "overrunning";
-        result = ""; /* the previous one would be mistaken for this run's */
-    } else if (is_overdue) {
-        state = "overdue";
+
+    const char *state;
+    if (is_running) {
+        state = is_overdue ? "overrunning" : "running";
+    } else if (is_scheduled) {
+        state = is_overdue ? "overdue" : "scheduled";
+    } else {
+        state = is_paused ? "paused" : "unowned";
     }
+
+    const char *result = job->result;
+    if (is_new) {
+        result = "";
+    } else if (is_running) {
+        /* Next to "overrunning", the previous result would be mistaken for this run's. */
+        result = is_overdue ? "" : job->previous;
+    } else if (has_begun) {
+        result = "interrupted";
+    }
+
     json_writer_set_text(out, "schedule", job->schedule);
     json_writer_set_string(out, "state", state);
     json_writer_set_time(out, "last_run", is_new ? -1 : job->last_ms);
@@ -87,13 +112,13 @@ static void write_job(struct buf *out,
 bool cron_list_is_job(const struct offset_row *row)
 {
     struct cron_record job;
-    return row != NULL && parse(row, &job);
+    return parse(row, &job);
 }
 
 void cron_list_set_job(struct buf *out, const struct group *group, const struct offset_row *row)
 {
     struct cron_record job;
-    if (row != NULL && parse(row, &job)) {
+    if (parse(row, &job)) {
         json_writer_set_object(out, "cron");
         write_job(out, group, row, &job);
         json_writer_end_object(out);
@@ -110,13 +135,17 @@ static bool add_job(struct exchange *exchange,
     if (!parse(row, &job)) {
         return false;
     }
+
     exchange->yield->steps += PARSE_STEPS;
     struct shard_id id =
         health_report_shard(exchange, (struct range){row->topic, row->partition, 1});
-    if (id.topic == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name) ||
-        !query_finds(&exchange->query, group->name, exchange->yield)) {
+    if (id.topic == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name)) {
         return false;
     }
+    if (!query_finds(&exchange->query, group->name, exchange->yield)) {
+        return false;
+    }
+
     json_writer_begin_object(out);
     json_writer_set_text(out, "group", group->name);
     json_writer_set_string(out, "path",
@@ -130,25 +159,35 @@ static bool add_job(struct exchange *exchange,
 /* The cursor is a group, and the number of its offsets that remain; 0: all. */
 void cron_list_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     uint64_t at = exchange->query.after[0];
     uint64_t left = exchange->query.after[1];
     int32_t room = exchange->query.limit;
-    (void)response;
-    json_writer_set_array(respond_begin_json(exchange), "jobs");
-    for (int32_t i = 0; i < ADMIN_SCAN_ITEMS && room > 0 && exchange->text.len <= ADMIN_PAGE_BYTES;
-         i++) {
+
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "jobs");
+    for (int32_t scanned = 0; scanned < ADMIN_SCAN_ITEMS; scanned++) {
+        if (room <= 0 || out->len > ADMIN_PAGE_BYTES) {
+            break;
+        }
+        /* Each step reads one offset and may yield, so the group is looked up every time. */
         uint64_t next = at;
         const struct group_slot *slot = state_next_group(exchange_state(exchange), &next);
         if (slot == NULL) {
             page_respond(exchange, false, 0, 0);
             return;
         }
+
+        /* Cron jobs are run by workers, so a classic group has none. */
         const struct group *group = slot->committed;
         uint64_t count = group->consumer == NULL ? 0 : group->offsets.count;
-        left = left == 0 || group->id != at ? count : min(left, count);
+        bool continues_group = left > 0 && group->id == at;
+        left = continues_group ? min(left, count) : count;
         if (left > 0) {
             left--;
-            room -= add_job(exchange, group, offsets_at(&group->offsets, (uint32_t)left));
+            if (add_job(exchange, group, offsets_at(&group->offsets, (uint32_t)left))) {
+                room--;
+            }
         }
         at = left > 0 ? group->id : next;
         page_yield(exchange);

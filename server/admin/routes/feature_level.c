@@ -15,10 +15,13 @@ void feature_level_begin(struct exchange *exchange)
     const struct server *server = exchange->server;
     struct raise_level_request *request = arena_alloc(&exchange->arena, sizeof *request);
     int64_t level;
-    if (!body_has_only(exchange, exchange->json, "level") ||
-        !body_number(exchange, exchange->json, "level", 0, INT32_MAX, NULL, &level)) {
+    if (!body_has_only(exchange, exchange->json, "level")) {
         return;
     }
+    if (!body_number(exchange, exchange->json, "level", 0, INT32_MAX, NULL, &level)) {
+        return;
+    }
+
     request->level = (int32_t)level;
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
     size_t count = raftlog_nodes(server->driver.log, nodes);

@@ -24,12 +24,13 @@ static void write_hidden(struct buf *out, const struct hidden_topic *topic)
 /* A metadata refresh may replace the list during a yield. */
 void gateway_lists_hidden(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct hidden_topics *hidden = &gateway_status_refresh(exchange->server)->hidden;
     uint64_t at = exchange->query.after[0];
-    (void)response;
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "topics");
-    for (int32_t n = 0; n < exchange->query.limit && at < (uint64_t)hidden->named_count; n++) {
+    for (int32_t count = 0; count < exchange->query.limit && at < (uint64_t)hidden->named_count;
+         count++) {
         const struct hidden_topic *topic = &hidden->named[at++];
         if (authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
             write_hidden(out, topic);
@@ -45,6 +46,7 @@ static void write_group(struct buf *out, const struct state *state, struct span 
     static const struct group_cutover none;
     const struct group_slot *slot = state_group(state, name);
     const struct group_cutover *cutover = slot == NULL ? &none : group_cutover_of(slot->committed);
+
     json_writer_begin_object(out);
     json_writer_set_text(out, "group", name);
     json_writer_set_string(out, "coordinator",
@@ -65,51 +67,65 @@ static void write_group(struct buf *out, const struct state *state, struct span 
  * [*name] if the row is to be listed. */
 static bool next_name(const struct state *state, uint64_t *at, struct span *name)
 {
-    const struct group_slot *slot = state_next_group(state, &(uint64_t){*at});
-    const struct group_route *route = group_routes_next(state, &(uint64_t){*at});
-    if (route != NULL && (slot == NULL || route->id < slot->committed->id)) {
+    uint64_t after_group = *at;
+    uint64_t after_route = *at;
+    const struct group_slot *slot = state_next_group(state, &after_group);
+    const struct group_route *route = group_routes_next(state, &after_route);
+    uint64_t group_id = slot == NULL ? UINT64_MAX : slot->committed->id;
+    if (route != NULL && route->id < group_id) {
         *at = route->id + 1;
         *name = route->name;
-    } else if (slot != NULL) {
-        *at = slot->committed->id + 1;
-        if (group_cutover_of(slot->committed)->stage != CUTOVER_NONE &&
-            group_routes_kind(state, slot->committed->name) == GROUP_ROUTE_NONE) {
-            *name = slot->committed->name;
-        }
+        return true;
     }
-    return slot != NULL || route != NULL;
+    if (slot == NULL) {
+        return false;
+    }
+
+    /* A group with a route is listed at the route's id, and must not appear twice. */
+    const struct group *group = slot->committed;
+    bool is_from_kafka = group_cutover_of(group)->stage != CUTOVER_NONE;
+    if (is_from_kafka && group_routes_kind(state, group->name) == GROUP_ROUTE_NONE) {
+        *name = group->name;
+    }
+    *at = group->id + 1;
+    return true;
 }
 
 void gateway_lists_groups(struct exchange *exchange, const void *response)
 {
-    uint64_t at = exchange->query.after[0];
-    bool any = true;
     (void)response;
+    uint64_t at = exchange->query.after[0];
+    bool has_more = true;
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "groups");
-    for (int32_t n = 0, scanned = 0; any && n < exchange->query.limit && scanned < ADMIN_SCAN_ITEMS;
+    int32_t count = 0;
+    for (int32_t scanned = 0; scanned < ADMIN_SCAN_ITEMS && count < exchange->query.limit;
          scanned++) {
         yield_steps(exchange->yield, 1);
         struct span name = SPAN_NULL;
-        any = next_name(exchange_state(exchange), &at, &name);
+        has_more = next_name(exchange_state(exchange), &at, &name);
+        if (!has_more) {
+            break;
+        }
         if (!span_is_null(name)) {
             write_group(out, exchange_state(exchange), name);
             page_yield(exchange);
-            n++;
+            count++;
         }
     }
-    page_respond(exchange, any, at, 0);
+    page_respond(exchange, has_more, at, 0);
 }
 
 /* The names are from kafka_groups_begin(). ListGroups has no pages, so neither has this list. */
 void gateway_lists_kafka_groups(struct exchange *exchange, const void *response)
 {
-    struct reader names = reader_of(buf_span(&exchange->scratch));
     (void)response;
+    struct reader names = reader_of(buf_span(&exchange->scratch));
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "groups");
     while (reader_left(&names) > 0) {
-        write_group(out, exchange_state(exchange), reader_span(&names));
+        struct span name = reader_span(&names);
+        write_group(out, exchange_state(exchange), name);
         page_yield(exchange);
     }
     json_writer_end_array(out);
@@ -132,18 +148,20 @@ static void write_behind(struct buf *out, const struct offset_sync_group *group)
 
 void gateway_lists_mirror(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct gateway *gateway = exchange->server->to_kafka;
     uint64_t at = exchange->query.after[0];
-    struct offset_sync_group group;
-    bool any = gateway != NULL;
-    (void)response;
+    bool has_more = gateway != NULL;
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "groups");
-    for (int32_t n = 0; any && n < exchange->query.limit &&
-                        (any = offset_sync_next_group(gateway->offset_sync, &at, &group));
-         n++) {
+    for (int32_t count = 0; has_more && count < exchange->query.limit; count++) {
+        struct offset_sync_group group;
+        has_more = offset_sync_next_group(gateway->offset_sync, &at, &group);
+        if (!has_more) {
+            break;
+        }
         write_behind(out, &group);
         page_yield(exchange);
     }
-    page_respond(exchange, any, at, 0);
+    page_respond(exchange, has_more, at, 0);
 }

@@ -22,8 +22,9 @@ static bool read_start(struct exchange *exchange, enum group_start *start)
     if (!body_text(exchange, exchange->json, "start", &name)) {
         return false;
     }
-    for (*start = GROUP_START_EARLIEST; *start < GROUP_STARTS; ++*start) {
-        if (span_equal(name, span_from_cstr(group_start_name(*start)))) {
+    for (enum group_start known = GROUP_START_EARLIEST; known < GROUP_STARTS; known++) {
+        if (span_equal(name, span_from_cstr(group_start_name(known)))) {
+            *start = known;
             return true;
         }
     }
@@ -36,24 +37,34 @@ void gateway_move_begin(struct exchange *exchange)
 {
     const json_t *dry_run = json_object_get(exchange->json, "dry_run");
     struct span to;
-    if (!body_has_only(exchange, exchange->json, "to dry_run start") ||
-        !body_text(exchange, exchange->json, "to", &to)) {
+    if (!body_has_only(exchange, exchange->json, "to dry_run start")) {
         return;
     }
+    if (!body_text(exchange, exchange->json, "to", &to)) {
+        return;
+    }
+
     bool to_kafka = span_equal(to, SPAN_LITERAL("kafka"));
-    if ((!to_kafka && !span_equal(to, SPAN_LITERAL("roster"))) ||
-        (dry_run != NULL && !json_is_boolean(dry_run))) {
+    bool is_to_valid = to_kafka || span_equal(to, SPAN_LITERAL("roster"));
+    bool is_dry_run_valid = dry_run == NULL || json_is_boolean(dry_run);
+    if (!is_to_valid || !is_dry_run_valid) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"to\" must be roster or kafka, and \"dry_run\" true or false.");
         return;
     }
+
     enum group_start start;
     if (!read_start(exchange, &start)) {
         return;
     }
+
     struct group_move_request *request = arena_alloc(&exchange->arena, sizeof *request);
-    *request =
-        (struct group_move_request){exchange->parts[0], to_kafka, json_is_true(dry_run), start};
+    *request = (struct group_move_request){
+        .group_id = exchange->parts[0],
+        .to_kafka = to_kafka,
+        .is_dry_run = json_is_true(dry_run),
+        .start = start,
+    };
     exchange_call(exchange, REQUEST_GROUP_MOVE, 0, request);
 }
 
@@ -61,13 +72,31 @@ void gateway_move_begin(struct exchange *exchange)
 static struct span warning_of(struct exchange *exchange, const struct group_move_request *request)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
-    bool has_offsets = slot != NULL && slot->committed->offsets.count > 0;
-    if (request->to_kafka && request->is_dry_run && slot == NULL) {
-        return SPAN_LITERAL(
-            "Roster has no such group. Unless it is new or in Kafka, check its name.");
+    if (request->is_dry_run) {
+        if (request->to_kafka && slot == NULL) {
+            return SPAN_LITERAL(
+                "Roster has no such group. Unless it is new or in Kafka, check its name.");
+        }
+        return SPAN_NULL;
     }
-    return request->to_kafka || request->is_dry_run || has_offsets ? SPAN_NULL
-                                                                   : GROUP_MOVE_NO_OFFSETS;
+
+    bool has_offsets = slot != NULL && slot->committed->offsets.count > 0;
+    if (!request->to_kafka && !has_offsets) {
+        return GROUP_MOVE_NO_OFFSETS;
+    }
+    return SPAN_NULL;
+}
+
+/* The message of a move that is done or still running. May be null. */
+static struct span message_of(struct exchange *exchange, const struct request_error *result)
+{
+    if (result->error != KAFKA_NONE) {
+        return SPAN_LITERAL("Waiting for the members, Kafka, the nodes, or commits to stop.");
+    }
+    if (result->text.len > 0) {
+        return result->text;
+    }
+    return warning_of(exchange, exchange->req.body);
 }
 
 void gateway_move_respond(struct exchange *exchange, const void *response)
@@ -85,12 +114,7 @@ void gateway_move_respond(struct exchange *exchange, const void *response)
         json_writer_set_text(out, "group", request->group_id);
         json_writer_set_string(out, "to", request->to_kafka ? "kafka" : "roster");
         json_writer_set_bool(out, "dry_run", request->is_dry_run);
-        struct span warning = result->text.len > 0 ? result->text : warning_of(exchange, request);
-        json_writer_set_text(
-            out, "message",
-            is_done
-                ? warning
-                : SPAN_LITERAL("Waiting for the members, Kafka, the nodes, or commits to stop."));
+        json_writer_set_text(out, "message", message_of(exchange, result));
         respond_end_json(exchange, is_done ? 200 : 202);
     } else {
         reject_with_error(exchange, result->error, result->text);

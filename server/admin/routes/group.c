@@ -40,10 +40,16 @@ static bool matches_filter(const struct exchange *exchange, const struct member 
     const struct query *query = &exchange->query;
     struct yield *yield = exchange->yield;
     yield->steps += 1 + (int64_t)(query->member.len / YIELD_STEP_BYTES);
-    return member_is_named(member, query->member) &&
-           (query_finds(query, rebalance_history_name(member), yield) ||
-            query_finds(query, member->client_id, yield) ||
-            query_finds(query, member->client_host, yield));
+    if (!member_is_named(member, query->member)) {
+        return false;
+    }
+    if (query_finds(query, rebalance_history_name(member), yield)) {
+        return true;
+    }
+    if (query_finds(query, member->client_id, yield)) {
+        return true;
+    }
+    return query_finds(query, member->client_host, yield);
 }
 
 static void copy_page(struct exchange *exchange, const struct group_slot *slot, struct page *page)
@@ -54,8 +60,11 @@ static void copy_page(struct exchange *exchange, const struct group_slot *slot, 
     int32_t at = find_place(group, exchange->query.after[0]);
     int64_t last_step = exchange->yield->steps + ADMIN_SCAN_ITEMS;
     page->count = 0;
-    while (at < group->members_count && page->count < exchange->query.limit &&
-           arena->used - before <= ADMIN_PAGE_BYTES && exchange->yield->steps < last_step) {
+    while (at < group->members_count && page->count < exchange->query.limit) {
+        /* This loop cannot yield, so both what it copies and what it searches are limited. */
+        if (arena->used - before > ADMIN_PAGE_BYTES || exchange->yield->steps >= last_step) {
+            break;
+        }
         const struct member *member = group->members[at++];
         if (matches_filter(exchange, member)) {
             page->members[page->count] = member_copy(arena, slot, member);
@@ -68,11 +77,12 @@ static void copy_page(struct exchange *exchange, const struct group_slot *slot, 
 
 void group_respond(struct exchange *exchange, const void *response)
 {
-    const struct group_slot *slot = group_summary_find(exchange);
     (void)response;
+    const struct group_slot *slot = group_summary_find(exchange);
     if (slot == NULL) {
         return;
     }
+
     const struct group *group = slot->committed;
     struct buf *out = respond_begin_json(exchange);
     group_summary_write(exchange, slot);
@@ -83,12 +93,18 @@ void group_respond(struct exchange *exchange, const void *response)
         group->consumer == NULL ? group_protocol_name(group) : group->consumer->assignor);
     json_writer_set_string(out, "start", group_start_name(start));
     json_writer_set_bool(out, "is_start_set", group_start_setting(group) != GROUP_START_UNSET);
+
     json_writer_set_array(out, "members");
     struct page page;
-    int32_t i = 0;
     copy_page(exchange, slot, &page);
-    for (int32_t numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
-        numbers += member_respond(exchange, page.members[i]);
+
+    /* A short range can stand for many partitions, so not all copied members may fit. */
+    int32_t shown = 0;
+    int32_t numbers = 0;
+    while (shown < page.count && numbers < ADMIN_PAGE_NUMBERS) {
+        numbers += member_respond(exchange, page.members[shown]);
+        shown++;
     }
-    page_respond(exchange, page.places[i] >= 0, (uint64_t)page.places[i], 0);
+    int64_t next_place = page.places[shown];
+    page_respond(exchange, next_place >= 0, (uint64_t)next_place, 0);
 }

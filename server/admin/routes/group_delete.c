@@ -25,7 +25,8 @@ static bool reject_unforced_kafka_delete(struct exchange *exchange)
 {
     const struct server *server = exchange->port->env.server;
     const struct config_gateway *gateway = &server->config->gateway;
-    if (exchange->query.is_forced || !gateway->is_on || !gateway->mirrors) {
+    bool deletes_in_kafka = gateway->is_on && gateway->mirrors;
+    if (!deletes_in_kafka || exchange->query.is_forced) {
         return false;
     }
     const struct group_slot *slot = state_group(driver_state(&server->driver), exchange->parts[0]);
@@ -121,8 +122,9 @@ void group_delete_offsets_respond(struct exchange *exchange, const void *respons
         char text[16];
         int32_t next = topic->partitions[0].partition_index + topic->partitions_count;
         snprintf(text, sizeof text, "%d", next);
-        json_writer_set_string(respond_begin_json(exchange), "next",
-                               next < count_partitions(exchange) ? text : NULL);
+        bool has_more = next < count_partitions(exchange);
+        struct buf *out = respond_begin_json(exchange);
+        json_writer_set_string(out, "next", has_more ? text : NULL);
         respond_end_json(exchange, 200);
     }
 }

@@ -16,23 +16,40 @@
 #include "server/server.h"
 #include "server/system/clock.h"
 
-static void write_times(struct buf *out, const struct rebalance *r, int64_t now_ms)
+/* A phase begins where the previous one ends. */
+struct phase {
+    const char *name;
+    int64_t end_ms; /* -1: there was no such phase */
+    int64_t took_ms;
+};
+enum { PHASES_MAX = 4 };
+
+/* Fills in the names and ends of the phases so far, and returns their number. */
+static size_t list_phases(const struct rebalance *entry,
+                          int64_t now_ms,
+                          struct phase phases[PHASES_MAX])
 {
-    int64_t began_ms = max(r->began_ms, 0);
-    int64_t end_ms = r->ended_ms >= 0 ? r->ended_ms : now_ms;
-    bool has_plan = r->planned_ms >= 0;
-    bool has_release = r->released_ms > began_ms && r->released_ms > r->planned_ms;
-    struct {
-        const char *name;
-        int64_t end_ms; /* -1: there was no such phase */
-        int64_t took_ms;
-    } phases[] = {
-        {r->is_classic ? "join" : "plan", has_plan ? r->planned_ms : end_ms, 0},
-        {"release", has_release ? r->released_ms : -1, 0},
-        {"take", r->given_ms, 0},
-        {r->is_classic ? "sync" : "settle", end_ms, 0},
-    };
-    size_t count = has_plan ? sizeof phases / sizeof phases[0] : 1;
+    const char *first = entry->is_classic ? "join" : "plan";
+    const char *last = entry->is_classic ? "sync" : "settle";
+    int64_t end_ms = entry->ended_ms >= 0 ? entry->ended_ms : now_ms;
+    if (entry->planned_ms < 0) {
+        phases[0] = (struct phase){.name = first, .end_ms = end_ms};
+        return 1;
+    }
+
+    bool has_release = entry->released_ms > max(entry->began_ms, entry->planned_ms);
+    phases[0] = (struct phase){.name = first, .end_ms = entry->planned_ms};
+    phases[1] = (struct phase){.name = "release", .end_ms = has_release ? entry->released_ms : -1};
+    phases[2] = (struct phase){.name = "take", .end_ms = entry->given_ms};
+    phases[3] = (struct phase){.name = last, .end_ms = end_ms};
+    return PHASES_MAX;
+}
+
+static void write_times(struct buf *out, const struct rebalance *entry, int64_t now_ms)
+{
+    struct phase phases[PHASES_MAX];
+    size_t count = list_phases(entry, now_ms, phases);
+    int64_t began_ms = max(entry->began_ms, 0);
     int64_t at_ms = began_ms;
     for (size_t i = 0; i < count; i++) {
         /* A new leader's clock may be behind the old one's. The phase then takes no time. */
@@ -53,20 +70,20 @@ static void write_times(struct buf *out, const struct rebalance *r, int64_t now_
     json_writer_end_array(out);
 }
 
-static void write_member(struct buf *out, const char *name, const struct rebalance *r)
+static void write_member(struct buf *out, const char *name, const struct rebalance *entry)
 {
-    if (r->member_id.len == 0) {
+    if (entry->member_id.len == 0) {
         json_writer_set_null(out, name);
         return;
     }
     json_writer_set_object(out, name);
-    json_writer_set_text(out, "member_id", r->member_id);
-    json_writer_set_text(out, "instance_id", r->instance_id);
-    json_writer_set_text(out, "client_id", r->client_id);
-    json_writer_set_text(out, "host", client_host_address(r->client_host));
-    json_writer_set_optional(out, "session_timeout_ms", r->session_timeout_ms);
-    if (!span_is_null(r->process)) {
-        json_writer_set_text(out, "process", r->process);
+    json_writer_set_text(out, "member_id", entry->member_id);
+    json_writer_set_text(out, "instance_id", entry->instance_id);
+    json_writer_set_text(out, "client_id", entry->client_id);
+    json_writer_set_text(out, "host", client_host_address(entry->client_host));
+    json_writer_set_optional(out, "session_timeout_ms", entry->session_timeout_ms);
+    if (!span_is_null(entry->process)) {
+        json_writer_set_text(out, "process", entry->process);
     }
     json_writer_end_object(out);
 }
@@ -88,49 +105,55 @@ static void write_move(struct buf *out,
 static void write_awaited(struct buf *out,
                           const char *name,
                           struct exchange *exchange,
-                          const struct rebalance *r)
+                          const struct rebalance *entry)
 {
-    if (span_is_null(r->awaited_member)) {
+    if (span_is_null(entry->awaited_member)) {
         json_writer_set_null(out, name);
         return;
     }
-    const struct topic *topic = state_topic_by_id(exchange_state(exchange), r->awaited_topic);
+
+    const struct topic *topic = state_topic_by_id(exchange_state(exchange), entry->awaited_topic);
     struct span shard = SPAN_NULL;
     if (topic != NULL && authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
-        shard =
-            topic->labels != NULL
-                ? shard_id_join(&exchange->arena, topic->name, r->awaited_name)
-                : shard_id_write(&exchange->arena, (struct shard_id){topic, r->awaited_partition});
+        if (topic->labels != NULL) {
+            /* The recorded name is used, because the partition may have another one by now. */
+            shard = shard_id_join(&exchange->arena, topic->name, entry->awaited_name);
+        } else {
+            shard = shard_id_write(&exchange->arena,
+                                   (struct shard_id){topic, entry->awaited_partition});
+        }
     }
+
     json_writer_set_object(out, name);
-    json_writer_set_text(out, "member", r->awaited_member);
+    json_writer_set_text(out, "member", entry->awaited_member);
     json_writer_set_text(out, "shard", shard);
     json_writer_end_object(out);
 }
 
-static void add_rebalance(struct exchange *exchange, const struct rebalance *r, int64_t now_ms)
+static void add_rebalance(struct exchange *exchange, const struct rebalance *entry, int64_t now_ms)
 {
     struct buf *out = &exchange->text;
     static const char *const outcomes[PROGRESSES] = {"running", "running", "done", "overtaken"};
     json_writer_begin_object(out);
-    json_writer_set_number(out, "epoch", r->epoch);
-    json_writer_set_string(out, "type", r->is_classic ? "classic" : "consumer");
-    json_writer_set_string(out, "outcome", outcomes[r->progress]);
-    json_writer_set_string(out, "cause", rebalance_cause_name((enum rebalance_cause)r->cause));
-    write_member(out, "member", r);
-    json_writer_set_text(out, "reason", r->reason);
-    write_awaited(out, "waited_for", exchange, r);
-    json_writer_set_number(out, "members_before", r->members_before);
-    json_writer_set_number(out, "members_after", r->members);
-    write_times(out, r, now_ms);
-    json_writer_set_optional(out, "moved", r->is_opaque ? -1 : (int64_t)r->moved);
-    json_writer_set_bool(out, "has_more_moves", r->has_more);
+    json_writer_set_number(out, "epoch", entry->epoch);
+    json_writer_set_string(out, "type", entry->is_classic ? "classic" : "consumer");
+    json_writer_set_string(out, "outcome", outcomes[entry->progress]);
+    json_writer_set_string(out, "cause", rebalance_cause_name((enum rebalance_cause)entry->cause));
+    write_member(out, "member", entry);
+    json_writer_set_text(out, "reason", entry->reason);
+    write_awaited(out, "waited_for", exchange, entry);
+    json_writer_set_number(out, "members_before", entry->members_before);
+    json_writer_set_number(out, "members_after", entry->members);
+    write_times(out, entry, now_ms);
+    json_writer_set_optional(out, "moved", entry->is_opaque ? -1 : (int64_t)entry->moved);
+    json_writer_set_bool(out, "has_more_moves", entry->has_more);
     json_writer_set_array(out, "moves");
-    for (int32_t i = 0; i < r->moves_count; i++) {
-        const struct topic *topic = state_topic_by_id(exchange_state(exchange), r->moves[i].topic);
+    for (int32_t i = 0; i < entry->moves_count; i++) {
+        const struct topic *topic =
+            state_topic_by_id(exchange_state(exchange), entry->moves[i].topic);
         /* Only a rule about all topics covers a deleted one, whose name is not known. */
         if (authz_may_describe(exchange, ACL_TOPIC, topic == NULL ? ACL_WILDCARD : topic->name)) {
-            write_move(out, topic, &r->moves[i]);
+            write_move(out, topic, &entry->moves[i]);
             page_yield(exchange);
         }
     }
@@ -142,7 +165,7 @@ static void add_rebalance(struct exchange *exchange, const struct rebalance *r, 
  * minutes. Reads it from the leader's group runtime. Returns false if there is none. */
 static bool copy_pending_rebalance(struct exchange *exchange,
                                    const struct group_slot *slot,
-                                   struct rebalance *r)
+                                   struct rebalance *entry)
 {
     const struct group *group = slot->committed;
     struct arena *arena = &exchange->arena;
@@ -154,17 +177,17 @@ static bool copy_pending_rebalance(struct exchange *exchange,
         return false; /* the history has it already */
     }
 
-    codec_set_defaults(rebalance_schema(), r);
-    r->is_classic = true;
-    r->epoch = pending.generation;
-    r->cause = (int8_t)pending.cause;
-    r->member_id = arena_copy(arena, pending.member_id);
-    r->client_id = arena_copy(arena, pending.client_id);
-    r->reason = arena_copy(arena, pending.reason);
-    r->members_before = group->members_count;
-    r->members = group->members_count;
+    codec_set_defaults(rebalance_schema(), entry);
+    entry->is_classic = true;
+    entry->epoch = pending.generation;
+    entry->cause = (int8_t)pending.cause;
+    entry->member_id = arena_copy(arena, pending.member_id);
+    entry->client_id = arena_copy(arena, pending.client_id);
+    entry->reason = arena_copy(arena, pending.reason);
+    entry->members_before = group->members_count;
+    entry->members = group->members_count;
     int64_t age_ms = driver_now_ms(&exchange->server->driver) - pending.started_ms;
-    r->began_ms = clock_wall_ms() - age_ms;
+    entry->began_ms = clock_wall_ms() - age_ms;
     return true;
 }
 
@@ -183,7 +206,7 @@ static const struct member *find_revoking_member(const struct group *group)
  * group, also names a shard that it has not released. */
 static void find_awaited(struct exchange *exchange,
                          const struct group_slot *slot,
-                         struct rebalance *r)
+                         struct rebalance *entry)
 {
     bool is_classic = slot->committed->consumer == NULL;
     const struct member *member;
@@ -199,36 +222,43 @@ static void find_awaited(struct exchange *exchange,
     if (!is_classic) {
         const struct assigned_range *range = consumer_revoking(member).at;
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), range->topic);
-        r->awaited_topic = range->topic;
-        r->awaited_partition = range->first;
+        entry->awaited_topic = range->topic;
+        entry->awaited_partition = range->first;
         if (topic != NULL && topic->labels != NULL) {
-            r->awaited_name =
+            entry->awaited_name =
                 arena_copy(&exchange->arena, shard_names_label(topic, range->first).name);
         }
     }
-    r->awaited_member = arena_copy(&exchange->arena, rebalance_history_name(member));
+    entry->awaited_member = arena_copy(&exchange->arena, rebalance_history_name(member));
 }
 
 void group_history_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct group_slot *slot = group_summary_find(exchange);
     struct arena *arena = &exchange->arena;
-    (void)response;
     if (slot == NULL) {
         return;
     }
+
+    /* All entries are copied first, because writing them may yield. */
     struct rebalance *copies = arena_alloc(arena, (REBALANCE_HISTORY_ENTRIES + 1) * sizeof *copies);
-    int32_t count = copy_pending_rebalance(exchange, slot, copies);
+    int32_t count = 0;
+    if (copy_pending_rebalance(exchange, slot, &copies[0])) {
+        count++;
+    }
+
     for (int32_t at = rebalance_history_count(slot->committed) - 1;
          at >= 0 && count < exchange->query.limit; at--) {
-        if (rebalance_history_decode(rebalance_history_encoded(slot->committed, at, arena), arena,
-                                     &copies[count])) {
+        struct span bytes = rebalance_history_encoded(slot->committed, at, arena);
+        if (rebalance_history_decode(bytes, arena, &copies[count])) {
             count++;
         }
     }
     if (count > 0 && copies[0].progress < PROGRESS_DONE) {
         find_awaited(exchange, slot, copies);
     }
+
     int64_t now_ms = clock_wall_ms();
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_text(out, "group", slot->committed->name);

@@ -40,42 +40,66 @@ struct page {
     struct group_topics_cursor next;
 };
 
+static struct item copy_item(struct exchange *exchange,
+                             const struct group_slot *slot,
+                             const struct topic *topic,
+                             int32_t partition,
+                             int64_t now_ms)
+{
+    struct arena *arena = &exchange->arena;
+    struct shard_label label = shard_names_label(topic, partition);
+    label.name = arena_copy(arena, label.name);
+
+    const struct offset_row *row = offsets_find(&slot->committed->offsets, topic->id, partition);
+    struct item item = {
+        .topic = topic->id,
+        .partition = partition,
+        .leader_epoch = -1,
+        .name = arena_copy(arena, topic->name),
+        .label = label,
+        .is_upstream = topic->is_upstream,
+        .is_started = group_start_is_fixed(slot->committed, topic->id),
+        .metadata = SPAN_NULL,
+        .lag = lag_of(health_of(exchange), slot, topic, partition, row, now_ms),
+        .commit_ms = -1,
+        .then = -1,
+    };
+    if (row != NULL) {
+        item.leader_epoch = offset_row_leader_epoch(row);
+        item.metadata = arena_copy(arena, offset_row_metadata(row));
+        item.commit_ms = offset_row_commit_ms(row);
+    }
+    return item;
+}
+
+/* Yields only at the end, so that the page shows the offsets of one moment. */
 static void copy_page(const struct group_topics *topics,
                       const struct group_slot *slot,
                       struct page *page)
 {
     struct exchange *exchange = topics->exchange;
-    struct arena *arena = &exchange->arena;
-    struct group_topics_cursor *at = &page->next;
     int32_t limit = exchange->query.limit;
     int64_t now_ms = clock_wall_ms();
+    page->items = arena_alloc(&exchange->arena, (size_t)limit * sizeof *page->items);
+
+    /* The cursor advances before the limits are checked, so it ends at the next page's first item.
+     */
+    struct group_topics_cursor *at = &page->next;
     size_t bytes = 0;
     int32_t scanned = 0;
-    page->items = arena_alloc(arena, (size_t)limit * sizeof *page->items);
-    while (group_topics_next(topics, at) && page->count < limit && bytes <= ADMIN_PAGE_BYTES &&
-           scanned++ < ADMIN_SCAN_ITEMS) {
-        const struct topic *topic = state_topic_by_id(exchange_state(exchange), at->topic);
-        struct shard_label label = shard_names_label(topic, at->partition);
-        if (label.phase == SHARD_VACANT) {
-            continue;
+    while (group_topics_next(topics, at)) {
+        bool is_full = page->count >= limit || bytes > ADMIN_PAGE_BYTES;
+        if (is_full || scanned == ADMIN_SCAN_ITEMS) {
+            break;
         }
-        label.name = arena_copy(arena, label.name);
-        const struct offset_row *row =
-            offsets_find(&slot->committed->offsets, at->topic, at->partition);
-        page->items[page->count] = (struct item){
-            .topic = at->topic,
-            .partition = at->partition,
-            .leader_epoch = row == NULL ? -1 : offset_row_leader_epoch(row),
-            .name = arena_copy(arena, topic->name),
-            .label = label,
-            .is_upstream = topic->is_upstream,
-            .is_started = group_start_is_fixed(slot->committed, at->topic),
-            .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
-            .lag = lag_of(health_of(exchange), slot, topic, at->partition, row, now_ms),
-            .commit_ms = row == NULL ? -1 : offset_row_commit_ms(row),
-            .then = -1,
-        };
-        bytes += page->items[page->count++].metadata.len;
+        scanned++;
+
+        const struct topic *topic = state_topic_by_id(exchange_state(exchange), at->topic);
+        if (shard_names_label(topic, at->partition).phase != SHARD_VACANT) {
+            struct item item = copy_item(exchange, slot, topic, at->partition, now_ms);
+            page->items[page->count++] = item;
+            bytes += item.metadata.len;
+        }
     }
     yield_steps(exchange->yield, SCHEDULER_SLICE_STEPS);
 }
@@ -84,7 +108,10 @@ static int compare(const void *key, const void *element)
 {
     const struct offset_history_entry *a = key;
     const struct item *b = element;
-    return a->topic != b->topic ? (a->topic < b->topic ? -1 : 1) : a->partition - b->partition;
+    if (a->topic != b->topic) {
+        return a->topic < b->topic ? -1 : 1;
+    }
+    return a->partition - b->partition;
 }
 
 static void find_history(struct exchange *exchange, uint64_t group, struct page *page)
@@ -136,25 +163,30 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
 
 void group_offsets_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct group_slot *slot = group_summary_find(exchange);
     struct page page = {0};
-    (void)response;
     if (slot == NULL) {
         return;
     }
+
     struct group_topics topics = group_topics_of_page(exchange, slot->committed->id);
     group_topics_add_committed(&topics);
     group_topics_add_assigned(&topics);
     group_topics_add_subscribed(&topics);
+
+    /* The group may have been deleted while these scans yielded. */
     slot = state_group_by_id(exchange_state(exchange), topics.group);
     if (slot == NULL) {
         group_summary_not_found(exchange);
         return;
     }
+
     copy_page(&topics, slot, &page);
     if (exchange->query.at_ms >= 0) {
         find_history(exchange, topics.group, &page);
     }
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_text(out, "group", exchange->parts[0]);
     json_writer_set_array(out, "offsets");

@@ -23,6 +23,7 @@ static void write_owner(struct buf *out,
     const struct member *member = consumer_owner(group, cursor->topic, cursor->partition);
     struct assigned_ranges revoking = consumer_revoking(member);
     bool is_revoking = assigned_ranges_find(revoking, cursor->topic, cursor->partition) != NULL;
+
     json_writer_begin_object(out);
     const struct topic *topic = state_topic_by_id(state, cursor->topic);
     json_writer_set_text(out, "topic", topic->name);
@@ -35,6 +36,7 @@ static void write_owner(struct buf *out,
     if (!span_is_null(consumer_worker_of(member)->process)) {
         json_writer_set_text(out, "process", consumer_worker_of(member)->process);
     }
+
     struct failure_view failure = shard_view_failure(slot, cursor->topic, cursor->partition);
     if (failure.is_failing) {
         json_writer_set_number(out, "failures", failure.count);
@@ -43,14 +45,24 @@ static void write_owner(struct buf *out,
     json_writer_end_object(out);
 }
 
+/* During a yield, the group may have been deleted or have become a classic one. */
+static bool has_owner(const struct group_slot *slot, const struct group_topics_cursor *cursor)
+{
+    if (slot == NULL || slot->committed->consumer == NULL) {
+        return false;
+    }
+    return consumer_owner(slot->committed, cursor->topic, cursor->partition) != NULL;
+}
+
 void group_owners_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct state *state = exchange_state(exchange);
     const struct group_slot *slot = group_summary_find(exchange);
-    (void)response;
     if (slot == NULL) {
         return;
     }
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_text(out, "group", slot->committed->name);
     json_writer_set_string(out, "type", group_summary_type(slot->committed));
@@ -60,18 +72,20 @@ void group_owners_respond(struct exchange *exchange, const void *response)
     if (slot->committed->consumer != NULL) {
         group_topics_add_assigned(&topics);
     }
+
     struct group_topics_cursor cursor = {0};
-    for (int32_t count = 0; group_topics_next(&topics, &cursor); yield_steps(exchange->yield, 1)) {
+    int32_t count = 0;
+    while (group_topics_next(&topics, &cursor)) {
         slot = state_group_by_id(state, topics.group);
-        if (slot == NULL || slot->committed->consumer == NULL ||
-            consumer_owner(slot->committed, cursor.topic, cursor.partition) == NULL) {
-            continue;
+        if (has_owner(slot, &cursor)) {
+            if (count == exchange->query.limit) {
+                break; /* this partition begins the next page */
+            }
+            write_owner(out, state, slot, &cursor);
+            count++;
+            page_yield(exchange);
         }
-        if (count++ == exchange->query.limit) {
-            break;
-        }
-        write_owner(out, state, slot, &cursor);
-        page_yield(exchange);
+        yield_steps(exchange->yield, 1);
     }
     page_respond(exchange, cursor.topic != 0, cursor.topic, (uint64_t)cursor.partition);
 }

@@ -57,6 +57,7 @@ void group_plan_route_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, plan->failure.error, plan->failure.text);
         return;
     }
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_text(out, "group", exchange->parts[0]);
     json_writer_set_text(out, "assignor", plan->assignor);
@@ -72,6 +73,7 @@ void group_plan_route_respond(struct exchange *exchange, const void *response)
         }
     }
     json_writer_end_array(out);
+
     json_writer_set_array(out, "members");
     for (int32_t i = 0; i < plan->members_count; i++) {
         struct planned_member member = group_plan_member(plan, i);

@@ -41,15 +41,20 @@ static void add_rule(struct exchange *exchange,
 {
     struct buf *out = &exchange->text;
     const struct topic *topic = state_topic_by_id(exchange_state(exchange), rule->subject);
-    if (!group_policy_is_live(exchange_state(exchange), group, rule) ||
-        (topic != NULL && !authz_may_describe(exchange, ACL_TOPIC, topic->name))) {
+    if (!group_policy_is_live(exchange_state(exchange), group, rule)) {
         return;
     }
+    if (topic != NULL && !authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+        return;
+    }
+
+    /* The rule is live, so the topic or the member that it names exists. */
+    struct span shard = SPAN_NULL;
+    if (rule->partition >= 0) {
+        shard = shard_id_write(&exchange->arena, (struct shard_id){topic, rule->partition});
+    }
+
     json_writer_begin_object(out);
-    struct span shard =
-        rule->partition < 0
-            ? SPAN_NULL
-            : shard_id_write(&exchange->arena, (struct shard_id){topic, rule->partition});
     if (rule->kind == POLICY_PAUSE) {
         json_writer_set_text(out, "topic", topic == NULL ? SPAN_NULL : topic->name);
         json_writer_set_text(out, "shard", shard);
@@ -70,17 +75,22 @@ static void add_rule(struct exchange *exchange,
     page_yield(exchange);
 }
 
-/* add_rule() may yield, so the group and each rule are looked up again. */
+/* Writes an array, and leaves it open. add_rule() may yield, so the group and each rule are looked
+ * up again. */
 static void add_rules(struct exchange *exchange, const char *name, enum policy_kind kind)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), exchange->parts[0]);
-    struct policy_rules rules =
-        slot == NULL ? (struct policy_rules){0} : group_policy_rules(slot->committed, kind);
+    struct policy_rules rules = {0};
+    if (slot != NULL) {
+        rules = group_policy_rules(slot->committed, kind);
+    }
+
     struct policy_rule *keys =
         arena_alloc_raw(&exchange->arena, (size_t)rules.count * sizeof *keys);
     for (int32_t i = 0; i < rules.count; i++) {
         keys[i] = rules.at[i];
     }
+
     json_writer_set_array(&exchange->text, name);
     for (int32_t i = 0; i < rules.count && slot != NULL; i++) {
         const struct policy_rule *rule =
@@ -94,8 +104,8 @@ static void add_rules(struct exchange *exchange, const char *name, enum policy_k
 
 void group_policy_respond(struct exchange *exchange, const void *response)
 {
-    const struct group_slot *slot = group_summary_find(exchange);
     (void)response;
+    const struct group_slot *slot = group_summary_find(exchange);
     if (slot == NULL) {
         return;
     }

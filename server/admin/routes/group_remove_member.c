@@ -21,25 +21,33 @@ static const struct member *find_member(const struct exchange *exchange, struct 
         return NULL;
     }
     const struct member *member = group_find_member(slot->committed, id_or_name);
-    return member != NULL ? member : group_member_by_instance(slot->committed, id_or_name);
+    if (member != NULL) {
+        return member;
+    }
+    return group_member_by_instance(slot->committed, id_or_name);
 }
 
 void group_remove_member_begin(struct exchange *exchange)
 {
     struct arena *arena = &exchange->arena;
     struct span given;
-    if (!body_has_only(exchange, exchange->json, "member") ||
-        !body_text(exchange, exchange->json, "member", &given)) {
+    if (!body_has_only(exchange, exchange->json, "member")) {
         return;
     }
+    if (!body_text(exchange, exchange->json, "member", &given)) {
+        return;
+    }
+
     const struct member *member = find_member(exchange, given);
     struct leave_group_request *request = arena_alloc(arena, sizeof *request);
     request->group_id = exchange->parts[0];
     request->members_count = 1;
     request->members = arena_alloc(arena, sizeof *request->members);
     /* The coordinator logs unknown ids, and [given] may be a worker's secret. */
-    request->members->member_id =
-        member != NULL ? arena_copy(arena, member->member_id) : SPAN_EMPTY;
+    request->members->member_id = SPAN_EMPTY;
+    if (member != NULL) {
+        request->members->member_id = arena_copy(arena, member->member_id);
+    }
     request->members->reason = SPAN_LITERAL("remove-member");
     exchange_call(exchange, API_LeaveGroup, 5, request);
 }

@@ -26,17 +26,32 @@ static bool read_offset(struct exchange *exchange,
                         const json_t *json,
                         struct group_seek_request_offset *item)
 {
+    if (!body_has_only(exchange, json, "topic partition name offset metadata")) {
+        return false;
+    }
+    if (!body_text(exchange, json, "topic", &item->topic)) {
+        return false;
+    }
+    if (!body_optional_text(exchange, json, "name", &item->name)) {
+        return false;
+    }
+
+    /* A name takes the place of the partition. */
     int64_t partition = -1;
-    bool is_valid =
-        body_has_only(exchange, json, "topic partition name offset metadata") &&
-        body_text(exchange, json, "topic", &item->topic) &&
-        body_optional_text(exchange, json, "name", &item->name) &&
-        (!span_is_null(item->name) ||
-         body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) &&
-        body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL, &item->offset) &&
-        body_optional_text(exchange, json, "metadata", &item->metadata);
+    if (span_is_null(item->name)) {
+        if (!body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) {
+            return false;
+        }
+    }
     item->partition = (int32_t)partition;
-    return is_valid && !authz_deny(exchange, ACL_READ, ACL_TOPIC, item->topic);
+
+    if (!body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL, &item->offset)) {
+        return false;
+    }
+    if (!body_optional_text(exchange, json, "metadata", &item->metadata)) {
+        return false;
+    }
+    return !authz_deny(exchange, ACL_READ, ACL_TOPIC, item->topic);
 }
 
 static struct span random_id(struct arena *arena)
@@ -56,21 +71,35 @@ static bool read_request(struct exchange *exchange, struct group_seek_request *r
     request->group_id = exchange->parts[0];
     request->id = random_id(&exchange->arena);
     if (!body_has_only(exchange, json,
-                       "offsets id timeout_ms remove_owner allow_out_of_range force dry_run") ||
-        !body_optional_text(exchange, json, "id", &request->id) ||
-        !body_number(exchange, json, "timeout_ms", 1, LIMIT_SEEK_MS, &(int64_t){0}, &timeout_ms) ||
-        !body_flag(exchange, json, "remove_owner", &request->remove_owner) ||
-        !body_flag(exchange, json, "allow_out_of_range", &request->allow_out_of_range) ||
-        !body_flag(exchange, json, "force", &request->force) ||
-        !body_flag(exchange, json, "dry_run", &request->validate_only)) {
+                       "offsets id timeout_ms remove_owner allow_out_of_range force dry_run")) {
         return false;
     }
+    if (!body_optional_text(exchange, json, "id", &request->id)) {
+        return false;
+    }
+    if (!body_number(exchange, json, "timeout_ms", 1, LIMIT_SEEK_MS, &(int64_t){0}, &timeout_ms)) {
+        return false;
+    }
+    if (!body_flag(exchange, json, "remove_owner", &request->remove_owner)) {
+        return false;
+    }
+    if (!body_flag(exchange, json, "allow_out_of_range", &request->allow_out_of_range)) {
+        return false;
+    }
+    if (!body_flag(exchange, json, "force", &request->force)) {
+        return false;
+    }
+    if (!body_flag(exchange, json, "dry_run", &request->validate_only)) {
+        return false;
+    }
+
     if (json_array_size(list) == 0 || json_array_size(list) > LIMIT_SEEK_SHARDS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"offsets\" must be an array of 1 to %d offsets.",
                       LIMIT_SEEK_SHARDS);
         return false;
     }
+
     request->timeout_ms = (int32_t)timeout_ms;
     request->offsets_count = (int32_t)json_array_size(list);
     request->offsets =
@@ -91,8 +120,11 @@ static void on_ranges(struct exchange *exchange, const struct offset_query *quer
     for (int32_t i = 0; i < request->offsets_count; i++) {
         struct group_seek_request_offset *item = &request->offsets[i];
         const struct topic *topic = state_topic(exchange_state(exchange), item->topic);
+        if (topic == NULL) {
+            continue;
+        }
         const struct offset_query_partition *part =
-            topic == NULL ? NULL : offset_query_find(query, topic, seek_partition(item, topic));
+            offset_query_find(query, topic, seek_partition(item, topic));
         if (part != NULL && part->error == KAFKA_NONE) {
             item->log_start = part->offsets[KAFKA_OFFSETS_START];
             item->log_end = part->offsets[KAFKA_OFFSETS_END];
@@ -106,19 +138,27 @@ static struct offset_query *query_of(struct exchange *exchange,
                                      const struct group_seek_request *request)
 {
     struct server *server = exchange->server;
+    if (request->allow_out_of_range || server->to_kafka == NULL) {
+        return NULL;
+    }
+
     struct range ranges[LIMIT_SEEK_SHARDS];
     int32_t count = 0;
     for (int32_t i = 0; i < request->offsets_count; i++) {
         const struct topic *topic =
             state_topic(exchange_state(exchange), request->offsets[i].topic);
-        int32_t partition = topic == NULL ? -1 : seek_partition(&request->offsets[i], topic);
-        if (partition >= 0 && partition < topic->partitions_count && topic->is_upstream) {
+        if (topic == NULL || !topic->is_upstream) {
+            continue;
+        }
+        int32_t partition = seek_partition(&request->offsets[i], topic);
+        if (partition >= 0 && partition < topic->partitions_count) {
             ranges[count++] = (struct range){topic->id, partition, 1};
         }
     }
-    if (count == 0 || request->allow_out_of_range || server->to_kafka == NULL) {
+    if (count == 0) {
         return NULL;
     }
+
     struct offset_query *query = offset_query_new(server, server->to_kafka->kafka, count, count);
     struct range_set set = range_set_of_unsorted(&exchange->arena, ranges, count);
     for (int32_t i = 0; i < set.count; i++) {
@@ -179,14 +219,22 @@ void group_seek_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, seek->error_code, seek->error_message);
         return;
     }
-    bool sets = request->offsets_count > 0 && !request->validate_only;
-    if (sets ? seek->status > SEEK_DONE : request->cancels && seek->status == SEEK_DONE) {
-        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED, "%s",
-                      sets ? "The seek has expired or was cancelled. Nothing was changed."
-                           : "The latest seek is already done. rosterctl group seek --status "
-                             "shows how to undo it.");
+
+    /* The request succeeded, but the seek may have ended in the other way than the client wants. */
+    bool sets_offsets = request->offsets_count > 0 && !request->validate_only;
+    bool has_failed = seek->status == SEEK_CANCELLED || seek->status == SEEK_EXPIRED;
+    if (sets_offsets && has_failed) {
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
+                      "The seek has expired or was cancelled. Nothing was changed.");
         return;
     }
+    if (request->cancels && seek->status == SEEK_DONE) {
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
+                      "The latest seek is already done. rosterctl group seek --status "
+                      "shows how to undo it.");
+        return;
+    }
+
     struct buf *out = respond_begin_json(exchange);
     if (request->validate_only) {
         group_summary_set_coordinator(exchange, exchange->parts[0]);
@@ -198,10 +246,12 @@ void group_seek_respond(struct exchange *exchange, const void *response)
         json_writer_set_number(out, "began_ms", seek->began_ms);
         json_writer_set_number(out, "deadline_ms", seek->deadline_ms);
     }
+
     json_writer_set_array(out, "offsets");
     for (int32_t i = 0; i < seek->offsets_count; i++) {
         write_offset(out, &seek->offsets[i]);
     }
     json_writer_end_array(out);
-    respond_end_json(exchange, sets && seek->status == SEEK_WAITING ? 202 : 200);
+    bool is_pending = sets_offsets && seek->status == SEEK_WAITING;
+    respond_end_json(exchange, is_pending ? 202 : 200);
 }

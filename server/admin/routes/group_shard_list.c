@@ -51,7 +51,7 @@ struct row {
     const struct offset_row *offset;
     enum shard_status status;
     struct lag lag;
-    struct stall_view stall; /* or NULL */
+    struct stall_view stall;
     int64_t silent_ms;
 };
 
@@ -80,10 +80,15 @@ static bool read_query(struct listing *list)
     const struct query *query = &list->exchange->query;
     struct span sort = span_is_null(query->sort) ? SPAN_LITERAL("status") : query->sort;
     list->is_descending = sort.len > 0 && sort.data[0] == '-';
-    sort = span_of(sort.data + list->is_descending, sort.len - list->is_descending);
+    if (list->is_descending) {
+        sort = span_of(sort.data + 1, sort.len - 1);
+    }
+
+    /* Both searches end past the last value if the name is unknown. */
     while (list->sort < SORTS && !span_equal(sort, span_from_cstr(sort_names[list->sort]))) {
         list->sort++;
     }
+
     while (list->status < SHARD_STATUSES &&
            !span_equal(query->status, span_from_cstr(shard_status_name(list->status)))) {
         list->status++;
@@ -119,9 +124,11 @@ static void read_cursor(struct listing *list)
         state_topic_by_id(exchange_state(list->exchange), after[1] >> PARTITION_BITS);
     list->after.key = after[0];
     list->after.partition = (int32_t)(after[1] % (1U << PARTITION_BITS));
-    if (topic != NULL && list->after.partition < topic->partitions_count &&
-        shard_names_phase(topic, list->after.partition) != SHARD_VACANT &&
-        authz_may_describe(list->exchange, ACL_TOPIC, topic->name)) {
+    if (topic == NULL || list->after.partition >= topic->partitions_count) {
+        return;
+    }
+    bool exists = shard_names_phase(topic, list->after.partition) != SHARD_VACANT;
+    if (exists && authz_may_describe(list->exchange, ACL_TOPIC, topic->name)) {
         write_id(&list->after, topic);
     }
 }
@@ -133,10 +140,13 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     int32_t partition = entry->partition;
     row->slot = state_group_by_id(state, list->topics.group);
     row->topic = state_topic_by_id(state, list->topics.ids[entry->topic]);
-    if (row->slot == NULL || row->topic == NULL ||
-        shard_names_phase(row->topic, partition) == SHARD_VACANT) {
+    if (row->slot == NULL || row->topic == NULL) {
         return false;
     }
+    if (shard_names_phase(row->topic, partition) == SHARD_VACANT) {
+        return false;
+    }
+
     row->owner = group_topics_owner(&list->topics, entry->topic, partition);
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     row->status =
@@ -153,18 +163,35 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
 
 /* ---- The scan ---- */
 
-/* Unknown values come last in both directions. */
+/* The value by which the row is sorted; negative: unknown. */
+static int64_t sort_value(enum sort sort, const struct row *row)
+{
+    switch (sort) {
+        case SORT_STATUS:
+            return SHARD_STATUSES - row->status; /* the most urgent first */
+        case SORT_OFFSET:
+            return row->lag.committed;
+        case SORT_LAG:
+            return row->lag.offsets;
+        case SORT_AGE:
+            if (row->offset == NULL) {
+                return -1;
+            }
+            /* The age at a fixed time in the far future, so that it is the same for every page. */
+            return INT64_MAX / 2 - offset_row_commit_ms(row->offset);
+        default:
+            return 0; /* is_before() breaks the tie by name */
+    }
+}
+
+/* Keys always ascend. Unknown values come last in both directions. */
 static uint64_t key_of(const struct listing *list, const struct row *row)
 {
-    const int64_t values[SORTS] = {
-        [SORT_STATUS] = SHARD_STATUSES - row->status,
-        [SORT_OFFSET] = row->lag.committed,
-        [SORT_LAG] = row->lag.offsets,
-        [SORT_AGE] = row->offset == NULL ? -1 : INT64_MAX / 2 - offset_row_commit_ms(row->offset),
-    };
-    int64_t value = values[list->sort];
-    return value < 0 ? UINT64_C(1) << 63
-                     : (uint64_t)(list->is_descending ? INT64_MAX - value : value);
+    int64_t value = sort_value(list->sort, row);
+    if (value < 0) {
+        return (uint64_t)INT64_MAX + 1;
+    }
+    return (uint64_t)(list->is_descending ? INT64_MAX - value : value);
 }
 
 static bool is_before(const struct listing *list, const struct entry *a, const struct entry *b)
@@ -172,33 +199,53 @@ static bool is_before(const struct listing *list, const struct entry *a, const s
     if (a->key != b->key) {
         return a->key < b->key;
     }
+    if (a->id[0] == '\0') {
+        return true; /* a cursor without a shard precedes all shards with its key */
+    }
     int order = strverscmp(a->id, b->id);
-    return a->id[0] == '\0' ||
-           (list->sort == SORT_NAME && list->is_descending ? order > 0 : order < 0);
+    bool is_reversed = list->sort == SORT_NAME && list->is_descending;
+    return is_reversed ? order > 0 : order < 0;
+}
+
+/* The index in the page at which [entry] belongs. Counts steps, but does not yield. */
+static int32_t find_position(const struct listing *list, const struct entry *entry, size_t id_len)
+{
+    int32_t low = 0;
+    int32_t high = list->count;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (is_before(list, list->page[middle], entry)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+        list->exchange->yield->steps += 1 + (int64_t)(id_len / YIELD_STEP_BYTES);
+    }
+    return low;
 }
 
 /* Inserts a copy of [entry] in the page. A full page drops its last entry. */
 static void offer(struct listing *list, const struct entry *entry, size_t id_len)
 {
-    bool is_full = list->count == list->exchange->query.limit;
-    list->has_more |= is_full;
-    if (is_full && !is_before(list, entry, list->page[list->count - 1])) {
-        return;
+    struct entry *copy;
+    if (list->count == list->exchange->query.limit) {
+        list->has_more = true;
+        struct entry *last = list->page[list->count - 1];
+        if (!is_before(list, entry, last)) {
+            return;
+        }
+        copy = last; /* reused, so that the scan needs memory for only one page */
+        list->count--;
+    } else {
+        copy = arena_alloc(&list->exchange->arena, sizeof *copy);
     }
-    struct entry *copy =
-        is_full ? list->page[--list->count] : arena_alloc(&list->exchange->arena, sizeof *copy);
-    int32_t low = 0;
-    for (int32_t high = list->count; low < high;) {
-        int32_t middle = low + (high - low) / 2;
-        bool is_later = is_before(list, list->page[middle], entry);
-        low = is_later ? middle + 1 : low;
-        high = is_later ? high : middle;
-        list->exchange->yield->steps += 1 + (int64_t)(id_len / YIELD_STEP_BYTES);
-    }
-    memmove(list->page + low + 1, list->page + low,
-            (size_t)(list->count++ - low) * sizeof(struct entry *));
     *copy = *entry;
-    list->page[low] = copy;
+
+    int32_t at = find_position(list, entry, id_len);
+    memmove(list->page + at + 1, list->page + at,
+            (size_t)(list->count - at) * sizeof(struct entry *));
+    list->page[at] = copy;
+    list->count++;
 }
 
 static void add_to_totals(struct listing *list, const struct row *row)
@@ -209,10 +256,7 @@ static void add_to_totals(struct listing *list, const struct row *row)
         list->offsets++;
         list->committed += (uint64_t)row->lag.committed;
     }
-    if (row->lag.offsets >= 0) {
-        int64_t sum = max(list->lag, 0);
-        list->lag = row->lag.offsets > INT64_MAX - sum ? INT64_MAX : sum + row->lag.offsets;
-    }
+    list->lag = lag_sum(list->lag, row->lag.offsets);
 }
 
 static void scan_shard(struct listing *list, struct entry *entry)
@@ -222,19 +266,24 @@ static void scan_shard(struct listing *list, struct entry *entry)
     if (!read_row(list, entry, &row)) {
         return;
     }
+
     struct span id = write_id(entry, row.topic);
-    list->exchange->yield->steps +=
-        (int64_t)((id.len + query->member.len +
-                   (row.offset == NULL ? 0 : offset_row_metadata(row.offset).len)) /
-                  YIELD_STEP_BYTES);
+    size_t bytes = id.len + query->member.len;
+    if (row.offset != NULL) {
+        bytes += offset_row_metadata(row.offset).len;
+    }
+
+    list->exchange->yield->steps += (int64_t)(bytes / YIELD_STEP_BYTES);
     if (!query_finds(query, id, list->exchange->yield) ||
         !member_is_named(row.owner, query->member)) {
         return;
     }
+
+    /* The totals cover all pages and all statuses. */
     add_to_totals(list, &row);
     entry->key = key_of(list, &row);
-    if ((list->status == SHARD_STATUSES || list->status == row.status) &&
-        is_before(list, &list->after, entry)) {
+    bool matches_status = list->status == SHARD_STATUSES || list->status == row.status;
+    if (matches_status && is_before(list, &list->after, entry)) {
         offer(list, entry, id.len);
     }
 }
@@ -248,18 +297,29 @@ static void scan_topic(struct listing *list, int32_t index)
     if (topic == NULL) {
         return;
     }
-    bool is_used = list->topics.uses[index].is_used ||
-                   health_monitors_topic(health_of(exchange), list->topics.group, id);
-    if (!(span_is_null(query->topic) ? is_used : span_equal(query->topic, topic->name)) ||
-        !authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+
+    /* A topic that the query names is listed even if the group does not use it. */
+    bool is_wanted;
+    if (span_is_null(query->topic)) {
+        is_wanted = list->topics.uses[index].is_used ||
+                    health_monitors_topic(health_of(exchange), list->topics.group, id);
+    } else {
+        is_wanted = span_equal(query->topic, topic->name);
+    }
+    if (!is_wanted || !authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
         return;
     }
+
     struct entry entry = {.topic = index};
     int32_t end = topic->partitions_count;
     if (!span_is_null(query->shard)) {
         entry.partition = shard_names_find(topic, query->shard);
-        end = entry.partition + (entry.partition >= 0);
+        if (entry.partition < 0) {
+            return;
+        }
+        end = entry.partition + 1;
     }
+
     for (; entry.partition < end; entry.partition++) {
         scan_shard(list, &entry);
         yield_steps(exchange->yield, SHARD_STEPS);
@@ -274,6 +334,7 @@ static void write_owner(struct buf *out, const char *name, const struct row *row
         json_writer_set_null(out, name);
         return;
     }
+
     json_writer_set_object(out, name);
     json_writer_set_text(out, "name", rebalance_history_name(row->owner));
     json_writer_set_text(out, "member_id", row->owner->member_id);
@@ -339,44 +400,55 @@ static void write_page(const struct listing *list)
         json_writer_set_number(out, shard_status_name(status), list->counts[status]);
     }
     json_writer_end_object(out);
+
     json_writer_set_object(out, "totals");
     json_writer_set_optional(out, "lag", list->lag);
     json_writer_set_optional(out, "lag_ms", list->lag_ms);
     json_writer_set_unsigned(out, "committed", list->committed & INT64_MAX);
     json_writer_set_number(out, "offsets", list->offsets);
     json_writer_end_object(out);
+
+    /* The scan has yielded, so each row is read again. The cursor also passes one that is gone. */
     json_writer_set_array(out, "shards");
-    uint64_t next[2] = {0};
+    uint64_t last_key = 0;
+    uint64_t last_shard = 0;
     int32_t shown = 0;
     while (shown < list->count && exchange->text.len <= ADMIN_PAGE_BYTES) {
         struct entry *entry = list->page[shown++];
+        last_key = entry->key;
+        last_shard =
+            (list->topics.ids[entry->topic] << PARTITION_BITS) | (uint64_t)entry->partition;
+
         struct row row;
-        next[0] = entry->key;
-        next[1] = list->topics.ids[entry->topic] << PARTITION_BITS | (uint64_t)entry->partition;
         if (read_row(list, entry, &row)) {
             bool may_read = authz_allows(exchange, ACL_READ, ACL_TOPIC, row.topic->name);
             write_row(out, &row, entry, may_change && may_read);
             page_yield(exchange);
         }
     }
-    page_respond(exchange, list->has_more || shown < list->count, next[0], next[1]);
+    page_respond(exchange, list->has_more || shown < list->count, last_key, last_shard);
 }
 
 void group_shard_list_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     struct listing list = {
         .exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1, .lag_ms = -1};
     const struct group_slot *slot = group_summary_find(exchange);
-    (void)response;
-    if (slot == NULL || !read_query(&list)) {
+    if (slot == NULL) {
         return;
     }
+    if (!read_query(&list)) {
+        return;
+    }
+
     read_cursor(&list);
     list.page =
         arena_alloc(&exchange->arena, (size_t)exchange->query.limit * sizeof(struct entry *));
     list.topics = group_topics_with_uses(exchange, slot->committed->id);
-    for (int32_t i = 0; i < list.topics.count; i++, yield_steps(exchange->yield, 1)) {
+    for (int32_t i = 0; i < list.topics.count; i++) {
         scan_topic(&list, i);
+        yield_steps(exchange->yield, 1);
     }
     write_page(&list);
 }

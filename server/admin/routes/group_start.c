@@ -15,11 +15,16 @@ void group_start_begin(struct exchange *exchange)
     struct shard_start_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct span at;
     request->topic = SPAN_NULL;
-    if (!body_has_only(exchange, exchange->json, "at topic") ||
-        !body_text(exchange, exchange->json, "at", &at) ||
-        !body_optional_text(exchange, exchange->json, "topic", &request->topic)) {
+    if (!body_has_only(exchange, exchange->json, "at topic")) {
         return;
     }
+    if (!body_text(exchange, exchange->json, "at", &at)) {
+        return;
+    }
+    if (!body_optional_text(exchange, exchange->json, "topic", &request->topic)) {
+        return;
+    }
+
     enum group_start start = GROUP_START_UNSET;
     while (start < GROUP_STARTS && !span_equal(at, span_from_cstr(group_start_name(start)))) {
         start++;

@@ -52,9 +52,11 @@ void group_summary_write(struct exchange *exchange, const struct group_slot *slo
 void group_summary_set_coordinator(struct exchange *exchange, struct span name)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), name);
-    bool awaits_workers = slot != NULL && slot->committed->had_workers &&
-                          group_cutover_of(slot->committed)->stage == CUTOVER_NONE;
-    if (!awaits_workers && group_routes_is_upstream(exchange_state(exchange), name)) {
+    bool had_workers = slot != NULL && slot->committed->had_workers;
+    if (had_workers && group_cutover_of(slot->committed)->stage == CUTOVER_NONE) {
+        return; /* a group of workers that has never been in Kafka */
+    }
+    if (group_routes_is_upstream(exchange_state(exchange), name)) {
         json_writer_set_string(&exchange->text, "coordinator", "kafka");
     }
 }
@@ -62,12 +64,12 @@ void group_summary_set_coordinator(struct exchange *exchange, struct span name)
 void group_summary_not_found(struct exchange *exchange)
 {
     struct span name = exchange->parts[0];
-    respond_error(
-        exchange, 404, KAFKA_GROUP_ID_NOT_FOUND, "Group \"%.*s\" not found%s", (int)name.len,
-        (const char *)name.data,
-        group_routes_is_upstream(exchange_state(exchange), name)
-            ? " in Roster. Kafka coordinates it: use Kafka's tools, or rosterctl gateway move."
-            : ". rosterctl group list or GET /v1/groups lists all groups.");
+    const char *rest = ". rosterctl group list or GET /v1/groups lists all groups.";
+    if (group_routes_is_upstream(exchange_state(exchange), name)) {
+        rest = " in Roster. Kafka coordinates it: use Kafka's tools, or rosterctl gateway move.";
+    }
+    respond_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND, "Group \"%.*s\" not found%s",
+                  (int)name.len, (const char *)name.data, rest);
 }
 
 const struct group_slot *group_summary_find(struct exchange *exchange)
@@ -88,20 +90,24 @@ static bool matches_filter(const struct exchange *exchange, const struct group_s
 {
     const struct query *query = &exchange->query;
     const struct group *group = slot->committed;
-    if (!span_is_null(query->health) &&
-        !equal_ignoring_case(query->health, span_from_cstr(health_verdict(
-                                                health_of_group(health_of(exchange), group))))) {
+    if (!span_is_null(query->health)) {
+        const char *verdict = health_verdict(health_of_group(health_of(exchange), group));
+        if (!equal_ignoring_case(query->health, span_from_cstr(verdict))) {
+            return false;
+        }
+    }
+    if (!span_is_null(query->prefix)) {
+        bool has_prefix = group->name.len >= query->prefix.len &&
+                          memcmp(group->name.data, query->prefix.data, query->prefix.len) == 0;
+        if (!has_prefix) {
+            return false;
+        }
+    }
+    if (!span_is_null(query->type) &&
+        !equal_ignoring_case(query->type, span_from_cstr(group_summary_type(group)))) {
         return false;
     }
-    if (!span_is_null(query->prefix) &&
-        (group->name.len < query->prefix.len ||
-         memcmp(group->name.data, query->prefix.data, query->prefix.len) != 0)) {
-        return false;
-    }
-    return (span_is_null(query->type) ||
-            equal_ignoring_case(query->type, span_from_cstr(group_summary_type(group)))) &&
-           (span_is_null(query->state) ||
-            equal_ignoring_case(query->state, group_state_name(slot)));
+    return span_is_null(query->state) || equal_ignoring_case(query->state, group_state_name(slot));
 }
 
 /* Applies the `topic` filter and adds its cost to [*scanned]. May yield. */
@@ -112,41 +118,69 @@ static bool works_on_topic(struct exchange *exchange, const struct group *group,
     }
     const struct topic *wanted = state_topic(exchange_state(exchange), exchange->query.topic);
     *scanned += (int64_t)(group->offsets.count + group->bytes / YIELD_STEP_BYTES);
-    return wanted != NULL && group_topics_include(exchange, group->id, wanted->id);
+    if (wanted == NULL) {
+        return false;
+    }
+    return group_topics_include(exchange, group->id, wanted->id);
+}
+
+/* Whether the user may see the group, and it passes all filters. May yield. */
+static bool is_listed(struct exchange *exchange,
+                      const struct group_slot *slot,
+                      bool sees_all,
+                      int64_t *scanned)
+{
+    const struct group *group = slot->committed;
+    if (!matches_filter(exchange, slot)) {
+        return false;
+    }
+    if (!sees_all && !authz_may_describe(exchange, ACL_GROUP, group->name)) {
+        return false;
+    }
+    if (!query_finds(&exchange->query, group->name, exchange->yield)) {
+        return false;
+    }
+    return works_on_topic(exchange, group, scanned);
 }
 
 void groups_respond(struct exchange *exchange, const void *response)
 {
-    const struct state *state = exchange_state(exchange);
-    const struct query *query = &exchange->query;
-    uint64_t at = query->after[0];
-    int32_t count = 0;
-    bool any = true;
-    bool sees_all =
-        authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME); /* as in ListGroups */
     (void)response;
+    const struct state *state = exchange_state(exchange);
+    /* As in ListGroups, a user who may describe the cluster sees every group. */
+    bool sees_all = authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME);
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "groups");
-    for (int64_t scanned = 0; any && scanned < ADMIN_SCAN_ITEMS; scanned++) {
+    uint64_t at = exchange->query.after[0];
+    int32_t count = 0;
+    bool has_more = true;
+    for (int64_t scanned = 0; scanned < ADMIN_SCAN_ITEMS; scanned++) {
         yield_steps(exchange->yield, 1);
         const struct group_slot *slot = state_next_group(state, &at);
-        any = slot != NULL;
-        uint64_t id = any ? slot->committed->id : 0;
-        if (!any || !matches_filter(exchange, slot) ||
-            !(sees_all || authz_may_describe(exchange, ACL_GROUP, slot->committed->name)) ||
-            !query_finds(query, slot->committed->name, exchange->yield) ||
-            !works_on_topic(exchange, slot->committed, &scanned) ||
-            (slot = state_group_by_id(state, id)) == NULL) {
+        if (slot == NULL) {
+            has_more = false;
+            break;
+        }
+
+        uint64_t id = slot->committed->id;
+        if (!is_listed(exchange, slot, sees_all, &scanned)) {
             continue;
         }
-        if (count++ == query->limit) {
+        slot = state_group_by_id(state, id);
+        if (slot == NULL) {
+            continue; /* it was deleted while the filter yielded */
+        }
+        if (count == exchange->query.limit) {
             at = id; /* this group begins the next page */
             break;
         }
+
         json_writer_begin_object(out);
         group_summary_write(exchange, slot);
         json_writer_end_object(out);
+        count++;
         page_yield(exchange);
     }
-    page_respond(exchange, any, at, 0);
+    page_respond(exchange, has_more, at, 0);
 }

@@ -1,9 +1,9 @@
 #include "server/admin/routes/member.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/state/consumer/consumer_protocol.h"
-#include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
 #include "server/core/view/member_view.h"
@@ -36,37 +36,90 @@ struct member_copy {
 
 bool member_is_named(const struct member *member, struct span name)
 {
-    return span_is_null(name) ||
-           (member != NULL && (span_equal(name, member->member_id) ||
-                               span_equal(name, rebalance_history_name(member))));
+    if (span_is_null(name)) {
+        return true;
+    }
+    if (member == NULL) {
+        return false;
+    }
+    return span_equal(name, member->member_id) || span_equal(name, rebalance_history_name(member));
 }
 
 /* ---- The copy ---- */
 
-/* Appends the next ranges of a list to [set]. Returns whether more remain. */
+/* Where the copy of a list continues. */
+struct position {
+    uint64_t topic;
+    int32_t partition;
+};
+
+/* The list may have changed during a yield, so a range may begin in the part that is copied
+ * already. */
+static void push_from(struct range_set *set,
+                      struct arena *arena,
+                      struct range range,
+                      struct position from)
+{
+    if (range.topic == from.topic && range.first < from.partition) {
+        range.count -= from.partition - range.first;
+        range.first = from.partition;
+    }
+    range_set_push(set, arena, range);
+}
+
+static bool copy_target(struct range_set *set,
+                        struct arena *arena,
+                        struct ranges target,
+                        struct position from)
+{
+    int32_t first = ranges_before(target, from.topic, from.partition);
+    int32_t remaining = target.count - first;
+    if (set->cap == 0) {
+        *set = range_set_new(arena, remaining);
+    }
+    for (int32_t i = 0; i < min(remaining, RANGES_PER_COPY); i++) {
+        push_from(set, arena, target.at[first + i], from);
+    }
+    return remaining > RANGES_PER_COPY;
+}
+
+static bool copy_held(struct range_set *set,
+                      struct arena *arena,
+                      struct assigned_ranges held,
+                      struct position from)
+{
+    assigned_ranges_skip(&held, from.topic, from.partition);
+    int32_t remaining = held.count;
+    if (set->cap == 0) {
+        *set = range_set_new(arena, remaining);
+    }
+    for (int32_t i = 0; i < min(remaining, RANGES_PER_COPY); i++) {
+        push_from(set, arena, assigned_range_plain(held.at), from);
+        assigned_ranges_next(&held);
+    }
+    return remaining > RANGES_PER_COPY;
+}
+
+/* Appends the next RANGES_PER_COPY ranges of a list to [set]. Returns whether more remain. */
 static bool copy_ranges(struct arena *arena,
                         const struct member *member,
                         enum list list,
                         struct range_set *set)
 {
-    struct range last = set->count == 0 ? (struct range){0} : set->ranges[set->count - 1];
-    int32_t from = last.first + last.count;
-    struct ranges target = consumer_target_of(member);
-    struct assigned_ranges held = consumer_lists(member).of[list == REVOKING];
-    int32_t at = ranges_before(target, last.topic, from);
-    assigned_ranges_skip(&held, last.topic, from);
-    int32_t left = list == TARGET ? target.count - at : held.count;
-    *set = set->cap == 0 ? range_set_new(arena, left) : *set;
-    for (int32_t i = 0; i < left && i < RANGES_PER_COPY; i++) {
-        struct range range = list == TARGET ? target.at[at + i] : assigned_range_plain(held.at);
-        int32_t known = range.topic == last.topic && range.first < from ? from - range.first : 0;
-        range_set_push(set, arena,
-                       (struct range){range.topic, range.first + known, range.count - known});
-        if (list != TARGET) {
-            assigned_ranges_next(&held);
-        }
+    struct position from = {0};
+    if (set->count > 0) {
+        struct range last = set->ranges[set->count - 1];
+        from = (struct position){.topic = last.topic, .partition = last.first + last.count};
     }
-    return left > RANGES_PER_COPY;
+
+    switch (list) {
+        case OWNED:
+            return copy_held(set, arena, consumer_owned(member), from);
+        case REVOKING:
+            return copy_held(set, arena, consumer_revoking(member), from);
+        default:
+            return copy_target(set, arena, consumer_target_of(member), from);
+    }
 }
 
 /* Long lists are copied across yields. If the member changes, copying continues in its new list. */
@@ -75,13 +128,18 @@ static struct range_set list_ranges(struct exchange *exchange,
                                     enum list list)
 {
     struct range_set set = copy->lists[list];
-    for (bool has_more = copy->is_long; has_more;) {
+    bool has_more = copy->is_long;
+    while (has_more) {
         yield_step(exchange->yield, RANGES_PER_COPY * sizeof(struct range));
         const struct group_slot *slot = state_group_by_id(exchange_state(exchange), copy->group);
-        const struct member *member =
-            slot == NULL ? NULL : group_member_by_id(slot->committed, copy->id);
-        has_more = member != NULL && member->consumer != NULL &&
-                   copy_ranges(&exchange->arena, member, list, &set);
+        if (slot == NULL) {
+            break;
+        }
+        const struct member *member = group_member_by_id(slot->committed, copy->id);
+        if (member == NULL || member->consumer == NULL) {
+            break;
+        }
+        has_more = copy_ranges(&exchange->arena, member, list, &set);
     }
     return set;
 }
@@ -126,7 +184,10 @@ static void copy_consumer(struct arena *arena,
     copy->names = copy_names(arena, consumer);
     copy->is_long =
         consumer_count_ranges(member) + consumer_target_of(member).count > RANGES_PER_COPY;
-    for (enum list list = OWNED; list < LISTS && !copy->is_long; list++) {
+    if (copy->is_long) {
+        return; /* list_ranges() copies them later */
+    }
+    for (enum list list = OWNED; list < LISTS; list++) {
         copy_ranges(arena, member, list, &copy->lists[list]);
     }
 }
@@ -170,9 +231,11 @@ const struct member_copy *member_copy(struct arena *arena,
             copy->subscription = arena_copy(arena, member->protocols->at[0].metadata);
         }
         if (group->has_assignment) {
-            copy->assignment = member_assignment(member).len == 0
-                                   ? SPAN_EMPTY
-                                   : arena_copy(arena, member_assignment(member));
+            /* Null would mean that the assignment is unknown. */
+            copy->assignment = SPAN_EMPTY;
+            if (member_assignment(member).len > 0) {
+                copy->assignment = arena_copy(arena, member_assignment(member));
+            }
         }
     }
     return copy;
@@ -193,26 +256,39 @@ static void end_topic(struct exchange *exchange)
     json_writer_end_object(&exchange->text);
 }
 
-static int32_t write_ranges(struct exchange *exchange, const char *name, struct range_set set)
+static int32_t write_range(struct exchange *exchange, struct range range)
 {
-    int32_t numbers = 0;
+    for (int32_t i = 0; i < range.count; i++) {
+        json_writer_number(&exchange->text, range.first + i);
+        page_yield(exchange);
+    }
+    return range.count;
+}
+
+static int32_t write_list(struct exchange *exchange,
+                          const char *name,
+                          const struct member_copy *member,
+                          enum list list)
+{
+    struct range_set set = list_ranges(exchange, member, list);
     json_writer_set_array(&exchange->text, name);
-    for (int32_t i = 0; i < set.count; yield_steps(exchange->yield, 1)) {
+
+    int32_t numbers = 0;
+    int32_t i = 0;
+    while (i < set.count) {
         uint64_t id = set.ranges[i].topic;
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
         /* A member may still have partitions of a topic that was deleted. */
         if (topic == NULL || !authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
             i++;
-            continue;
-        }
-        begin_topic(exchange, topic->name);
-        for (; i < set.count && set.ranges[i].topic == id; i++) {
-            for (int32_t k = 0; k < set.ranges[i].count; k++, numbers++) {
-                json_writer_number(&exchange->text, set.ranges[i].first + k);
-                page_yield(exchange);
+        } else {
+            begin_topic(exchange, topic->name);
+            for (; i < set.count && set.ranges[i].topic == id; i++) {
+                numbers += write_range(exchange, set.ranges[i]);
             }
+            end_topic(exchange);
         }
-        end_topic(exchange);
+        yield_steps(exchange->yield, 1);
     }
     json_writer_end_array(&exchange->text);
     return numbers;
@@ -233,22 +309,31 @@ static int32_t write_consumer(struct exchange *exchange, const struct member_cop
     int32_t numbers = 0;
     json_writer_set_text(&exchange->text, "rack", member->rack);
     json_writer_set_array(&exchange->text, "subscribed_topics");
-    for (struct reader r = reader_of(member->names); reader_left(&r) > 0; numbers++) {
-        uint16_t len = reader_be16(&r);
-        add_name(exchange, span_of(reader_take(&r, len), len));
+    struct reader names = reader_of(member->names);
+    while (reader_left(&names) > 0) {
+        uint16_t len = reader_be16(&names);
+        const uint8_t *name = reader_take(&names, len);
+        add_name(exchange, span_of(name, len));
+        numbers++;
     }
     json_writer_end_array(&exchange->text);
-    numbers += write_ranges(exchange, "assignment", list_ranges(exchange, member, OWNED));
-    numbers += write_ranges(exchange, "revoking", list_ranges(exchange, member, REVOKING));
-    return numbers + write_ranges(exchange, "target", list_ranges(exchange, member, TARGET));
+
+    numbers += write_list(exchange, "assignment", member, OWNED);
+    numbers += write_list(exchange, "revoking", member, REVOKING);
+    numbers += write_list(exchange, "target", member, TARGET);
+    return numbers;
 }
 
 static int32_t write_subscription(struct exchange *exchange, struct span bytes)
 {
     struct buf *out = &exchange->text;
     struct consumer_protocol_subscription subscription;
-    if (span_is_null(bytes) || !consumer_protocol_read_subscription_yielding(
-                                   bytes, &exchange->arena, &subscription, exchange->yield)) {
+    bool is_decoded = false;
+    if (!span_is_null(bytes)) {
+        is_decoded = consumer_protocol_read_subscription_yielding(bytes, &exchange->arena,
+                                                                  &subscription, exchange->yield);
+    }
+    if (!is_decoded) {
         json_writer_set_null(out, "rack");
         json_writer_set_null(out, "subscribed_topics");
         return 0;
@@ -262,31 +347,45 @@ static int32_t write_subscription(struct exchange *exchange, struct span bytes)
     return subscription.topics_count;
 }
 
-/* [bytes] is empty if the leader's assignment did not name the member. */
+/* Returns false if the assignment is unknown or malformed. May yield. */
+static bool decode_assignment(struct exchange *exchange,
+                              struct span bytes,
+                              struct consumer_protocol_assignment *assignment)
+{
+    if (span_is_null(bytes)) {
+        return false;
+    }
+    if (bytes.len == 0) {
+        return true; /* the group leader's assignment did not name the member */
+    }
+    struct reader reader = reader_of(bytes);
+    reader_be16(&reader); /* all versions share the prefix of version 0 */
+    return codec_decode_yielding(consumer_protocol_assignment_schema(), 0, &reader,
+                                 &exchange->arena, assignment, exchange->yield) == CODEC_OK;
+}
+
 static int32_t write_assignment(struct exchange *exchange, struct span bytes)
 {
     struct buf *out = &exchange->text;
     struct consumer_protocol_assignment assignment = {0};
-    struct reader reader = reader_of(bytes);
-    int32_t numbers = 0;
-    reader_be16(&reader); /* all versions share the prefix of version 0 */
-    if (span_is_null(bytes) ||
-        (bytes.len > 0 &&
-         codec_decode_yielding(consumer_protocol_assignment_schema(), 0, &reader, &exchange->arena,
-                               &assignment, exchange->yield) != CODEC_OK)) {
+    if (!decode_assignment(exchange, bytes, &assignment)) {
         json_writer_set_null(out, "assignment");
         return 0;
     }
+
+    int32_t numbers = 0;
     json_writer_set_array(out, "assignment");
     for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
-        const struct consumer_protocol_topic_partition *of = &assignment.assigned_partitions[i];
+        const struct consumer_protocol_topic_partition *assigned =
+            &assignment.assigned_partitions[i];
         page_yield(exchange);
-        if (!authz_may_describe(exchange, ACL_TOPIC, of->topic)) {
+        if (!authz_may_describe(exchange, ACL_TOPIC, assigned->topic)) {
             continue;
         }
-        begin_topic(exchange, of->topic);
-        for (int32_t k = 0; k < of->partitions_count; k++, numbers++) {
-            json_writer_number(out, of->partitions[k]);
+        begin_topic(exchange, assigned->topic);
+        for (int32_t k = 0; k < assigned->partitions_count; k++) {
+            json_writer_number(out, assigned->partitions[k]);
+            numbers++;
             page_yield(exchange);
         }
         end_topic(exchange);
@@ -304,6 +403,14 @@ static int32_t write_classic(struct exchange *exchange, const struct member_copy
     return numbers;
 }
 
+static const char *protocol_of(const struct member_copy *member)
+{
+    if (member->is_classic) {
+        return "classic";
+    }
+    return member->capacity >= 0 ? "worker" : "consumer";
+}
+
 int32_t member_respond(struct exchange *exchange, const struct member_copy *member)
 {
     struct buf *out = &exchange->text;
@@ -316,10 +423,7 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     json_writer_set_number(out, "session_timeout_ms", member->session_timeout_ms);
     json_writer_set_number(out, "rebalance_timeout_ms", member->rebalance_timeout_ms);
     json_writer_set_bool(out, "is_leader", member->is_leader);
-    json_writer_set_string(out, "protocol",
-                           member->is_classic      ? "classic"
-                           : member->capacity >= 0 ? "worker"
-                                                   : "consumer");
+    json_writer_set_string(out, "protocol", protocol_of(member));
     if (member->capacity >= 0) {
         json_writer_set_number(out, "capacity", member->capacity);
     }
@@ -331,7 +435,14 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     json_writer_set_string(out, "state", member->state);
     json_writer_set_text(out, "subscribed_regex", member->regex);
     page_yield(exchange);
-    int32_t numbers = (member->state != NULL ? write_consumer : write_classic)(exchange, member);
+
+    bool is_in_consumer_group = member->state != NULL;
+    int32_t numbers;
+    if (is_in_consumer_group) {
+        numbers = write_consumer(exchange, member);
+    } else {
+        numbers = write_classic(exchange, member);
+    }
     json_writer_end_object(out);
     return numbers;
 }

@@ -19,8 +19,10 @@ static struct shard_names_request *new_request(struct exchange *exchange, const 
 {
     static const int64_t unchanged = -1;
     int64_t weight;
-    if (!body_has_only(exchange, exchange->json, members) ||
-        !body_number(exchange, exchange->json, "weight", 0, LIMIT_SHARD_WEIGHT, &unchanged,
+    if (!body_has_only(exchange, exchange->json, members)) {
+        return NULL;
+    }
+    if (!body_number(exchange, exchange->json, "weight", 0, LIMIT_SHARD_WEIGHT, &unchanged,
                      &weight)) {
         return NULL;
     }
@@ -34,13 +36,18 @@ static struct shard_names_request *new_request(struct exchange *exchange, const 
 void named_shards_begin(struct exchange *exchange)
 {
     struct shard_names_request *request = new_request(exchange, "create delete weight");
-    if (request != NULL &&
-        body_texts(exchange, exchange->json, "create", LIMIT_SHARD_NAMES, &request->create,
-                   &request->create_count) &&
-        body_texts(exchange, exchange->json, "delete", LIMIT_SHARD_NAMES, &request->remove,
-                   &request->remove_count)) {
-        exchange_call_large(exchange, SHARD_REQUEST_ShardNames, 0, request);
+    if (request == NULL) {
+        return;
     }
+    if (!body_texts(exchange, exchange->json, "create", LIMIT_SHARD_NAMES, &request->create,
+                    &request->create_count)) {
+        return;
+    }
+    if (!body_texts(exchange, exchange->json, "delete", LIMIT_SHARD_NAMES, &request->remove,
+                    &request->remove_count)) {
+        return;
+    }
+    exchange_call_large(exchange, SHARD_REQUEST_ShardNames, 0, request);
 }
 
 void named_shards_put_begin(struct exchange *exchange)
@@ -66,13 +73,15 @@ void named_shards_delete_begin(struct exchange *exchange)
 
 /* ---- Responses ---- */
 
-static bool is_rejected(struct exchange *exchange, const struct shard_names_response *done)
+/* Returns true if it has responded with the coordinator's error. */
+static bool reject_if_failed(struct exchange *exchange, const struct shard_names_response *done)
 {
-    if (done->error_code != KAFKA_NONE) {
-        exchange->retry_later = done->error_code == KAFKA_REASSIGNMENT_IN_PROGRESS;
-        reject_with_error(exchange, done->error_code, done->error_message);
+    if (done->error_code == KAFKA_NONE) {
+        return false;
     }
-    return done->error_code != KAFKA_NONE;
+    exchange->retry_later = done->error_code == KAFKA_REASSIGNMENT_IN_PROGRESS;
+    reject_with_error(exchange, done->error_code, done->error_message);
+    return true;
 }
 
 static void respond_with_shard(struct exchange *exchange, unsigned status, int32_t partition)
@@ -87,7 +96,7 @@ static void respond_with_shard(struct exchange *exchange, unsigned status, int32
 void named_shards_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
-    if (!is_rejected(exchange, done)) {
+    if (!reject_if_failed(exchange, done)) {
         struct buf *out = respond_begin_json(exchange);
         json_writer_set_number(out, "created", done->created);
         json_writer_set_number(out, "deleted", done->deleted);
@@ -98,7 +107,7 @@ void named_shards_respond(struct exchange *exchange, const void *response)
 void named_shards_put_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
-    if (!is_rejected(exchange, done)) {
+    if (!reject_if_failed(exchange, done)) {
         respond_with_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
     }
 }
@@ -106,7 +115,7 @@ void named_shards_put_respond(struct exchange *exchange, const void *response)
 void named_shards_delete_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
-    if (is_rejected(exchange, done)) {
+    if (reject_if_failed(exchange, done)) {
         return;
     }
     if (done->ending > 0) {

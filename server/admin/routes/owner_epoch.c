@@ -12,8 +12,8 @@
 
 void owner_epoch_respond(struct exchange *exchange, const void *response)
 {
-    struct buf *out = respond_begin_json(exchange);
     (void)response;
+    struct buf *out = respond_begin_json(exchange);
     json_writer_set_unsigned(out, "owner_epoch",
                              state_totals(exchange_state(exchange))->owner_epoch);
     respond_end_json(exchange, 200);
@@ -23,11 +23,14 @@ void owner_epoch_raise_begin(struct exchange *exchange)
 {
     struct record_owner_epoch *request = arena_alloc(&exchange->arena, sizeof *request);
     int64_t epoch;
-    if (body_has_only(exchange, exchange->json, "owner_epoch") &&
-        body_number(exchange, exchange->json, "owner_epoch", 1, INT64_MAX, NULL, &epoch)) {
-        request->owner_epoch = (uint64_t)epoch;
-        exchange_call(exchange, REQUEST_RAISE_EPOCH, 0, request);
+    if (!body_has_only(exchange, exchange->json, "owner_epoch")) {
+        return;
     }
+    if (!body_number(exchange, exchange->json, "owner_epoch", 1, INT64_MAX, NULL, &epoch)) {
+        return;
+    }
+    request->owner_epoch = (uint64_t)epoch;
+    exchange_call(exchange, REQUEST_RAISE_EPOCH, 0, request);
 }
 
 void owner_epoch_raise_respond(struct exchange *exchange, const void *response)

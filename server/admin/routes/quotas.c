@@ -33,19 +33,22 @@ static void write_quota(struct buf *out, struct exchange *exchange, const struct
 
 void quotas_respond(struct exchange *exchange, const void *response)
 {
-    const struct state *state = exchange_state(exchange);
-    const struct quotas_row *row;
-    uint64_t at = exchange->query.after[0];
     (void)response;
+    const struct state *state = exchange_state(exchange);
+    uint64_t at = exchange->query.after[0];
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "quotas");
-    for (int32_t count = 0;
-         count < exchange->query.limit && (row = quotas_next(state, &at)) != NULL; count++) {
+    for (int32_t count = 0; count < exchange->query.limit; count++) {
+        const struct quotas_row *row = quotas_next(state, &at);
+        if (row == NULL) {
+            break;
+        }
         write_quota(out, exchange, row);
         page_yield(exchange);
     }
     uint64_t next = at;
-    page_respond(exchange, quotas_next(state, &next) != NULL, at, 0);
+    bool has_more = quotas_next(state, &next) != NULL;
+    page_respond(exchange, has_more, at, 0);
 }
 
 static bool read_entity(struct exchange *exchange, struct alter_client_quotas_request_entry *entry)
@@ -58,8 +61,10 @@ static bool read_entity(struct exchange *exchange, struct alter_client_quotas_re
         }
         struct client_quota_part *part = &entry->entity[entry->entity_count++];
         part->entity_type = span_from_cstr(quota_entity_types[type]);
-        if (!json_is_null(name) &&
-            !body_text(exchange, exchange->json, members[type], &part->entity_name)) {
+        if (json_is_null(name)) {
+            continue; /* the default entity of this type */
+        }
+        if (!body_text(exchange, exchange->json, members[type], &part->entity_name)) {
             return false;
         }
     }
@@ -91,12 +96,18 @@ void quotas_change_begin(struct exchange *exchange)
     struct alter_client_quotas_request *request = arena_alloc(&exchange->arena, sizeof *request);
     request->entries = arena_alloc(&exchange->arena, sizeof *request->entries);
     request->entries_count = 1;
-    if (body_has_only(exchange, exchange->json,
-                      "user client_id ip request_percentage controller_mutation_rate "
-                      "producer_byte_rate consumer_byte_rate connection_creation_rate") &&
-        read_entity(exchange, request->entries) && read_values(exchange, request->entries)) {
-        exchange_call(exchange, API_AlterClientQuotas, 1, request);
+    if (!body_has_only(exchange, exchange->json,
+                       "user client_id ip request_percentage controller_mutation_rate "
+                       "producer_byte_rate consumer_byte_rate connection_creation_rate")) {
+        return;
     }
+    if (!read_entity(exchange, request->entries)) {
+        return;
+    }
+    if (!read_values(exchange, request->entries)) {
+        return;
+    }
+    exchange_call(exchange, API_AlterClientQuotas, 1, request);
 }
 
 void quotas_change_respond(struct exchange *exchange, const void *response)

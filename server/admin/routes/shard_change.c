@@ -14,6 +14,14 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
+static const char *allowed_fields(bool is_named, bool may_retire)
+{
+    if (may_retire) {
+        return is_named ? "name end is_retired" : "partition end is_retired";
+    }
+    return is_named ? "name end" : "partition end";
+}
+
 /* A shard that is being sealed may omit its end: -1 stands for the end that was reported before. */
 static bool read_shard(struct exchange *exchange,
                        const json_t *json,
@@ -21,15 +29,13 @@ static bool read_shard(struct exchange *exchange,
                        struct shard_request_end *shard)
 {
     static const int64_t reported = -1;
-    static const char *const import_fields[] = {"partition end is_retired", "name end is_retired"};
-    static const char *const writer_fields[] = {"partition end", "name end"};
     bool is_named = json_object_get(json, "name") != NULL;
     /* A retired shard lets its children start at once. That is for imports, not for writers. */
     bool may_retire = seals && strcmp(exchange->port->options.name, "admin") == 0;
-    const char *const *fields = may_retire ? import_fields : writer_fields;
-    if (!body_has_only(exchange, json, fields[is_named])) {
+    if (!body_has_only(exchange, json, allowed_fields(is_named, may_retire))) {
         return false;
     }
+
     int64_t partition = 0;
     bool has_shard;
     if (is_named) {
@@ -37,37 +43,46 @@ static bool read_shard(struct exchange *exchange,
     } else {
         has_shard = body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition);
     }
+    if (!has_shard) {
+        return false;
+    }
     shard->partition = (int32_t)partition;
+
     const int64_t *default_end = seals ? &reported : NULL;
-    return has_shard &&
-           body_number(exchange, json, "end", 0, INT64_MAX, default_end, &shard->end_offset) &&
-           body_flag(exchange, json, "is_retired", &shard->is_retired);
+    if (!body_number(exchange, json, "end", 0, INT64_MAX, default_end, &shard->end_offset)) {
+        return false;
+    }
+    return body_flag(exchange, json, "is_retired", &shard->is_retired);
 }
 
 static void begin_change(struct exchange *exchange, int16_t key)
 {
     struct shard_request *request = arena_alloc(&exchange->arena, sizeof *request);
     const json_t *list = json_object_get(exchange->json, "shards");
-    if (!body_has_only(exchange, exchange->json,
-                       key == SHARD_REQUEST_ShardEnd ? "shards" : "shards children") ||
-        !body_texts(exchange, exchange->json, "children", 2, &request->children,
+    bool seals = key != SHARD_REQUEST_ShardEnd; /* a split and a merge seal the parents */
+    const char *fields = seals ? "shards children" : "shards";
+    if (!body_has_only(exchange, exchange->json, fields)) {
+        return;
+    }
+    if (!body_texts(exchange, exchange->json, "children", 2, &request->children,
                     &request->children_count)) {
         return;
     }
-    if (!json_is_array(list) || json_array_size(list) == 0 ||
-        json_array_size(list) > ADMIN_CHANGED_SHARDS) {
+
+    size_t count = json_array_size(list); /* 0 if it is not an array */
+    if (count == 0 || count > ADMIN_CHANGED_SHARDS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"shards\" must be an array of 1 to %d shards.",
                       ADMIN_CHANGED_SHARDS);
         return;
     }
+
     request->topic = exchange->parts[0];
-    request->shards_count = (int32_t)json_array_size(list);
+    request->shards_count = (int32_t)count;
     request->shards =
         arena_alloc(&exchange->arena, (size_t)request->shards_count * sizeof *request->shards);
     for (int32_t i = 0; i < request->shards_count; i++) {
-        if (!read_shard(exchange, json_array_get(list, (size_t)i), key != SHARD_REQUEST_ShardEnd,
-                        &request->shards[i])) {
+        if (!read_shard(exchange, json_array_get(list, (size_t)i), seals, &request->shards[i])) {
             return;
         }
     }

@@ -13,10 +13,15 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
+enum { PARTITION_DIGITS_MAX = 9 };
+
 /* Returns -1 if [text] is not a partition number. */
 static int32_t parse_partition(struct span text)
 {
-    return text.len > 9 ? -1 : (int32_t)decimal_parse(text, INT32_MAX);
+    if (text.len > PARTITION_DIGITS_MAX) {
+        return -1;
+    }
+    return (int32_t)decimal_parse(text, INT32_MAX);
 }
 
 void shard_holders_begin(struct exchange *exchange)
@@ -26,10 +31,13 @@ void shard_holders_begin(struct exchange *exchange)
     bool is_named = topic != NULL && topic->labels != NULL;
     *request = (struct shard_holders_request){
         .topic = exchange->parts[0],
-        .partition = is_named ? shard_names_find(topic, exchange->parts[1])
-                              : parse_partition(exchange->parts[1]),
         .limit = exchange->query.limit,
     };
+    if (is_named) {
+        request->partition = shard_names_find(topic, exchange->parts[1]);
+    } else {
+        request->partition = parse_partition(exchange->parts[1]);
+    }
     if (request->partition < 0 && is_named) {
         respond_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                       "The topic has no shard \"%.*s\".", RESPONSE_SPAN(exchange->parts[1]));
@@ -50,16 +58,17 @@ void shard_holders_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, found->error_code, found->error_message);
         return;
     }
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "state", lineage_state_name((enum shard_state)found->state));
     json_writer_set_optional(out, "end", found->end_offset);
     json_writer_set_number(out, "group_count", found->groups_total);
     json_writer_set_array(out, "groups");
     for (int32_t i = 0; i < found->groups_count; i++) {
-        const struct shard_holders_response_group *of = &found->groups[i];
+        const struct shard_holders_response_group *holder = &found->groups[i];
         json_writer_begin_object(out);
-        json_writer_set_text(out, "group", of->group_id);
-        json_writer_set_optional(out, "committed", of->committed_offset);
+        json_writer_set_text(out, "group", holder->group_id);
+        json_writer_set_optional(out, "committed", holder->committed_offset);
         json_writer_end_object(out);
     }
     json_writer_end_array(out);

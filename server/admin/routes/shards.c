@@ -24,6 +24,7 @@ static void write_shard(struct buf *out,
         json_writer_number(out, shard->parents[i]);
     }
     json_writer_end_array(out);
+
     json_writer_set_array(out, "children");
     for (int32_t i = 0; i < shard->children_count; i++) {
         json_writer_number(out, shard->first_child + i);

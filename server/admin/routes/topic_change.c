@@ -18,13 +18,18 @@ void topic_create_begin(struct exchange *exchange)
     struct create_topics_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct create_topics_request_topic *topic = arena_alloc(&exchange->arena, sizeof *topic);
     int64_t partitions;
-    if (!body_has_only(exchange, exchange->json, "topic partitions") ||
-        !body_text(exchange, exchange->json, "topic", &topic->name) ||
-        !body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, &absent, &partitions)) {
+    if (!body_has_only(exchange, exchange->json, "topic partitions")) {
         return;
     }
+    if (!body_text(exchange, exchange->json, "topic", &topic->name)) {
+        return;
+    }
+    if (!body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, &absent, &partitions)) {
+        return;
+    }
+
     topic->num_partitions = (int32_t)partitions;
-    topic->replication_factor = -1;
+    topic->replication_factor = -1; /* the default */
     request->topics = topic;
     request->topics_count = 1;
     request->timeout_ms = TIMEOUT_MS;
@@ -53,13 +58,15 @@ void topic_grow_begin(struct exchange *exchange)
     struct create_partitions_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct create_partitions_request_topic *topic = arena_alloc(&exchange->arena, sizeof *topic);
     int64_t partitions;
-    if (!body_has_only(exchange, exchange->json, "partitions") ||
-        !body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, NULL, &partitions)) {
+    if (!body_has_only(exchange, exchange->json, "partitions")) {
+        return;
+    }
+    if (!body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, NULL, &partitions)) {
         return;
     }
     topic->name = exchange->parts[0];
     topic->count = (int32_t)partitions;
-    topic->assignments_count = -1;
+    topic->assignments_count = -1; /* a null array */
     request->topics = topic;
     request->topics_count = 1;
     request->timeout_ms = TIMEOUT_MS;

@@ -12,23 +12,33 @@
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 
+/* The query is freed on return, so its results are copied for respond(). */
 static void on_offsets(struct exchange *exchange, const struct offset_query *query)
 {
     struct offset_query_range *range = arena_alloc(&exchange->arena, sizeof *range);
     size_t bytes = (size_t)query->ranges->count * sizeof *range->parts;
     range->topic = query->ranges->topic;
     range->count = query->ranges->count;
-    range->parts = memcpy(arena_alloc(&exchange->arena, bytes), query->ranges->parts, bytes);
+    range->parts = arena_alloc(&exchange->arena, bytes);
+    memcpy(range->parts, query->ranges->parts, bytes);
     exchange->context = range;
     exchange_call(exchange, REQUEST_READ, 0, NULL);
+}
+
+/* Whether the page has partitions of one of Kafka's topics. [topic] may be NULL. */
+static bool must_ask_kafka(const struct exchange *exchange, const struct topic *topic)
+{
+    if (topic == NULL || exchange->server->to_kafka == NULL) {
+        return false;
+    }
+    return topic->is_upstream && exchange->query.after[0] < (uint64_t)topic->partitions_count;
 }
 
 void topic_offsets_begin(struct exchange *exchange)
 {
     struct server *server = exchange->server;
     const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[0]);
-    if (topic == NULL || !topic->is_upstream || server->to_kafka == NULL ||
-        exchange->query.after[0] >= (uint64_t)topic->partitions_count) {
+    if (!must_ask_kafka(exchange, topic)) {
         exchange_call(exchange, REQUEST_READ, 0, NULL);
         return;
     }
@@ -44,9 +54,12 @@ static const struct offset_query_partition *part_of(const struct exchange *excha
                                                     int32_t partition)
 {
     const struct offset_query_range *range = exchange->context;
+    /* The topic may have been recreated, or have grown, while Kafka was asked. */
+    if (range == NULL || range->topic != topic->id) {
+        return NULL;
+    }
     int32_t at = partition - (int32_t)exchange->query.after[0];
-    bool is_asked = range != NULL && range->topic == topic->id && at < range->count;
-    return is_asked ? &range->parts[at] : NULL;
+    return at < range->count ? &range->parts[at] : NULL;
 }
 
 static void write_partition(struct buf *out,
@@ -54,21 +67,29 @@ static void write_partition(struct buf *out,
                             const struct topic *topic,
                             int32_t partition)
 {
-    const struct offset_query_partition *part = part_of(exchange, topic, partition);
-    int64_t start = 0, end = lineage_shard(topic, partition)->end, at = -1;
-    int16_t error = part != NULL         ? part->error
-                    : topic->is_upstream ? KAFKA_BROKER_NOT_AVAILABLE
-                                         : KAFKA_NONE;
     if (shard_names_phase(topic, partition) != SHARD_LIVE) {
         return;
     }
-    if (error != KAFKA_NONE) {
-        start = end = -1;
-    } else if (part != NULL) {
+
+    const struct offset_query_partition *part = part_of(exchange, topic, partition);
+    int16_t error = KAFKA_NONE;
+    int64_t start = -1;
+    int64_t end = -1;
+    int64_t at = -1;
+    if (part == NULL && !topic->is_upstream) {
+        start = 0;
+        end = lineage_shard(topic, partition)->end;
+    } else if (part == NULL) {
+        error = KAFKA_BROKER_NOT_AVAILABLE;
+    } else if (part->error != KAFKA_NONE) {
+        error = part->error;
+    } else {
         start = part->offsets[KAFKA_OFFSETS_START];
         end = part->offsets[KAFKA_OFFSETS_END];
+        /* Kafka returns no offset if all records are older than the time. */
         at = part->offsets[KAFKA_OFFSETS_AT] < 0 ? end : part->offsets[KAFKA_OFFSETS_AT];
     }
+
     json_writer_begin_object(out);
     topic_page_set_partition(out, topic, partition);
     json_writer_set_optional(out, "start", start);

@@ -49,19 +49,23 @@ void topic_page_respond(struct exchange *exchange, const char *key, topic_page_i
     if (topic == NULL) {
         return;
     }
+
     uint64_t id = topic->id;
     uint64_t at = exchange->query.after[0];
     uint64_t count = (uint64_t)topic->partitions_count;
     struct buf *out = respond_begin_json(exchange);
     topic_page_write_head(exchange, topic);
     json_writer_set_array(out, key);
-    for (int32_t n = 0; n < exchange->query.limit && at < count && topic != NULL; at++) {
+    int32_t found = 0;
+    for (; at < count && found < exchange->query.limit; at++) {
+        if (topic == NULL) {
+            break; /* it was deleted during the last yield */
+        }
         struct shard_digits digits;
-        bool is_found = query_finds(&exchange->query, shard_names_of(topic, (int32_t)at, &digits),
-                                    exchange->yield);
-        if (is_found) {
+        struct span name = shard_names_of(topic, (int32_t)at, &digits);
+        if (query_finds(&exchange->query, name, exchange->yield)) {
             write_item(out, exchange, topic, (int32_t)at);
-            n++;
+            found++;
         }
         page_yield(exchange);
         topic = state_topic_by_id(exchange_state(exchange), id);

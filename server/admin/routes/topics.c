@@ -13,21 +13,32 @@
 #include "server/http/json/page.h"
 #include "server/http/respond.h"
 
-static bool matches_filter(const struct query *query, const struct topic *topic)
+/* Whether the topic passes the filters, and the user may see it. Does not yield. */
+static bool is_listed(const struct exchange *exchange, const struct topic *topic)
 {
-    return span_is_null(query->prefix) ||
-           (topic->name.len >= query->prefix.len &&
-            memcmp(topic->name.data, query->prefix.data, query->prefix.len) == 0);
+    const struct query *query = &exchange->query;
+    if (!span_is_null(query->prefix)) {
+        bool has_prefix = topic->name.len >= query->prefix.len &&
+                          memcmp(topic->name.data, query->prefix.data, query->prefix.len) == 0;
+        if (!has_prefix) {
+            return false;
+        }
+    }
+    if (!query_finds(query, topic->name, exchange->yield)) {
+        return false;
+    }
+    return authz_may_describe(exchange, ACL_TOPIC, topic->name);
 }
 
 void topics_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct state *state = exchange_state(exchange);
     const struct query *query = &exchange->query;
     int32_t count = 0;
     const struct topic *topic = NULL;
     uint64_t at = query->after[0];
-    (void)response;
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "topics");
     for (int32_t scanned = 0; scanned < ADMIN_SCAN_ITEMS; scanned++) {
@@ -37,17 +48,19 @@ void topics_respond(struct exchange *exchange, const void *response)
         if (topic == NULL) {
             break;
         }
-        if (matches_filter(query, topic) && query_finds(query, topic->name, exchange->yield) &&
-            authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
-            if (count++ == query->limit) {
-                at = before;
-                break;
-            }
-            json_writer_begin_object(out);
-            topic_page_write_head(exchange, topic);
-            json_writer_end_object(out);
-            page_yield(exchange);
+        if (!is_listed(exchange, topic)) {
+            continue;
         }
+        if (count == query->limit) {
+            at = before; /* this topic begins the next page */
+            break;
+        }
+
+        json_writer_begin_object(out);
+        topic_page_write_head(exchange, topic);
+        json_writer_end_object(out);
+        count++;
+        page_yield(exchange);
     }
     page_respond(exchange, topic != NULL, at, 0);
 }

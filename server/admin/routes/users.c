@@ -31,21 +31,24 @@ static void write_user(struct buf *out, struct exchange *exchange, const struct 
 
 void users_respond(struct exchange *exchange, const void *response)
 {
-    const struct state *state = exchange_state(exchange);
-    const struct user *user;
-    uint64_t at = exchange->query.after[0];
     (void)response;
+    const struct state *state = exchange_state(exchange);
+    uint64_t at = exchange->query.after[0];
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_array(out, "users");
-    for (int32_t count = 0; count < exchange->query.limit && (user = user_next(state, &at)) != NULL;
-         count++) {
+    for (int32_t count = 0; count < exchange->query.limit; count++) {
+        const struct user *user = user_next(state, &at);
+        if (user == NULL) {
+            break;
+        }
         json_writer_begin_object(out);
         write_user(out, exchange, user);
         json_writer_end_object(out);
         page_yield(exchange);
     }
     uint64_t next = at;
-    page_respond(exchange, user_next(state, &next) != NULL, at, 0);
+    bool has_more = user_next(state, &next) != NULL;
+    page_respond(exchange, has_more, at, 0);
 }
 
 static void respond_with_user(struct exchange *exchange, unsigned status, struct span name)
@@ -55,7 +58,8 @@ static void respond_with_user(struct exchange *exchange, unsigned status, struct
         respond_error(exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
                       "User not found. rosterctl user list or GET /v1/users lists all users.");
     } else {
-        write_user(respond_begin_json(exchange), exchange, user);
+        struct buf *out = respond_begin_json(exchange);
+        write_user(out, exchange, user);
         respond_end_json(exchange, status);
     }
 }
@@ -68,17 +72,21 @@ void users_one_respond(struct exchange *exchange, const void *response)
 
 /* ---- Changes ---- */
 
-/* Each change is about all mechanisms. */
+enum expected_user { NEW_USER, EXISTING_USER };
+
+/* A request that removes the credentials of all mechanisms. To set a password, on_salted() replaces
+ * these removals. */
 static struct change_users_request *new_request(struct exchange *exchange,
                                                 struct span name,
-                                                bool is_new)
+                                                enum expected_user expected)
 {
     struct change_users_request *request = arena_alloc(&exchange->arena, sizeof *request);
     *request = (struct change_users_request){
         .changes = arena_alloc(&exchange->arena, USER_MECHANISMS * sizeof *request->changes),
         .count = USER_MECHANISMS,
-        .must_be_new = is_new,
-        .must_exist = !is_new};
+        .must_be_new = expected == NEW_USER,
+        .must_exist = expected == EXISTING_USER,
+    };
     for (int8_t i = 0; i < USER_MECHANISMS; i++) {
         request->changes[i] = (struct user_change){
             .name = name, .is_removal = true, .credential.mechanism = (int8_t)(i + 1)};
@@ -122,20 +130,20 @@ static void cancel(struct exchange *exchange)
     }
 }
 
-static void set_password(struct exchange *exchange, struct span name, bool is_new)
+static void set_password(struct exchange *exchange, struct span name, enum expected_user expected)
 {
     struct span password;
     if (!body_text(exchange, exchange->json, "password", &password)) {
         return;
     }
-    if (password.len == 0 || password.len > LOGIN_PASSWORD_BYTES ||
-        memchr(password.data, '\0', password.len) != NULL) {
+    bool has_valid_length = password.len > 0 && password.len <= LOGIN_PASSWORD_BYTES;
+    if (!has_valid_length || memchr(password.data, '\0', password.len) != NULL) {
         respond_error(exchange, 400, KAFKA_UNACCEPTABLE_CREDENTIAL,
                       "A password must be 1 to %d bytes long, without NUL.", LOGIN_PASSWORD_BYTES);
         return;
     }
     struct salting *salting = arena_alloc(&exchange->arena, sizeof *salting);
-    salting->request = new_request(exchange, name, is_new);
+    salting->request = new_request(exchange, name, expected);
     salting->login = login_salt(exchange->server->auth, exchange->principal->address, password,
                                 on_salted, exchange);
     exchange->context = salting;
@@ -146,23 +154,26 @@ static void set_password(struct exchange *exchange, struct span name, bool is_ne
 void users_add_begin(struct exchange *exchange)
 {
     struct span name;
-    if (body_has_only(exchange, exchange->json, "user password") &&
-        body_text(exchange, exchange->json, "user", &name)) {
-        set_password(exchange, name, true);
+    if (!body_has_only(exchange, exchange->json, "user password")) {
+        return;
     }
+    if (!body_text(exchange, exchange->json, "user", &name)) {
+        return;
+    }
+    set_password(exchange, name, NEW_USER);
 }
 
 void users_password_begin(struct exchange *exchange)
 {
     if (body_has_only(exchange, exchange->json, "password")) {
-        set_password(exchange, exchange->parts[0], false);
+        set_password(exchange, exchange->parts[0], EXISTING_USER);
     }
 }
 
 void users_delete_begin(struct exchange *exchange)
 {
-    exchange_call(exchange, REQUEST_CHANGE_USERS, 0,
-                  new_request(exchange, exchange->parts[0], false));
+    struct change_users_request *request = new_request(exchange, exchange->parts[0], EXISTING_USER);
+    exchange_call(exchange, REQUEST_CHANGE_USERS, 0, request);
 }
 
 void users_change_respond(struct exchange *exchange, const void *response)
