@@ -82,6 +82,7 @@ add_library(core STATIC
     group/consumer/placement/placement_limit.c
     group/consumer/placement/placement_pause.c
     group/consumer/placement/placement_roles.c
+    group/consumer/placement/placement_shards.c
     group/consumer/placement/placement_warmup.c
     group/consumer/placement/plan.c
     group/consumer/subscription/assignable_shards.c

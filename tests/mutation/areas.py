@@ -72,6 +72,7 @@ AREAS = {
             "server/core/group/consumer/placement/placement_assign.c",
             "server/core/group/consumer/placement/placement_pause.c",
             "server/core/group/consumer/placement/placement_roles.c",
+            "server/core/group/consumer/placement/placement_shards.c",
             "server/core/group/policy/policy_progress.c",
             "server/core/group/policy/policy_request.c",
             "server/core/group/policy/policy_select.c",

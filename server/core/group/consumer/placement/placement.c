@@ -1,7 +1,6 @@
 #include "server/core/group/consumer/placement/placement.h"
 
 #include "rpc/base/minmax.h"
-#include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/failures/failure_move.h"
 #include "server/core/group/consumer/member/long_poll.h"
@@ -43,7 +42,10 @@ bool placement_is_spare(const struct group_slot *slot, const struct member *memb
 bool placement_is_drained(const struct group *group, const struct member *member)
 {
     const struct policy_rule *drain = group_policy_drain(group, member);
-    return drain != NULL && !drain->is_retained && consumer_partitions_of(member) == 0;
+    if (drain == NULL || drain->is_retained) {
+        return false;
+    }
+    return consumer_partitions_of(member) == 0;
 }
 
 bool placement_awaits(const struct group *group, const struct member *member)
@@ -53,10 +55,13 @@ bool placement_awaits(const struct group *group, const struct member *member)
 
 int32_t placement_room(const struct group_slot *slot, const struct member *member)
 {
-    int32_t room = placement_max_shards(slot->committed) - target_size(member);
-    bool is_active = job_capacity(member) > 0 && !placement_is_spare(slot, member) &&
-                     group_policy_drain(slot->committed, member) == NULL;
-    return is_active && room > 0 ? room : 0;
+    if (job_capacity(member) <= 0 || placement_is_spare(slot, member)) {
+        return 0;
+    }
+    if (group_policy_drain(slot->committed, member) != NULL) {
+        return 0;
+    }
+    return max(placement_max_shards(slot->committed) - target_size(member), 0);
 }
 
 struct range_set placement_incoming(const struct group_runtime *runtime,
@@ -122,26 +127,47 @@ static struct placement_plan *list_members(const struct coordinator *c, const st
     return plan;
 }
 
-/* Members with an empty target count as spares, unless there are too few shards for all, or the
- * target is final. Nothing waits then, so that a failover starts no rebalance. */
+/* Whether the target is up to date, and does not await the end of a delay, warm-up or back-off. */
+static bool is_target_final(const struct group *group)
+{
+    int8_t pending = group->consumer->pending_cause;
+    bool awaits_timer = pending != CAUSE_NONE && pending != CAUSE_JOIN;
+    return !awaits_timer && group->consumer->assignment_epoch == group->generation;
+}
+
+/* Whether members with an empty target count as spares. If no member has several shards, there may
+ * just be too few for all. */
+static bool may_have_spares(const struct group *group)
+{
+    if (delay_of(group) <= 0) {
+        return false;
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (target_size(group->members[i]) > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reconstructs the plan from the replicated target, as a new leader must. If the target is final,
+ * nothing in the plan waits, so that a failover starts no rebalance. */
 static struct placement_plan *plan_of_target(const struct coordinator *c, const struct group *group)
 {
     struct placement_plan *plan = list_members(c, group);
-    int8_t pending = group->consumer->pending_cause;
-    bool is_final = (pending == CAUSE_NONE || pending == CAUSE_JOIN) &&
-                    group->consumer->assignment_epoch == group->generation;
-    bool has_spares = false;
-    for (int32_t i = 0; i < group->members_count && delay_of(group) > 0 && !is_final; i++) {
-        has_spares = has_spares || target_size(group->members[i]) > 1;
-    }
+    bool is_final = is_target_final(group);
+    bool has_spares = !is_final && may_have_spares(group);
     for (int32_t i = 0; i < group->members_count; i++) {
         struct plan_member *entry = &plan->members[i];
         struct ranges target = consumer_target_of(group->members[i]);
         entry->shards = copy_ranges(plan, target);
         if (target.count > 0) {
             entry->joined_ms = INT64_MIN;
-            entry->role = is_final && entry->drain_ms != PLAN_NEVER ? PLAN_EXCLUDED : PLAN_ACTIVE;
-        } else if (entry->drain_ms != PLAN_NEVER || job_capacity(group->members[i]) == 0) {
+            /* In a final target, a draining member has only the shards that nobody else can take.
+             */
+            bool has_stopped_waiting = is_final && plan_is_draining(entry);
+            entry->role = has_stopped_waiting ? PLAN_EXCLUDED : PLAN_ACTIVE;
+        } else if (plan_is_draining(entry) || job_capacity(group->members[i]) == 0) {
             entry->role = PLAN_EXCLUDED;
         } else if (has_spares) {
             entry->role = PLAN_SPARE;
@@ -154,7 +180,8 @@ void placement_reset(struct coordinator *c, struct placement *placement)
 {
     plan_release(placement->plan);
     plan_release(placement->proposed);
-    placement->plan = placement->proposed = NULL;
+    placement->plan = NULL;
+    placement->proposed = NULL;
     deadline_clear(&c->deadlines, &placement->due);
 }
 
@@ -165,10 +192,12 @@ static void install(struct coordinator *c,
 {
     struct placement *placement = &runtime->consumer->placement;
     placement_reset(c, placement);
-    plan = plan == NULL ? NULL : plan_compact(plan);
-    placement->plan = plan;
-    int64_t due_ms =
-        plan == NULL ? PLAN_NEVER : plan_due_ms(plan, delay_of(runtime->slot->committed));
+    if (plan == NULL) {
+        return;
+    }
+
+    placement->plan = plan_compact(plan);
+    int64_t due_ms = plan_due_ms(placement->plan, delay_of(runtime->slot->committed));
     if (due_ms != PLAN_NEVER) {
         deadline_set(&c->deadlines, &placement->due, due_ms);
     }
@@ -178,8 +207,8 @@ static void wait_ended(void *ctx, struct deadline *deadline)
 {
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, placement.due);
     struct coordinator *c = ctx;
-    target_request(c, cg->runtime,
-                   cg->placement.plan->warmup_due_ms <= c->now_ms ? CAUSE_WARMUP : CAUSE_DELAY);
+    bool is_warmup_due = cg->placement.plan->warmup_due_ms <= c->now_ms;
+    target_request(c, cg->runtime, is_warmup_due ? CAUSE_WARMUP : CAUSE_DELAY);
 }
 
 void placement_init(struct coordinator *c, struct group_runtime *runtime)
@@ -192,24 +221,63 @@ void placement_init(struct coordinator *c, struct group_runtime *runtime)
 
 /* ---- Jobs ---- */
 
-/* Without any control, a static Kafka consumer that is away is assigned to as in Kafka. */
-static bool is_needed(const struct state *state, const struct group *group)
+/* Whether the group's policy has a setting or a rule that placement implements. */
+static bool has_controls(const struct group *group)
 {
-    /* As after a pause, the shards return to their former owners if a move is cancelled. */
+    if (delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX) {
+        return true;
+    }
+    int32_t rules_count = group_policy_rules(group, POLICY_PAUSE).count +
+                          group_policy_rules(group, POLICY_PIN).count +
+                          group_policy_rules(group, POLICY_DRAIN).count;
+    return rules_count > 0;
+}
+
+/* Being away is no reason by itself: without any control, a static Kafka consumer that is away is
+ * assigned to as in Kafka. */
+static bool is_needed_for_member(const struct group *group, const struct member *member)
+{
+    const struct consumer_worker *worker = consumer_worker_of(member);
+    bool has_warmup_or_reservation = worker->prepare_ms > 0 || worker->back_ms > 0;
+    if (has_warmup_or_reservation || job_capacity(member) == 0) {
+        return true;
+    }
+    /* An earlier placement has left something to complete. */
+    return placement_awaits(group, member) || consumer_former_of(member).count > 0;
+}
+
+/* False if the assignor alone can compute the job's target. */
+static bool is_needed(const struct state *state,
+                      const struct group_runtime *runtime,
+                      const struct job *job)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct consumer_runtime *cg = runtime->consumer;
+
+    /* Withholding the shards that back off would shift the blocks of `range`. */
+    if (job->assignor == ASSIGNOR_RANGE && job->pending_cause == CAUSE_BACKOFF) {
+        return true;
+    }
+    /* Some shards may have to avoid some members. */
+    if (cg->failures.shards.count > 0 || strikes_has_assignable_suspects(&cg->strikes)) {
+        return true;
+    }
+
+    /* As after a pause, the shards return to their former owners if a move to Kafka is cancelled.
+     */
     if (group_routes_is_leaving(state, group->name)) {
         return true;
     }
-    bool has_any = delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX ||
-                   group_policy_rules(group, POLICY_PAUSE).count > 0 ||
-                   group_policy_rules(group, POLICY_PIN).count > 0 ||
-                   group_policy_rules(group, POLICY_DRAIN).count > 0;
-    for (int32_t i = 0; !has_any && i < group->members_count; i++) {
-        const struct member *member = group->members[i];
-        const struct consumer_worker *worker = consumer_worker_of(member);
-        has_any = job_capacity(member) == 0 || worker->prepare_ms > 0 || worker->back_ms > 0 ||
-                  placement_awaits(group, member) || consumer_former_of(member).count > 0;
+    if (has_controls(group)) {
+        return true;
     }
-    return has_any;
+
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (is_needed_for_member(group, group->members[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int32_t index_of(const struct placement_plan *plan, const struct member *member)
@@ -225,7 +293,7 @@ static void copy_pins(const struct group *group, struct job *job)
     input->pins = arena_alloc(&job->arena, (size_t)pins.count * sizeof *input->pins);
     for (int32_t i = 0; i < pins.count; i++) {
         const struct member *member = group_policy_member(group, pins.at[i].text);
-        int32_t topic = ids_find(job->topics, job->input.topic_count, pins.at[i].subject);
+        int32_t topic = placement_topic_index(job, pins.at[i].subject);
         if (member != NULL && topic >= 0) {
             input->pins[input->pins_count++] =
                 (struct placement_pin){topic, pins.at[i].partition, index_of(job->plan, member)};
@@ -252,9 +320,14 @@ static void copy_readiness(const struct group_runtime *runtime, struct placement
         const struct member *member = runtime->slot->committed->members[i];
         struct plan_member *entry = &plan->members[i];
         entry->prepare_ms = consumer_worker_of(member)->prepare_ms;
-        const struct worker_session *worker =
-            entry->prepare_ms == 0 ? NULL : session_of(runtime, member)->consumer->worker;
-        for (int32_t k = 0; worker != NULL && k < worker->ready.count; k++) {
+        if (entry->prepare_ms == 0) {
+            continue;
+        }
+        const struct worker_session *worker = session_of(runtime, member)->consumer->worker;
+        if (worker == NULL) {
+            continue;
+        }
+        for (int32_t k = 0; k < worker->ready.count; k++) {
             range_set_push(&entry->ready, &plan->arena, worker->ready.ranges[k]);
         }
     }
@@ -264,22 +337,23 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
 {
     const struct group *group = runtime->slot->committed;
     const struct member *without = group_member_by_id(group, job->without);
-    bool keeps_blocks = job->assignor == ASSIGNOR_RANGE && job->pending_cause == CAUSE_BACKOFF;
-    bool may_avoid_members = runtime->consumer->failures.shards.count > 0 ||
-                             strikes_has_assignable_suspects(&runtime->consumer->strikes);
-    if (without == NULL && !keeps_blocks && !may_avoid_members && !is_needed(c->state, group)) {
+    if (without == NULL && !is_needed(c->state, runtime, job)) {
         return;
     }
+
     job->previous_plan = runtime->consumer->placement.plan;
     if (job->previous_plan == NULL) {
         job->previous_plan = plan_of_target(c, group);
     } else {
         job->previous_plan->references++;
     }
+
     job->plan = list_members(c, group);
     if (without != NULL) {
+        /* A dry run without this member treats it as draining, with no time to wait for a spare. */
         job->plan->members[index_of(job->plan, without)].drain_ms = c->now_ms;
     }
+
     job->placement = arena_alloc(&job->arena, sizeof *job->placement);
     job->placement->now_ms = c->now_ms;
     job->placement->delay_ms = delay_of(group);
@@ -298,19 +372,29 @@ void placement_on_target_proposed(struct placement *placement, struct job *job)
     job->plan = NULL;
 }
 
+/* A worker must learn that it should warm up, or is drained, even if its target has not changed. */
+static void wake_affected_workers(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    bool has_warmups = group->consumer->pending_cause == CAUSE_WARMUP;
+    if (!has_warmups && group_policy_rules(group, POLICY_DRAIN).count == 0) {
+        return;
+    }
+
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        bool has_incoming = placement_incoming(runtime, member).count > 0;
+        bool is_drained_worker = consumer_is_worker(member) && placement_is_drained(group, member);
+        if (has_incoming || is_drained_worker) {
+            long_poll_wake(c, session_of(runtime, member));
+        }
+    }
+}
+
 void placement_on_target_applied(struct coordinator *c, struct group_runtime *runtime)
 {
     struct placement_plan *plan = runtime->consumer->placement.proposed;
     runtime->consumer->placement.proposed = NULL;
     install(c, runtime, plan);
-    const struct group *group = runtime->slot->committed;
-    bool may_wake = group->consumer->pending_cause == CAUSE_WARMUP ||
-                    group_policy_rules(group, POLICY_DRAIN).count > 0;
-    for (int32_t i = 0; may_wake && i < group->members_count; i++) {
-        if (placement_incoming(runtime, group->members[i]).count > 0 ||
-            (consumer_is_worker(group->members[i]) &&
-             placement_is_drained(group, group->members[i]))) {
-            long_poll_wake(c, session_of(runtime, group->members[i]));
-        }
-    }
+    wake_affected_workers(c, runtime);
 }

@@ -1,145 +1,80 @@
-/* Runs the steps of placement_steps.h, and converts between ranges and owners per shard. */
-#include <stdlib.h>
-
-#include "server/core/assignor/assign_ranges.h"
+/* Runs the steps of placement. Read placement_steps.h first, which lists them with an example. */
+#include "rpc/base/ensure.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
-#include "server/core/group/consumer/subscription/assignable_shards.h"
-#include "server/core/group/consumer/subscription/job_subscriptions.h"
 
-int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value)
+/* ---- Steps 1 to 7: the assignor's input ---- */
+
+static bool can_follow_pin(const struct placement_run *run,
+                           const struct placed_shard *shard,
+                           int32_t member)
 {
-    int32_t *ints = arena_alloc_raw(run->scratch, (size_t)count * sizeof *ints);
-    for (int32_t i = 0; i < count; i++) {
-        ints[i] = value;
+    /* A pause or a drain overrides a pin. */
+    if (shard->is_withheld || plan_is_draining(&run->members[member])) {
+        return false;
     }
-    return ints;
-}
-
-struct placed_shard *placement_shard(const struct placement_run *run,
-                                     int32_t topic,
-                                     int32_t partition)
-{
-    bool exists = topic >= 0 && partition < run->job->input.topics[topic].partition_count;
-    return exists ? &run->shards[run->first[topic] + partition] : NULL;
-}
-
-static int by_value(const void *left, const void *right)
-{
-    return *(const int32_t *)left - *(const int32_t *)right;
-}
-
-bool placement_subscribes(const struct placement_run *run, int32_t member, int32_t topic)
-{
-    const struct assignor_input *input = &run->job->input;
-    struct assignor_subscription its = input->subscriptions[input->members[member].subscription];
-    return its.topic_count > 0 &&
-           bsearch(&topic, its.topics, (size_t)its.topic_count, sizeof topic, by_value) != NULL;
-}
-
-/* ---- From ranges to owners, and back ---- */
-
-static void list_shards(struct placement_run *run)
-{
-    const struct assignor_input *input = &run->job->input;
-    const struct assignor_topic *resumed = run->job->subscriptions->assignable.resumed;
-    run->first = placement_ints(run, input->topic_count, 0);
-    for (int32_t t = 0; t < input->topic_count; t++) {
-        run->first[t] = run->shards_count;
-        run->shards_count += input->topics[t].partition_count;
+    /* A member that is away keeps its shards, but could not run a new one. */
+    if (run->members[member].is_away && shard->target != member) {
+        return false;
     }
-    run->shards = arena_alloc(run->scratch, (size_t)run->shards_count * sizeof *run->shards);
-    for (int32_t t = 0; t < input->topic_count; t++) {
-        for (int32_t p = 0; p < input->topics[t].partition_count; p++) {
-            struct placed_shard *shard = &run->shards[run->first[t] + p];
-            shard->topic = t;
-            shard->partition = p;
-            shard->target = shard->current = shard->planned = shard->former = NO_MEMBER;
-            shard->is_withheld = assignable_shards_withheld(&input->topics[t], p, 1) > 0;
-            shard->is_suspended = shard->is_withheld && resumed != NULL &&
-                                  assignable_shards_withheld(&resumed[t], p, 1) == 0;
-        }
-    }
+    return placement_subscribes(run, member, shard->topic);
 }
 
-static void read_target(const struct placement_run *run, int32_t at)
-{
-    const struct assignor_member *member = &run->job->input.members[at];
-    for (int32_t i = 0; i < member->current_count; i++) {
-        struct assignor_range range = member->current[i];
-        int32_t count = placement_subscribes(run, at, range.topic) ? range.count : 0;
-        for (int32_t p = range.first; p < range.first + count; p++) {
-            struct placed_shard *shard = placement_shard(run, range.topic, p);
-            if (shard != NULL) {
-                shard->target = shard->current = at;
-            }
-        }
-    }
-}
-
-static int32_t current_owner(const struct placed_shard *shard)
-{
-    return shard->current;
-}
-
-static int32_t planned_owner(const struct placed_shard *shard)
-{
-    return shard->planned;
-}
-
-/* Returns one assignment per member. */
-static struct assignor_assignment *collect(const struct placement_run *run,
-                                           int32_t (*owner_of)(const struct placed_shard *))
-{
-    size_t count = (size_t)run->members_count;
-    struct assign_ranges *lists = arena_alloc(run->scratch, count * sizeof *lists);
-    struct assignor_assignment *all = arena_alloc(run->scratch, count * sizeof *all);
-    for (size_t i = 0; i < count; i++) {
-        assign_ranges_init(&lists[i], run->scratch, 0);
-    }
-    for (int32_t i = 0; i < run->shards_count; i++) {
-        const struct placed_shard *shard = &run->shards[i];
-        int32_t owner = owner_of(shard);
-        if (owner == NO_MEMBER) {
-            continue;
-        }
-        struct assign_ranges *list = &lists[owner];
-        if (shard->partition == 0 || owner_of(shard - 1) != owner) {
-            assign_ranges_push(list, (struct assignor_range){shard->topic, shard->partition, 0});
-        }
-        list->at[list->count - 1].count++;
-        all[owner] =
-            (struct assignor_assignment){list->at, list->count, all[owner].partition_count + 1};
-    }
-    return all;
-}
-
-/* ---- The assignor ---- */
-
+/* Step 5. Plans each pinned shard for its member, even for a spare. If the pin cannot be followed,
+ * the shard is placed like any other. */
 static void apply_pins(const struct placement_run *run)
 {
     for (int32_t i = 0; i < run->job->placement->pins_count; i++) {
         struct placement_pin pin = run->job->placement->pins[i];
         struct placed_shard *shard = placement_shard(run, pin.topic, pin.partition);
-        if (shard != NULL && !shard->is_withheld &&
-            run->members[pin.member].drain_ms == PLAN_NEVER &&
-            (!run->members[pin.member].is_away || shard->target == pin.member) &&
-            placement_subscribes(run, pin.member, pin.topic)) {
+        if (shard != NULL && can_follow_pin(run, shard, pin.member)) {
             shard->is_pinned = true;
             shard->planned = pin.member;
         }
     }
 }
 
-static bool is_reserved(const struct placement_run *run, const struct placed_shard *shard)
+/* Finds the member that each shard should stay with, and the members that take part. Afterwards
+ * [current] is final, every member has a role, and only pinned shards are planned. */
+static void prepare_input(struct placement_run *run)
 {
-    return shard->target != NO_MEMBER && shard->current == shard->target && !shard->is_withheld &&
-           !shard->is_pinned && run->members[shard->target].is_away &&
-           run->members[shard->target].role == PLAN_ACTIVE;
+    placement_list_shards(run);
+
+    /* Each of these overrides [current]. The roles come last, so that a spare also inherits the
+     * paused shards of the draining member that it replaces. */
+    placement_read_former(run);
+    placement_resume_moves(run);
+    placement_choose_roles(run);
+
+    /* Pins come before the other two, because a pinned shard is neither a substitute nor a suspect.
+     * Those also need the roles, since they consider only active members. */
+    apply_pins(run);
+    placement_release_substitutes(run);
+    placement_mark_suspects(run);
+
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        bool is_planned = run->shards[i].planned != NO_MEMBER;
+        ensure(is_planned == run->shards[i].is_pinned);
+    }
 }
 
-/* `range` splits each topic by count, so withholding a suspended partition would shift the others
- * and break co-partitioning. It stays in its block, and is omitted from the result. The block of a
- * member that is away is withheld as a whole, even after a resume. */
+/* ---- Steps 8 to 12: the owners ---- */
+
+static bool is_active_but_away(const struct placement_run *run, int32_t member)
+{
+    if (member == NO_MEMBER) {
+        return false;
+    }
+    return run->members[member].role == PLAN_ACTIVE && run->members[member].is_away;
+}
+
+/* Whether the shard stays in the target of a member that is away. */
+static bool is_reserved(const struct placement_run *run, const struct placed_shard *shard)
+{
+    bool should_stay = placement_is_assignable(shard) && shard->current == shard->target;
+    return should_stay && is_active_but_away(run, shard->target);
+}
+
+/* Whether the assignor gets to see the shard. */
 static bool is_offered(const struct placement_run *run, const struct placed_shard *shard)
 {
     if (shard->is_pinned || is_reserved(run, shard)) {
@@ -148,66 +83,98 @@ static bool is_offered(const struct placement_run *run, const struct placed_shar
     if (run->job->assignor != ASSIGNOR_RANGE) {
         return !shard->is_withheld;
     }
-    bool is_away = shard->current != NO_MEMBER && run->members[shard->current].is_away &&
-                   run->members[shard->current].role == PLAN_ACTIVE;
-    return !is_away && (!shard->is_withheld || shard->is_suspended);
-}
-
-/* Plans the topic's reserved shards. Withholds them and the pinned ones from the assignor. */
-static struct assignor_topic withhold_placed(const struct placement_run *run, int32_t at)
-{
-    struct assignor_topic topic = run->job->input.topics[at];
-    uint64_t *bits =
-        arena_alloc(run->scratch, ((size_t)topic.partition_count + 63) / 64 * sizeof *bits);
-    topic.withheld = NULL;
-    for (int32_t p = 0; p < topic.partition_count; p++) {
-        struct placed_shard *shard = &run->shards[run->first[at] + p];
-        if (is_reserved(run, shard)) {
-            shard->planned = shard->target;
-        }
-        if (!is_offered(run, shard)) {
-            bits[p / 64] |= UINT64_C(1) << p % 64;
-            topic.withheld = bits;
-        }
+    /* `range` splits each topic by count, so withholding single partitions would shift the others
+     * and break co-partitioning. The block of a member that is away is therefore withheld as a
+     * whole, even after a resume. A suspended partition stays in its block, and plan_assignment()
+     * drops it. */
+    if (is_active_but_away(run, shard->current)) {
+        return false;
     }
-    return topic;
+    return !shard->is_withheld || shard->is_suspended;
 }
 
-/* Sets [planned] for the unpinned shards that an active member subscribes to. */
-static struct assignor_result assign_active(const struct placement_run *run)
+/* Returns the job's topics, in which every shard is withheld that is not offered. */
+static struct assignor_topic *offered_topics(const struct placement_run *run)
 {
-    struct assignor_input input = run->job->input;
+    const struct assignor_input *input = &run->job->input;
     struct assignor_topic *topics =
-        arena_alloc(run->scratch, (size_t)input.topic_count * sizeof *topics);
-    for (int32_t t = 0; t < input.topic_count; t++) {
-        topics[t] = withhold_placed(run, t);
+        arena_alloc(run->scratch, (size_t)input->topic_count * sizeof *topics);
+    for (int32_t t = 0; t < input->topic_count; t++) {
+        topics[t] = input->topics[t];
+        topics[t].withheld = NULL;
+
+        size_t words = ((size_t)topics[t].partition_count + 63) / 64;
+        uint64_t *bits = arena_alloc(run->scratch, words * sizeof *bits);
+        for (int32_t p = 0; p < topics[t].partition_count; p++) {
+            if (!is_offered(run, &run->shards[run->first[t] + p])) {
+                bits[p / 64] |= UINT64_C(1) << (p % 64);
+                topics[t].withheld = bits;
+            }
+        }
     }
-    const struct assignor_assignment *current = collect(run, current_owner);
-    struct assignor_member *active =
-        arena_alloc(run->scratch, (size_t)run->members_count * sizeof *active);
+    return topics;
+}
+
+/* The members that the assignor gets to see. */
+struct offered_members {
+    struct assignor_member *members;
+    int32_t *indices; /* of each one in run->members */
+    int32_t count;
+};
+
+static struct offered_members offered_members(const struct placement_run *run)
+{
+    const struct assignor_assignment *current = placement_collect_current(run);
+    struct assignor_member *members =
+        arena_alloc(run->scratch, (size_t)run->members_count * sizeof *members);
     int32_t *indices = placement_ints(run, run->members_count, NO_MEMBER);
     int32_t count = 0;
     for (int32_t i = 0; i < run->members_count; i++) {
-        bool is_active = run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away;
-        if (is_active && !placement_is_passed_over(run, i)) {
-            active[count] = input.members[i];
-            active[count].current = current[i].ranges;
-            active[count].current_count = current[i].range_count;
-            indices[count++] = i;
+        if (plan_is_active_and_present(&run->members[i]) && !placement_is_passed_over(run, i)) {
+            members[count] = run->job->input.members[i];
+            members[count].current = current[i].ranges;
+            members[count].current_count = current[i].range_count;
+            indices[count] = i;
+            count++;
         }
     }
-    input.topics = topics;
-    input.members = active;
-    input.member_count = count;
-    struct assignor_result result = assignor_assign(run->job->assignor, &input, run->scratch);
-    for (int32_t i = 0; i < count; i++) {
-        for (int32_t k = 0; k < result.assignments[i].range_count; k++) {
-            struct assignor_range range = result.assignments[i].ranges[k];
-            for (int32_t p = range.first; p < range.first + range.count; p++) {
-                struct placed_shard *shard = &run->shards[run->first[range.topic] + p];
-                shard->planned = shard->is_withheld ? NO_MEMBER : indices[i];
-            }
+    return (struct offered_members){members, indices, count};
+}
+
+static void plan_assignment(const struct placement_run *run,
+                            int32_t member,
+                            const struct assignor_assignment *assignment)
+{
+    for (int32_t i = 0; i < assignment->range_count; i++) {
+        struct assignor_range range = assignment->ranges[i];
+        for (int32_t p = range.first; p < range.first + range.count; p++) {
+            struct placed_shard *shard = &run->shards[run->first[range.topic] + p];
+            shard->planned = shard->is_withheld ? NO_MEMBER : member;
         }
+    }
+}
+
+/* Step 8. Members that are away keep their shards, and the assignor divides the other unpinned ones
+ * among the active members that are present. It does not know max_shards. This step does not read
+ * [planned], so it can be repeated with more members. */
+static struct assignor_result assign_active(const struct placement_run *run)
+{
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard *shard = &run->shards[i];
+        if (is_reserved(run, shard)) {
+            shard->planned = shard->target;
+        }
+    }
+
+    struct assignor_input input = run->job->input;
+    input.topics = offered_topics(run);
+    struct offered_members offered = offered_members(run);
+    input.members = offered.members;
+    input.member_count = offered.count;
+
+    struct assignor_result result = assignor_assign(run->job->assignor, &input, run->scratch);
+    for (int32_t i = 0; i < offered.count; i++) {
+        plan_assignment(run, offered.indices[i], &result.assignments[i]);
     }
     return result;
 }
@@ -223,50 +190,6 @@ static bool activate_spares(const struct placement_run *run)
         }
     }
     return has_any;
-}
-
-/* ---- The result ---- */
-
-static void write_plan(const struct placement_run *run)
-{
-    for (int32_t i = 0; i < run->shards_count; i++) {
-        const struct placed_shard *shard = &run->shards[i];
-        if (shard->planned != NO_MEMBER) {
-            range_set_push(&run->members[shard->planned].shards, &run->job->plan->arena,
-                           (struct range){run->job->topics[shard->topic], shard->partition, 1});
-        }
-    }
-}
-
-/* Counts up to [max] moves. Those that the limit has undone must not start a rebalance. */
-static int32_t count_moves(const struct placement_run *run, int32_t max)
-{
-    int32_t moves = 0;
-    for (int32_t i = 0; i < run->shards_count && moves < max; i++) {
-        if (!run->shards[i].is_withheld && run->shards[i].planned != run->shards[i].current) {
-            moves++;
-        }
-    }
-    return moves;
-}
-
-/* Finds the member that each shard should stay with, and the members that take part. Afterwards,
- * [current] and the roles are the assignor's input, and only pinned shards are planned. */
-static void prepare(struct placement_run *run)
-{
-    list_shards(run);
-    for (int32_t i = 0; i < run->members_count; i++) {
-        read_target(run, i);
-    }
-    /* Each of these overrides [current]. A spare comes last, so that it also inherits the paused
-     * shards of the member that it replaces. */
-    placement_read_former(run);
-    placement_resume_moves(run);
-    placement_choose_roles(run);
-    /* A pinned shard is neither a substitute nor a suspect. */
-    apply_pins(run);
-    placement_release_substitutes(run);
-    placement_mark_suspects(run);
 }
 
 /* Whether job_assign() would cut some member's assignment, and leave the excess unowned. */
@@ -287,44 +210,115 @@ static bool exceeds_member_partitions(const struct placement_run *run)
     return false;
 }
 
-/* Plans an owner for every shard that some member has room for. */
+/* Plans an owner for every shard that some member has room for. Afterwards the roles are final.
+ * Returns the assignor's last result for its statistics; [planned] supersedes its assignments. */
 static struct assignor_result choose_owners(struct placement_run *run)
 {
     struct assignor_result result = assign_active(run);
-    /* An owner that may crash is better than none. */
+    /* Without the young members, the others may get more than they can have. An owner that may
+     * crash is better than none. */
     if (run->passes_over_young && exceeds_member_partitions(run)) {
         run->passes_over_young = false;
         result = assign_active(run);
     }
+
     int32_t unowned = placement_limit(run);
     /* Spares wait only to avoid moves, which does not justify leaving shards without an owner. */
-    if (unowned > 0 && activate_spares(run)) {
-        result = assign_active(run);
-        placement_limit(run);
+    if (unowned > 0) {
+        bool had_spares = activate_spares(run);
+        if (had_spares) {
+            result = assign_active(run);
+            placement_limit(run);
+        }
     }
+
+    /* A draining member is the last resort, so it gets only what is unowned even now. */
     placement_keep_unowned(run);
-    /* These only use the room that is left, so no shard loses its owner. */
+
+    /* These are only preferences. They come last and use the room that is left, so that they cost
+     * no shard its owner. */
     placement_avoid_ejected(run);
     placement_place_suspects(run);
     return result;
 }
 
+/* What choose_owners() guarantees for each shard. */
+static void ensure_valid_owners(const struct placement_run *run)
+{
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const struct placed_shard *shard = &run->shards[i];
+        if (shard->planned == NO_MEMBER) {
+            ensure(!shard->is_pinned);
+            continue;
+        }
+
+        const struct plan_member *owner = &run->members[shard->planned];
+        ensure(!shard->is_withheld);
+        ensure(placement_subscribes(run, shard->planned, shard->topic));
+        if (owner->is_away) {
+            ensure(shard->planned == shard->target);
+        }
+        if (owner->role != PLAN_ACTIVE) {
+            ensure(shard->is_pinned || plan_is_draining(owner));
+        }
+    }
+}
+
+/* ---- Steps 13 to 16: the plan and the target ---- */
+
+/* Step 14. If a member leaves, step 4 of the next job finds here what a spare inherits from it. */
+static void write_planned_shards(const struct placement_run *run)
+{
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const struct placed_shard *shard = &run->shards[i];
+        if (shard->planned != NO_MEMBER) {
+            placement_set_push(run, &run->members[shard->planned].shards, shard);
+        }
+    }
+}
+
+/* The number of shards that are not planned for their current owner, up to [moves_max]. */
+static int32_t count_moves(const struct placement_run *run, int32_t moves_max)
+{
+    int32_t moves = 0;
+    for (int32_t i = 0; i < run->shards_count && moves < moves_max; i++) {
+        const struct placed_shard *shard = &run->shards[i];
+        if (!shard->is_withheld && shard->planned != shard->current) {
+            moves++;
+        }
+    }
+    return moves;
+}
+
 struct assignor_result placement_assign(const struct job *job, struct arena *scratch)
 {
-    struct placement_run run = {.job = job,
-                                .members = job->plan->members,
-                                .members_count = job->plan->members_count,
-                                .scratch = scratch};
-    prepare(&run);
+    ensure(job->placement != NULL && job->plan != NULL);
+    ensure(job->previous_plan != NULL);
+    struct placement_run run = {
+        .job = job,
+        .members = job->plan->members,
+        .members_count = job->plan->members_count,
+        .scratch = scratch,
+    };
+
+    prepare_input(&run);
     struct assignor_result result = choose_owners(&run);
+    ensure_valid_owners(&run);
+
+    /* These three do not depend on each other. They and the count of moves need [planned] to say
+     * where shards will end up, so they come before any move is deferred. */
     placement_retain(&run);
-    /* The plan records where shards will end up, so it is written before moves are deferred. */
-    write_plan(&run);
+    write_planned_shards(&run);
     placement_write_former(&run);
+
+    /* If a trial reports moves that balance the load, a rebalance follows (balance.h). That would
+     * be useless if later steps have undone the assignor's moves. */
     result.moves = count_moves(&run, result.moves);
+
+    /* A trial writes no target. It shows the final owners, regardless of any warm-up. */
     if (!job->is_trial) {
         placement_defer_moves(&run);
     }
-    result.assignments = collect(&run, planned_owner);
+    result.assignments = placement_collect_planned(&run);
     return result;
 }

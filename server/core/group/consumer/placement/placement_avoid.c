@@ -1,9 +1,10 @@
-/* Step 4 of placement_steps.h: keeps shards away from members that are likely to fail them.
+/* Steps 7, 11 and 12 of placement_steps.h keep shards away from members that may fail them.
  *
  * - An ejected member (failure_move.h) gets no further shards.
  * - A suspect shard (strikes.h) does not join another one while some member has none.
  * - A young member gets no suspect whose last owner was young too.
  *
+ * A member is *young* if another subscriber has been up for over twice as long, plus a margin.
  * On a host where all work crashes, an idle member grows old. So a member is *untried* if it is
  * young by the time in which it had shards. Such a member is only the second choice for a suspect,
  * and its crash counts as that of a young one.
@@ -16,11 +17,6 @@
 #include "rpc/base/minmax.h"
 #include "server/core/assignor/tournament.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
-
-static bool is_present_and_active(const struct placement_run *run, int32_t member)
-{
-    return run->members[member].role == PLAN_ACTIVE && !run->members[member].is_away;
-}
 
 static struct assignor_subscription subscription_of(const struct placement_run *run, int32_t member)
 {
@@ -44,11 +40,12 @@ static struct placement_ages *highest_ages(const struct placement_run *run)
     struct placement_ages *by_subscription =
         arena_alloc(run->scratch, (size_t)input->subscription_count * sizeof *by_subscription);
     for (int32_t i = 0; i < run->members_count; i++) {
-        if (is_present_and_active(run, i)) {
+        if (plan_is_active_and_present(&run->members[i])) {
             raise_ages(&by_subscription[input->members[i].subscription], run->members[i].uptime_ms,
                        run->members[i].worked_ms);
         }
     }
+
     struct placement_ages *by_topic =
         arena_alloc(run->scratch, (size_t)input->topic_count * sizeof *by_topic);
     for (int32_t i = 0; i < input->subscription_count; i++) {
@@ -90,12 +87,12 @@ void placement_mark_suspects(struct placement_run *run)
     if (input->suspects_count == 0) {
         return;
     }
+
     run->highest_ages = highest_ages(run);
     for (int32_t i = 0; i < input->suspects_count; i++) {
         struct placement_suspect suspect = input->suspects[i];
         struct placed_shard *shard = placement_shard(run, suspect.topic, suspect.partition);
-        bool is_assignable = shard != NULL && !shard->is_withheld && !shard->is_pinned;
-        if (!is_assignable) {
+        if (shard == NULL || !placement_is_assignable(shard)) {
             continue;
         }
         shard->is_suspect = true;
@@ -117,6 +114,7 @@ bool placement_is_passed_over(const struct placement_run *run, int32_t member)
     if (run->members[member].worked_ms > run->crashed_worked_ms + LIMIT_CRASH_YOUNG_MARGIN_MS) {
         return false;
     }
+
     /* The best subscriber of each topic remains, so every shard still gets an owner. */
     struct assignor_subscription subscription = subscription_of(run, member);
     for (int32_t i = 0; i < subscription.topic_count; i++) {
@@ -192,8 +190,10 @@ static bool is_avoided(const struct takers *takers, int32_t member)
 
 static bool has_room(const struct takers *takers, int32_t member)
 {
-    return member != NO_MEMBER && is_present_and_active(takers->run, member) &&
-           takers->room[member] > 0;
+    if (member == NO_MEMBER) {
+        return false;
+    }
+    return plan_is_active_and_present(&takers->run->members[member]) && takers->room[member] > 0;
 }
 
 static bool is_candidate(const struct takers *takers, int32_t member)
@@ -274,20 +274,18 @@ void placement_avoid_ejected(const struct placement_run *run)
     if (ejected == 0 || 2 * ejected > run->members_count) {
         return; /* a common cause is likely, and the rest would be overloaded */
     }
+
     struct takers takers = takers_new(run, AVOID_EJECTED);
     for (int32_t i = 0; i < run->shards_count; i++) {
         struct placed_shard *shard = &run->shards[i];
         bool is_moving = shard->planned != NO_MEMBER && shard->planned != shard->current;
-        if (is_moving && !shard->is_pinned && run->members[shard->planned].is_ejected) {
+        if (!is_moving || shard->is_pinned) {
+            continue;
+        }
+        if (run->members[shard->planned].is_ejected) {
             redirect(&takers, shard, shard->current);
         }
     }
-}
-
-/* Compares with [target], because [current] may be a young spare that inherits the shard. */
-static bool gets_new_owner(const struct placed_shard *shard)
-{
-    return shard->planned != NO_MEMBER && shard->planned != shard->target;
 }
 
 /* Suspects that share an owner also share its next crash, which then does not tell them apart. */
@@ -296,8 +294,11 @@ static void separate_suspects(const struct placement_run *run)
     struct takers takers = takers_new(run, AVOID_SUSPECTS);
     for (int32_t i = 0; i < run->shards_count; i++) {
         struct placed_shard *shard = &run->shards[i];
-        if (!gets_new_owner(shard) || !shard->is_suspect || takers.suspects[shard->planned] == 1) {
+        if (!placement_gets_new_owner(shard) || !shard->is_suspect) {
             continue;
+        }
+        if (takers.suspects[shard->planned] == 1) {
+            continue; /* it is the only suspect there */
         }
         int32_t owner = shard->target;
         if (owner != NO_MEMBER && takers.suspects[owner] > 0) {
@@ -309,12 +310,13 @@ static void separate_suspects(const struct placement_run *run)
     }
 }
 
+/* A shard falls back to [target], because [current] may be a young spare that inherits it. */
 static void avoid_young(const struct placement_run *run, enum avoided avoided)
 {
     struct takers takers = takers_new(run, avoided);
     for (int32_t i = 0; i < run->shards_count; i++) {
         struct placed_shard *shard = &run->shards[i];
-        if (!gets_new_owner(shard) || !shard->avoids_young) {
+        if (!placement_gets_new_owner(shard) || !shard->avoids_young) {
             continue;
         }
         select_topic(&takers, shard->topic);
@@ -341,12 +343,13 @@ void placement_place_suspects(const struct placement_run *run)
         /* Redirecting single shards would break co-partitioning. The assignor has left out the
          * young members instead. */
         for (int32_t i = 0; i < run->members_count; i++) {
-            if (is_present_and_active(run, i) && placement_is_passed_over(run, i)) {
+            if (plan_is_active_and_present(&run->members[i]) && placement_is_passed_over(run, i)) {
                 run->job->plan->has_redirected_suspects = true;
             }
         }
         return;
     }
+
     /* The later passes may undo this one, because a young member is the greater risk. */
     separate_suspects(run);
     avoid_young(run, AVOID_YOUNG);

@@ -1,12 +1,15 @@
-/* Step 3 of placement_steps.h. Pinned shards do not count towards the limit. */
+/* Steps 9, 10 and 13 of placement_steps.h, which fit shards into the room that max_shards leaves on
+ * each member. Pinned shards do not count towards the limit. */
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
 struct allocation {
     const struct placement_run *run;
-    int32_t *room;   /* per member */
+    int32_t *room;   /* per member: how many more shards it may get */
     int32_t *cursor; /* per topic: no earlier subscriber has room */
 };
 
+/* No member has room at first. */
 static struct allocation allocation_new(const struct placement_run *run)
 {
     return (struct allocation){run, placement_ints(run, run->members_count, 0),
@@ -16,8 +19,10 @@ static struct allocation allocation_new(const struct placement_run *run)
 /* Plans the shard for the member, if that has room. One that is away gets no new shard. */
 static bool give(const struct allocation *allocation, struct placed_shard *shard, int32_t member)
 {
-    if (member == NO_MEMBER || allocation->room[member] == 0 ||
-        (allocation->run->members[member].is_away && shard->target != member)) {
+    if (member == NO_MEMBER || allocation->room[member] == 0) {
+        return false;
+    }
+    if (allocation->run->members[member].is_away && shard->target != member) {
         return false;
     }
     allocation->room[member]--;
@@ -25,14 +30,19 @@ static bool give(const struct allocation *allocation, struct placed_shard *shard
     return true;
 }
 
+/* Plans the shard for the first present subscriber that has room. Room never grows, so the search
+ * continues where the last one for this topic has ended. */
 static bool give_to_any(const struct allocation *allocation, struct placed_shard *shard)
 {
-    for (int32_t *at = &allocation->cursor[shard->topic]; *at < allocation->run->members_count;
-         ++*at) {
-        if (allocation->room[*at] > 0 && !allocation->run->members[*at].is_away &&
-            placement_subscribes(allocation->run, *at, shard->topic)) {
-            return give(allocation, shard, *at);
+    const struct placement_run *run = allocation->run;
+    int32_t *cursor = &allocation->cursor[shard->topic];
+    while (*cursor < run->members_count) {
+        int32_t member = *cursor;
+        bool is_available = allocation->room[member] > 0 && !run->members[member].is_away;
+        if (is_available && placement_subscribes(run, member, shard->topic)) {
+            return give(allocation, shard, member);
         }
+        (*cursor)++;
     }
     return false;
 }
@@ -44,7 +54,13 @@ static bool is_unowned(const struct placed_shard *shard)
 
 /* The order in which shards get room, so that a running shard stops only for a resumed one. A seek
  * often ends a hung owner, so its shards restart before those that were waiting anyway. */
-enum priority { RESUMES, STAYS, MOVES, RESTARTS, STARTS, PRIORITIES };
+enum priority {
+    RESUMES,  /* its pause has ended */
+    STAYS,    /* step 8 has left it with its current owner */
+    MOVES,    /* step 8 has chosen another owner */
+    RESTARTS, /* it has no owner, and was part of the latest seek */
+    STARTS,   /* it has no owner */
+};
 
 static enum priority priority_of(const struct placement_run *run,
                                  const struct placed_shard *shard,
@@ -56,44 +72,72 @@ static enum priority priority_of(const struct placement_run *run,
     if (shard->current != NO_MEMBER) {
         return shard->current == assigned ? STAYS : MOVES;
     }
-    struct range_set sought = run->job->placement->sought;
-    uint64_t topic = run->job->topics[shard->topic];
-    return ranges_find(sought.ranges, sought.count, topic, shard->partition) != NULL ? RESTARTS
-                                                                                     : STARTS;
+    bool was_sought = placement_set_has(run, &run->job->placement->sought, shard);
+    return was_sought ? RESTARTS : STARTS;
+}
+
+/* Gives each shard of this priority to its [assigned] member, or else to its current owner. */
+static void give_to_preferred(const struct allocation *allocation,
+                              const int32_t *assigned,
+                              enum priority priority)
+{
+    const struct placement_run *run = allocation->run;
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard *shard = &run->shards[i];
+        if (assigned[i] == NO_MEMBER || priority_of(run, shard, assigned[i]) != priority) {
+            continue;
+        }
+        if (!give(allocation, shard, assigned[i])) {
+            give(allocation, shard, shard->current);
+        }
+    }
+}
+
+/* Gives the shards of this or an earlier priority that did not fit to any member. Returns how many
+ * of them remain unowned. */
+static int32_t give_overflow(const struct allocation *allocation,
+                             const int32_t *assigned,
+                             enum priority priority)
+{
+    const struct placement_run *run = allocation->run;
+    int32_t unowned = 0;
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard *shard = &run->shards[i];
+        bool is_overflow = assigned[i] != NO_MEMBER && is_unowned(shard);
+        if (!is_overflow || priority_of(run, shard, assigned[i]) > priority) {
+            continue;
+        }
+        if (!give_to_any(allocation, shard)) {
+            unowned++;
+        }
+    }
+    return unowned;
 }
 
 int32_t placement_limit(const struct placement_run *run)
 {
     struct allocation allocation = allocation_new(run);
-    int32_t *assigned = placement_ints(run, run->shards_count, NO_MEMBER);
-    int32_t unowned = 0;
     for (int32_t i = 0; i < run->members_count; i++) {
-        allocation.room[i] =
-            run->members[i].role == PLAN_ACTIVE ? run->job->placement->max_shards : 0;
+        if (run->members[i].role == PLAN_ACTIVE) {
+            allocation.room[i] = run->job->placement->max_shards;
+        }
     }
+
+    /* Take back what step 8 has assigned, and hand it out again by priority. */
+    int32_t *assigned = placement_ints(run, run->shards_count, NO_MEMBER);
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (!run->shards[i].is_pinned) {
             assigned[i] = run->shards[i].planned;
             run->shards[i].planned = NO_MEMBER;
         }
     }
-    for (enum priority priority = RESUMES; priority < PRIORITIES; priority++) {
-        for (int32_t i = 0; i < run->shards_count; i++) {
-            struct placed_shard *shard = &run->shards[i];
-            if (priority_of(run, shard, assigned[i]) == priority && assigned[i] != NO_MEMBER &&
-                !give(&allocation, shard, assigned[i])) {
-                give(&allocation, shard, shard->current);
-            }
-        }
-        unowned = 0;
-        for (int32_t i = 0; i < run->shards_count && priority > STAYS; i++) {
-            struct placed_shard *shard = &run->shards[i];
-            if (priority_of(run, shard, assigned[i]) <= priority && assigned[i] != NO_MEMBER &&
-                is_unowned(shard)) {
-                if (!give_to_any(&allocation, shard)) {
-                    unowned++;
-                }
-            }
+
+    int32_t unowned = 0;
+    for (enum priority priority = RESUMES; priority <= STARTS; priority++) {
+        give_to_preferred(&allocation, assigned, priority);
+        /* Any earlier, the overflow could take the room that a running shard is assigned. */
+        if (priority >= MOVES) {
+            unowned = give_overflow(&allocation, assigned, priority);
         }
     }
     return unowned;
@@ -101,9 +145,12 @@ int32_t placement_limit(const struct placement_run *run)
 
 int32_t *placement_rooms(const struct placement_run *run)
 {
-    int32_t max = run->job->placement->max_shards;
-    int32_t cut = run->job->member_partitions_max;
-    int32_t *room = placement_ints(run, run->members_count, cut > 0 && cut < max ? cut : max);
+    int32_t limit = run->job->placement->max_shards;
+    if (run->job->member_partitions_max > 0) {
+        limit = min(limit, run->job->member_partitions_max);
+    }
+
+    int32_t *room = placement_ints(run, run->members_count, limit);
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (run->shards[i].planned != NO_MEMBER && !run->shards[i].is_pinned) {
             room[run->shards[i].planned]--;
@@ -115,8 +162,8 @@ int32_t *placement_rooms(const struct placement_run *run)
 /* False for a member that is drained, or will be once it has released its shards. */
 static bool is_still_draining(const struct placement_run *run, int32_t at)
 {
-    return run->members[at].drain_ms != PLAN_NEVER &&
-           (run->job->input.members[at].current_count > 0 || run->members[at].was_retained);
+    bool is_needed = run->job->input.members[at].current_count > 0 || run->members[at].was_retained;
+    return plan_is_draining(&run->members[at]) && is_needed;
 }
 
 void placement_keep_unowned(const struct placement_run *run)
@@ -127,19 +174,27 @@ void placement_keep_unowned(const struct placement_run *run)
         bool is_draining = run->members[i].role == PLAN_EXCLUDED && is_still_draining(run, i);
         allocation.room[i] = is_draining ? run->job->placement->max_shards : 0;
     }
+
+    /* Members first keep their own shards. Those from before a pause precede their substitutes. */
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (is_unowned(&run->shards[i])) {
-            give(&allocation, &run->shards[i], run->shards[i].former); /* before substitutes */
+            give(&allocation, &run->shards[i], run->shards[i].former);
         }
     }
+
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (is_unowned(&run->shards[i])) {
             give(&allocation, &run->shards[i], run->shards[i].target);
         }
     }
+
+    /* The rest goes to any draining member, except that one without capacity gets nothing new. */
     for (int32_t i = 0; i < run->members_count; i++) {
-        allocation.room[i] = members[i].capacity > 0 ? allocation.room[i] : 0;
+        if (members[i].capacity <= 0) {
+            allocation.room[i] = 0;
+        }
     }
+
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (is_unowned(&run->shards[i])) {
             give_to_any(&allocation, &run->shards[i]);
@@ -153,14 +208,26 @@ void placement_retain(const struct placement_run *run)
     struct allocation draining = allocation_new(run);
     const int32_t *room = placement_rooms(run);
     for (int32_t i = 0; i < run->members_count; i++) {
-        if (room[i] > 0 && run->job->input.members[i].capacity > 0) {
-            staying.room[i] = run->members[i].drain_ms == PLAN_NEVER ? room[i] : 0;
-            draining.room[i] = is_still_draining(run, i) ? room[i] : 0;
+        if (room[i] <= 0 || run->job->input.members[i].capacity <= 0) {
+            continue;
+        }
+        if (!plan_is_draining(&run->members[i])) {
+            staying.room[i] = room[i];
+        } else if (is_still_draining(run, i)) {
+            draining.room[i] = room[i];
         }
     }
+
     for (int32_t i = 0; i < run->shards_count; i++) {
+        if (!run->shards[i].is_suspended) {
+            continue;
+        }
+        /* The resume is only simulated, so the shard itself must not get an owner. */
         struct placed_shard copy = run->shards[i];
-        if (copy.is_suspended && !give_to_any(&staying, &copy) && give_to_any(&draining, &copy)) {
+        if (give_to_any(&staying, &copy)) {
+            continue;
+        }
+        if (give_to_any(&draining, &copy)) {
             run->members[copy.planned].is_retained = true;
         }
     }

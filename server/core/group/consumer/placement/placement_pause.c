@@ -1,16 +1,29 @@
-/* The steps of placement_steps.h that return shards to their former owners after a pause. A paused
- * shard keeps no room, so its member may get a *substitute*, which it gives up at the resume. */
-#include "server/core/containers/ids.h"
+/* Steps 2, 6 and 15 of placement_steps.h return shards to their former owners after a pause. A
+ * paused shard keeps no room, so its member may get a *substitute*, which it gives up at the
+ * resume.
+ *
+ * For example, a member has the shards 0 and 1. Shard 0 is paused, and the member gets shard 7. Its
+ * target is now {1, 7}, and its former shards are {0, 1}. So 0 is the one to return, because it is
+ * only in the latter, and 7 is the substitute, because it is only in the target. */
+#include "rpc/base/ensure.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
 static void read_range(const struct placement_run *run, int32_t member, struct range range)
 {
-    int32_t topic = ids_find(run->job->topics, run->job->input.topic_count, range.topic);
-    int32_t count = placement_subscribes(run, member, topic) ? range.count : 0;
-    for (int32_t i = 0; i < count; i++) {
+    int32_t topic = placement_topic_index(run->job, range.topic);
+    if (!placement_subscribes(run, member, topic)) {
+        return;
+    }
+
+    for (int32_t i = 0; i < range.count; i++) {
         struct placed_shard *shard = placement_shard(run, topic, range.first + i);
-        if (shard != NULL && (shard->target == NO_MEMBER || shard->target == member)) {
-            shard->former = shard->current = member;
+        if (shard == NULL) {
+            continue;
+        }
+        /* A shard that has gone to another member meanwhile does not return. */
+        if (shard->target == NO_MEMBER || shard->target == member) {
+            shard->former = member;
+            shard->current = member;
         }
     }
 }
@@ -26,9 +39,12 @@ void placement_read_former(const struct placement_run *run)
 
 bool placement_is_resumed(const struct placement_run *run, const struct placed_shard *shard)
 {
-    return shard->former != NO_MEMBER && shard->target == NO_MEMBER && !shard->is_withheld &&
-           !shard->is_pinned && run->members[shard->current].role == PLAN_ACTIVE &&
-           !run->members[shard->current].is_away;
+    bool was_paused = shard->former != NO_MEMBER && shard->target == NO_MEMBER;
+    if (!was_paused || !placement_is_assignable(shard)) {
+        return false;
+    }
+    ensure(shard->current != NO_MEMBER); /* its former owner, or the successor of that */
+    return plan_is_active_and_present(&run->members[shard->current]);
 }
 
 void placement_release_substitutes(const struct placement_run *run)
@@ -39,10 +55,15 @@ void placement_release_substitutes(const struct placement_run *run)
             resumed[run->shards[i].current]++;
         }
     }
+
+    /* Otherwise the member would have too many shards, and the assignor could move any of them. */
     for (int32_t i = run->shards_count - 1; i >= 0; i--) {
         struct placed_shard *shard = &run->shards[i];
-        if (shard->current != NO_MEMBER && shard->former == NO_MEMBER && !shard->is_withheld &&
-            !shard->is_pinned && resumed[shard->current]-- > 0) {
+        if (shard->current == NO_MEMBER || !placement_is_assignable(shard)) {
+            continue;
+        }
+        if (shard->former == NO_MEMBER && resumed[shard->current] > 0) {
+            resumed[shard->current]--;
             shard->current = NO_MEMBER;
         }
     }
@@ -51,10 +72,13 @@ void placement_release_substitutes(const struct placement_run *run)
 /* Whether the shard awaits its resume, or after that the return of its member. */
 static bool is_waiting(const struct placement_run *run, const struct placed_shard *shard)
 {
-    return shard->current != NO_MEMBER && shard->planned == NO_MEMBER &&
-           (shard->is_withheld
-                ? shard->is_suspended
-                : shard->former != NO_MEMBER && run->members[shard->current].is_away);
+    if (shard->current == NO_MEMBER || shard->planned != NO_MEMBER) {
+        return false;
+    }
+    if (shard->is_withheld) {
+        return shard->is_suspended;
+    }
+    return shard->former != NO_MEMBER && run->members[shard->current].is_away;
 }
 
 void placement_write_former(const struct placement_run *run)
@@ -65,16 +89,19 @@ void placement_write_former(const struct placement_run *run)
             waiting[run->shards[i].current]++;
         }
     }
+
     for (int32_t i = 0; i < run->shards_count; i++) {
         const struct placed_shard *shard = &run->shards[i];
         if (shard->current == NO_MEMBER || waiting[shard->current] == 0) {
             continue;
         }
         struct plan_member *member = &run->members[shard->current];
+        /* When the pause begins, the member has no former shards yet, and all that it keeps count.
+         */
         bool is_substitute = shard->former == NO_MEMBER && member->old_former.count > 0;
-        if (is_waiting(run, shard) || (shard->planned == shard->current && !is_substitute)) {
-            range_set_push(&member->former, &run->job->plan->arena,
-                           (struct range){run->job->topics[shard->topic], shard->partition, 1});
+        bool is_kept = shard->planned == shard->current && !is_substitute;
+        if (is_waiting(run, shard) || is_kept) {
+            placement_set_push(run, &member->former, shard);
         }
     }
 }

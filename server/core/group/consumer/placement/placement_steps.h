@@ -1,16 +1,41 @@
-/* The steps of placement (placement.h) around the assignor. They run in any thread.
+/* The steps of placement (placement.h) around the assignor. They run in any thread, and share one
+ * table of shards. placement_assign() calls them in this order:
  *
- * 1. placement_roles.c chooses the active members. A spare inherits the shards of the member that
- * it replaces, so the assignor finds nothing else to move.
- * 2. placement_assign.c runs the assignor for the active members and the unpinned shards. A member
- * that is away only keeps its target.
- * 3. placement_limit.c enforces max_shards, and returns to draining members what nobody can take.
- * 4. placement_avoid.c keeps shards away from members on which work has failed or may crash.
- * 5. placement_warmup.c derives the target from the plan, without the moves that await a warm-up.
+ *       step                             changes                   file
+ *    1  placement_list_shards()          target, current           placement_shards.c
+ *    2  placement_read_former()          former, current           placement_pause.c
+ *    3  placement_resume_moves()         current, due_ms           placement_warmup.c
+ *    4  placement_choose_roles()         the roles, current        placement_roles.c
+ *    5  apply_pins()                     is_pinned, planned        placement_assign.c
+ *    6  placement_release_substitutes()  current                   placement_pause.c
+ *    7  placement_mark_suspects()        is_suspect, avoids_young  placement_avoid.c
  *
- * Around these, placement_pause.c returns paused shards to their former owners.
+ *    8  assign_active()                  planned                   placement_assign.c
+ *    9  placement_limit()                planned                   placement_limit.c
+ *   10  placement_keep_unowned()         planned                   placement_limit.c
+ *   11  placement_avoid_ejected()        planned                   placement_avoid.c
+ *   12  placement_place_suspects()       planned                   placement_avoid.c
  *
- * Members and topics are indices into the job's input. */
+ *   13  placement_retain()               the plan: is_retained     placement_limit.c
+ *   14  write_planned_shards()           the plan: shards          placement_assign.c
+ *   15  placement_write_former()         the plan: former          placement_pause.c
+ *   16  placement_defer_moves()          planned, plan: incoming   placement_warmup.c
+ *
+ * The assignor knows nothing of spares, pauses or warm-up. But except for `range` it is sticky: it
+ * leaves a shard with its current owner unless the balance requires a move. So steps 1 to 7 steer
+ * it, by naming the member that should have a shard as the current owner. Steps 8 to 12 run it and
+ * correct its result. Steps 13 to 16 record what the next job must know.
+ *
+ * For example, member A has a shard and begins to drain, and S is a spare that needs a warm-up:
+ *
+ *   after step   target   current   planned
+ *        1         A         A         -
+ *        4         A         S         -       S becomes active, and A is excluded
+ *        8         A         S         S       step 14 records this in the plan
+ *       16         A         S         A       the new target keeps it on A until S is ready
+ *
+ * A member is *away* if it has left for a restart, and its shards are reserved for its return.
+ * Otherwise it is *present*. Members and topics are indices into the job's input. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
 
@@ -42,16 +67,18 @@ struct placement_input {
 
 struct placed_shard {
     int32_t topic, partition;
-    /* Its owner, or NO_MEMBER: */
-    int32_t target;  /* in the group's target, if that member still subscribes */
-    int32_t current; /* for the assignor: the same, or the member that will take over */
-    int32_t planned; /* in the result */
-    int32_t former;  /* before a pause (consumer_former_of()) */
-    int64_t due_ms;  /* the end of the warm-up for its move to [current]; 0: none */
-    bool is_withheld;
+
+    /* Each of these is a subscriber of the topic, or NO_MEMBER. */
+    int32_t target;  /* its owner in the old target, which this job replaces */
+    int32_t former;  /* its owner before a pause (consumer_former_of()) */
+    int32_t current; /* its owner as the assignor is told: [target], or who should take over */
+    int32_t planned; /* its owner in the result */
+
+    int64_t due_ms;    /* the end of the warm-up for its move to [current]; 0: none */
+    bool is_withheld;  /* nobody may get it, because it is paused or consumed, for example */
     bool is_suspended; /* withheld only for a pause or a back-off; see assignable.resumed */
-    bool is_pinned;
-    bool is_suspect;
+    bool is_pinned;    /* it has a pin that can be followed */
+    bool is_suspect;   /* its owners have crashed repeatedly (strikes.h) */
     bool avoids_young; /* it is a suspect, and its last owner crashed young */
 };
 
@@ -66,16 +93,61 @@ struct placement_run {
     int32_t members_count;
     struct placed_shard *shards; /* by topic and partition */
     int32_t shards_count;
-    int32_t *first;                      /* per topic: the index of its partition 0 */
+    int32_t *first; /* per topic: the index of its partition 0 */
+    struct arena *scratch;
+
+    /* Set by step 7. */
     struct placement_ages *highest_ages; /* per topic, of its subscribers; NULL without suspects */
     bool passes_over_young;              /* see placement_is_passed_over() */
-    int32_t
-        crashed_worked_ms; /* the highest owner_worked_ms of the shards that avoid young members */
-    struct arena *scratch;
+    int32_t crashed_worked_ms; /* the highest owner_worked_ms of the shards with [avoids_young] */
 };
 
-/* Like assignor_assign(), for a job with a placement. Completes job->plan. */
+/* Like assignor_assign(), for a job with a placement. It reads the job's input, job->placement and
+ * job->previous_plan, and has two results:
+ *
+ * - It completes job->plan, which has each member's role, and where each shard will end up.
+ * - It returns the new target, in [scratch]. That is the plan without the moves that still wait for
+ *   a warm-up. */
 struct assignor_result placement_assign(const struct job *job, struct arena *scratch);
+
+/* ---- The steps ---- */
+
+/* Step 1. Builds the table from the job's input. [current] equals [target]; nothing is planned. */
+void placement_list_shards(struct placement_run *run);
+/* Step 2. Reads the members' [old_former]. A paused shard is in no target, so this sets [former]
+ * and [current] to the member that had it. The shards that this member has kept get [former] too.
+ */
+void placement_read_former(const struct placement_run *run);
+/* Step 3. Reads the moves that the previous plan has deferred, and sets [current] to their
+ * destinations, so that the assignor does not choose others in the middle of a warm-up. */
+void placement_resume_moves(const struct placement_run *run);
+/* Step 4. Derives each member's role from the previous plan, the drains and the time. A spare that
+ * replaces a member becomes [current] for its shards, so the assignor finds nothing else to move.
+ */
+void placement_choose_roles(const struct placement_run *run);
+/* Step 6. For each resumed shard, clears [current] of one that its member has gained during the
+ * pause. Needs the roles and the pins. */
+void placement_release_substitutes(const struct placement_run *run);
+/* Step 7. Marks the job's suspects, and sets the run's fields about ages. Needs the roles and the
+ * pins. */
+void placement_mark_suspects(struct placement_run *run);
+/* Step 9. Afterwards only active members have unpinned shards, and none has more than max_shards of
+ * them. Returns the number of shards that have lost their planned owner, and found no other. */
+int32_t placement_limit(const struct placement_run *run);
+/* Step 10. Plans unowned shards for excluded members that are still draining, up to max_shards. */
+void placement_keep_unowned(const struct placement_run *run);
+/* Steps 11 and 12. Both redirect unpinned shards that would get a new owner. Neither leaves a shard
+ * without an owner, or exceeds max_shards. */
+void placement_avoid_ejected(const struct placement_run *run);
+void placement_place_suspects(const struct placement_run *run);
+/* Step 13. Retains the draining members that the suspended shards would need if they were resumed
+ * now. Such a member is not reported as drained. No shard changes. */
+void placement_retain(const struct placement_run *run);
+/* Step 15. Sets the members' [former], which step 2 of the next job reads. */
+void placement_write_former(const struct placement_run *run);
+/* Step 16. Resets [planned] to [target] for the moves that must wait for a warm-up, and lists them
+ * in the plan for step 3 of the next job. */
+void placement_defer_moves(const struct placement_run *run);
 
 /* ---- For the steps ---- */
 
@@ -83,39 +155,42 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
 struct placed_shard *placement_shard(const struct placement_run *run,
                                      int32_t topic,
                                      int32_t partition);
+/* The index of the topic with this topic.id, or -1. */
+int32_t placement_topic_index(const struct job *job, uint64_t topic_id);
+/* False if [topic] is -1. */
 bool placement_subscribes(const struct placement_run *run, int32_t member, int32_t topic);
 /* Returns [count] copies of [value] in the scratch arena. */
 int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value);
 
-/* Sets [former], and [current] for the shards that are paused or were just resumed. */
-void placement_read_former(const struct placement_run *run);
-/* Whether the shard was paused, and now returns to an active member. */
+/* Appends the shard to a set of job->plan. Call it in the order of the table. */
+void placement_set_push(const struct placement_run *run,
+                        struct range_set *set,
+                        const struct placed_shard *shard);
+bool placement_set_has(const struct placement_run *run,
+                       const struct range_set *set,
+                       const struct placed_shard *shard);
+/* Both return one assignment per member, in the scratch arena. */
+struct assignor_assignment *placement_collect_current(const struct placement_run *run);
+struct assignor_assignment *placement_collect_planned(const struct placement_run *run);
+
+/* Whether the shard was paused, and now returns to an active member. After step 5. */
 bool placement_is_resumed(const struct placement_run *run, const struct placed_shard *shard);
-/* For each resumed shard, clears [current] of one that its member has gained during the pause. */
-void placement_release_substitutes(const struct placement_run *run);
-void placement_write_former(const struct placement_run *run);
-/* Sets the roles, and changes [current] for inherited shards. */
-void placement_choose_roles(const struct placement_run *run);
-/* Returns the number of shards for which no active member has room. */
-int32_t placement_limit(const struct placement_run *run);
-/* Plans unowned shards for the members that are still draining. */
-void placement_keep_unowned(const struct placement_run *run);
-/* Retains the draining members that the suspended shards would need if they were resumed now. */
-void placement_retain(const struct placement_run *run);
+/* Whether the assignor must leave out an active member, because it may be the one that keeps
+ * crashing and single shards cannot be redirected. After step 7. */
+bool placement_is_passed_over(const struct placement_run *run, int32_t member);
 /* How many more shards each member could have, given [planned]. In the scratch arena. */
 int32_t *placement_rooms(const struct placement_run *run);
-/* Sets [is_suspect] and [avoids_young] of the shards, and the run's fields about ages. Needs the
- * roles and the pins. */
-void placement_mark_suspects(struct placement_run *run);
-/* Whether the assignor must leave out an active member, because it may be the one that keeps
- * crashing and single shards cannot be redirected. */
-bool placement_is_passed_over(const struct placement_run *run, int32_t member);
-/* Both change [planned], but only for shards that would get a new owner. */
-void placement_avoid_ejected(const struct placement_run *run);
-void placement_place_suspects(const struct placement_run *run);
-/* Sets [current] for the moves that the previous plan has deferred. */
-void placement_resume_moves(const struct placement_run *run);
-/* Call when the plan is written. Resets [planned] to [target] for the moves that must wait. */
-void placement_defer_moves(const struct placement_run *run);
+
+/* Whether the shard's owner is for placement to choose. After step 5. */
+static inline bool placement_is_assignable(const struct placed_shard *shard)
+{
+    return !shard->is_withheld && !shard->is_pinned;
+}
+
+/* Whether the shard is planned for another member than in the old target. */
+static inline bool placement_gets_new_owner(const struct placed_shard *shard)
+{
+    return shard->planned != NO_MEMBER && shard->planned != shard->target;
+}
 
 #endif

@@ -1,17 +1,20 @@
-/* The warm-up step of placement_steps.h: a move between running members stays out of the target
+/* Steps 3 and 16 of placement_steps.h: a move between running members stays out of the target
  * until the new owner is ready, or its prepare_ms has passed. */
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
-#include "server/core/containers/ids.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
+/* [due_ms] has one deadline for each shard of [range]. */
 static void resume_range(const struct placement_run *run,
                          int32_t member,
                          struct range range,
                          const int64_t *due_ms)
 {
-    int32_t topic = ids_find(run->job->topics, run->job->input.topic_count, range.topic);
-    int32_t count = placement_subscribes(run, member, topic) ? range.count : 0;
-    for (int32_t i = 0; i < count; i++) {
+    int32_t topic = placement_topic_index(run->job, range.topic);
+    if (!placement_subscribes(run, member, topic)) {
+        return;
+    }
+    for (int32_t i = 0; i < range.count; i++) {
         struct placed_shard *shard = placement_shard(run, topic, range.first + i);
         if (shard != NULL) {
             shard->current = member;
@@ -23,8 +26,12 @@ static void resume_range(const struct placement_run *run,
 void placement_resume_moves(const struct placement_run *run)
 {
     for (int32_t i = 0; i < run->members_count; i++) {
-        const struct plan_member *before = plan_find(run->job->previous_plan, &run->members[i]);
-        if (before == NULL || run->members[i].is_away || run->members[i].drain_ms != PLAN_NEVER) {
+        const struct plan_member *member = &run->members[i];
+        if (member->is_away || plan_is_draining(member)) {
+            continue; /* the moves to it are abandoned */
+        }
+        const struct plan_member *before = plan_find(run->job->previous_plan, member);
+        if (before == NULL) {
             continue;
         }
         const int64_t *due_ms = before->incoming_due_ms;
@@ -35,44 +42,67 @@ void placement_resume_moves(const struct placement_run *run)
     }
 }
 
-/* Also sets the deadline of a move that is new in this plan. */
-static bool should_wait(const struct placement_run *run, struct placed_shard *shard)
+/* Whether the shard moves away from an owner that can keep it running during a warm-up. */
+static bool is_handover(const struct placement_run *run, const struct placed_shard *shard)
 {
-    /* Waiting helps only if an old owner keeps the shard running meanwhile. */
-    if (shard->planned == NO_MEMBER || shard->target == NO_MEMBER ||
-        shard->planned == shard->target || run->members[shard->target].is_away) {
-        return false;
-    }
-    const struct plan_member *to = &run->members[shard->planned];
-    int64_t now_ms = run->job->placement->now_ms;
+    bool is_running = shard->target != NO_MEMBER && !run->members[shard->target].is_away;
+    return is_running && placement_gets_new_owner(shard);
+}
+
+/* When the shard moves to its planned owner at the latest. */
+static int64_t move_due_ms(const struct placement_run *run, const struct placed_shard *shard)
+{
+    int32_t prepare_ms = run->members[shard->planned].prepare_ms;
     /* An unchanged move keeps its deadline, or frequent rebalances would postpone it forever. */
-    if (shard->due_ms == 0 || shard->current != shard->planned || to->prepare_ms == 0) {
-        shard->due_ms = now_ms + to->prepare_ms;
+    bool is_unchanged = shard->due_ms != 0 && shard->current == shard->planned;
+    if (is_unchanged && prepare_ms != 0) {
+        return shard->due_ms;
     }
-    return shard->due_ms > now_ms &&
-           ranges_find(to->ready.ranges, to->ready.count, run->job->topics[shard->topic],
-                       shard->partition) == NULL;
+    return run->job->placement->now_ms + prepare_ms;
+}
+
+/* [deferred] counts the incoming shards of each member. */
+static void defer_move(const struct placement_run *run,
+                       struct placed_shard *shard,
+                       int64_t due_ms,
+                       int32_t *deferred)
+{
+    struct placement_plan *plan = run->job->plan;
+    struct plan_member *to = &run->members[shard->planned];
+    ensure(to->shards.count > 0); /* step 14 has run */
+    if (to->incoming_due_ms == NULL) {
+        size_t count_max = (size_t)range_set_partitions(&to->shards);
+        to->incoming_due_ms = arena_alloc_raw(&plan->arena, count_max * sizeof(int64_t));
+    }
+
+    to->incoming_due_ms[deferred[shard->planned]] = due_ms;
+    deferred[shard->planned]++;
+    placement_set_push(run, &to->incoming, shard);
+    plan->warmup_due_ms = min(plan->warmup_due_ms, due_ms);
+    shard->planned = shard->target;
 }
 
 void placement_defer_moves(const struct placement_run *run)
 {
-    struct placement_plan *plan = run->job->plan;
     int32_t *room = placement_rooms(run);
     int32_t *deferred = placement_ints(run, run->members_count, 0);
     for (int32_t i = 0; i < run->shards_count; i++) {
         struct placed_shard *shard = &run->shards[i];
-        if (!should_wait(run, shard) || room[shard->target]-- <= 0) {
+        if (!is_handover(run, shard)) {
             continue;
         }
-        struct plan_member *to = &run->members[shard->planned];
-        if (to->incoming_due_ms == NULL) {
-            to->incoming_due_ms = arena_alloc_raw(
-                &plan->arena, (size_t)range_set_partitions(&to->shards) * sizeof(int64_t));
+
+        int64_t due_ms = move_due_ms(run, shard);
+        bool is_ready = placement_set_has(run, &run->members[shard->planned].ready, shard);
+        if (is_ready || due_ms <= run->job->placement->now_ms) {
+            continue;
         }
-        to->incoming_due_ms[deferred[shard->planned]++] = shard->due_ms;
-        range_set_push(&to->incoming, &plan->arena,
-                       (struct range){run->job->topics[shard->topic], shard->partition, 1});
-        plan->warmup_due_ms = min(plan->warmup_due_ms, shard->due_ms);
-        shard->planned = shard->target;
+
+        /* The old owner keeps the shard in addition to its planned ones. If that would exceed its
+         * limit, the shard moves without a warm-up. */
+        if (room[shard->target] > 0) {
+            room[shard->target]--;
+            defer_move(run, shard, due_ms, deferred);
+        }
     }
 }

@@ -21,17 +21,26 @@ struct placement_plan *plan_new(int32_t members_count)
 
 void plan_release(struct placement_plan *plan)
 {
-    if (plan != NULL && --plan->references == 0) {
+    if (plan == NULL) {
+        return;
+    }
+    plan->references--;
+    if (plan->references == 0) {
         arena_close(&plan->arena);
         free(plan);
     }
 }
 
-/* Copies [size] bytes to [*at], and advances it. */
+/* Copies [size] bytes to [*at], and advances it. Returns the copy, or NULL if it is empty. */
 static void *put(uint8_t **at, const void *from, size_t size)
 {
+    if (size == 0) {
+        return NULL;
+    }
+    void *copy = *at;
+    memcpy(copy, from, size);
     *at += size;
-    return size == 0 ? NULL : memcpy(*at - size, from, size);
+    return copy;
 }
 
 static void put_set(uint8_t **at, struct range_set *set)
@@ -54,6 +63,7 @@ struct placement_plan *plan_compact(struct placement_plan *plan)
         bytes += (size_t)(member->shards.count + member->incoming.count) * sizeof(struct range) +
                  due_bytes(member);
     }
+
     uint8_t *at = memory_new(bytes);
     struct placement_plan *copy = put(&at, plan, sizeof *plan);
     copy->references = 1;
@@ -64,7 +74,9 @@ struct placement_plan *plan_compact(struct placement_plan *plan)
         put_set(&at, &member->shards);
         put_set(&at, &member->incoming);
         member->incoming_due_ms = put(&at, member->incoming_due_ms, due_bytes(member));
-        member->ready = member->old_former = member->former = (struct range_set){0};
+        member->ready = (struct range_set){0};
+        member->old_former = (struct range_set){0};
+        member->former = (struct range_set){0};
     }
     plan_release(plan);
     return copy;
@@ -91,7 +103,10 @@ const struct plan_member *plan_find(const struct placement_plan *plan,
     }
     const struct plan_member *found =
         bsearch(key, plan->members, (size_t)plan->members_count, sizeof *key, by_place);
-    return found != NULL && found->name_hash == key->name_hash ? found : NULL;
+    if (found == NULL || found->name_hash != key->name_hash) {
+        return NULL;
+    }
+    return found;
 }
 
 int64_t plan_due_ms(const struct placement_plan *plan, int32_t delay_ms)
@@ -99,10 +114,11 @@ int64_t plan_due_ms(const struct placement_plan *plan, int32_t delay_ms)
     int64_t first_ms = plan->warmup_due_ms;
     for (int32_t i = 0; i < plan->members_count; i++) {
         const struct plan_member *member = &plan->members[i];
-        int64_t due_ms = member->role == PLAN_SPARE    ? member->joined_ms + delay_ms
-                         : member->role == PLAN_ACTIVE ? member->drain_ms
-                                                       : PLAN_NEVER;
-        first_ms = min(first_ms, due_ms);
+        if (member->role == PLAN_SPARE) {
+            first_ms = min(first_ms, member->joined_ms + delay_ms);
+        } else if (member->role == PLAN_ACTIVE) {
+            first_ms = min(first_ms, member->drain_ms);
+        }
     }
     return first_ms;
 }

@@ -12,7 +12,7 @@ struct member;
 enum plan_role {
     PLAN_ACTIVE,   /* the assignor assigns to it */
     PLAN_SPARE,    /* it waits for a member to replace */
-    PLAN_EXCLUDED, /* it is drained, or has no capacity or no topics */
+    PLAN_EXCLUDED, /* it is draining and awaits no spare, or has no capacity or no topics */
 };
 
 /* Times are on the coordinator's monotonic clock. */
@@ -29,12 +29,12 @@ struct plan_member {
     int32_t worked_ms; /* the part of its uptime in which it had shards */
     int64_t joined_ms; /* INT64_MIN: before the first plan */
     int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
-    bool was_retained, is_retained; /* group_policy_retains(), before and with this plan */
-    struct range_set shards;
+    bool was_retained, is_retained;      /* group_policy_retains(), before and with this plan */
+    struct range_set shards;             /* its target once all warm-ups have ended */
     struct range_set old_former, former; /* consumer_former_of(), before and with this plan */
 
     /* Warm-up. */
-    int32_t prepare_ms;
+    int32_t prepare_ms;        /* how long a move to it may wait; 0: it needs no warm-up */
     struct range_set ready;    /* as last reported before the plan */
     struct range_set incoming; /* those of [shards] that are still in another member's target */
     int64_t *incoming_due_ms;  /* for each of these shards: when it moves at the latest */
@@ -45,10 +45,19 @@ struct placement_plan {
     struct plan_member *members; /* in the order of the group */
     int32_t members_count;
     int64_t warmup_due_ms;        /* the earliest incoming_due_ms, or PLAN_NEVER */
-    bool has_redirected_suspects; /* it may be unbalanced until the strikes of suspect shards expire
-                                   */
+    bool has_redirected_suspects; /* it may be unbalanced until their strikes expire */
     struct arena arena;
 };
+
+static inline bool plan_is_draining(const struct plan_member *member)
+{
+    return member->drain_ms != PLAN_NEVER;
+}
+
+static inline bool plan_is_active_and_present(const struct plan_member *member)
+{
+    return member->role == PLAN_ACTIVE && !member->is_away;
+}
 
 /* A plan with one reference and zeroed members. */
 struct placement_plan *plan_new(int32_t members_count);

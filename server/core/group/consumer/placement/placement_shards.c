@@ -1,0 +1,172 @@
+/* The table of shards of placement_steps.h: converts between each member's ranges and each shard's
+ * owner. */
+#include <stdlib.h>
+
+#include "server/core/assignor/assign_ranges.h"
+#include "server/core/containers/ids.h"
+#include "server/core/group/consumer/placement/placement_steps.h"
+#include "server/core/group/consumer/subscription/assignable_shards.h"
+#include "server/core/group/consumer/subscription/job_subscriptions.h"
+
+int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value)
+{
+    int32_t *ints = arena_alloc_raw(run->scratch, (size_t)count * sizeof *ints);
+    for (int32_t i = 0; i < count; i++) {
+        ints[i] = value;
+    }
+    return ints;
+}
+
+struct placed_shard *placement_shard(const struct placement_run *run,
+                                     int32_t topic,
+                                     int32_t partition)
+{
+    if (topic < 0 || partition >= run->job->input.topics[topic].partition_count) {
+        return NULL;
+    }
+    return &run->shards[run->first[topic] + partition];
+}
+
+int32_t placement_topic_index(const struct job *job, uint64_t topic_id)
+{
+    return ids_find(job->topics, job->input.topic_count, topic_id);
+}
+
+static int by_value(const void *left, const void *right)
+{
+    return *(const int32_t *)left - *(const int32_t *)right;
+}
+
+bool placement_subscribes(const struct placement_run *run, int32_t member, int32_t topic)
+{
+    const struct assignor_input *input = &run->job->input;
+    struct assignor_subscription its = input->subscriptions[input->members[member].subscription];
+    return its.topic_count > 0 &&
+           bsearch(&topic, its.topics, (size_t)its.topic_count, sizeof topic, by_value) != NULL;
+}
+
+void placement_set_push(const struct placement_run *run,
+                        struct range_set *set,
+                        const struct placed_shard *shard)
+{
+    struct range range = {run->job->topics[shard->topic], shard->partition, 1};
+    range_set_push(set, &run->job->plan->arena, range);
+}
+
+bool placement_set_has(const struct placement_run *run,
+                       const struct range_set *set,
+                       const struct placed_shard *shard)
+{
+    uint64_t topic_id = run->job->topics[shard->topic];
+    return ranges_find(set->ranges, set->count, topic_id, shard->partition) != NULL;
+}
+
+/* ---- From ranges to owners ---- */
+
+static struct placed_shard unowned_shard(const struct job *job, int32_t topic, int32_t partition)
+{
+    struct placed_shard shard = {
+        .topic = topic,
+        .partition = partition,
+        .target = NO_MEMBER,
+        .former = NO_MEMBER,
+        .current = NO_MEMBER,
+        .planned = NO_MEMBER,
+        .is_withheld = assignable_shards_withheld(&job->input.topics[topic], partition, 1) > 0,
+    };
+    const struct assignor_topic *resumed = job->subscriptions->assignable.resumed;
+    if (shard.is_withheld && resumed != NULL) {
+        shard.is_suspended = assignable_shards_withheld(&resumed[topic], partition, 1) == 0;
+    }
+    return shard;
+}
+
+static void read_target(const struct placement_run *run, int32_t at)
+{
+    const struct assignor_member *member = &run->job->input.members[at];
+    for (int32_t i = 0; i < member->current_count; i++) {
+        struct assignor_range range = member->current[i];
+        if (!placement_subscribes(run, at, range.topic)) {
+            continue;
+        }
+        for (int32_t p = range.first; p < range.first + range.count; p++) {
+            struct placed_shard *shard = placement_shard(run, range.topic, p);
+            if (shard != NULL) {
+                shard->target = at;
+                shard->current = at;
+            }
+        }
+    }
+}
+
+void placement_list_shards(struct placement_run *run)
+{
+    const struct assignor_input *input = &run->job->input;
+    run->first = placement_ints(run, input->topic_count, 0);
+    for (int32_t t = 0; t < input->topic_count; t++) {
+        run->first[t] = run->shards_count;
+        run->shards_count += input->topics[t].partition_count;
+    }
+
+    run->shards = arena_alloc(run->scratch, (size_t)run->shards_count * sizeof *run->shards);
+    for (int32_t t = 0; t < input->topic_count; t++) {
+        for (int32_t p = 0; p < input->topics[t].partition_count; p++) {
+            run->shards[run->first[t] + p] = unowned_shard(run->job, t, p);
+        }
+    }
+
+    for (int32_t i = 0; i < run->members_count; i++) {
+        read_target(run, i);
+    }
+}
+
+/* ---- From owners to ranges ---- */
+
+static int32_t current_owner(const struct placed_shard *shard)
+{
+    return shard->current;
+}
+
+static int32_t planned_owner(const struct placed_shard *shard)
+{
+    return shard->planned;
+}
+
+/* Returns one assignment per member. */
+static struct assignor_assignment *collect(const struct placement_run *run,
+                                           int32_t (*owner_of)(const struct placed_shard *))
+{
+    size_t count = (size_t)run->members_count;
+    struct assign_ranges *lists = arena_alloc(run->scratch, count * sizeof *lists);
+    struct assignor_assignment *all = arena_alloc(run->scratch, count * sizeof *all);
+    for (size_t i = 0; i < count; i++) {
+        assign_ranges_init(&lists[i], run->scratch, 0);
+    }
+
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const struct placed_shard *shard = &run->shards[i];
+        int32_t owner = owner_of(shard);
+        if (owner == NO_MEMBER) {
+            continue;
+        }
+        struct assign_ranges *list = &lists[owner];
+        bool starts_range = shard->partition == 0 || owner_of(shard - 1) != owner;
+        if (starts_range) {
+            assign_ranges_push(list, (struct assignor_range){shard->topic, shard->partition, 0});
+        }
+        list->at[list->count - 1].count++;
+        all[owner] =
+            (struct assignor_assignment){list->at, list->count, all[owner].partition_count + 1};
+    }
+    return all;
+}
+
+struct assignor_assignment *placement_collect_current(const struct placement_run *run)
+{
+    return collect(run, current_owner);
+}
+
+struct assignor_assignment *placement_collect_planned(const struct placement_run *run)
+{
+    return collect(run, planned_owner);
+}
