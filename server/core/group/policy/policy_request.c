@@ -1,5 +1,7 @@
 #include "server/core/group/policy/policy_request.h"
 
+#include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -24,25 +26,32 @@ static bool is_new_pause(const struct group *group, const struct policy_rule *pa
     return widest == NULL || widest->is_for_seek;
 }
 
-/* A repeated drain may only shorten its wait. */
+/* Whether the request must write this rule, because the policy does not reflect it yet. */
 static bool is_change(const struct group *group, const struct policy_rule *rule)
 {
     const struct policy_rule *old =
         group_policy_find(group, (enum policy_kind)rule->kind, rule->subject, rule->partition);
     if (rule->is_removed) {
-        return old != NULL && (rule->text.len == 0 || span_equal(rule->text, old->text));
+        if (old == NULL) {
+            return false;
+        }
+        /* A removal that names a reason or a member applies only to a rule with that text. */
+        return rule->text.len == 0 || span_equal(rule->text, old->text);
     }
+
     if (group->consumer == NULL && group_policy_rebalances(group, (struct policy_rules){rule, 1})) {
-        return true; /* repeating an ignored rule must not report success */
+        return true; /* repeating a rule that a classic group ignores must not report success */
     }
-    switch (rule->kind) {
-        case POLICY_PAUSE:
-            return is_new_pause(group, rule);
-        case POLICY_DRAIN:
-            return old == NULL || rule->value < old->value;
-        default:
-            return old == NULL || rule->value != old->value || !span_equal(rule->text, old->text);
+    if (rule->kind == POLICY_PAUSE) {
+        return is_new_pause(group, rule);
     }
+    if (old == NULL) {
+        return true;
+    }
+    if (rule->kind == POLICY_DRAIN) {
+        return rule->value < old->value; /* a repeated drain may only shorten its wait */
+    }
+    return rule->value != old->value || !span_equal(rule->text, old->text);
 }
 
 /* ---- Writing ---- */
@@ -55,6 +64,18 @@ static void put_field(struct coordinator *c, struct buf *line, const char *key, 
     }
 }
 
+/* The result may point into [digits]. */
+static struct span setting_text(const struct policy_rule *rule, struct shard_digits *digits)
+{
+    if (rule->is_removed) {
+        return SPAN_LITERAL("default");
+    }
+    if (rule->text.len > 0) {
+        return rule->text;
+    }
+    return shard_names_number((int32_t)rule->value, digits);
+}
+
 static void describe_rule(struct coordinator *c,
                           const struct group *group,
                           const struct policy_rule *rule,
@@ -63,10 +84,7 @@ static void describe_rule(struct coordinator *c,
     struct shard_id id = {state_topic_by_id(c->state, rule->subject), rule->partition};
     struct shard_digits digits;
     if (rule->kind == POLICY_SETTING) {
-        put_field(c, line, GROUP_SETTING_INFO[rule->subject].name,
-                  rule->is_removed     ? SPAN_LITERAL("default")
-                  : rule->text.len > 0 ? rule->text
-                                       : shard_names_number((int32_t)rule->value, &digits));
+        put_field(c, line, GROUP_SETTING_INFO[rule->subject].name, setting_text(rule, &digits));
     } else if (rule->kind == POLICY_DRAIN) {
         put_field(c, line, "member", group_member_by_id(group, rule->subject)->member_id);
     } else if (rule->partition < 0) {
@@ -81,16 +99,22 @@ static struct audit *audit_of(struct coordinator *c,
                               const struct group *group,
                               const struct record_group_policy *record)
 {
-    const struct policy_rule *first = record->rules;
+    ensure(record->rules_count > 0);
+    const struct policy_rule *first = record->rules; /* all rules of a request have the same kind */
     struct audit *audit = audit_new(c, req, NULL);
     struct buf line = BUF_EMPTY;
-    for (int32_t i = 0;
-         i < record->rules_count && (i < AUDITED_RULES_MAX || first->kind == POLICY_SETTING); i++) {
+    int32_t described = record->rules_count;
+    if (first->kind != POLICY_SETTING) {
+        described = min(described, AUDITED_RULES_MAX);
+    }
+
+    for (int32_t i = 0; i < described; i++) {
         describe_rule(c, group, &record->rules[i], &line);
     }
     if (first->text.len > 0 && first->kind != POLICY_SETTING) {
         put_field(c, &line, first->kind == POLICY_PIN ? "member" : "reason", first->text);
     }
+
     audit_add(audit, 0, RECORD_GROUP_POLICY, record, "group_%s group=%s changes=%d%.*s",
               rebalance_cause_name(group_policy_cause(first)),
               effect_text(&c->effects, group->name), record->rules_count, (int)line.len,
@@ -113,10 +137,13 @@ bool policy_add_record(struct coordinator *c,
     if (!batch_add(c, runtime, req, NULL, type, record)) {
         return false;
     }
+
     runtime->consumer->batch.cause = cause;
     /* This batch has no removals. If a target followed at once, it would lock the epoch again, and
      * queued controls could keep a dead member in the group. */
-    runtime->consumer->yields = runtime->consumer->yields || runtime->removals != NULL;
+    if (runtime->removals != NULL) {
+        runtime->consumer->yields = true;
+    }
     req->is_audited = true;
     return true;
 }
@@ -126,10 +153,12 @@ static void propose(struct coordinator *c,
                     struct request *req,
                     struct record_group_policy *record)
 {
+    ensure(runtime->consumer != NULL);
     record->epoch = batch_next_epoch(runtime);
     if (policy_add_record(c, runtime, req, RECORD_GROUP_POLICY, record,
                           group_policy_cause(record->rules))) {
-        batch_propose(c, runtime, audit_of(c, req, runtime->slot->committed, record));
+        struct audit *audit = audit_of(c, req, runtime->slot->committed, record);
+        batch_propose(c, runtime, audit);
     }
 }
 
@@ -171,7 +200,6 @@ static struct request_error check_limits(struct coordinator *c,
 {
     const struct group_policy_request *request = req->body;
     struct policy_rules merged = group_policy_merge(c->state, group, changes, &c->effects.arena);
-    int64_t growth = group_ext(group)->policy == NULL ? 0 : -group_ext(group)->policy->size;
     ready_charge(c, merged.count, 0);
     if (!group_policy_fits(merged)) {
         return response_format_error(
@@ -180,15 +208,19 @@ static struct request_error check_limits(struct coordinator *c,
             "counts as one pause.",
             LIMIT_PAUSES, LIMIT_PINS, LIMIT_DRAINS);
     }
+
+    const struct group_policy *old = group_ext(group)->policy;
+    int64_t growth = old == NULL ? 0 : -old->size;
     for (int32_t i = 0; i < merged.count; i++) {
         growth += state_size_of_rule(&merged.at[i]);
     }
-    return growth <= 0
-               ? REQUEST_ERROR_NONE
-               : state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, request->group_id, growth);
+    if (growth <= 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    return state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, request->group_id, growth);
 }
 
-/* This function and the next delay the request, unless they return an error. */
+/* Delays the request until the group exists, unless it returns an error. */
 static struct request_error create_group(struct coordinator *c,
                                          struct request *req,
                                          struct span name)
@@ -203,6 +235,8 @@ static struct request_error create_group(struct coordinator *c,
     return failure;
 }
 
+/* Makes the next write that the changes need, and delays the request, unless it returns an error.
+ */
 static struct request_error change(struct coordinator *c,
                                    struct request *req,
                                    struct group_slot *slot,
@@ -211,23 +245,29 @@ static struct request_error change(struct coordinator *c,
     const struct group *group = slot->committed;
     struct policy_rules changes = {record->rules, record->rules_count};
     bool rebalances = group_policy_rebalances(group, changes);
-    struct request_error failure =
-        rebalances ? upgrade_check_policy(c, slot, req) : REQUEST_ERROR_NONE;
-    if (failure.error == KAFKA_NONE) {
-        failure = check_limits(c, req, group, changes);
+    if (rebalances) {
+        struct request_error obstacle = upgrade_check_policy(c, slot, req);
+        if (obstacle.error != KAFKA_NONE) {
+            return obstacle;
+        }
     }
+
+    struct request_error failure = check_limits(c, req, group, changes);
     if (failure.error != KAFKA_NONE) {
         return failure;
     }
-    if (group_policy_is_ignored(c->state, group) && slot->runtime != NULL &&
-        slot->runtime->pending_writes > 0) {
-        pending_write_wait(c, slot->runtime, req); /* after an upgrade, a removal needs an epoch */
+    /* The write in flight may be an upgrade. The ignored rules would then be in effect, and their
+     * removal would need a new epoch. */
+    bool has_pending_write = slot->runtime != NULL && slot->runtime->pending_writes > 0;
+    if (has_pending_write && group_policy_is_ignored(c->state, group)) {
+        pending_write_wait(c, slot->runtime, req);
         return REQUEST_ERROR_NONE;
     }
     if (!rebalances) {
         propose_without_epoch(c, req, group, record);
         return REQUEST_ERROR_NONE;
     }
+
     if (group->consumer == NULL) {
         return upgrade_for_policy(c, slot, req);
     }
@@ -236,14 +276,6 @@ static struct request_error change(struct coordinator *c,
 }
 
 /* ---- The request ---- */
-
-static void respond(struct coordinator *c,
-                    struct request *req,
-                    const struct group *group,
-                    struct policy_rules selected)
-{
-    response_send(c, req, policy_progress(c, req, group, selected));
-}
 
 static void end_backoffs(struct coordinator *c,
                          const struct group_slot *slot,
@@ -258,6 +290,7 @@ static void end_backoffs(struct coordinator *c,
     }
 }
 
+/* Responds if the policy has all [selected] changes. Otherwise it starts a write, or fails. */
 static struct request_error decide(struct coordinator *c,
                                    struct request *req,
                                    struct group_slot *slot,
@@ -274,14 +307,23 @@ static struct request_error decide(struct coordinator *c,
             record.rules[record.rules_count++] = selected.at[i];
         }
     }
+
     if (record.rules_count == 0 || request->validate_only) {
-        if (slot != NULL && request->kind == POLICY_PAUSE && request->removes) {
+        /* A resume also restarts shards that are not paused, but backing off. */
+        bool is_resume = request->kind == POLICY_PAUSE && request->removes;
+        if (is_resume && slot != NULL) {
             end_backoffs(c, slot, selected);
         }
-        respond(c, req, group, selected);
+        struct group_policy_response *response = policy_progress(c, req, group, selected);
+        response_send(c, req, response);
         return REQUEST_ERROR_NONE;
     }
-    return slot == NULL ? create_group(c, req, request->group_id) : change(c, req, slot, &record);
+
+    if (slot == NULL) {
+        ensure(request->kind == POLICY_SETTING); /* policy_select() rejects the other kinds */
+        return create_group(c, req, request->group_id);
+    }
+    return change(c, req, slot, &record);
 }
 
 void group_policy_handle(struct coordinator *c, struct request *req)

@@ -1,5 +1,6 @@
 #include "server/core/group/policy/seek_request.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -26,14 +27,18 @@ static struct request_error authorize(struct coordinator *c,
     if (group->members_count == 0) {
         return REQUEST_ERROR_NONE;
     }
+
     struct request_error denial = authorize_item(c, req, ACL_ALTER, ACL_GROUP, group->name);
-    for (int32_t i = 0; i < seek->shards_count && denial.error == KAFKA_NONE; i++) {
-        if (request->remove_owner &&
-            authorize_is_other_user(req, seek_owner(group, &seek->shards[i]))) {
+    if (denial.error != KAFKA_NONE || !request->remove_owner) {
+        return denial;
+    }
+
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        if (authorize_is_other_user(req, seek_owner(group, &seek->shards[i]))) {
             return authorize_item(c, req, ACL_DELETE, ACL_GROUP, group->name);
         }
     }
-    return denial;
+    return REQUEST_ERROR_NONE;
 }
 
 /* A seek may replace a waiting one if it would overwrite all of its offsets anyway. */
@@ -42,10 +47,14 @@ static struct request_error check_waiting(struct coordinator *c,
                                           const struct group *group,
                                           const struct seek_state *seek)
 {
+    if (!group_seek_is_waiting(group)) {
+        return REQUEST_ERROR_NONE;
+    }
+
     const struct seek_state *other = group_seek_of(group);
-    for (int32_t i = 0; group_seek_is_waiting(group) && i < other->shards_count; i++) {
-        if (group_seek_topic(c->state, &other->shards[i]) != NULL &&
-            !group_seek_has_shard(seek, &other->shards[i])) {
+    for (int32_t i = 0; i < other->shards_count; i++) {
+        bool is_deleted = group_seek_topic(c->state, &other->shards[i]) == NULL;
+        if (!is_deleted && !group_seek_has_shard(seek, &other->shards[i])) {
             return response_format_error(
                 req, KAFKA_REASSIGNMENT_IN_PROGRESS,
                 "A seek of other shards is in progress. Nothing was changed. "
@@ -57,36 +66,63 @@ static struct request_error check_waiting(struct coordinator *c,
     return REQUEST_ERROR_NONE;
 }
 
-/* The offsets count as in a commit. The seek itself may use the reserve of a running group. */
-static struct request_error reserve_quota(struct coordinator *c,
-                                          struct request *req,
-                                          const struct group *group,
-                                          const struct seek_state *seek)
+/* The offsets count as in a commit. */
+static struct request_error reserve_offsets(struct coordinator *c,
+                                            struct request *req,
+                                            const struct group *group,
+                                            const struct seek_state *seek)
 {
-    struct span name = ((const struct group_seek_request *)req->body)->group_id;
-    struct request_error failure = shard_requests_check_group(c, req, name);
+    const struct group_seek_request *request = req->body;
     int64_t offsets = (int64_t)state_totals(c->state)->offsets;
-    for (int32_t i = 0; i < seek->shards_count && failure.error == KAFKA_NONE; i++) {
+    for (int32_t i = 0; i < seek->shards_count; i++) {
         const struct seek_shard *shard = &seek->shards[i];
         const struct offset_row *row =
             offsets_find(&group->offsets, shard->topic, shard->partition);
-        int64_t more =
-            state_size_of_offset(shard->metadata) - (row == NULL ? 0 : state_size_of_row(row));
-        if (row == NULL && ++offsets > c->limits.offsets_max) {
+        bool is_new = row == NULL;
+        int64_t growth = state_size_of_offset(shard->metadata);
+        if (is_new) {
+            offsets++;
+        } else {
+            growth -= state_size_of_row(row);
+        }
+
+        if (is_new && offsets > c->limits.offsets_max) {
             c->counters.limit_offsets++;
             return (struct request_error){
                 KAFKA_POLICY_VIOLATION,
                 SPAN_LITERAL("The offsets exceed coordinator.max.offsets. Nothing was changed.")};
         }
-        failure = state_quota_reserve_offset(
-            c, req, row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA, name, more);
+        struct request_error failure = state_quota_reserve_offset(
+            c, req, is_new ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA, request->group_id, growth);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
     }
+    return REQUEST_ERROR_NONE;
+}
+
+static struct request_error reserve_quota(struct coordinator *c,
+                                          struct request *req,
+                                          const struct group *group,
+                                          const struct seek_state *seek)
+{
+    const struct group_seek_request *request = req->body;
+    struct request_error failure = shard_requests_check_group(c, req, request->group_id);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    failure = reserve_offsets(c, req, group, seek);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    /* The seek itself replaces the previous one, and may use the reserve of a running group. */
     const struct group_seek *old = group_ext(group)->seek;
-    return failure.error != KAFKA_NONE
-               ? failure
-               : state_quota_reserve(
-                     c, req, group->members_count > 0 ? STATE_QUOTA_MEMBERS : STATE_QUOTA_METADATA,
-                     name, group_seek_size(seek) - (old == NULL ? 0 : old->size));
+    int64_t old_size = old == NULL ? 0 : old->size;
+    bool is_running = group->members_count > 0;
+    return state_quota_reserve(c, req, is_running ? STATE_QUOTA_MEMBERS : STATE_QUOTA_METADATA,
+                               request->group_id, group_seek_size(seek) - old_size);
 }
 
 /* ---- Beginning a seek ---- */
@@ -102,16 +138,20 @@ static int32_t timeout_of(const struct coordinator *c,
                           bool removes_owner)
 {
     int64_t longest_ms = seek->timeout_ms > 0 ? seek->timeout_ms : LIMIT_SEEK_MARGIN_MS;
-    for (int32_t i = 0; (removes_owner || seek->timeout_ms == 0) && i < seek->shards_count; i++) {
+    bool must_outlast_owners = removes_owner || seek->timeout_ms == 0;
+    for (int32_t i = 0; must_outlast_owners && i < seek->shards_count; i++) {
         const struct member *owner = seek_owner(runtime->slot->committed, &seek->shards[i]);
-        if (owner != NULL) {
-            int64_t session_ms = consumer_session_timeout_ms(c, session_of(runtime, owner), owner);
-            int64_t ms = 2 * session_ms + LIMIT_SEEK_MARGIN_MS +
-                         (removes_owner ? 0 : owner->rebalance_timeout_ms);
-            longest_ms = max(longest_ms, ms);
+        if (owner == NULL) {
+            continue;
         }
+        int64_t session_ms = consumer_session_timeout_ms(c, session_of(runtime, owner), owner);
+        int64_t release_ms = 2 * session_ms + LIMIT_SEEK_MARGIN_MS;
+        if (!removes_owner) {
+            release_ms += owner->rebalance_timeout_ms;
+        }
+        longest_ms = max(longest_ms, release_ms);
     }
-    return longest_ms < LIMIT_SEEK_MS ? (int32_t)longest_ms : LIMIT_SEEK_MS;
+    return (int32_t)min(longest_ms, LIMIT_SEEK_MS);
 }
 
 static struct audit *audit_of(struct coordinator *c,
@@ -134,11 +174,12 @@ static struct audit *audit_of(struct coordinator *c,
     return audit;
 }
 
-static void set_at_once(struct coordinator *c,
-                        struct proposal *proposal,
-                        const struct apply_result *apply_results,
-                        int count)
+static void on_set_at_once(struct coordinator *c,
+                           struct proposal *proposal,
+                           const struct apply_result *apply_results,
+                           int count)
 {
+    /* The seek's record is the last. If another precedes it, that creates the group. */
     const struct apply_result *result = &apply_results[count - 1];
     if (count > 1 && apply_results[0].id != 0) {
         c->counters.groups_created++;
@@ -153,8 +194,51 @@ static void set_at_once(struct coordinator *c,
     }
 }
 
-/* The owners are removed as by an operator's LeaveGroup (group/consumer/member/fencing.h), in the
- * same proposal, so that no failover separates the two. */
+/* For shards that no member can own. */
+static void propose_at_once(struct coordinator *c,
+                            struct request *req,
+                            const struct record_seek_begun *record)
+{
+    if (!wait_is_allowed(c, req, LIMIT_PROPOSAL_TIMEOUT_MS)) {
+        respond_timed_out(c, req);
+        return;
+    }
+    struct audit *audit = audit_of(c, req, record);
+    audit_propose(c, audit, req, on_set_at_once);
+}
+
+/* Adds the removal of the shards' owners to the batch, as an operator's LeaveGroup would
+ * (group/consumer/member/fencing.h). */
+static void remove_owners(struct coordinator *c,
+                          struct group_runtime *runtime,
+                          struct request *req,
+                          const struct seek_state *seek)
+{
+    const struct group *group = runtime->slot->committed;
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct member *owner = seek_owner(group, &seek->shards[i]);
+        if (owner == NULL || consumer_is_fenced(owner)) {
+            continue;
+        }
+        struct member_session *session = session_of(runtime, owner);
+        if (session->removal != CAUSE_NONE) {
+            continue;
+        }
+        effects_log(
+            &c->effects, EFFECT_INFO,
+            "member_left group=%s member=%s client_id=%s by=%s host=%s reason=seek",
+            effect_text(&c->effects, group->name), effect_text(&c->effects, owner->member_id),
+            effect_text(&c->effects, owner->client_id), effect_text(&c->effects, req->client_id),
+            effect_host(&c->effects, req->client_host));
+        session_schedule_removal(c, session, CAUSE_OPERATOR);
+    }
+
+    if (runtime->removals != NULL) {
+        consumer_session_remove(c, runtime);
+    }
+}
+
+/* Proposes a seek that pauses its shards. seek_end.h completes it when they are released. */
 static void propose_waiting(struct coordinator *c,
                             struct group_runtime *runtime,
                             struct request *req,
@@ -165,29 +249,19 @@ static void propose_waiting(struct coordinator *c,
         pending_write_wait(c, runtime, req); /* a removal would name the previous incarnation */
         return;
     }
+
     record->epoch = batch_next_epoch(runtime);
     record->timeout_ms = timeout_of(c, runtime, seek, record->removes_owner);
     if (!policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, record, CAUSE_PAUSE)) {
         return;
     }
-    for (int32_t i = 0; record->removes_owner && i < seek->shards_count; i++) {
-        const struct member *owner = seek_owner(runtime->slot->committed, &seek->shards[i]);
-        if (owner != NULL && !consumer_is_fenced(owner) &&
-            session_of(runtime, owner)->removal == CAUSE_NONE) {
-            effects_log(&c->effects, EFFECT_INFO,
-                        "member_left group=%s member=%s client_id=%s by=%s host=%s reason=seek",
-                        effect_text(&c->effects, runtime->slot->committed->name),
-                        effect_text(&c->effects, owner->member_id),
-                        effect_text(&c->effects, owner->client_id),
-                        effect_text(&c->effects, req->client_id),
-                        effect_host(&c->effects, req->client_host));
-            session_schedule_removal(c, session_of(runtime, owner), CAUSE_OPERATOR);
-        }
+
+    /* The removals are in the same proposal, so that no failover separates them from the seek. */
+    if (record->removes_owner) {
+        remove_owners(c, runtime, req, seek);
     }
-    if (record->removes_owner && runtime->removals != NULL) {
-        consumer_session_remove(c, runtime);
-    }
-    batch_propose(c, runtime, audit_of(c, req, record));
+    struct audit *audit = audit_of(c, req, record);
+    batch_propose(c, runtime, audit);
 }
 
 /* Responds to the request or delays it, unless this returns an error. */
@@ -208,19 +282,23 @@ static struct request_error begin(struct coordinator *c,
      * if nobody can own them are the offsets set at once: R31 (seeks). */
     bool waits =
         group_seek_is_waiting(group) || group_seek_progress(c->state, group, seek) != SEEK_DONE;
-    struct request_error failure = waits            ? upgrade_check_policy(c, slot, req)
-                                   : request->force ? REQUEST_ERROR_NONE
-                                                    : policy_check_standalone(c, req, slot);
+    struct request_error failure = REQUEST_ERROR_NONE;
+    if (waits) {
+        failure = upgrade_check_policy(c, slot, req);
+    } else if (!request->force) {
+        failure = policy_check_standalone(c, req, slot);
+    }
+
     if (failure.error != KAFKA_NONE) {
         return failure;
     }
     if (request->validate_only) {
         seek_respond(c, req, group, seek);
-    } else if (!waits && !wait_is_allowed(c, req, LIMIT_PROPOSAL_TIMEOUT_MS)) {
-        respond_timed_out(c, req);
     } else if (!waits) {
-        audit_propose(c, audit_of(c, req, &record), req, set_at_once);
+        propose_at_once(c, req, &record);
     } else if (group->consumer == NULL) {
+        /* Only a consumer group can pause shards. The request is handled again after the upgrade.
+         */
         return upgrade_for_policy(c, slot, req);
     } else {
         propose_waiting(c, runtime_of(c, slot), req, seek, &record);
@@ -234,16 +312,25 @@ static bool is_same_seek(const struct coordinator *c,
                          const struct group_seek_request *request,
                          const struct seek_state *seek)
 {
-    bool is_same = request->offsets_count == seek->shards_count &&
-                   request->remove_owner == seek->removes_owner;
-    for (int32_t i = 0; is_same && i < seek->shards_count; i++) {
-        const struct group_seek_request_offset *item = &request->offsets[i];
-        const struct topic *topic = group_seek_topic(c->state, &seek->shards[i]);
-        is_same = topic == NULL ||
-                  (span_equal(item->topic, topic->name) && item->offset == seek->shards[i].offset &&
-                   seek_partition(item, topic) == seek->shards[i].partition);
+    if (request->offsets_count != seek->shards_count ||
+        request->remove_owner != seek->removes_owner) {
+        return false;
     }
-    return is_same;
+
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct group_seek_request_offset *item = &request->offsets[i];
+        const struct seek_shard *shard = &seek->shards[i];
+        const struct topic *topic = group_seek_topic(c->state, shard);
+        if (topic == NULL) {
+            continue; /* the shard was deleted, so it cannot be compared */
+        }
+        bool is_same_shard =
+            span_equal(item->topic, topic->name) && seek_partition(item, topic) == shard->partition;
+        if (!is_same_shard || item->offset != shard->offset) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static struct request_error respond_to_retry(struct coordinator *c,
@@ -252,6 +339,7 @@ static struct request_error respond_to_retry(struct coordinator *c,
 {
     const struct group_seek_request *request = req->body;
     const struct seek_state *seek = group_seek_of(slot->committed);
+    ensure(seek != NULL); /* the group knows the request's id */
     if (!span_equal(seek->id, request->id)) {
         return (struct request_error){
             KAFKA_DUPLICATE_RESOURCE,
@@ -281,6 +369,7 @@ static struct request_error decide(struct coordinator *c, struct request *req)
     if (!request->validate_only && group_seek_has_id(group, request->id)) {
         return respond_to_retry(c, req, slot);
     }
+
     struct seek_state seek;
     struct request_error failure = seek_select(c, req, &seek);
     if (failure.error == KAFKA_NONE) {
@@ -292,7 +381,10 @@ static struct request_error decide(struct coordinator *c, struct request *req)
     if (failure.error == KAFKA_NONE) {
         failure = reserve_quota(c, req, group, &seek);
     }
-    return failure.error == KAFKA_NONE ? begin(c, req, slot, group, &seek) : failure;
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    return begin(c, req, slot, group, &seek);
 }
 
 void seek_request_handle(struct coordinator *c, struct request *req)

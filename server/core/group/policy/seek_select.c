@@ -21,11 +21,13 @@ static struct request_error unknown_shard(struct request *req,
                                      "The topic \"%.*s\" has no shard \"%.*s\", or it was deleted.",
                                      RESPONSE_SPAN(item->topic), RESPONSE_SPAN(item->name));
     }
+
     if (topic->labels != NULL) {
         return response_format_error(
             req, error, "The topic \"%.*s\" has no shard with the number %d, or it was deleted.",
             RESPONSE_SPAN(item->topic), item->partition);
     }
+
     return response_format_error(
         req, error, "The topic \"%.*s\" has no partition %d; its partitions are 0 to %d.",
         RESPONSE_SPAN(item->topic), item->partition, topic->partitions_count - 1);
@@ -46,6 +48,7 @@ static struct request_error check_range(struct request *req,
     if (item->offset >= item->log_start && item->offset <= item->log_end) {
         return REQUEST_ERROR_NONE;
     }
+
     return response_format_error(
         req, KAFKA_OFFSET_OUT_OF_RANGE,
         "Offset %lld is outside the log of %.*s/%d, which ranges from %lld "
@@ -74,15 +77,26 @@ static struct request_error add_shard(struct coordinator *c,
 {
     const struct group_seek_request *request = req->body;
     struct request_error denial = authorize_item(c, req, ACL_READ, ACL_TOPIC, item->topic);
+    if (denial.error != KAFKA_NONE) {
+        return denial;
+    }
+
     const struct topic *topic = state_topic(c->state, item->topic);
-    if (denial.error != KAFKA_NONE || topic == NULL) {
-        return denial.error != KAFKA_NONE ? denial : unknown_shard(req, item, NULL);
+    if (topic == NULL) {
+        return unknown_shard(req, item, NULL);
     }
     int32_t partition = seek_partition(item, topic);
-    struct seek_shard shard = {topic->id, partition, item->offset, .previous = -1, item->metadata};
+    struct seek_shard shard = {
+        .topic = topic->id,
+        .partition = partition,
+        .offset = item->offset,
+        .previous = -1,
+        .metadata = item->metadata,
+    };
     if (partition < 0 || group_seek_topic(c->state, &shard) == NULL) {
         return unknown_shard(req, item, topic);
     }
+
     if (lineage_is_retired_from(topic, partition, item->offset)) {
         return retired_shard(req, topic, partition);
     }
@@ -99,9 +113,12 @@ static struct request_error add_shard(struct coordinator *c,
             "Duplicate offsets for the shard %.*s. Remove one. Nothing was changed.",
             RESPONSE_SPAN(name));
     }
+
     seek->shards[seek->shards_count++] = shard;
-    return topic->is_upstream && !request->allow_out_of_range ? check_range(req, item, partition)
-                                                              : REQUEST_ERROR_NONE;
+    if (topic->is_upstream && !request->allow_out_of_range) {
+        return check_range(req, item, partition);
+    }
+    return REQUEST_ERROR_NONE;
 }
 
 struct request_error seek_select(struct coordinator *c,
@@ -109,18 +126,21 @@ struct request_error seek_select(struct coordinator *c,
                                  struct seek_state *seek)
 {
     const struct group_seek_request *request = req->body;
-    struct request_error failure = REQUEST_ERROR_NONE;
     *seek = (struct seek_state){.id = request->id, .timeout_ms = request->timeout_ms};
     seek->shards = response_elements(req, seek_shard_schema(), request->offsets_count);
     ready_charge(c, request->offsets_count, 0);
-    for (int32_t i = 0; i < request->offsets_count && failure.error == KAFKA_NONE; i++) {
-        failure = add_shard(c, req, &request->offsets[i], seek);
+    for (int32_t i = 0; i < request->offsets_count; i++) {
+        struct request_error failure = add_shard(c, req, &request->offsets[i], seek);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
     }
-    if (failure.error == KAFKA_NONE && (seek->id.len == 0 || !group_seek_is_valid(seek))) {
+
+    if (seek->id.len == 0 || !group_seek_is_valid(seek)) {
         return response_format_error(req, KAFKA_INVALID_REQUEST,
                                      "A seek needs an id of 1 to %d bytes, 1 to %d offsets, and a "
                                      "timeout of at most %d ms.",
                                      LIMIT_SEEK_ID_BYTES, LIMIT_SEEK_SHARDS, LIMIT_SEEK_MS);
     }
-    return failure;
+    return REQUEST_ERROR_NONE;
 }

@@ -11,7 +11,49 @@
 
 const struct member *seek_owner(const struct group *group, const struct seek_shard *shard)
 {
-    return group->consumer == NULL ? NULL : consumer_owner(group, shard->topic, shard->partition);
+    if (group->consumer == NULL) {
+        return NULL;
+    }
+    return consumer_owner(group, shard->topic, shard->partition);
+}
+
+static struct group_seek_response_offset describe_shard(struct arena *arena,
+                                                        const struct group *group,
+                                                        const struct seek_state *seek,
+                                                        const struct topic *topic,
+                                                        struct seek_shard shard)
+{
+    /* A seek that is done has stored what it replaced. For any other, that is still in the group.
+     */
+    if (seek->status != SEEK_DONE) {
+        const struct offset_row *row = offsets_find(&group->offsets, topic->id, shard.partition);
+        shard.previous = row == NULL ? -1 : row->offset;
+        shard.metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
+    }
+
+    const struct policy_rule *pause = group_policy_pause(group, topic->id, shard.partition);
+    struct group_seek_response_offset item = {
+        .topic = arena_copy(arena, topic->name),
+        .partition = shard.partition,
+        .name = SPAN_NULL,
+        .offset = shard.offset,
+        .previous = shard.previous,
+        .previous_metadata = arena_copy(arena, shard.metadata),
+        .owner = SPAN_NULL,
+        .stays_paused = pause != NULL && !pause->is_for_seek,
+    };
+    struct span name = shard_names_label(topic, shard.partition).name;
+    if (name.len > 0) {
+        item.name = arena_copy(arena, name);
+    }
+
+    if (seek->status == SEEK_WAITING) {
+        const struct member *owner = seek_owner(group, &shard);
+        if (owner != NULL) {
+            item.owner = arena_copy(arena, rebalance_history_name(owner));
+        }
+    }
+    return item;
 }
 
 void seek_respond(struct coordinator *c,
@@ -34,27 +76,8 @@ void seek_respond(struct coordinator *c,
         if (topic == NULL || !authorize_allows(c, req, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
             continue;
         }
-        if (seek->status != SEEK_DONE) {
-            const struct offset_row *row =
-                offsets_find(&group->offsets, topic->id, shard.partition);
-            shard.previous = row == NULL ? -1 : row->offset;
-            shard.metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
-        }
-        const struct member *owner =
-            seek->status == SEEK_WAITING ? seek_owner(group, &shard) : NULL;
-        const struct policy_rule *pause = group_policy_pause(group, topic->id, shard.partition);
-        struct span name = shard_names_label(topic, shard.partition).name;
-        response->offsets[response->offsets_count++] = (struct group_seek_response_offset){
-            .topic = arena_copy(req->arena, topic->name),
-            .partition = shard.partition,
-            .name = name.len == 0 ? SPAN_NULL : arena_copy(req->arena, name),
-            .offset = shard.offset,
-            .previous = shard.previous,
-            .previous_metadata = arena_copy(req->arena, shard.metadata),
-            .owner =
-                owner == NULL ? SPAN_NULL : arena_copy(req->arena, rebalance_history_name(owner)),
-            .stays_paused = pause != NULL && !pause->is_for_seek,
-        };
+        response->offsets[response->offsets_count++] =
+            describe_shard(req->arena, group, seek, topic, shard);
     }
     response_send(c, req, response);
 }
@@ -76,16 +99,20 @@ void seek_status_handle(struct coordinator *c, struct request *req)
 {
     const struct group_seek_request *request = req->body;
     struct group_slot *slot = state_group(c->state, request->group_id);
-    if (read_barrier_delays(c, req) ||
-        (request->cancels && authorize_rejects(c, req, ACL_ALTER, ACL_GROUP, request->group_id))) {
-        return;
+    if (read_barrier_delays(c, req)) {
+        return; /* a deposed leader must not report an old status */
     }
+    if (request->cancels) {
+        if (authorize_rejects(c, req, ACL_ALTER, ACL_GROUP, request->group_id)) {
+            return;
+        }
+    }
+
     if (slot == NULL || group_seek_of(slot->committed) == NULL) {
-        shard_requests_reject(
-            c, req,
-            response_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
-                                  "Group \"%.*s\" does not exist or has had no seek.",
-                                  RESPONSE_SPAN(request->group_id)));
+        struct request_error failure = response_format_error(
+            req, KAFKA_RESOURCE_NOT_FOUND, "Group \"%.*s\" does not exist or has had no seek.",
+            RESPONSE_SPAN(request->group_id));
+        shard_requests_reject(c, req, failure);
     } else if (request->cancels && group_seek_is_waiting(slot->committed)) {
         cancel(c, runtime_of(c, slot), req);
     } else {
