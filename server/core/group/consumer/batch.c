@@ -42,8 +42,9 @@ struct batch_claim {
 bool batch_is_open(const struct group_runtime *runtime)
 {
     const struct consumer_runtime *cg = runtime->consumer;
-    return runtime->pending_writes == 0 && cg->batch.requests < LIMIT_BATCH_REQUESTS &&
-           cg->batch.records.len < LIMIT_BATCH_BYTES;
+    bool has_room =
+        cg->batch.requests < LIMIT_BATCH_REQUESTS && cg->batch.records.len < LIMIT_BATCH_BYTES;
+    return runtime->pending_writes == 0 && has_room;
 }
 
 bool batch_may_bump_epoch(const struct group_runtime *runtime)
@@ -94,14 +95,39 @@ static int64_t count_partitions(struct coordinator *c, struct span *names, int32
     names = names_sort(&c->effects.arena, names, &count);
     for (int32_t i = 0; i < count; i++) {
         const struct topic *topic = state_topic(c->state, names[i]);
-        partitions += topic == NULL ? 0 : topic->partitions_count;
+        if (topic != NULL) {
+            partitions += topic->partitions_count;
+        }
     }
     return partitions;
 }
 
-/* Checks the named topics against group.consumer.max.partitions. A member whose topics have grown
- * beyond it may keep or reduce its subscription. A group with offsets admits new members, or a
- * restart of its application would empty it. False: the request is rejected. */
+/* The session's committed member. [session] is NULL for a new member, and so is the result. */
+static const struct member *member_or_null(const struct member_session *session)
+{
+    if (session == NULL) {
+        return NULL;
+    }
+    return session_member(session);
+}
+
+/* Topics may grow beyond the limit while a group is running, which must not lock its members out.
+ */
+static bool may_exceed_partition_limit(struct coordinator *c,
+                                       const struct group *group,
+                                       const struct member *old,
+                                       int64_t partitions)
+{
+    /* A group with offsets admits new members, or a restart of its application would empty it. */
+    if (old == NULL) {
+        return group->offsets.count > 0;
+    }
+    /* A member may keep or reduce its subscription. */
+    const struct consumer_subscription *had = old->consumer->subscription;
+    return had != NULL && partitions <= count_partitions(c, had->topics, had->topics_count);
+}
+
+/* Checks the named topics against group.consumer.max.partitions. False: the request is rejected. */
 static bool check_partition_limit(struct coordinator *c,
                                   const struct group *group,
                                   struct request *req,
@@ -110,10 +136,8 @@ static bool check_partition_limit(struct coordinator *c,
 {
     int32_t max = c->limits.group_partitions_max;
     int64_t partitions = count_partitions(c, record->topics, record->topics_count);
-    const struct member *old = session == NULL ? NULL : session_member(session);
-    const struct consumer_subscription *had = old == NULL ? NULL : old->consumer->subscription;
-    if (partitions <= max || (old == NULL && group->offsets.count > 0) ||
-        (had != NULL && partitions <= count_partitions(c, had->topics, had->topics_count))) {
+    if (partitions <= max ||
+        may_exceed_partition_limit(c, group, member_or_null(session), partitions)) {
         return true;
     }
     join_request_log_rejected(c, &c->counters.limit_group_partitions,
@@ -135,8 +159,7 @@ static bool check_quota(struct coordinator *c,
                         const struct record_consumer_member *record)
 {
     const struct group *group = runtime->slot->committed;
-    int64_t more = state_size_of_record(record) -
-                   state_size_of_member(session == NULL ? NULL : session_member(session));
+    int64_t more = state_size_of_record(record) - state_size_of_member(member_or_null(session));
     if (record->regex.len > 0 && consumer_pattern(group, record->regex) == NULL) {
         more += state_size_of_text(record->regex.len);
     }
@@ -187,12 +210,15 @@ static bool admit(struct coordinator *c,
                           count));
         return false;
     }
+
     if (is_new && count + batch->combinations >= LIMIT_COMBINATIONS) {
         pending_write_wait(c, runtime, req); /* the batch may contain duplicates */
         return false;
     }
-    if (!check_partition_limit(c, group, req, session, record) ||
-        !check_quota(c, runtime, req, session, record)) {
+    if (!check_partition_limit(c, group, req, session, record)) {
+        return false;
+    }
+    if (!check_quota(c, runtime, req, session, record)) {
         return false;
     }
     if (is_new) {
@@ -218,9 +244,12 @@ bool batch_add(struct coordinator *c,
         respond_timed_out(c, req);
         return false;
     }
-    if (type == RECORD_CONSUMER_MEMBER && !admit(c, runtime, req, session, record)) {
-        return false;
+    if (type == RECORD_CONSUMER_MEMBER) {
+        if (!admit(c, runtime, req, session, record)) {
+            return false;
+        }
     }
+
     record_append(&cg->batch.records, type, record);
     cg->batch.requests++;
     if (type == RECORD_GROUP_POLICY) {
@@ -233,6 +262,7 @@ bool batch_add(struct coordinator *c,
                                          sizeof(struct member_session *));
         cg->batch.sessions[cg->batch.sessions_count++] = session;
     }
+
     req->attempts++;
     request_list_push(&cg->in_batch, req);
     runtime_mark_dirty(c, runtime);
@@ -253,8 +283,9 @@ static bool is_claimed(const struct group_runtime *runtime,
     for (const struct batch_claim *claim = runtime->consumer->batch.claims; claim != NULL;
          claim = claim->next) {
         struct span instance = span_of(claim->text + claim->member_id_len, claim->instance_id_len);
-        if ((claim->key == key && span_equal(id_of(claim), member_id)) ||
-            (instance_id.len > 0 && span_equal(instance, instance_id))) {
+        bool has_member_id = claim->key == key && span_equal(id_of(claim), member_id);
+        bool has_instance_id = instance_id.len > 0 && span_equal(instance, instance_id);
+        if (has_member_id || has_instance_id) {
             return true;
         }
     }
@@ -270,7 +301,11 @@ static void claim_ids(struct group_runtime *runtime,
     struct consumer_runtime *cg = runtime->consumer;
     struct batch_claim *claim = memory_alloc(sizeof *claim + member_id.len + instance_id.len);
     claim->replaced = replaced;
-    claim->principal = principal == NULL ? NULL : principal_hold(principal);
+    claim->principal = NULL;
+    if (principal != NULL) {
+        claim->principal = principal_hold(principal);
+    }
+
     claim->key = key_hash(member_id);
     claim->member_id_len = member_id.len;
     claim->instance_id_len = instance_id.len;
@@ -282,6 +317,13 @@ static void claim_ids(struct group_runtime *runtime,
     cg->batch.claims = claim;
 }
 
+/* Whether the target that a rejoining member inherits is stale: its drain ends, or it was left out
+ * while it was away. */
+static bool rejoin_needs_target(const struct group *group, const struct member *member)
+{
+    return group_policy_drain(group, member) != NULL || placement_awaits(group, member);
+}
+
 bool batch_add_join(struct coordinator *c,
                     struct group_runtime *runtime,
                     struct request *req,
@@ -291,27 +333,31 @@ bool batch_add_join(struct coordinator *c,
 {
     struct consumer_batch *batch = &runtime->consumer->batch;
     bool has_new_id = old == NULL || !span_equal(session_id(old), record->member_id);
-    const struct member *member = old == NULL ? NULL : session_member(old);
-    if (record->is_rejoin && group_policy_drain(runtime->slot->committed, member) != NULL) {
-        bumps_epoch = true; /* the drain ends, so the inherited target is stale */
-    }
-    if (record->is_rejoin && placement_awaits(runtime->slot->committed, member)) {
+    const struct member *member = member_or_null(old);
+    if (record->is_rejoin && rejoin_needs_target(runtime->slot->committed, member)) {
         bumps_epoch = true;
     }
-    if (bumps_epoch && rebalance_limiter_delays(c, runtime, member, req)) {
-        return false;
+    if (bumps_epoch) {
+        if (rebalance_limiter_delays(c, runtime, member, req)) {
+            return false;
+        }
     }
-    if (!(bumps_epoch ? batch_may_bump_epoch(runtime) : batch_is_open(runtime))) {
+
+    bool may_add = bumps_epoch ? batch_may_bump_epoch(runtime) : batch_is_open(runtime);
+    if (!may_add) {
         wait_for_epoch(c, runtime, req);
         return false;
     }
+
     /* Joins in the open batch are not in the state yet, so a retry or a second client with the same
      * instance id has passed the handler's checks. It is decided again after apply. */
-    if ((old != NULL && batch_has_session(runtime, old)) ||
-        (has_new_id && is_claimed(runtime, record->member_id, record->instance_id))) {
+    bool has_record = old != NULL && batch_has_session(runtime, old);
+    bool is_id_taken = has_new_id && is_claimed(runtime, record->member_id, record->instance_id);
+    if (has_record || is_id_taken) {
         pending_write_wait(c, runtime, req);
         return false;
     }
+
     record->epoch = bumps_epoch ? batch_next_epoch(runtime) : batch_epoch(runtime);
     if (!batch_add(c, runtime, req, old, RECORD_CONSUMER_MEMBER, record)) {
         return false;
@@ -319,13 +365,21 @@ bool batch_add_join(struct coordinator *c,
     if (bumps_epoch && member != NULL) {
         rebalance_limiter_count_change(c, runtime, member);
     }
-    claim_ids(runtime, record->member_id, record->instance_id, has_new_id ? old : NULL,
-              record->capacity == 0 ? req->principal : NULL);
-    batch->cause = bumps_epoch ? (enum rebalance_cause)record->cause : batch->cause;
+
+    struct member_session *replaced = has_new_id ? old : NULL;
+    bool is_worker = record->capacity != 0;
+    struct principal *principal = is_worker ? NULL : req->principal;
+    claim_ids(runtime, record->member_id, record->instance_id, replaced, principal);
+
+    if (bumps_epoch) {
+        batch->cause = (enum rebalance_cause)record->cause;
+    }
     if (old == NULL) {
         batch->joins++;
     }
-    runtime->rejoin_batch = record->is_rejoin ? batch->number : runtime->rejoin_batch;
+    if (record->is_rejoin) {
+        runtime->rejoin_batch = batch->number;
+    }
     req->join.epoch = bumps_epoch ? record->epoch : 0;
     return true;
 }
@@ -350,6 +404,7 @@ void batch_close(struct consumer_batch *batch)
     batch->cause = CAUSE_NONE;
 }
 
+/* Creates or renews the session of a member that has joined, and ends that of a replaced one. */
 static void session_put(struct coordinator *c,
                         struct group_runtime *runtime,
                         const struct batch_claim *claim)
@@ -362,8 +417,9 @@ static void session_put(struct coordinator *c,
         session_free(c, old);
     }
     if (member == NULL) {
-        return;
+        return; /* the join had no effect */
     }
+
     struct member_session *session = session_of(runtime, member);
     bool is_new = session == NULL;
     if (is_new) {
@@ -373,10 +429,12 @@ static void session_put(struct coordinator *c,
     if (session->member != member->id && session->removal == CAUSE_REJOIN) {
         session_cancel_removal(session); /* the rejoin revoked in time; only its record was late */
     }
+
     c->runtime.named += member->consumer->subscription->topics_count; /* scan budget */
     member_principal_set(c, session, claim->principal);
     session->member = member->id;
     session->consumer->progress.created = c->next_sequence;
+
     /* These describe the previous incarnation. The new one has acknowledged nothing. */
     session->consumer->progress.acknowledged = 0;
     session->consumer->uncertain_epoch = 0;
@@ -385,8 +443,28 @@ static void session_put(struct coordinator *c,
     if (!consumer_is_worker(member)) {
         consumer_session_extend(c, session, member); /* its request still waits for a target */
     }
+
     /* A returning static member is kept even if its join is abandoned. */
     session->consumer->awaits_first_response = is_new && claim->replaced == NULL;
+}
+
+/* Call once a record of the session's member is applied. */
+static void update_deadlines(struct coordinator *c,
+                             struct member_session *session,
+                             const struct group *group)
+{
+    const struct member *member = group_member_by_id(group, session->member);
+    if (member == NULL) {
+        return;
+    }
+    if (consumer_worker_of(member)->back_ms > 0) {
+        /* The worker has left with a reservation. That starts now, and it has nothing to release.
+         */
+        consumer_session_touch(c, session, member);
+        deadline_clear(&c->deadlines, &session->consumer->revoke_due);
+    } else {
+        consumer_session_arm_revoke(c, session, member);
+    }
 }
 
 static void on_applied(struct coordinator *c,
@@ -396,16 +474,10 @@ static void on_applied(struct coordinator *c,
     struct consumer_runtime *cg = runtime->consumer;
     audit_settle(outcome->data, outcome->error);
     for (int32_t i = 0; i < cg->batch.sessions_count; i++) {
-        struct member_session *session = cg->batch.sessions[i];
-        const struct member *member = group_member_by_id(runtime->slot->committed, session->member);
-        if (member != NULL && consumer_worker_of(member)->back_ms > 0) {
-            consumer_session_touch(c, session, member);
-            deadline_clear(&c->deadlines, &session->consumer->revoke_due);
-        } else if (member != NULL) {
-            consumer_session_arm_revoke(c, session, member);
-        }
-        long_poll_check_member(c, session);
+        update_deadlines(c, cg->batch.sessions[i], runtime->slot->committed);
+        long_poll_check_member(c, cg->batch.sessions[i]);
     }
+
     for (const struct batch_claim *claim = cg->batch.claims; claim != NULL; claim = claim->next) {
         session_put(c, runtime, claim);
     }

@@ -68,7 +68,8 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     bool is_delay_lost = pending == CAUSE_DELAY && !deadline_is_set(&cg->placement.due);
     /* The target was provisional, and the back-offs or warm-ups that would have ended it were known
      * only to the previous leader. */
-    if (pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP || is_delay_lost) {
+    bool is_provisional = pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP;
+    if (is_provisional || is_delay_lost) {
         cg->requested = (enum rebalance_cause)pending; /* R1 (state implies action) */
     }
 }
@@ -134,8 +135,8 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
 bool consumer_runtime_is_idle(const struct group_runtime *runtime)
 {
     const struct consumer_runtime *cg = runtime->consumer;
-    return count_requests(cg) + cg->batch.records.len == 0 &&
-           !group_seek_is_waiting(runtime->slot->committed);
+    bool has_work = count_requests(cg) > 0 || cg->batch.records.len > 0;
+    return !has_work && !group_seek_is_waiting(runtime->slot->committed);
 }
 
 /* ---- Delayed requests ---- */
@@ -157,7 +158,8 @@ void consumer_runtime_redirect(struct coordinator *c, struct group_runtime *runt
     struct request_list *lists[LISTS];
     each_list(runtime->consumer, lists);
     /* Requests whose batch is in flight can still get its result. */
-    for (int i = runtime->pending_writes > 0 ? 1 : 0; i < LISTS; i++) {
+    int first = runtime->pending_writes > 0 ? 1 : 0;
+    for (int i = first; i < LISTS; i++) {
         ready_redirect_all(c, lists[i]);
     }
     long_poll_redirect(c, runtime);
@@ -188,15 +190,28 @@ void consumer_runtime_shards_changed(struct coordinator *c, struct group_runtime
     runtime_mark_dirty(c, runtime);
 }
 
+static bool is_topic_check_blocked(const struct group_runtime *runtime)
+{
+    const struct consumer_runtime *cg = runtime->consumer;
+    if (runtime->pending_writes != 0 || deadline_is_set(&runtime->retry)) {
+        return true;
+    }
+    bool has_target_job = cg->target_job != 0 || cg->target != NULL;
+    if (has_target_job || cg->patterns_job != 0) {
+        return true;
+    }
+    return cg->scan.locks_epoch || consumer_shards_are_pending(runtime);
+}
+
 void consumer_runtime_check_topics(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
+    if (cg->topics_version == state_totals(c->state)->topics_version) {
+        return;
+    }
     /* If the check is blocked, whatever blocks it reschedules the group. Rescheduling here would
      * make a delayed request spin: each iteration would handle it again. */
-    bool can_check = runtime->pending_writes == 0 && cg->target_job == 0 && cg->patterns_job == 0 &&
-                     cg->target == NULL && !cg->scan.locks_epoch &&
-                     !consumer_shards_are_pending(runtime) && !deadline_is_set(&runtime->retry);
-    if (!can_check || cg->topics_version == state_totals(c->state)->topics_version) {
+    if (is_topic_check_blocked(runtime)) {
         return;
     }
     if (state_topics_changed_since(c->state, cg->topics_version, cg->topics_filter)) {
@@ -220,37 +235,60 @@ static bool decide_some(struct coordinator *c,
                         size_t max,
                         int32_t *left)
 {
-    for (size_t n = min(max, list->count); n > 0 && list->count > 0 && batch_is_open(runtime);
-         n--) {
+    for (size_t n = min(max, list->count); n > 0; n--) {
+        if (list->count == 0 || !batch_is_open(runtime)) {
+            break;
+        }
         if (*left == 0 || !ready_has_budget(c)) {
             return false;
         }
-        struct request *req = list == &runtime->consumer->for_step
-                                  ? long_poll_end(c, list->first->heartbeat.long_poll)
-                                  : request_list_pop(list);
-        --*left;
+        struct request *req;
+        if (list == &runtime->consumer->for_step) {
+            req = long_poll_end(c, list->first->heartbeat.long_poll);
+        } else {
+            req = request_list_pop(list);
+        }
+        (*left)--;
         ready_charge_request(c, req);
         request_dispatch(c, req);
     }
     return true;
 }
 
-/* Handles delayed requests within the budget, first the woken ones. Those that waited for a pending
- * write, such as offsets, cannot complete without a batch. So they precede the queued long
- * polls, for which a quarter is reserved against starvation. A group that has spent the budget
- * resumes after the groups that found none left. */
+/* Like decide_some(), for all lists in the order of their priority. */
+static bool decide_delayed(struct coordinator *c, struct group_runtime *runtime, int32_t *left)
+{
+    struct consumer_runtime *cg = runtime->consumer;
+    if (!decide_some(c, runtime, &cg->ready, cg->ready.count, left)) {
+        return false;
+    }
+
+    /* Requests that waited for a pending write, such as offsets, cannot complete without a batch.
+     * So they precede the queued long polls, except for a quarter that keeps those from starving.
+     */
+    if (!decide_some(c, runtime, &cg->for_step, (size_t)*left / 4, left)) {
+        return false;
+    }
+    if (!decide_some(c, runtime, &runtime->waiting, runtime->waiting.count, left)) {
+        return false;
+    }
+    return decide_some(c, runtime, &cg->for_step, cg->for_step.count, left);
+}
+
+/* Handles delayed requests within the budget, and schedules the rest. */
 static void admit(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
     int32_t left = LIMIT_BATCH_REQUESTS;
-    bool is_done = decide_some(c, runtime, &cg->ready, cg->ready.count, &left) &&
-                   decide_some(c, runtime, &cg->for_step, (size_t)left / 4, &left) &&
-                   decide_some(c, runtime, &runtime->waiting, runtime->waiting.count, &left) &&
-                   decide_some(c, runtime, &cg->for_step, cg->for_step.count, &left);
-    if (!is_done && !deadline_is_set(&cg->resume)) {
-        bool has_used_up = left < LIMIT_BATCH_REQUESTS && !ready_has_budget(c);
-        deadline_set(&c->deadlines, &cg->resume, c->now_ms + has_used_up);
+    bool is_done = decide_delayed(c, runtime, &left);
+    if (is_done || deadline_is_set(&cg->resume)) {
+        return;
     }
+
+    /* A group that has spent the budget resumes after the groups that found none left. */
+    bool has_spent_budget = left < LIMIT_BATCH_REQUESTS && !ready_has_budget(c);
+    int64_t delay_ms = has_spent_budget ? 1 : 0;
+    deadline_set(&c->deadlines, &cg->resume, c->now_ms + delay_ms);
 }
 
 bool consumer_runtime_process(struct coordinator *c, struct group_runtime *runtime)
@@ -262,7 +300,9 @@ bool consumer_runtime_process(struct coordinator *c, struct group_runtime *runti
         }
         return false;
     }
+
     long_poll_check_group(c, runtime);
+    /* The group's own writes come first, because they need an empty batch, which admit() fills. */
     bool may_propose = !deadline_is_set(&runtime->retry);
     if (may_propose) {
         seek_end_if_due(c, runtime);
@@ -274,6 +314,7 @@ bool consumer_runtime_process(struct coordinator *c, struct group_runtime *runti
     if (runtime->pending_writes > 0 || !may_propose) {
         return false;
     }
+
     /* Removals ignore the batch limit, since workers' offsets may fill every batch. */
     if (runtime->removals != NULL && !batch_is_epoch_locked(runtime)) {
         consumer_session_remove(c, runtime);

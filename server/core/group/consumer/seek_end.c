@@ -13,10 +13,13 @@ void seek_end_applied(struct coordinator *c, const struct group_slot *slot)
                 "seek_ended group=%s id=%s status=%s",
                 effect_text(&c->effects, slot->committed->name), effect_text(&c->effects, seek->id),
                 group_seek_status_name(seek->status));
-    if (seek->status != SEEK_DONE || slot->runtime == NULL || slot->runtime->consumer == NULL) {
+    bool has_runtime = slot->runtime != NULL && slot->runtime->consumer != NULL;
+    if (seek->status != SEEK_DONE || !has_runtime) {
         return;
     }
-    /* A bad record gives strikes to all shards of the owners that it crashes. */
+
+    /* A bad record gives strikes to all shards of the owners that it crashes, so all are cleared.
+     */
     strikes_reset(c, slot->runtime, 0, -1);
     for (int32_t i = 0; i < seek->shards_count; i++) {
         failures_reset(c, slot->runtime, seek->shards[i].topic, seek->shards[i].partition);
@@ -71,12 +74,19 @@ void seek_end_if_due(struct coordinator *c, struct group_runtime *runtime)
     if (timer->seek != group_ext(group)->seek->hash) {
         start_timer(c, timer, group);
     }
+
     /* Batched records assume that the group epoch does not change before them. */
-    if (!batch_may_bump_epoch(runtime) || runtime->consumer->batch.records.len > 0 ||
-        (deadline_is_set(&timer->due) &&
-         group_seek_progress(c->state, group, group_seek_of(group)) == SEEK_WAITING)) {
+    if (!batch_may_bump_epoch(runtime) || runtime->consumer->batch.records.len > 0) {
         return;
     }
+    bool has_expired = !deadline_is_set(&timer->due);
+    if (!has_expired &&
+        group_seek_progress(c->state, group, group_seek_of(group)) == SEEK_WAITING) {
+        return;
+    }
+
+    /* The record names no outcome. Apply derives that from the state in which it finds the shards.
+     */
     struct record_seek_ended record = {.group = group->id, .epoch = batch_next_epoch(runtime)};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_SEEK_ENDED, &record);

@@ -78,6 +78,7 @@ void wait_for_target(struct coordinator *c, struct group_runtime *runtime, struc
         wait_wake(c, runtime, req);
         return;
     }
+
     delay(c, &cg->for_target, req, first_target_ms(c, runtime->slot->committed));
     if (!deadline_is_set(&cg->for_target_due)) {
         deadline_set(&c->deadlines, &cg->for_target_due, req->deadline_ms);
@@ -99,7 +100,9 @@ void wait_wake_all(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
     /* Otherwise consecutive scans could keep the epoch locked while shards keep changing. */
-    cg->yields = cg->yields || cg->for_epoch.count > 0 || runtime->removals != NULL;
+    if (cg->for_epoch.count > 0 || runtime->removals != NULL) {
+        cg->yields = true;
+    }
     for (struct request *req; (req = request_list_pop(&cg->for_target)) != NULL;) {
         delay_with_timeout(c, cg, &cg->ready, req);
     }
@@ -130,7 +133,8 @@ static void for_target_due(void *ctx, struct deadline *deadline)
 static int64_t expire(struct coordinator *c, struct request_list *list)
 {
     while (list->first != NULL && list->first->deadline_ms <= c->now_ms) {
-        ready_timed_out(c, request_list_pop(list));
+        struct request *req = request_list_pop(list);
+        ready_timed_out(c, req);
     }
     return list->first != NULL ? list->first->deadline_ms : INT64_MAX;
 }

@@ -1,6 +1,7 @@
 #include "server/core/group/consumer/failures/failure_move.h"
 
 #include "rpc/base/minmax.h"
+#include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/group/consumer/wait.h"
@@ -79,7 +80,8 @@ static bool can_take(const struct coordinator *c,
                      const struct move *move,
                      const struct member *member)
 {
-    if (member == move->from || !consumer_is_worker(member) || member->consumer->is_away) {
+    bool is_present_worker = consumer_is_worker(member) && !member->consumer->is_away;
+    if (member == move->from || !is_present_worker) {
         return false;
     }
     return room_of(c, group, member) > 0 && consumer_subscribes_by_name(member, move->topic->name);
@@ -102,6 +104,7 @@ static void choose_destination(const struct coordinator *c,
             move->to = member;
         }
     }
+
     if (move->to != NULL) {
         int64_t parts = min(candidates, SPREAD);
         int64_t share = (target_size(move->from) + parts - 1) / parts;
@@ -118,11 +121,13 @@ static struct move choose(const struct coordinator *c, struct group_runtime *run
     uint64_t at = 0;
     for (struct shard_failure *shard; (shard = sorted_array_next(shards, &at)) != NULL;) {
         const struct member *from = source_of(c, runtime->slot, shard);
-        if (from != NULL && (move.first == NULL || shard->waiting_ms < move.first->waiting_ms)) {
+        bool has_waited_longer = move.first == NULL || shard->waiting_ms < move.first->waiting_ms;
+        if (from != NULL && has_waited_longer) {
             move.first = shard;
             move.from = from;
         }
     }
+
     if (move.first != NULL) {
         move.first->waiting_ms = c->now_ms; /* if it cannot move, others are tried next */
         move.topic = state_topic_by_id(c->state, move.first->report.topic);
@@ -133,6 +138,7 @@ static struct move choose(const struct coordinator *c, struct group_runtime *run
     return move;
 }
 
+/* Remembers on which member the shard has failed, and delays its next move. */
 static struct range take(struct coordinator *c,
                          struct group_runtime *runtime,
                          const struct move *move,
@@ -157,11 +163,17 @@ static struct range_set take_shards(struct coordinator *c,
     int32_t count = 0;
     uint64_t at = 0;
     ranges[count++] = take(c, runtime, move, move->first);
-    for (struct shard_failure *shard;
-         count < move->shards_max && (shard = sorted_array_next(shards, &at)) != NULL;) {
-        if (shard != move->first && shard->report.topic == move->topic->id &&
-            recency(shard, move->to) <= recency_max &&
-            source_of(c, runtime->slot, shard) == move->from) {
+    while (count < move->shards_max) {
+        struct shard_failure *shard = sorted_array_next(shards, &at);
+        if (shard == NULL) {
+            break;
+        }
+        if (shard == move->first || shard->report.topic != move->topic->id) {
+            continue;
+        }
+        /* The destination was chosen for the first shard. This one may just have failed there. */
+        bool suits_destination = recency(shard, move->to) <= recency_max;
+        if (suits_destination && source_of(c, runtime->slot, shard) == move->from) {
             ranges[count++] = take(c, runtime, move, shard);
         }
     }
@@ -191,23 +203,32 @@ void failure_move_mark_ejected(const struct group_runtime *runtime, struct place
 
 /* ---- Proposals ---- */
 
+enum edit { REMOVE_SHARDS, ADD_SHARDS };
+
 static struct record_member_target edit_target(struct coordinator *c,
                                                const struct group *group,
                                                const struct member *member,
                                                const struct range_set *moved,
-                                               bool gains)
+                                               enum edit edit)
 {
     struct arena *arena = &c->effects.arena;
     struct range_set set =
         consumer_subscribed(c->state, group, member, consumer_target_of(member), arena);
-    set = gains ? range_set_or(arena, &set, moved) : range_set_minus(arena, &set, moved);
+    if (edit == ADD_SHARDS) {
+        set = range_set_or(arena, &set, moved);
+    } else {
+        set = range_set_minus(arena, &set, moved);
+    }
+
     struct ranges former = consumer_former_of(member);
-    return (struct record_member_target){member->id,
-                                         ranges_write(arena, set.ranges, set.count),
-                                         set.count,
-                                         group_policy_retains(group, member),
-                                         ranges_write(arena, former.at, former.count),
-                                         former.count};
+    return (struct record_member_target){
+        .member = member->id,
+        .ranges = ranges_write(arena, set.ranges, set.count),
+        .ranges_count = set.count,
+        .is_retained = group_policy_retains(group, member),
+        .former = ranges_write(arena, former.at, former.count),
+        .former_count = former.count,
+    };
 }
 
 static void on_moved(struct coordinator *c,
@@ -245,13 +266,18 @@ static void propose_move(struct coordinator *c,
     const struct group *group = runtime->slot->committed;
     struct range_set moved = take_shards(c, runtime, move);
     int64_t more = state_size_of_ranges(2 * moved.count, 0); /* each may split another range */
-    if (state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more).error != 0) {
+    struct request_error failure =
+        state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more);
+    if (failure.error != KAFKA_NONE) {
         return;
     }
+
     struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), move->from->id,
                                              CAUSE_NONE};
-    struct record_member_target targets[] = {edit_target(c, group, move->from, &moved, false),
-                                             edit_target(c, group, move->to, &moved, true)};
+    struct record_member_target targets[] = {
+        edit_target(c, group, move->from, &moved, REMOVE_SHARDS),
+        edit_target(c, group, move->to, &moved, ADD_SHARDS),
+    };
     struct record_consumer_target target = {
         .group = group->id,
         .epoch = bump.epoch,
@@ -269,6 +295,7 @@ static void propose_move(struct coordinator *c,
     if (target.pending_cause == CAUSE_WARMUP) {
         target_request(c, runtime, CAUSE_WARMUP); /* the plan may defer a move of these shards */
     }
+
     c->counters.failure_moves += (uint64_t)range_set_partitions(&moved);
     log_move(c, group, move, range_set_partitions(&moved));
     struct proposal *proposal = pending_write_propose(c, runtime, &records, on_moved, NULL);
@@ -279,8 +306,8 @@ void failure_move_check(struct coordinator *c, struct group_runtime *runtime)
 {
     struct failures *failures = &runtime->consumer->failures;
     const struct group *group = runtime->slot->committed;
-    if (batch_is_epoch_locked(runtime) || consumer_shards_are_pending(runtime) ||
-        group->consumer->assignment_epoch != group->generation) {
+    bool is_busy = batch_is_epoch_locked(runtime) || consumer_shards_are_pending(runtime);
+    if (is_busy || group->consumer->assignment_epoch != group->generation) {
         return; /* the target is about to change */
     }
     failures->is_check_due = false;

@@ -20,10 +20,12 @@ static uint64_t key_of(uint64_t topic, int32_t partition)
 /* A report counts only for the ownership that it came from, so a new owner is not blamed for it. */
 static bool is_failing(const struct group *group, const struct failure_report *report)
 {
+    if (group->consumer == NULL || report->count <= 0) {
+        return false;
+    }
     const struct assigned_range *range =
-        group->consumer == NULL ? NULL
-                                : consumer_assigned_range(group, report->topic, report->partition);
-    return report->count > 0 && range != NULL && range->owner_epoch == report->owner_epoch;
+        consumer_assigned_range(group, report->topic, report->partition);
+    return range != NULL && range->owner_epoch == report->owner_epoch;
 }
 
 static bool is_stalled(const struct group_slot *slot, const struct shard_failure *shard)
@@ -31,11 +33,14 @@ static bool is_stalled(const struct group_slot *slot, const struct shard_failure
     const struct group *group = slot->committed;
     uint64_t topic = shard->report.topic;
     int32_t partition = shard->report.partition;
-    const struct assigned_range *range =
-        group->consumer == NULL ? NULL : consumer_assigned_range(group, topic, partition);
+    if (group->consumer == NULL) {
+        return false;
+    }
+    const struct assigned_range *range = consumer_assigned_range(group, topic, partition);
     if (range == NULL || range->owner_epoch != shard->stall.owner_epoch) {
         return false;
     }
+    /* A stall ends with the first heartbeat that does not report it again. */
     const struct member_session *session =
         session_of(slot->runtime, consumer_owner(group, topic, partition));
     return session != NULL && session->consumer->progress.last_request == shard->stall.request;
@@ -46,8 +51,10 @@ bool failures_should_move(const struct group_slot *slot,
                           int64_t now_ms)
 {
     const struct failure_report *report = &shard->report;
-    return report->count >= LIMIT_FAILURE_ATTEMPTS && is_failing(slot->committed, report) &&
-           now_ms >= strikes_of(slot, report->topic, report->partition).until_ms;
+    if (report->count < LIMIT_FAILURE_ATTEMPTS || !is_failing(slot->committed, report)) {
+        return false;
+    }
+    return now_ms >= strikes_of(slot, report->topic, report->partition).until_ms;
 }
 
 static void drop(struct coordinator *c, struct failures *failures, struct shard_failure *shard)
@@ -57,38 +64,57 @@ static void drop(struct coordinator *c, struct failures *failures, struct shard_
     c->failures_count--;
 }
 
+/* Expires what is known of the shard, and frees the entry when nothing is left. */
+static void sweep_shard(struct coordinator *c,
+                        struct group_runtime *runtime,
+                        struct shard_failure *shard)
+{
+    struct failures *failures = &runtime->consumer->failures;
+    int64_t age_ms = c->now_ms - shard->reported_ms;
+    if (age_ms >= LIMIT_FAILURE_REPORT_MS) {
+        shard->report.count = 0; /* a worker repeats the report for as long as the shard fails */
+    }
+
+    if (is_failing(runtime->slot->committed, &shard->report)) {
+        failures->failing_count++;
+        if (failures_should_move(runtime->slot, shard, c->now_ms)) {
+            failures->is_check_due = true;
+        }
+        return;
+    }
+
+    bool has_former_owners = shard->former_owners[0] != 0;
+    if (!has_former_owners) {
+        if (!is_stalled(runtime->slot, shard)) {
+            drop(c, failures, shard);
+        }
+        return;
+    }
+
+    bool has_recovered = age_ms >= LIMIT_FAILURE_MEMORY_MS &&
+                         age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms;
+    if (has_recovered) {
+        /* This ends the ejection of its former owners, which only a new target can give shards. */
+        target_request(c, runtime, CAUSE_LOAD);
+        memset(shard->former_owners, 0, sizeof shard->former_owners);
+    }
+}
+
 static void sweep(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, failures.sweep);
     struct failures *failures = &cg->failures;
-    const struct group *group = cg->runtime->slot->committed;
     uint64_t at = 0;
     failures->failing_count = 0;
     for (struct shard_failure *shard;
          (shard = sorted_array_next(&failures->shards, &at)) != NULL;) {
-        int64_t age_ms = c->now_ms - shard->reported_ms;
-        if (age_ms >= LIMIT_FAILURE_REPORT_MS) {
-            shard->report.count = 0;
-        }
-        if (is_failing(group, &shard->report)) {
-            failures->failing_count++;
-            failures->is_check_due |= failures_should_move(cg->runtime->slot, shard, c->now_ms);
-        } else if (shard->former_owners[0] == 0) {
-            if (!is_stalled(cg->runtime->slot, shard)) {
-                drop(c, failures, shard);
-            }
-        } else if (age_ms >= LIMIT_FAILURE_MEMORY_MS &&
-                   age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms) {
-            /* This ends the ejection of its former owners, which only a new target can give
-             * shards. */
-            target_request(c, cg->runtime, CAUSE_LOAD);
-            memset(shard->former_owners, 0, sizeof shard->former_owners);
-        }
+        sweep_shard(c, cg->runtime, shard);
     }
     if (c->now_ms >= failures->incomplete_until_ms) {
         failures->incomplete_until_ms = 0;
     }
+
     if (failures->shards.count > 0 || failures->incomplete_until_ms != 0) {
         deadline_set(&c->deadlines, deadline, c->now_ms + SWEEP_MS);
     }
@@ -118,11 +144,15 @@ void failures_reset(struct coordinator *c,
                     uint64_t topic,
                     int32_t partition)
 {
-    uint64_t at = partition < 0 ? 0 : key_of(topic, partition);
-    for (struct shard_failure *shard;
-         (shard = sorted_array_next(&runtime->consumer->failures.shards, &at)) != NULL &&
-         (partition < 0 || shard->report.partition == partition);) {
-        if ((topic == 0 || shard->report.topic == topic) && shard->former_owners[0] != 0) {
+    const struct sorted_array *shards = &runtime->consumer->failures.shards;
+    bool is_one_shard = partition >= 0;
+    uint64_t at = is_one_shard ? key_of(topic, partition) : 0;
+    for (struct shard_failure *shard; (shard = sorted_array_next(shards, &at)) != NULL;) {
+        if (is_one_shard && shard->report.partition != partition) {
+            break;
+        }
+        bool is_selected = topic == 0 || shard->report.topic == topic;
+        if (is_selected && shard->former_owners[0] != 0) {
             memset(shard->former_owners, 0, sizeof shard->former_owners);
             target_request(c, runtime, CAUSE_LOAD);
         }
@@ -158,11 +188,19 @@ static struct shard_failure *add(struct coordinator *c, struct failures *failure
     return shard;
 }
 
+static bool is_continuation_byte(uint8_t byte)
+{
+    return (byte & 0xc0) == 0x80;
+}
+
 /* Cuts at a UTF-8 character boundary. */
 static struct span truncated(struct span text, size_t len_max)
 {
-    size_t len = min(text.len, len_max);
-    while (len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80) {
+    if (text.len <= len_max) {
+        return span_of(text.data, text.len);
+    }
+    size_t len = len_max;
+    while (len > 0 && is_continuation_byte(text.data[len])) {
         len--;
     }
     return span_of(text.data, len);
@@ -181,19 +219,23 @@ void failures_report(struct coordinator *c,
     if (shard == NULL) {
         return;
     }
+
     /* Heartbeats repeat the running count, so only its increase is new. */
     int32_t known = shard->report.owner_epoch == report->owner_epoch ? shard->report.count : 0;
     if (report->count > known) {
         c->counters.shard_failures += (uint64_t)(report->count - known);
-        if (known > 0 && c->now_ms - shard->failed_ms > shard->interval_ms) {
-            shard->interval_ms = c->now_ms - shard->failed_ms;
+        if (known > 0) {
+            shard->interval_ms = max(shard->interval_ms, c->now_ms - shard->failed_ms);
         }
         shard->failed_ms = c->now_ms;
     }
+
     uint8_t *text = shard->text;
     shard->report = *report;
     shard->report.error = memory_put(&text, truncated(report->error, sizeof shard->text));
-    shard->reported_ms = report->count > 0 ? c->now_ms : shard->reported_ms;
+    if (report->count > 0) {
+        shard->reported_ms = c->now_ms;
+    }
 }
 
 void failures_report_stall(struct coordinator *c,
@@ -205,7 +247,10 @@ void failures_report_stall(struct coordinator *c,
     struct failures *failures = &runtime->consumer->failures;
     uint64_t key = key_of(topic, partition);
     struct shard_failure *shard = sorted_array_find(&failures->shards, key);
-    if (shard == NULL && (shard = add(c, failures, key)) == NULL) {
+    if (shard == NULL) {
+        shard = add(c, failures, key);
+    }
+    if (shard == NULL) {
         return;
     }
     uint8_t *text = shard->location;
@@ -219,7 +264,10 @@ static const struct failures *table_of(const struct group_slot *slot)
 {
     static const struct failures none;
     const struct group_runtime *runtime = slot->runtime;
-    return runtime == NULL || runtime->consumer == NULL ? &none : &runtime->consumer->failures;
+    if (runtime == NULL || runtime->consumer == NULL) {
+        return &none;
+    }
+    return &runtime->consumer->failures;
 }
 
 const struct failure_report *failures_of(const struct group_slot *slot,
@@ -228,7 +276,10 @@ const struct failure_report *failures_of(const struct group_slot *slot,
 {
     const struct shard_failure *shard =
         sorted_array_find(&table_of(slot)->shards, key_of(topic, partition));
-    return shard != NULL && is_failing(slot->committed, &shard->report) ? &shard->report : NULL;
+    if (shard == NULL || !is_failing(slot->committed, &shard->report)) {
+        return NULL;
+    }
+    return &shard->report;
 }
 
 const struct stall_report *failures_stall_of(const struct group_slot *slot,
@@ -237,7 +288,10 @@ const struct stall_report *failures_stall_of(const struct group_slot *slot,
 {
     const struct shard_failure *shard =
         sorted_array_find(&table_of(slot)->shards, key_of(topic, partition));
-    return shard != NULL && is_stalled(slot, shard) ? &shard->stall : NULL;
+    if (shard == NULL || !is_stalled(slot, shard)) {
+        return NULL;
+    }
+    return &shard->stall;
 }
 
 bool failures_are_incomplete(const struct group_slot *slot)

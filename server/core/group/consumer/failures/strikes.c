@@ -49,7 +49,7 @@ static int64_t backoff_ms(const struct coordinator *c, int level, uint8_t jitter
 {
     int64_t full_ms = 4000;
     if (level >= 3) {
-        full_ms = INT64_C(8000) << 2 * (level - 3);
+        full_ms = INT64_C(8000) << (2 * (level - 3));
     }
     full_ms = min(full_ms, c->limits.backoff_max_ms);
     return full_ms - full_ms / 2 * jitter / UINT8_MAX;
@@ -83,6 +83,7 @@ static bool raise_median(struct coordinator *c, struct group_runtime *runtime, s
     if (!is_all && !is_clear_majority) {
         return false;
     }
+
     uint64_t at = 0;
     for (struct topic_strikes *topic;
          (topic = sorted_array_next(&runtime->consumer->strikes.topics, &at)) != NULL;) {
@@ -118,7 +119,8 @@ static void end_backoff(struct coordinator *c,
 static bool may_be_unbalanced(const struct consumer_runtime *cg)
 {
     const struct placement_plan *plan = cg->placement.plan;
-    return cg->target_job != 0 || (plan != NULL && plan->has_redirected_suspects);
+    bool has_redirected = plan != NULL && plan->has_redirected_suspects;
+    return has_redirected || cg->target_job != 0;
 }
 
 static void clear(struct coordinator *c, struct group_runtime *runtime, struct shard_strikes *shard)
@@ -140,9 +142,11 @@ static int64_t expired_ms(const struct coordinator *c,
 {
     /* Only an owner that has kept running shows that the shard is healthy. Without one, the strikes
      * are kept for longer. */
-    const struct member_session *session = owner == NULL ? NULL : session_of(runtime, owner);
-    if (session != NULL && uptime_ms(session->consumer) >= LIMIT_CRASH_RESET_MS) {
-        return session->consumer->heard_ms - LIMIT_CRASH_RESET_MS;
+    if (owner != NULL) {
+        const struct member_session *session = session_of(runtime, owner);
+        if (session != NULL && uptime_ms(session->consumer) >= LIMIT_CRASH_RESET_MS) {
+            return session->consumer->heard_ms - LIMIT_CRASH_RESET_MS;
+        }
     }
     return c->now_ms - LIMIT_CRASH_MEMORY_MS;
 }
@@ -152,12 +156,16 @@ static void tally_add(const struct coordinator *c,
                       const struct shard_strikes *shard,
                       bool has_owner)
 {
-    bool is_recent = shard->until_ms > c->now_ms - LIMIT_CRASH_RESET_MS;
-    bool has_crashed = !has_owner && shard->strikes > 0 && is_recent;
-    if (has_crashed) {
-        tally->total++; /* it already includes the shards with an owner */
+    /* The total already includes the shards with an owner. */
+    if (!has_owner) {
+        bool has_just_crashed =
+            shard->strikes > 0 && shard->until_ms > c->now_ms - LIMIT_CRASH_RESET_MS;
+        if (!has_just_crashed) {
+            return;
+        }
+        tally->total++;
     }
-    if (shard->excess > 0 && (has_crashed || has_owner)) {
+    if (shard->excess > 0) {
         tally->above++;
     }
 }
@@ -180,6 +188,7 @@ static int64_t sweep_topic(struct coordinator *c,
         if (shard->strikes == 0 && shard->moves == 0) {
             continue;
         }
+        /* One lookup serves all adjacent shards with the same owner. */
         if (p >= owner.end) {
             owner = consumer_owners_from(group->consumer->owners, topic->id, p, &cursor);
             limit_ms = expired_ms(c, runtime, group_member_by_id(group, owner.member));
@@ -218,8 +227,9 @@ static void sweep(void *ctx, struct deadline *deadline)
             drop(c, strikes, topic);
         }
     }
+
     if (raise_median(c, cg->runtime, tally)) {
-        wait_ms = 0;
+        wait_ms = 0; /* back-offs have become shorter */
     }
     if (cg->runtime->slot->committed->members_count == 0) {
         loads_expire(&cg->balance.loads, INT64_MAX); /* only the strikes outlive the members */
@@ -256,9 +266,14 @@ void strikes_reset(struct coordinator *c,
     }
     const struct sorted_array *topics = &runtime->consumer->strikes.topics;
     uint64_t at = topic;
-    for (struct topic_strikes *found;
-         (found = sorted_array_next(topics, &at)) != NULL && (topic == 0 || found->id == topic);) {
-        int64_t end = partition < 0 ? found->count : min(partition + 1, found->count);
+    for (struct topic_strikes *found; (found = sorted_array_next(topics, &at)) != NULL;) {
+        if (topic != 0 && found->id != topic) {
+            break;
+        }
+        int32_t end = found->count;
+        if (partition >= 0) {
+            end = min(end, partition + 1);
+        }
         for (int32_t p = max(partition, 0); p < end; p++) {
             clear(c, runtime, &found->shards[p]);
         }
@@ -267,6 +282,7 @@ void strikes_reset(struct coordinator *c,
 
 /* ---- Strikes ---- */
 
+/* Unless the group has the setting, the back-off applies to workers, but not to Kafka consumers. */
 static bool is_enabled(const struct coordinator *c, const struct group *group, bool is_worker)
 {
     return c->limits.backoff_max_ms > 0 &&
@@ -279,7 +295,8 @@ static struct shard_strikes *track(struct coordinator *c,
                                    const struct topic *live)
 {
     struct topic_strikes *topic = sorted_array_find(&strikes->topics, live->id);
-    int32_t more = live->partitions_count - (topic == NULL ? 0 : topic->count);
+    int32_t tracked = topic == NULL ? 0 : topic->count;
+    int32_t more = live->partitions_count - tracked;
     if (c->crash_shards + more > LIMIT_CRASH_SHARDS) {
         c->counters.limit_failures++;
         return NULL;
@@ -289,6 +306,7 @@ static struct shard_strikes *track(struct coordinator *c,
         topic->id = live->id;
         sorted_array_put(&strikes->topics, live->id, topic);
     }
+
     if (more > 0) {
         size_t size = sizeof *topic->shards;
         topic->shards = memory_resize(topic->shards, (size_t)live->partitions_count * size);
@@ -296,6 +314,7 @@ static struct shard_strikes *track(struct coordinator *c,
         topic->count += more;
         c->crash_shards += more;
     }
+
     int64_t due_ms = c->now_ms + SWEEP_MIN_MS;
     if (!deadline_is_set(&strikes->sweep) ||
         deadline_at_ms(&c->deadlines, &strikes->sweep) > due_ms) {
@@ -309,9 +328,11 @@ void strikes_add_move(struct coordinator *c,
                       const struct topic *topic,
                       int32_t partition)
 {
-    if (!is_enabled(c, runtime->slot->committed, true)) {
+    bool is_worker = true; /* only workers report failures */
+    if (!is_enabled(c, runtime->slot->committed, is_worker)) {
         return;
     }
+
     struct shard_strikes *shards = track(c, &runtime->consumer->strikes, topic);
     if (shards == NULL) {
         return;
@@ -368,6 +389,7 @@ static void strike_range(struct coordinator *c,
     if (topic == NULL) {
         return;
     }
+
     struct shard_strikes *shards = track(c, strikes, topic);
     if (shards == NULL) {
         return;
@@ -411,6 +433,7 @@ void strikes_add_crash(struct coordinator *c,
     if (!is_enabled(c, group, consumer_is_worker(member))) {
         return;
     }
+
     struct range_set held = consumer_held(member, &c->effects.arena);
     struct crash crash = {
         .owner_worked_ms = worked_ms(session_of(runtime, member)->consumer),
@@ -458,8 +481,10 @@ void strikes_withhold(const struct strikes *strikes, struct job *job)
     /* For `range`, placement must tell these shards from consumed ones. */
     if (job->assignor == ASSIGNOR_RANGE && assignable->resumed == NULL) {
         size_t size = (size_t)job->input.topic_count * sizeof *assignable->topics;
-        assignable->resumed = memcpy(arena_alloc_raw(&job->arena, size), assignable->topics, size);
+        assignable->resumed = arena_alloc_raw(&job->arena, size);
+        memcpy(assignable->resumed, assignable->topics, size);
     }
+
     uint64_t at = 0;
     for (const struct topic_strikes *topic;
          (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
@@ -481,12 +506,14 @@ void strikes_list_suspects(const struct group_runtime *runtime, struct job *job)
     if (!strikes_has_assignable_suspects(strikes)) {
         return;
     }
+
     const struct group *group = runtime->slot->committed;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct consumer_session *session = session_of(runtime, group->members[i])->consumer;
         job->plan->members[i].uptime_ms = uptime_ms(session);
         job->plan->members[i].worked_ms = worked_ms(session);
     }
+
     struct placement_input *input = job->placement;
     int32_t count_max = strikes->suspects_count - strikes->withheld_count;
     input->suspects = arena_alloc_raw(&job->arena, (size_t)count_max * sizeof *input->suspects);
@@ -494,7 +521,10 @@ void strikes_list_suspects(const struct group_runtime *runtime, struct job *job)
     for (const struct topic_strikes *topic;
          (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
         int32_t index = ids_find(job->topics, job->input.topic_count, topic->id);
-        for (int32_t p = 0; index >= 0 && p < topic->count; p++) {
+        if (index < 0) {
+            continue;
+        }
+        for (int32_t p = 0; p < topic->count; p++) {
             const struct shard_strikes *shard = &topic->shards[p];
             if (is_suspect(shard) && !shard->is_backing_off) {
                 ensure(input->suspects_count < count_max);
@@ -511,14 +541,19 @@ static const struct strikes *table_of(const struct group_slot *slot)
 {
     static const struct strikes none;
     const struct group_runtime *runtime = slot->runtime;
-    return runtime == NULL || runtime->consumer == NULL ? &none : &runtime->consumer->strikes;
+    if (runtime == NULL || runtime->consumer == NULL) {
+        return &none;
+    }
+    return &runtime->consumer->strikes;
 }
 
 struct shard_strikes strikes_of(const struct group_slot *slot, uint64_t topic, int32_t partition)
 {
     const struct topic_strikes *found = sorted_array_find(&table_of(slot)->topics, topic);
-    return found != NULL && partition < found->count ? found->shards[partition]
-                                                     : (struct shard_strikes){0};
+    if (found == NULL || partition >= found->count) {
+        return (struct shard_strikes){0};
+    }
+    return found->shards[partition];
 }
 
 uint64_t strikes_next_topic(const struct group_slot *slot, uint64_t after)

@@ -81,20 +81,34 @@ void balance_report_load(struct coordinator *c,
 
 /* ---- Jobs ---- */
 
+/* Members without capacity do not count, because the assignor does not see them. */
+static bool has_unequal_capacities(const struct group *group)
+{
+    if (group->consumer->workers_count == 0) {
+        return false;
+    }
+
+    int32_t common = 0;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        int32_t capacity = job_capacity(group->members[i]);
+        if (common == 0) {
+            common = capacity;
+        } else if (capacity != 0 && capacity != common) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_weights(const struct coordinator *c,
                         const struct group_runtime *runtime,
                         const struct job *job)
 {
-    const struct group *group = runtime->slot->committed;
-    bool has_any = job->has_weights || c->now_ms < runtime->consumer->balance.loads_valid_until_ms;
-    int32_t common = 0; /* the assignor does not see members without capacity */
-    for (int32_t i = 0; !has_any && group->consumer->workers_count > 0 && i < group->members_count;
-         i++) {
-        int32_t capacity = job_capacity(group->members[i]);
-        common = common == 0 ? capacity : common;
-        has_any = capacity != 0 && capacity != common;
+    bool has_loads = c->now_ms < runtime->consumer->balance.loads_valid_until_ms;
+    if (job->has_weights || has_loads) {
+        return true;
     }
-    return has_any;
+    return has_unequal_capacities(runtime->slot->committed);
 }
 
 void balance_prepare(struct coordinator *c, struct group_runtime *runtime, struct job *job)
@@ -104,11 +118,17 @@ void balance_prepare(struct coordinator *c, struct group_runtime *runtime, struc
     loads_keep_only(&balance->loads, job->topics, job->input.topic_count);
     bool may_move = balance->may_move;
     if (job->is_trial) {
+        /* If both are waiting, the round's trial precedes an operator's dry run. */
         job->is_plan = !balance->is_due;
         job->plan_request = balance->pending_plan.req;
-        job->without = job->is_plan ? balance->pending_plan.without : 0;
-        may_move = job->is_plan ? job->without == 0 : c->now_ms >= balance->cooldown_until_ms;
+        if (job->is_plan) {
+            job->without = balance->pending_plan.without;
+            may_move = job->without == 0; /* the preview of a drain shows only the drain's moves */
+        } else {
+            may_move = c->now_ms >= balance->cooldown_until_ms;
+        }
     }
+
     if (job->assignor == ASSIGNOR_UNIFORM && has_weights(c, runtime, job)) {
         job->assignor = ASSIGNOR_WEIGHTED;
         job->assignor_name = WEIGHTED;
@@ -137,9 +157,13 @@ void balance_on_trial_done(struct coordinator *c, struct group_runtime *runtime,
         balance->pending_plan.is_open = false;
         return;
     }
+
     balance->is_due = false;
-    balance->is_continuation = balance->is_continuation && job->balancing_moves > 0;
-    if (job->balancing_moves > 0) { /* if the proposal fails, the next round retries */
+    if (job->balancing_moves == 0) {
+        balance->is_continuation = false;
+    } else {
+        /* The target of the new epoch makes the moves. If the proposal fails, the next round
+         * retries. */
         struct buf records = BUF_EMPTY;
         struct record_consumer_imbalance record = {.group = job->group,
                                                    .epoch = batch_next_epoch(runtime)};
@@ -158,6 +182,7 @@ void balance_on_target_proposed(struct coordinator *c,
     if (job->balancing_moves == 0) {
         return;
     }
+
     balance->is_continuation = job->balancing_moves == job->input.moves_max;
     /* A shard that has moved stays for some rounds, so that noisy loads cannot move it back and
      * forth. */
@@ -165,10 +190,12 @@ void balance_on_target_proposed(struct coordinator *c,
         const struct job_move *move = &job->moves[i];
         const struct topic *topic = state_topic_by_id(c->state, job->topics[move->topic]);
         if (topic != NULL) {
-            loads_edit(&balance->loads, topic, move->partition, c->now_ms)->pinned_until =
-                balance->round + LIMIT_PINNED_ROUNDS;
+            struct shard_load *shard =
+                loads_edit(&balance->loads, topic, move->partition, c->now_ms);
+            shard->pinned_until = balance->round + LIMIT_PINNED_ROUNDS;
         }
     }
+
     c->counters.balance_moves += (uint64_t)job->balancing_moves;
     effects_log(&c->effects, EFFECT_INFO, "load_balanced group=%s epoch=%d moves=%d moves_max=%d",
                 effect_text(&c->effects, runtime->slot->committed->name), job->epoch,

@@ -43,6 +43,13 @@ static void reject_plan(struct coordinator *c, struct request *req, int16_t erro
     response_send(c, req, response);
 }
 
+/* [index] is that of a struct job_move. */
+static const struct assignor_member *member_at(const struct group_plan_response *response,
+                                               int32_t index)
+{
+    return index < 0 ? NULL : &response->members[index];
+}
+
 static void copy_moves(const struct state *state,
                        const struct job *job,
                        struct arena *arena,
@@ -56,15 +63,15 @@ static void copy_moves(const struct state *state,
         const struct topic *topic = state_topic_by_id(state, job->topics[move->topic]);
         struct shard_digits digits;
         if (topic == NULL || shard_names_phase(topic, move->partition) == SHARD_VACANT) {
-            response->moves_total--;
+            response->moves_total--; /* the shard was deleted while the job ran */
             continue;
         }
         response->moves[response->moves_count++] = (struct planned_move){
             .topic = arena_copy(arena, topic->name),
             .shard = arena_copy(arena, shard_names_of(topic, move->partition, &digits)),
             .load = (double)job->loads[move->topic][move->partition],
-            .from = move->from < 0 ? NULL : &response->members[move->from],
-            .to = move->to < 0 ? NULL : &response->members[move->to],
+            .from = member_at(response, move->from),
+            .to = member_at(response, move->to),
         };
     }
 }
@@ -74,8 +81,7 @@ static void send_plan(struct coordinator *c, struct request *req, const struct b
     struct job *job = balance->plan;
     struct group_plan_response *response = group_plan_error(req, KAFKA_NONE);
     response->assignor = job->assignor_name;
-    response->cooldown_ms =
-        balance->cooldown_until_ms > c->now_ms ? balance->cooldown_until_ms - c->now_ms : 0;
+    response->cooldown_ms = max(balance->cooldown_until_ms - c->now_ms, 0);
     response->members_count = job->input.member_count;
     response->members = job->input.members;
     response->totals = job->totals;
@@ -98,7 +104,8 @@ static void request_plan(struct coordinator *c,
         return;
     }
     if (!balance->pending_plan.is_open) {
-        balance->pending_plan = (struct pending_plan){true, req->sequence, without};
+        balance->pending_plan =
+            (struct pending_plan){.is_open = true, .req = req->sequence, .without = without};
         deadline_set(&c->deadlines, &runtime->consumer->resume, c->now_ms);
     }
     wait_for_epoch(c, runtime, req);
@@ -115,11 +122,14 @@ void group_plan_handle(struct coordinator *c, struct request *req)
         reject_plan(c, req, KAFKA_GROUP_ID_NOT_FOUND, "Group not found.");
         return;
     }
+
     const struct group *group = slot->committed;
     const struct member *member = NULL;
     if (!span_is_empty(request->without)) {
         member = group_find_member(group, request->without);
-        member = member != NULL ? member : group_member_by_instance(group, request->without);
+        if (member == NULL) {
+            member = group_member_by_instance(group, request->without);
+        }
     }
     if (group->members_count == 0) {
         reject_plan(c, req, KAFKA_INVALID_REQUEST, "The group has no members to plan for.");
@@ -131,6 +141,7 @@ void group_plan_handle(struct coordinator *c, struct request *req)
         reject_plan(c, req, KAFKA_UNKNOWN_MEMBER_ID,
                     "No member has this id or name. The plan with all members lists them.");
     } else {
-        request_plan(c, req, runtime_of(c, slot), member == NULL ? 0 : member->id);
+        uint64_t without = member == NULL ? 0 : member->id;
+        request_plan(c, req, runtime_of(c, slot), without);
     }
 }

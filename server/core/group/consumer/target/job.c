@@ -37,6 +37,7 @@ void job_free(struct job *job)
             principal_release(job->patterns[i].samples[k]);
         }
     }
+
     job_subscriptions_free(job->subscriptions);
     plan_release(job->previous_plan);
     plan_release(job->plan);
@@ -47,6 +48,7 @@ void job_free(struct job *job)
 
 void job_drop_subscriptions(struct job *job)
 {
+    /* The topic ids belong to the subscriptions, but the job's moves still refer to them. */
     struct span topics = span_of(job->topics, (size_t)job->input.topic_count * sizeof *job->topics);
     job->topics = (uint64_t *)(uintptr_t)arena_copy(&job->arena, topics).data;
     job->input.topics = NULL;
@@ -66,7 +68,8 @@ static void choose_assignor(struct job *job,
     for (int32_t i = 0; i < assignors_count; i++) {
         struct span name = span_from_cstr(assignors[i]);
         enum assignor_kind kind;
-        ensure(assignor_find(name, &kind));
+        bool is_known = assignor_find(name, &kind);
+        ensure(is_known);
         if (subscriptions->votes[kind] > max) {
             max = subscriptions->votes[kind];
             job->assignor = kind;
@@ -165,7 +168,10 @@ struct job *job_new_patterns(const struct state *state,
 
 struct job_pattern *job_pattern_of(const struct job *job, struct span text)
 {
-    for (int32_t i = 0; job != NULL && i < job->patterns_count; i++) {
+    if (job == NULL) {
+        return NULL;
+    }
+    for (int32_t i = 0; i < job->patterns_count; i++) {
         if (span_equal(job->patterns[i].text, text)) {
             return &job->patterns[i];
         }
@@ -180,7 +186,7 @@ void job_add_pattern(struct job *job, struct span text)
     }
     /* Double the array at each power of two. */
     if ((job->patterns_count & (job->patterns_count - 1)) == 0) {
-        size_t room = (size_t)(job->patterns_count == 0 ? 1 : 2 * job->patterns_count);
+        size_t room = (size_t)max(2 * job->patterns_count, 1);
         struct job_pattern *grown = arena_alloc(&job->arena, room * sizeof *grown);
         if (job->patterns_count > 0) {
             memcpy(grown, job->patterns, (size_t)job->patterns_count * sizeof *grown);

@@ -13,10 +13,11 @@
 static bool is_same(const struct assignor_member *member,
                     const struct assignor_assignment *assignment)
 {
-    return member->current_count == assignment->range_count &&
-           (assignment->range_count == 0 ||
-            memcmp(member->current, assignment->ranges,
-                   (size_t)assignment->range_count * sizeof *assignment->ranges) == 0);
+    if (member->current_count != assignment->range_count) {
+        return false;
+    }
+    size_t size = (size_t)assignment->range_count * sizeof *assignment->ranges;
+    return size == 0 || memcmp(member->current, assignment->ranges, size) == 0;
 }
 
 /* How many of the assigned partitions are new to the member. */
@@ -28,19 +29,18 @@ static int64_t moved_to(const struct assignor_member *member,
     for (int32_t i = 0; i < assignment->range_count; i++) {
         const struct assignor_range *range = &assignment->ranges[i];
         int32_t end = range->first + range->count;
-        while (at < member->current_count) {
+        /* Both lists are sorted, so one pass finds all overlaps. */
+        for (; at < member->current_count && member->current[at].topic <= range->topic; at++) {
             const struct assignor_range *had = &member->current[at];
+            if (had->topic < range->topic) {
+                continue;
+            }
             int32_t had_end = had->first + had->count;
-            int32_t from = max(had->first, range->first);
-            int32_t to = min(had_end, end);
-            if (had->topic > range->topic || (had->topic == range->topic && had->first >= end)) {
-                break;
+            int32_t overlap = min(had_end, end) - max(had->first, range->first);
+            moved -= max(overlap, 0);
+            if (had_end > end) {
+                break; /* it may overlap the next range too */
             }
-            moved -= had->topic == range->topic && from < to ? to - from : 0;
-            if (had->topic == range->topic && had_end > end) {
-                break;
-            }
-            at++;
         }
     }
     return moved;
@@ -69,23 +69,28 @@ static struct record_member_target assignment_record(const struct job *job,
             .count = (uint64_t)range->count,
         };
     }
+
     const struct plan_member *planned = plan_of(job, member);
     return (struct record_member_target){
-        job->members[member],
-        ranges,
-        assignment->range_count,
-        planned->is_retained,
-        ranges_write(scratch, planned->former.ranges, planned->former.count),
-        planned->former.count};
+        .member = job->members[member],
+        .ranges = ranges,
+        .ranges_count = assignment->range_count,
+        .is_retained = planned->is_retained,
+        .former = ranges_write(scratch, planned->former.ranges, planned->former.count),
+        .former_count = planned->former.count,
+    };
 }
 
 /* Whether the record must list the member even if its target is the same. Listing one that is away
  * voids the record if the member has returned meanwhile: R14 (computed results). */
 static bool must_list(const struct plan_member *member)
 {
-    return member->is_away || member->is_retained != member->was_retained ||
-           !range_set_is_subset(&member->former, &member->old_former) ||
-           !range_set_is_subset(&member->old_former, &member->former);
+    if (member->is_away || member->is_retained != member->was_retained) {
+        return true;
+    }
+    bool has_same_former = range_set_is_subset(&member->former, &member->old_former) &&
+                           range_set_is_subset(&member->old_former, &member->former);
+    return !has_same_former;
 }
 
 /* The plan is not replicated. This cause tells the next leader that another target must follow:
@@ -127,9 +132,11 @@ static void write_target(struct job *job, struct assignor_result result, struct 
             state_size_of_ranges(result.assignments[i].range_count + planned->former.count,
                                  result.assignments[i].partition_count);
         if (planned->is_away && record.pending_cause == CAUSE_NONE) {
-            record.pending_cause = CAUSE_JOIN;
+            record.pending_cause = CAUSE_JOIN; /* its return needs a new target */
         }
-        if (job->is_reduced[i] || must_list(planned) || !is_same(member, &result.assignments[i])) {
+
+        bool is_changed = job->is_reduced[i] || !is_same(member, &result.assignments[i]);
+        if (is_changed || must_list(planned)) {
             job->moved += moved_to(member, &result.assignments[i]);
             record.targets[record.targets_count++] =
                 assignment_record(job, i, &result.assignments[i], scratch);
@@ -146,16 +153,20 @@ static int64_t cut_topics(struct assignor_assignment *assignment, int32_t topics
 {
     int32_t ranges = 0;
     int32_t partitions = 0;
-    for (int32_t topics = 0; ranges < assignment->range_count;
-         partitions += assignment->ranges[ranges++].count) {
-        if (ranges == 0 ||
-            assignment->ranges[ranges].topic != assignment->ranges[ranges - 1].topic) {
+    int32_t topics = 0;
+    while (ranges < assignment->range_count) {
+        const struct assignor_range *range = &assignment->ranges[ranges];
+        bool starts_topic = ranges == 0 || range->topic != assignment->ranges[ranges - 1].topic;
+        if (starts_topic) {
             topics++;
         }
         if (topics > topics_max) {
             break;
         }
+        partitions += range->count;
+        ranges++;
     }
+
     int64_t unowned = assignment->partition_count - partitions;
     assignment->range_count = ranges;
     assignment->partition_count = partitions;
@@ -174,12 +185,29 @@ static int64_t cut_partitions(struct assignor_assignment *assignment,
     struct assignor_range *ranges =
         arena_alloc_raw(scratch, (size_t)assignment->range_count * sizeof *ranges);
     int32_t count = 0;
-    for (int32_t left = max; left > 0; left -= ranges[count++].count) {
+    for (int32_t left = max; left > 0; count++) {
         ranges[count] = assignment->ranges[count];
         ranges[count].count = min(ranges[count].count, left);
+        left -= ranges[count].count;
     }
     *assignment = (struct assignor_assignment){ranges, count, max};
     return unowned;
+}
+
+/* The assignors do not know these limits. What exceeds them gets no owner. */
+static void cut_to_member_limits(struct job *job,
+                                 struct assignor_assignment *assignments,
+                                 struct arena *scratch)
+{
+    for (int32_t i = 0; i < job->input.member_count; i++) {
+        if (job->member_topics_max > 0) {
+            job->unowned.member_topics += cut_topics(&assignments[i], job->member_topics_max);
+        }
+        if (job->member_partitions_max > 0) {
+            job->unowned.member_partitions +=
+                cut_partitions(&assignments[i], job->member_partitions_max, scratch);
+        }
+    }
 }
 
 void job_assign(struct job *job)
@@ -189,19 +217,18 @@ void job_assign(struct job *job)
     }
     struct arena scratch; /* may be large, so it is freed here and not in the event loop */
     arena_init(&scratch, SIZE_MAX);
-    struct assignor_input input = job->input;
-    struct assignor_result result = job->placement != NULL
-                                        ? placement_assign(job, &scratch)
-                                        : assignor_assign(job->assignor, &input, &scratch);
-    for (int32_t i = 0; job->member_topics_max > 0 && i < input.member_count; i++) {
-        job->unowned.member_topics += cut_topics(&result.assignments[i], job->member_topics_max);
+    struct assignor_result result;
+    if (job->placement != NULL) {
+        result = placement_assign(job, &scratch);
+    } else {
+        result = assignor_assign(job->assignor, &job->input, &scratch);
     }
-    for (int32_t i = 0; job->member_partitions_max > 0 && i < input.member_count; i++) {
-        job->unowned.member_partitions +=
-            cut_partitions(&result.assignments[i], job->member_partitions_max, &scratch);
-    }
+    cut_to_member_limits(job, result.assignments, &scratch);
+
+    /* A dry run shows its moves. A target needs them to keep the moved shards from moving back. */
     job->balancing_moves = result.moves;
-    if (job->is_plan || (!job->is_trial && result.moves > 0)) {
+    bool is_balancing_target = !job->is_trial && result.moves > 0;
+    if (job->is_plan || is_balancing_target) {
         job_compare(job, result.assignments);
     }
     if (!job->is_trial) {

@@ -16,7 +16,11 @@ static void add_assignment(struct job *job,
         int32_t count = job->input.topics[run.topic].partition_count;
         for (int32_t p = run.first; p < run.first + run.count && p < count; p++) {
             struct job_move *move = &job->moves[first[run.topic] + (size_t)p];
-            *(side == BEFORE ? &move->from : &move->to) = member;
+            if (side == BEFORE) {
+                move->from = member;
+            } else {
+                move->to = member;
+            }
             job->totals[member].partitions[side]++;
             job->totals[member].load[side] += (double)job->loads[run.topic][p];
         }
@@ -32,22 +36,32 @@ void job_compare(struct job *job, const struct assignor_assignment *assignments)
         first[t] = count;
         count += (size_t)input->topics[t].partition_count;
     }
+
+    /* At first job->moves has an entry for every partition. Only the real moves remain in the end.
+     */
     job->totals = arena_alloc(&job->arena, (size_t)input->member_count * sizeof *job->totals);
     job->moves = arena_alloc_raw(&job->arena, count * sizeof *job->moves);
     for (int32_t t = 0; t < input->topic_count; t++) {
         for (int32_t p = 0; p < input->topics[t].partition_count; p++) {
-            job->moves[first[t] + (size_t)p] = (struct job_move){t, p, -1, -1};
+            job->moves[first[t] + (size_t)p] =
+                (struct job_move){.topic = t, .partition = p, .from = -1, .to = -1};
         }
     }
+
     for (int32_t i = 0; i < input->member_count; i++) {
         const struct assignor_member *member = &input->members[i];
         add_assignment(job, first, i, BEFORE,
                        (struct assignor_assignment){member->current, member->current_count, 0});
         add_assignment(job, first, i, AFTER, assignments[i]);
     }
+
     for (size_t i = 0; i < count; i++) {
         struct job_move move = job->moves[i];
-        if (move.from != move.to && (job->is_plan || (move.from >= 0 && move.to >= 0))) {
+        if (move.from == move.to) {
+            continue;
+        }
+        bool is_between_members = move.from >= 0 && move.to >= 0;
+        if (job->is_plan || is_between_members) {
             job->moves[job->moves_count++] = move;
         }
     }

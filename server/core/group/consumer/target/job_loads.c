@@ -1,4 +1,5 @@
 /* Computes the partition weights of a JOB_TARGET from reported loads and configured weights. */
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/target/balance.h"
 #include "server/core/group/consumer/target/job.h"
 #include "server/core/state/topic/shard_names.h"
@@ -15,12 +16,26 @@ static struct assignor_topic *topic_at(struct job *job, int32_t at)
 
 static bool is_withheld(const struct assignor_topic *topic, int32_t partition)
 {
-    return topic->withheld != NULL && (topic->withheld[partition / 64] >> partition % 64 & 1) != 0;
+    if (topic->withheld == NULL) {
+        return false;
+    }
+    uint64_t bit = UINT64_C(1) << (partition % 64);
+    return (topic->withheld[partition / 64] & bit) != 0;
 }
 
 /* ---- In the event loop ---- */
 
-/* A load that is not known is -1. Returns the number of partitions. */
+/* All zero if nothing is known of the shard. [known] may be NULL. */
+static struct shard_load load_of(const struct topic_loads *known, int32_t partition)
+{
+    if (known == NULL) {
+        return (struct shard_load){0};
+    }
+    const struct shard_load *found = sparse_find(&known->shards, sizeof *found, partition);
+    return found == NULL ? (struct shard_load){0} : *found;
+}
+
+/* Copies the loads of the next topic, with -1 for an unknown one. Returns their number. */
 static int32_t copy_topic(struct job *job,
                           const struct state *state,
                           const struct balance *balance,
@@ -35,11 +50,13 @@ static int32_t copy_topic(struct job *job,
     uint64_t *pinned = arena_alloc(&job->arena, (count + 63) / 64 * sizeof *pinned);
     bool has_weights = topic != NULL && shard_names_counts(topic).weighted > 0;
     for (int32_t i = 0; i < (int32_t)count; i++) {
-        const struct shard_load *found =
-            known == NULL ? NULL : sparse_find(&known->shards, sizeof *found, i);
-        struct shard_load shard = found == NULL ? (struct shard_load){0} : *found;
+        struct shard_load shard = load_of(known, i);
+        if (shard.pinned_until > balance->round) {
+            pinned[i / 64] |= UINT64_C(1) << (i % 64);
+        }
+
+        /* An operator's weight overrides the reported load. */
         int32_t weight = has_weights ? shard_names_label(topic, i).weight : 0;
-        pinned[i / 64] |= (uint64_t)(shard.pinned_until > balance->round) << i % 64;
         if (weight > 0) {
             loads[i] = (float)weight;
         } else if (shard.known_until_ms > now_ms && !is_withheld(input, i)) {
@@ -50,6 +67,7 @@ static int32_t copy_topic(struct job *job,
             loads[i] = -1;
         }
     }
+
     input->pinned = pinned;
     job->loads[job->loads_count++] = loads;
     return input->partition_count;
@@ -67,8 +85,10 @@ bool job_add_loads(struct job *job,
     if (job->loads == NULL) {
         job->loads = arena_alloc_raw(&job->arena, ((size_t)count + 1) * sizeof *job->loads);
     }
-    for (int32_t work = 0; job->loads_count < count && work < LIMIT_SCAN_BATCH;) {
-        work += TOPIC_WORK + copy_topic(job, state, balance, now_ms);
+    int32_t work = 0;
+    while (job->loads_count < count && work < LIMIT_SCAN_BATCH) {
+        int32_t partitions = copy_topic(job, state, balance, now_ms);
+        work += TOPIC_WORK + partitions;
     }
     return job->loads_count == count;
 }
@@ -91,12 +111,16 @@ static struct sums complete(struct job *job)
         const struct assignor_topic *topic = topic_at(job, t);
         for (int32_t p = 0; p < topic->partition_count; p++) {
             float *load = &job->loads[t][p];
-            *load = is_withheld(topic, p) ? 0 : *load < 0 ? fallback : *load;
-            if (!is_withheld(topic, p)) {
-                sums.count++;
+            if (is_withheld(topic, p)) {
+                *load = 0;
+                continue;
             }
+            if (*load < 0) {
+                *load = fallback;
+            }
+            sums.count++;
             sums.load += (double)*load;
-            sums.highest = (double)*load > sums.highest ? (double)*load : sums.highest;
+            sums.highest = max((double)*load, sums.highest);
         }
     }
     return sums;
@@ -105,19 +129,20 @@ static struct sums complete(struct job *job)
 void job_weigh(struct job *job)
 {
     struct sums sums = complete(job);
-    double min = sums.count == 0 ? 0 : sums.load / (double)sums.count / IDLE_PART;
+    double idle_load = sums.count == 0 ? 0 : sums.load / (double)sums.count / (double)IDLE_PART;
     /* A power of two keeps the ratios of whole numbers exact. Loads have three decimals. */
     double scale = 1 << 20;
-    while (sums.highest * scale > ASSIGNOR_WEIGHT) {
+    while (sums.highest * scale > (double)ASSIGNOR_WEIGHT) {
         scale /= 2;
     }
+
     for (int32_t t = 0; t < job->input.topic_count; t++) {
         struct assignor_topic *topic = topic_at(job, t);
         int32_t *weights =
             arena_alloc_raw(&job->arena, (size_t)topic->partition_count * sizeof *weights);
         for (int32_t p = 0; p < topic->partition_count; p++) {
             double load = (double)job->loads[t][p];
-            double weight = (load > min ? load : min) * scale;
+            double weight = max(load, idle_load) * scale;
             weights[p] = weight < 1 ? 1 : (int32_t)weight;
         }
         topic->weights = weights;

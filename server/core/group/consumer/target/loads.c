@@ -17,13 +17,13 @@ static struct topic_loads *edit_topic(struct loads *loads,
                                       const struct topic *topic,
                                       int64_t now_ms)
 {
-    struct topic_loads *of = sorted_array_find(&loads->topics, topic->id);
-    if (of == NULL) {
-        of = memory_new(sizeof *of);
-        sorted_array_put(&loads->topics, topic->id, of);
+    struct topic_loads *entry = sorted_array_find(&loads->topics, topic->id);
+    if (entry == NULL) {
+        entry = memory_new(sizeof *entry);
+        sorted_array_put(&loads->topics, topic->id, entry);
     }
-    of->kept_until_ms = now_ms + LIMIT_LOAD_MEMORY_MS;
-    return of;
+    entry->kept_until_ms = now_ms + LIMIT_LOAD_MEMORY_MS;
+    return entry;
 }
 
 struct shard_load *loads_edit(struct loads *loads,
@@ -31,16 +31,19 @@ struct shard_load *loads_edit(struct loads *loads,
                               int32_t partition,
                               int64_t now_ms)
 {
-    return sparse_edit(&edit_topic(loads, topic, now_ms)->shards, sizeof(struct shard_load),
-                       partition);
+    struct topic_loads *entry = edit_topic(loads, topic, now_ms);
+    return sparse_edit(&entry->shards, sizeof(struct shard_load), partition);
 }
 
 void loads_smooth(struct shard_load *shard, double load, int64_t half_life_ms, int64_t now_ms)
 {
     int64_t known_until_ms = now_ms + LIMIT_LOAD_MEMORY_MS;
-    double age = (double)(known_until_ms - shard->known_until_ms) / (double)half_life_ms;
-    /* This is 2 to the power of -age, within 1 % up to one half-life. */
-    double kept = shard->known_until_ms > now_ms ? 1 / (1 + age * (0.69 + 0.31 * age)) : 0;
+    double kept = 0; /* the weight of the old average */
+    if (shard->known_until_ms > now_ms) {
+        double age = (double)(known_until_ms - shard->known_until_ms) / (double)half_life_ms;
+        /* This is 2 to the power of -age, within 1 % up to one half-life. */
+        kept = 1 / (1 + age * (0.69 + 0.31 * age));
+    }
     shard->load = (float)(kept * (double)shard->load + (1 - kept) * load);
     shard->known_until_ms = known_until_ms;
 }
@@ -50,8 +53,9 @@ void loads_set_lag(struct loads *loads,
                    int32_t partition,
                    struct shard_lag lag)
 {
-    struct topic_loads *of = edit_topic(loads, topic, lag.reported_ms);
-    *(struct shard_lag *)sparse_edit(&of->lags, sizeof lag, partition) = lag;
+    struct topic_loads *entry = edit_topic(loads, topic, lag.reported_ms);
+    struct shard_lag *stored = sparse_edit(&entry->lags, sizeof lag, partition);
+    *stored = lag;
 }
 
 int64_t loads_lag_of(const struct group_slot *slot,
@@ -59,35 +63,41 @@ int64_t loads_lag_of(const struct group_slot *slot,
                      int32_t partition,
                      int64_t now_ms)
 {
-    if (slot->runtime == NULL || slot->runtime->consumer == NULL ||
-        slot->committed->consumer == NULL) {
+    bool has_runtime = slot->runtime != NULL && slot->runtime->consumer != NULL;
+    if (!has_runtime || slot->committed->consumer == NULL) {
         return -1;
     }
-    const struct topic_loads *of =
+
+    const struct topic_loads *entry =
         sorted_array_find(&slot->runtime->consumer->balance.loads.topics, topic);
-    const struct shard_lag *lag =
-        of == NULL ? NULL : sparse_find(&of->lags, sizeof *lag, partition);
+    if (entry == NULL) {
+        return -1;
+    }
+
+    const struct shard_lag *lag = sparse_find(&entry->lags, sizeof *lag, partition);
     if (lag == NULL || now_ms - lag->reported_ms >= LIMIT_LOAD_MEMORY_MS) {
         return -1;
     }
     const struct assigned_range *range = consumer_assigned_range(slot->committed, topic, partition);
-    return range != NULL && range->owner_epoch == lag->owner_epoch ? lag->offsets : -1;
+    bool is_from_current_owner = range != NULL && range->owner_epoch == lag->owner_epoch;
+    return is_from_current_owner ? lag->offsets : -1;
 }
 
-static void drop(struct loads *loads, uint64_t topic, struct topic_loads *of)
+static void drop(struct loads *loads, uint64_t topic, struct topic_loads *entry)
 {
     sorted_array_remove(&loads->topics, topic);
-    sparse_close(&of->shards);
-    sparse_close(&of->lags);
-    free(of);
+    sparse_close(&entry->shards);
+    sparse_close(&entry->lags);
+    free(entry);
 }
 
 void loads_expire(struct loads *loads, int64_t now_ms)
 {
     uint64_t at = 0;
-    for (struct topic_loads *of; (of = sorted_array_next(&loads->topics, &at)) != NULL;) {
-        if (of->kept_until_ms <= now_ms) {
-            drop(loads, at - 1, of);
+    for (struct topic_loads *entry; (entry = sorted_array_next(&loads->topics, &at)) != NULL;) {
+        uint64_t topic = at - 1; /* the cursor is just past the key */
+        if (entry->kept_until_ms <= now_ms) {
+            drop(loads, topic, entry);
         }
     }
 }
@@ -95,9 +105,10 @@ void loads_expire(struct loads *loads, int64_t now_ms)
 void loads_keep_only(struct loads *loads, const uint64_t *topics, int32_t count)
 {
     uint64_t at = 0;
-    for (struct topic_loads *of; (of = sorted_array_next(&loads->topics, &at)) != NULL;) {
-        if (ids_find(topics, count, at - 1) < 0) {
-            drop(loads, at - 1, of);
+    for (struct topic_loads *entry; (entry = sorted_array_next(&loads->topics, &at)) != NULL;) {
+        uint64_t topic = at - 1;
+        if (ids_find(topics, count, topic) < 0) {
+            drop(loads, topic, entry);
         }
     }
 }

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/target/target.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/subscription/consumer_shards.h"
@@ -30,27 +31,37 @@ void target_build(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
     struct job *job = cg->building;
-    if (job_add_loads(job, c->state, &cg->balance, c->now_ms) &&
-        job_add_members(job, runtime->slot->committed, LIMIT_SCAN_BATCH)) {
-        cg->building = NULL;
-        job->number = cg->target_job;
-        job->term = c->term;
-        effects_compute(&c->effects, job);
-    } else {
-        deadline_set(&c->deadlines, &cg->resume, c->now_ms);
+    bool is_complete = job_add_loads(job, c->state, &cg->balance, c->now_ms);
+    if (is_complete) {
+        is_complete = job_add_members(job, runtime->slot->committed, LIMIT_SCAN_BATCH);
     }
+    if (!is_complete) {
+        deadline_set(&c->deadlines, &cg->resume, c->now_ms);
+        return;
+    }
+
+    cg->building = NULL;
+    job->number = cg->target_job;
+    job->term = c->term;
+    effects_compute(&c->effects, job);
 }
 
 /* Workers hand over within milliseconds, so their interval is proportional to the group's size. */
 static int64_t interval_ms(const struct coordinator *c, const struct group *group)
 {
     int64_t configured_ms = c->limits.consumer_assignment_interval_ms;
+    if (group->consumer->workers_count == 0) {
+        return configured_ms;
+    }
     int64_t cost_ms =
         group->members_count / 10 + consumer_owners_count(group->consumer->owners) / 1000;
-    return group->consumer->workers_count > 0 && cost_ms < configured_ms ? cost_ms : configured_ms;
+    return min(cost_ms, configured_ms);
 }
 
-static void begin(struct coordinator *c, struct group_runtime *runtime, bool is_trial)
+enum purpose { FOR_TARGET, FOR_TRIAL };
+
+/* Continues the scan of the subscriptions, and creates the job once that is complete. */
+static void begin(struct coordinator *c, struct group_runtime *runtime, enum purpose purpose)
 {
     struct consumer_runtime *cg = runtime->consumer;
     const struct group *group = runtime->slot->committed;
@@ -58,7 +69,8 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, bool is_
     if (subscriptions == NULL) {
         return;
     }
-    cg->scan.subscriptions = NULL;
+
+    cg->scan.subscriptions = NULL; /* the job takes ownership */
     cg->target_began_ms = c->now_ms;
     cg->building = job_new_target(c->state, group, subscriptions, c->limits.consumer_assignors,
                                   c->limits.consumer_assignors_count);
@@ -66,12 +78,18 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, bool is_
     if (cg->scan.topics_version != state_totals(c->state)->topics_version) {
         cg->topics_version = 0; /* the job misses changes made during the scan */
     }
-    cg->building->is_trial = is_trial;
+
+    cg->building->is_trial = purpose == FOR_TRIAL;
     cg->building->member_topics_max = c->limits.member_topics_max;
     cg->building->member_partitions_max = c->limits.member_partitions_max;
+    if (purpose == FOR_TARGET) {
+        cg->requested = CAUSE_NONE;
+    }
+
+    /* Placement comes last. It depends on the member that a dry run drains, and on the back-offs.
+     */
     balance_prepare(c, runtime, cg->building);
     strikes_withhold(&cg->strikes, cg->building);
-    cg->requested = is_trial ? cg->requested : CAUSE_NONE;
     placement_prepare(c, runtime, cg->building);
     cg->target_job = ++c->next_job;
     target_build(c, runtime);
@@ -117,40 +135,47 @@ void target_start_if_due(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
     const struct group *group = runtime->slot->committed;
-    /* An epoch has only one target (guarantee 2), so another target needs a new epoch first. */
-    if (cg->requested != CAUSE_NONE && !batch_is_epoch_locked(runtime) &&
-        group->consumer->assignment_epoch == group->generation) {
-        raise_epoch(c, runtime);
+    if (group->consumer->assignment_epoch == group->generation) {
+        /* An epoch has only one target (guarantee 2), so another one needs a new epoch first. */
+        if (cg->requested != CAUSE_NONE && !batch_is_epoch_locked(runtime)) {
+            raise_epoch(c, runtime);
+        }
         return;
     }
+
     /* An unresolved regex matches nothing yet, so a target computed now would lack its topics. */
-    if (cg->target_job != 0 || group->consumer->assignment_epoch == group->generation ||
-        has_unresolved(group)) {
+    if (cg->target_job != 0 || has_unresolved(group)) {
         return;
     }
-    int64_t due_ms = cg->target_ms == INT64_MIN ? c->now_ms : cg->target_ms + interval_ms(c, group);
+    int64_t due_ms = c->now_ms;
+    if (cg->target_ms != INT64_MIN) {
+        due_ms = cg->target_ms + interval_ms(c, group);
+    }
     if (due_ms > c->now_ms) {
         deadline_set(&c->deadlines, &cg->target_due, due_ms);
         return;
     }
+
     deadline_clear(&c->deadlines, &cg->target_due);
     if (!consumer_shards_block_target(c, runtime)) {
-        begin(c, runtime, false);
+        begin(c, runtime, FOR_TARGET);
     }
 }
 
 void target_start_trial(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
-    if (cg->target_job != 0 || !balance_wants_trial(&cg->balance) ||
-        consumer_shards_are_pending(runtime)) {
+    if (!balance_wants_trial(&cg->balance)) {
+        return;
+    }
+    if (cg->target_job != 0 || consumer_shards_are_pending(runtime)) {
         return;
     }
     if (topic_changes_has_budget(c, runtime)) {
         const struct group *group = runtime->slot->committed;
         c->runtime.looked +=
             TRIAL_COST + group->members_count + consumer_owners_count(group->consumer->owners);
-        begin(c, runtime, true);
+        begin(c, runtime, FOR_TRIAL);
     }
 }
 
@@ -174,7 +199,7 @@ static void report_cuts(struct coordinator *c, const struct group *group, const 
     };
     for (size_t i = 0; i < sizeof cuts / sizeof *cuts; i++) {
         if (cuts[i].unowned > 0) {
-            ++*cuts[i].counter;
+            (*cuts[i].counter)++;
             effects_log(&c->effects, EFFECT_WARN,
                         "target_cut group=%s epoch=%d unowned_partitions=%lld limit=%s hint=\"%s\"",
                         effect_text(&c->effects, group->name), job->epoch,
@@ -204,6 +229,7 @@ static void on_applied(struct coordinator *c,
         runtime_mark_dirty(c, runtime);
         return;
     }
+
     cg->target_ms = c->now_ms;
     placement_on_target_applied(c, runtime);
     c->counters.targets++;
@@ -240,6 +266,7 @@ static void propose(struct coordinator *c, struct group_runtime *runtime)
         effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",
                     effect_text(&c->effects, group->name), job->epoch, group->members_count);
     }
+
     report_cuts(c, group, job);
     job_free(job);
     cg->target = NULL;
@@ -257,9 +284,11 @@ void target_propose(struct coordinator *c, struct group_runtime *runtime)
         wait_wake_all(c, runtime);
         return;
     }
+
     int64_t more = job->weight - state_size_of_assignments(group->consumer);
-    if (state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more).error !=
-        KAFKA_NONE) {
+    struct request_error failure =
+        state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more);
+    if (failure.error != KAFKA_NONE) {
         /* Members keep their assignments. Retry after a backoff. */
         drop(cg);
         cg->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
