@@ -4,6 +4,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/member/consumer_heartbeat.h"
 #include "server/core/group/consumer/member/consumer_report.h"
 #include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -35,17 +36,24 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
     if (search->is_full) {
         return false;
     }
+
     struct consumer_owners_interval owner =
         consumer_owners_from(search->group->consumer->owners, id, partition, &search->owners_place);
     *end = min(*end, owner.end);
-    /* An unowned partition of a newer topic may be a recreation of one on which a worker still has
-     * a lease; see deleted_topic.h. */
-    if (owner.member != 0 ? owner.member != search->member->id : id > search->deleted_topic) {
+    bool is_owned = owner.member != 0;
+    if (is_owned && owner.member != search->member->id) {
         return false;
     }
-    struct topic_summary outline = state_topic_summary(search->state, id, &search->place);
-    if (outline.is_plain || !outline.exists) {
-        return outline.exists;
+
+    /* An unowned partition of a newer topic may be a recreation of one on which a worker still has
+     * a lease; see deleted_topic.h. */
+    if (!is_owned && id > search->deleted_topic) {
+        return false;
+    }
+
+    struct topic_summary summary = state_topic_summary(search->state, id, &search->place);
+    if (summary.is_plain || !summary.exists) {
+        return summary.exists;
     }
     /* The target may be older than a shard's deletion. */
     const struct topic *topic = state_topic_in_order(search->state, id, &search->place);
@@ -59,8 +67,9 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
  * without partitions, and has now acknowledged its first epoch. */
 static bool is_revoked(const struct member *member, struct assigned_ranges revoking, int32_t epoch)
 {
-    return member->consumer->previous_epoch == 0 && epoch == member->consumer->epoch &&
-           assigned_ranges_epoch(revoking) < epoch;
+    bool has_acked_first_epoch =
+        member->consumer->previous_epoch == 0 && epoch == member->consumer->epoch;
+    return has_acked_first_epoch && assigned_ranges_epoch(revoking) < epoch;
 }
 
 /* Whether the client has acknowledged the epoch that revoked its unacknowledged partitions. */
@@ -112,10 +121,13 @@ struct reconcile_outcome consumer_advance_compute(struct coordinator *c,
         struct range_set subscribed = consumer_subscribed(c->state, group, member, owned, arena);
         input.unsubscribed = range_set_minus(arena, &input.owned, &subscribed);
     }
+
     if (session != NULL) {
         input.unacknowledged =
             consumer_report_unacknowledged(c->state, &session->consumer->progress, member, arena);
-        input.is_revoked = input.is_revoked || has_acked_epoch(session, member, &input);
+        if (!input.is_revoked) {
+            input.is_revoked = has_acked_epoch(session, member, &input);
+        }
     }
     return reconcile(&input, arena);
 }
@@ -150,22 +162,35 @@ bool consumer_advance_propose(struct coordinator *c,
 
 /* ---- Response ---- */
 
-/* The response includes the assignment after a full request, after a change, and if the client may
- * have missed it, R13 (lost responses): not every client sends a full request after a timeout. */
+/* A client sends every field after a failed request, when it may have missed a response. */
+static bool is_full_request(const struct consumer_group_heartbeat_request *request)
+{
+    if (request->rebalance_timeout_ms == -1 || request->topic_partitions_count < 0) {
+        return false;
+    }
+    return request->subscribed_topic_names_count >= 0 ||
+           !span_is_null(request->subscribed_topic_regex);
+}
+
+/* Whether the response includes the assignment. Call it once, since it counts the heartbeat. */
 static bool includes_assignment(struct coordinator *c,
-                                struct client_progress *notes,
+                                struct client_progress *progress,
                                 const struct member *member,
                                 struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
-    bool names_topics = request->subscribed_topic_names_count >= 0 ||
-                        !span_is_null(request->subscribed_topic_regex);
-    bool is_full =
-        request->rebalance_timeout_ms != -1 && names_topics && request->topic_partitions_count >= 0;
-    /* It is also repeated throughout a revocation, since librdkafka can otherwise miss it. */
-    return request->member_epoch == 0 || is_full || (req->done & STEP_ASSIGNED) != 0 ||
-           member->consumer->state == CONSUMER_UNREVOKED ||
-           consumer_report_needs_resend(c, notes, member);
+    if (request->member_epoch == JOIN_MEMBER_EPOCH || is_full_request(request)) {
+        return true;
+    }
+    if ((req->done & STEP_ASSIGNED) != 0) {
+        return true;
+    }
+    /* It is repeated throughout a revocation, since librdkafka can otherwise miss it. */
+    if (member->consumer->state == CONSUMER_UNREVOKED) {
+        return true;
+    }
+    /* Not every client sends a full request after a timeout: R13 (lost responses). */
+    return consumer_report_needs_resend(c, progress, member);
 }
 
 /* Restarts the session timeout, since the client could not heartbeat while it waited. */
@@ -175,8 +200,8 @@ static void send_response(struct coordinator *c,
                           struct request *req)
 {
     consumer_session_touch(c, session, member);
-    consumer_response(c, req, session->runtime->slot->committed, member,
-                      includes_assignment(c, &session->consumer->progress, member, req));
+    bool has_assignment = includes_assignment(c, &session->consumer->progress, member, req);
+    consumer_response(c, req, session->runtime->slot->committed, member, has_assignment);
 }
 
 void consumer_advance(struct coordinator *c,
@@ -196,6 +221,7 @@ void consumer_advance(struct coordinator *c,
         send_response(c, session, member, req);
         return;
     }
+
     const struct consumer_group_heartbeat_request *request = req->body;
     struct consumer_report report = {
         .epoch = request->member_epoch,
@@ -204,11 +230,13 @@ void consumer_advance(struct coordinator *c,
     if (report.is_given) {
         report.partitions = consumer_report_of(c, req);
     }
+
     struct reconcile_outcome outcome = consumer_advance_compute(c, group, session, member, &report);
     if (!outcome.is_changed) {
         send_response(c, session, member, req);
         return;
     }
+
     /* The client has done its part, and must not be removed because the log is slow. */
     if (outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch) {
         consumer_session_extend_revoke(c, session, member);
@@ -217,8 +245,11 @@ void consumer_advance(struct coordinator *c,
         pending_write_wait(c, runtime, req);
         return;
     }
-    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, false)) {
+    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, /*is_away=*/false)) {
         session->consumer->uncertain_epoch = outcome.awaits_epoch_ack ? outcome.epoch : 0;
-        req->done |= STEP_ADVANCED | (outcome.is_reassigned ? STEP_ASSIGNED : 0);
+        req->done |= STEP_ADVANCED;
+        if (outcome.is_reassigned) {
+            req->done |= STEP_ASSIGNED;
+        }
     }
 }

@@ -76,7 +76,7 @@ static void leave(struct coordinator *c,
         wait_for_epoch(c, runtime, req);
         return;
     }
-    consumer_session_log_left(c, session, false);
+    consumer_session_log_left(c, session, /*comes_back=*/false);
     session_schedule_removal(c, session, CAUSE_LEAVE);
     wait_for_removal(c, runtime, req);
 }
@@ -100,9 +100,29 @@ static void leave_temporarily(struct coordinator *c,
         .owned = range_set_of_assigned(&c->effects.arena, consumer_owned(member)),
     };
     consumer_session_extend_revoke(c, session, member);
-    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, true)) {
-        consumer_session_log_left(c, session, true);
+    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, /*is_away=*/true)) {
+        consumer_session_log_left(c, session, /*comes_back=*/true);
         req->done |= STEP_LEFT;
+    }
+}
+
+static void handle_leave(struct coordinator *c,
+                         struct group_runtime *runtime,
+                         struct member_session *session,
+                         const struct member *member,
+                         struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    if (req->sequence < session->consumer->progress.joined) {
+        consumer_respond_left(c, req); /* the client has rejoined since */
+        return;
+    }
+
+    /* A member without an epoch cannot be marked as away. */
+    if (request->member_epoch == LEAVE_MEMBER_EPOCH || member->consumer->epoch == 0) {
+        leave(c, runtime, session, req);
+    } else {
+        leave_temporarily(c, runtime, session, member, req);
     }
 }
 
@@ -115,10 +135,14 @@ static void update_member(struct coordinator *c,
                           struct record_consumer_member *record,
                           bool bumps_epoch)
 {
-    if (bumps_epoch && rebalance_limiter_delays(c, runtime, session_member(session), req)) {
-        return;
+    if (bumps_epoch) {
+        if (rebalance_limiter_delays(c, runtime, session_member(session), req)) {
+            return;
+        }
     }
-    if (!(bumps_epoch ? batch_may_bump_epoch(runtime) : batch_is_open(runtime))) {
+
+    bool may_add = bumps_epoch ? batch_may_bump_epoch(runtime) : batch_is_open(runtime);
+    if (!may_add) {
         wait_for_epoch(c, runtime, req);
         return;
     }
@@ -126,17 +150,49 @@ static void update_member(struct coordinator *c,
         pending_write_wait(c, runtime, req);
         return;
     }
+
     record->epoch = bumps_epoch ? batch_next_epoch(runtime) : batch_epoch(runtime);
     record->cause = CAUSE_CHANGE;
     if (!batch_add(c, runtime, req, session, RECORD_CONSUMER_MEMBER, record)) {
         return;
     }
+
     req->done |= STEP_CHANGED;
     if (bumps_epoch) {
         session_forget_principal(session); /* its regex may have changed */
         runtime->consumer->batch.cause = CAUSE_CHANGE;
         rebalance_limiter_count_change(c, runtime, session_member(session));
     }
+}
+
+/* Compares the request's subscription and other fields with the stored member. Returns false if the
+ * request was rejected, or is delayed until its changes are stored. */
+static bool check_unchanged(struct coordinator *c,
+                            struct group_runtime *runtime,
+                            struct member_session *session,
+                            const struct member *member,
+                            struct request *req)
+{
+    struct record_consumer_member record =
+        consumer_member_record(c, req, runtime->slot->committed, member);
+    if (consumer_member_waits_for_pattern(c, runtime, req, &record)) {
+        return false;
+    }
+
+    enum consumer_member_change change =
+        consumer_member_compare(req, runtime->slot->committed, member, &record);
+    if (change == MEMBER_SAME) {
+        return true;
+    }
+
+    bool has_new_subscription = change == MEMBER_SUBSCRIBES;
+    if (has_new_subscription) {
+        if (consumer_member_is_too_large(c, runtime, req, member, &record)) {
+            return false;
+        }
+    }
+    update_member(c, runtime, session, req, &record, has_new_subscription);
+    return false;
 }
 
 /* Whether the client has sent a newer heartbeat. A client has one in flight at a time, so it has
@@ -146,8 +202,10 @@ static bool is_superseded(const struct member_session *session,
                           const struct member *member,
                           const struct request *req)
 {
-    return req->sequence < session->consumer->progress.last_request &&
-           (req->done & STEP_ADVANCED) == 0 && member->consumer->epoch != 0;
+    if (req->sequence >= session->consumer->progress.last_request) {
+        return false;
+    }
+    return (req->done & STEP_ADVANCED) == 0 && member->consumer->epoch != 0;
 }
 
 /* Runs again after each of the request's records is applied; req->done has the completed steps. The
@@ -161,41 +219,33 @@ static void handle_regular(struct coordinator *c,
     const struct consumer_group_heartbeat_request *request = req->body;
     bool is_undecided = (req->done & (STEP_ADVANCED | STEP_CHANGED)) == 0;
     /* The client may have left while the request was delayed; reconciling would undo that. */
-    if ((is_undecided || member->consumer->is_away) && !has_valid_epoch(c, member, req)) {
+    bool must_validate = is_undecided || member->consumer->is_away;
+    if (must_validate && !has_valid_epoch(c, member, req)) {
         reject_epoch(c, member, req);
         return;
     }
+
     /* The client does have revoking partitions, so naming the new epoch must not release them. */
-    if (is_undecided && request->member_epoch != member->consumer->epoch &&
-        reported_surplus(c, member, req).count > 0) {
+    bool names_previous_epoch = is_undecided && request->member_epoch != member->consumer->epoch;
+    if (names_previous_epoch && reported_surplus(c, member, req).count > 0) {
         session->consumer->uncertain_epoch = 0;
     }
     if (is_superseded(session, member, req)) {
-        consumer_response(c, req, session->runtime->slot->committed, member,
-                          true); /* does not renew the session */
+        /* This response does not renew the session. */
+        consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
         return;
     }
     if (is_undecided) {
         consumer_session_extend(c, session, member);
         session->consumer->progress.last_request = req->sequence;
     }
+
     if ((req->done & STEP_CHANGED) == 0) {
-        struct record_consumer_member record =
-            consumer_member_record(c, req, runtime->slot->committed, member);
-        if (consumer_member_waits_for_pattern(c, runtime, req, &record)) {
-            return;
-        }
-        enum consumer_member_change found =
-            consumer_member_compare(req, runtime->slot->committed, member, &record);
-        if (found == MEMBER_SUBSCRIBES &&
-            consumer_member_is_too_large(c, runtime, req, member, &record)) {
-            return;
-        }
-        if (found != MEMBER_SAME) {
-            update_member(c, runtime, session, req, &record, found == MEMBER_SUBSCRIBES);
+        if (!check_unchanged(c, runtime, session, member, req)) {
             return;
         }
     }
+
     /* A request with the previous epoch was written before the client saw its latest assignment.
      * Reconciling would take the partitions missing from its report as released, while a delayed
      * response may still assign them. */
@@ -203,8 +253,8 @@ static void handle_regular(struct coordinator *c,
         (req->done & STEP_ADVANCED) == 0 && request->member_epoch != member->consumer->epoch;
     if (is_lost_response) {
         consumer_session_touch(c, session, member);
-        consumer_response(c, req, session->runtime->slot->committed, member,
-                          true); /* repeats the last response (R13) */
+        /* Repeat the last response (R13). */
+        consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
     } else {
         consumer_advance(c, runtime, session, member, req);
     }
@@ -216,22 +266,18 @@ static void handle_member(struct coordinator *c, struct group_slot *slot, struct
     struct group_runtime *runtime = slot->runtime;
     const struct member *member;
     int16_t error = consumer_session_identify(c, slot, request->instance_id, request->member_id,
-                                              false, &member);
+                                              /*is_classic=*/false, &member);
     if (error != KAFKA_NONE) {
         consumer_respond_error(c, req, error, SPAN_NULL);
         return;
     }
+
     struct member_session *session = session_of(runtime, member);
     consumer_runtime_charge(c, member);
     if (session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
-    } else if (request->member_epoch < 0 && req->sequence < session->consumer->progress.joined) {
-        consumer_respond_left(c, req); /* the client has rejoined since */
-    } else if (request->member_epoch == -1 ||
-               (request->member_epoch == -2 && member->consumer->epoch == 0)) {
-        leave(c, runtime, session, req); /* A member without an epoch cannot be marked as away. */
-    } else if (request->member_epoch == -2) {
-        leave_temporarily(c, runtime, session, member, req);
+    } else if (request->member_epoch < 0) {
+        handle_leave(c, runtime, session, member, req);
     } else {
         handle_regular(c, runtime, session, member, req);
     }
@@ -243,19 +289,21 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct r
     consumer_runtime_check_topics(c, runtime_of(c, slot));
     /* Only a join or a leave shows that a fenced client has given up its partitions. Its regular
      * heartbeats get UNKNOWN_MEMBER_ID from handle_member(). */
-    const struct member *named = request->member_epoch > 0
-                                     ? NULL
-                                     : group_find_member(slot->committed, consumer_member_id(req));
+    const struct member *named = NULL;
+    if (request->member_epoch <= JOIN_MEMBER_EPOCH) {
+        named = group_find_member(slot->committed, consumer_member_id(req));
+    }
     if (named != NULL && consumer_is_worker(named)) {
         consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
                                SPAN_LITERAL("A worker has this member id."));
     } else if (named != NULL && consumer_is_fenced(named)) {
         fencing_on_heartbeat(c, session_of(slot->runtime, named), req);
-    } else if (request->member_epoch != 0) {
+    } else if (request->member_epoch != JOIN_MEMBER_EPOCH) {
         handle_member(c, slot, req);
     } else {
-        named =
-            named != NULL ? named : group_member_by_instance(slot->committed, request->instance_id);
+        if (named == NULL) {
+            named = group_member_by_instance(slot->committed, request->instance_id);
+        }
         consumer_runtime_charge(c, named);
         consumer_join(c, slot, req);
     }

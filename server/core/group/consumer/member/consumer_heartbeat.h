@@ -4,6 +4,13 @@
 
 #include "server/core/group/runtime/runtime.h"
 
+/* The member epochs that have a special meaning in a request. */
+enum {
+    JOIN_MEMBER_EPOCH = 0,
+    LEAVE_MEMBER_EPOCH = -1,
+    STATIC_LEAVE_MEMBER_EPOCH = -2, /* a static member leaves, and will return */
+};
+
 /* Responds to [req] or delays it. [slot] must be a consumer group. */
 void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct request *req);
 

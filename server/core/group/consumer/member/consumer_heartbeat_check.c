@@ -25,13 +25,21 @@ static const char *validate_join(const struct request *req)
     return NULL;
 }
 
+static bool is_valid_optional_id(struct span id, size_t bytes_max)
+{
+    if (span_is_null(id)) {
+        return true;
+    }
+    return id.len > 0 && id.len <= bytes_max;
+}
+
 /* Returns an error message, or NULL if the request is valid. */
 static const char *validate(const struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     int32_t epoch = request->member_epoch;
     /* From v1 on the client generates its id, so that a retried join is recognized (KIP-1082). */
-    bool must_have_id = req->api_version >= 1 || epoch != 0;
+    bool must_have_id = req->api_version >= 1 || epoch != JOIN_MEMBER_EPOCH;
     if (must_have_id && request->member_id.len == 0) {
         return "MemberId can't be empty.";
     }
@@ -41,27 +49,30 @@ static const char *validate(const struct request *req)
     if (request->group_id.len == 0) {
         return "GroupId can't be empty.";
     }
+
     if (request->group_id.len > LIMIT_GROUP_ID_BYTES) {
         return "GroupId is too long.";
     }
-    if (!span_is_null(request->instance_id) &&
-        (request->instance_id.len == 0 || request->instance_id.len > LIMIT_INSTANCE_ID_BYTES)) {
+    if (!is_valid_optional_id(request->instance_id, LIMIT_INSTANCE_ID_BYTES)) {
         return "InstanceId can't be empty, or longer than 249 bytes.";
     }
-    if (!span_is_null(request->rack_id) &&
-        (request->rack_id.len == 0 || request->rack_id.len > LIMIT_RACK_ID_BYTES)) {
+    if (!is_valid_optional_id(request->rack_id, LIMIT_RACK_ID_BYTES)) {
         return "RackId can't be empty, or longer than 249 bytes.";
     }
-    if (epoch < -2) {
+    if (epoch < STATIC_LEAVE_MEMBER_EPOCH) {
         return "MemberEpoch is invalid.";
     }
-    if (epoch == -2 && span_is_null(request->instance_id)) {
+
+    if (epoch == STATIC_LEAVE_MEMBER_EPOCH && span_is_null(request->instance_id)) {
         return "InstanceId can't be null.";
     }
     if (consumer_report_count(request) > LIMIT_REPORTED_PARTITIONS) {
         return "TopicPartitions has more partitions than a member can be assigned.";
     }
-    return epoch == 0 ? validate_join(req) : NULL;
+    if (epoch == JOIN_MEMBER_EPOCH) {
+        return validate_join(req);
+    }
+    return NULL;
 }
 
 static bool is_assignor_known(const struct coordinator *c, struct span name)
@@ -71,7 +82,7 @@ static bool is_assignor_known(const struct coordinator *c, struct span name)
             return true;
         }
     }
-    return span_is_null(name);
+    return span_is_null(name); /* the client leaves the choice to the server */
 }
 
 static int64_t subscription_bytes(const struct consumer_group_heartbeat_request *request)
@@ -118,6 +129,7 @@ bool consumer_heartbeat_check_rejects(struct coordinator *c, struct request *req
                           c->limits.consumer_assignors[0]));
         return true;
     }
+
     if (request->subscribed_topic_regex.len > LIMIT_REGEX_BYTES) {
         consumer_respond_error(c, req, KAFKA_INVALID_REGULAR_EXPRESSION,
                                SPAN_LITERAL("The regular expression is too long."));
@@ -134,6 +146,7 @@ bool consumer_heartbeat_check_rejects(struct coordinator *c, struct request *req
                           request->subscribed_topic_names_count, c->limits.member_topics_max));
         return true;
     }
+
     if (req->auth.permitted_names == 0 &&
         subscription_bytes(request) > c->limits.member_metadata_bytes_max) {
         join_request_log_rejected(c, &c->counters.limit_member_metadata,

@@ -1,6 +1,7 @@
 #include "server/core/group/consumer/member/consumer_join.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/batch.h"
@@ -64,18 +65,27 @@ void consumer_join_create(struct coordinator *c, struct request *req)
     if (!check_quota(c, req)) {
         return;
     }
+
     struct request_error failure =
         state_quota_reserve(c, req, STATE_QUOTA_NEW, requester.group_id, 0);
     if (failure.error != KAFKA_NONE) {
         consumer_respond_error(c, req, failure.error, failure.text);
         return;
     }
+
     record_append(&records, RECORD_GROUP_CREATED, &created_record);
     record_append(&records, RECORD_GROUP_UPGRADED, &begun_record);
     proposal_submit(c, req, &records, created);
 }
 
 /* ---- The member ---- */
+
+/* Unlike in a classic group, a live holder keeps its instance id until it leaves with epoch -2
+ * (KIP-848). A classic holder never announces that, so it can always be replaced. */
+static bool is_replaceable(const struct member *holder)
+{
+    return holder->consumer->is_away || holder->consumer->is_classic;
+}
 
 /* Sets [*old] to the rejoining member, the static member being replaced, or NULL. Returns false if
  * it has rejected the request. */
@@ -90,6 +100,7 @@ static bool find_old(struct coordinator *c,
     if (span_is_null(request->instance_id)) {
         return true;
     }
+
     const struct member *holder = group_member_by_instance(slot->committed, request->instance_id);
     if (holder == NULL && *old != NULL) {
         consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
@@ -103,10 +114,9 @@ static bool find_old(struct coordinator *c,
                 "A worker of another user has or reserves this name. Choose another instance id."));
         return false;
     }
-    /* Unlike in a classic group, a live holder keeps its instance id until it leaves with epoch -2
-     * (KIP-848). A classic holder never announces that, so it can always be replaced. */
-    bool is_free = holder != NULL && (holder->consumer->is_away || holder->consumer->is_classic);
-    if (holder != NULL && *old != holder && !is_free) {
+
+    bool is_held_by_other = holder != NULL && holder != *old;
+    if (is_held_by_other && !is_replaceable(holder)) {
         session_check_instance(c, slot, request->instance_id, member_id); /* for the log */
         consumer_respond_error(
             c, req, KAFKA_UNRELEASED_INSTANCE_ID,
@@ -120,11 +130,14 @@ static bool find_old(struct coordinator *c,
     return true;
 }
 
-static bool is_full(struct coordinator *c, const struct group_runtime *runtime, struct request *req)
+/* Returns false if the group is full, and the request is rejected. */
+static bool check_group_size(struct coordinator *c,
+                             const struct group_runtime *runtime,
+                             struct request *req)
 {
     const struct group *group = runtime->slot->committed;
     if (group->members_count + runtime->consumer->batch.joins < c->limits.consumer_group_size_max) {
-        return false;
+        return true;
     }
 
     join_request_log_rejected(c, &c->counters.limit_group_size, "group.consumer.max.size",
@@ -132,7 +145,7 @@ static bool is_full(struct coordinator *c, const struct group_runtime *runtime, 
     consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
                            response_text(req, "The group has reached its maximum of %d members.",
                                          c->limits.consumer_group_size_max));
-    return true;
+    return false;
 }
 
 void consumer_join_as_new(struct coordinator *c,
@@ -140,11 +153,14 @@ void consumer_join_as_new(struct coordinator *c,
                           struct request *req,
                           struct record_consumer_member *record)
 {
-    if (is_full(c, runtime, req) || consumer_member_is_too_large(c, runtime, req, NULL, record)) {
+    if (!check_group_size(c, runtime, req)) {
+        return;
+    }
+    if (consumer_member_is_too_large(c, runtime, req, NULL, record)) {
         return;
     }
     record->cause = CAUSE_JOIN;
-    if (batch_add_join(c, runtime, req, NULL, record, true)) {
+    if (batch_add_join(c, runtime, req, NULL, record, /*bumps_epoch=*/true)) {
         req->done |= STEP_JOINED;
     }
 }
@@ -172,6 +188,7 @@ static void rejoin(struct coordinator *c,
     if (consumer_member_is_too_large(c, runtime, req, old, record)) {
         return;
     }
+
     record->is_rejoin = true;
     record->cause = CAUSE_JOIN;
     if (batch_add_join(c, runtime, req, session, record, bumps_epoch)) {
@@ -186,13 +203,16 @@ static void rejoin(struct coordinator *c,
  * hold partitions for a session timeout without consuming them. */
 static bool is_abandoned(const struct member_session *session, const struct request *req)
 {
-    return req->gone && session->consumer->awaits_first_response &&
-           req->sequence >= session->consumer->progress.joined;
+    bool is_latest_join = req->sequence >= session->consumer->progress.joined;
+    if (!req->gone || !is_latest_join) {
+        return false;
+    }
+    return session->consumer->awaits_first_response;
 }
 
 static void abandon(struct coordinator *c, struct member_session *session, struct request *req)
 {
-    consumer_session_log_left(c, session, false);
+    consumer_session_log_left(c, session, /*comes_back=*/false);
     session_schedule_removal(c, session, CAUSE_LEAVE);
     response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
@@ -202,11 +222,14 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
 {
     const struct group *group = runtime->slot->committed;
     const struct member *member = group_find_member(group, consumer_member_id(req));
-    struct member_session *session = member == NULL ? NULL : session_of(runtime, member);
     if (member == NULL) {
         /* It was removed meanwhile. */
         consumer_respond_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
-    } else if (session->removal != CAUSE_NONE) {
+        return;
+    }
+
+    struct member_session *session = session_of(runtime, member);
+    if (session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
     } else if (group->consumer->assignment_epoch < req->join.epoch &&
                (req->done & STEP_AWAITED) == 0) {
@@ -217,16 +240,63 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
         /* Another join of this client got a response. Repeat that response, which may be lost,
          * R13 (lost responses). */
         consumer_session_touch(c, session, member);
-        consumer_response(c, req, session->runtime->slot->committed, member, true);
+        consumer_response(c, req, group, member, /*has_assignment=*/true);
     } else {
         consumer_advance(c, runtime, session, member, req);
     }
 }
 
-/* Epoch 0 may come from a new client, from one that has lost its partitions and starts again, or be
- * a retry or a delayed duplicate: R13. The first two need a record, and the others should not
- * disturb the member that an earlier join created. Requests can overtake each other while they
- * wait, so req->sequence gives their order of arrival. */
+/* Whether the join asks for exactly the member that exists. */
+static bool is_repetition(struct request *req,
+                          const struct group *group,
+                          const struct member *old,
+                          struct record_consumer_member *record)
+{
+    if (!span_equal(old->member_id, record->member_id)) {
+        return false;
+    }
+    return consumer_member_compare(req, group, old, record) == MEMBER_SAME;
+}
+
+/* Handles a join with the member id or the instance id of [old]. It may come from a client that
+ * starts again, which needs a new incarnation. It may also be a retry or a delayed duplicate, which
+ * should not disturb the member that an earlier join created (R13). Requests can overtake each
+ * other while they wait, so req->sequence gives their order of arrival. */
+static void join_known(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       struct request *req,
+                       const struct member *old,
+                       struct record_consumer_member *record)
+{
+    const struct group *group = runtime->slot->committed;
+    struct member_session *session = session_of(runtime, old);
+    struct client_progress *progress = &session->consumer->progress;
+    if (span_equal(old->member_id, record->member_id)) {
+        consumer_session_extend(c, session, old);
+        progress->joined = max(progress->joined, req->sequence);
+    }
+    if (session->removal != CAUSE_NONE) {
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
+        return;
+    }
+
+    bool predates_incarnation = old->consumer->epoch != 0 && req->sequence < progress->created;
+    if (predates_incarnation && is_repetition(req, group, old, record)) {
+        /* A newer join has created the current incarnation. Another one would fence the client. */
+        consumer_session_touch(c, session, old);
+        consumer_response(c, req, group, old, /*has_assignment=*/true);
+    } else if (is_unassigned(old) && is_repetition(req, group, old, record)) {
+        /* A retry of a join that was committed but got no response. There is nothing to fence, and
+         * a bump for each retry would make the target that it waits for stale again. */
+        req->done |= STEP_JOINED;
+        req->join.epoch = group->generation;
+        continue_join(c, runtime, req);
+    } else {
+        rejoin(c, runtime, req, old, record);
+    }
+}
+
+/* Runs again when the join's record is applied, and when its wait for a target ends. */
 void consumer_join(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     struct group_runtime *runtime = slot->runtime;
@@ -238,40 +308,18 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
     if (!find_old(c, slot, req, &old)) {
         return;
     }
+
     struct record_consumer_member record = consumer_member_record(c, req, slot->committed, old);
     if (consumer_member_waits_for_pattern(c, runtime, req, &record)) {
         return;
     }
-    struct member_session *session = old == NULL ? NULL : session_of(runtime, old);
-    if (session != NULL && span_equal(old->member_id, record.member_id)) {
-        consumer_session_extend(c, session, old);
-        if (req->sequence > session->consumer->progress.joined) {
-            session->consumer->progress.joined = req->sequence;
-        }
-    }
-    if (session != NULL && session->removal != CAUSE_NONE) {
-        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
-    } else if (old == NULL && req->gone) {
+    if (old != NULL) {
+        join_known(c, runtime, req, old, &record);
+    } else if (req->gone) {
         /* The client has disconnected, so the member would only hold partitions until it
          * expires. */
         consumer_respond_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
-    } else if (old == NULL) {
-        consumer_join_as_new(c, runtime, req, &record);
-    } else if (old->consumer->epoch != 0 && req->sequence < session->consumer->progress.created &&
-               span_equal(old->member_id, record.member_id) &&
-               consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
-        /* This join predates the current incarnation, which a newer join created. Another
-         * incarnation would fence the client. */
-        consumer_session_touch(c, session, old);
-        consumer_response(c, req, session->runtime->slot->committed, old, true);
-    } else if (is_unassigned(old) && span_equal(old->member_id, record.member_id) &&
-               consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
-        /* A retry of a join that was committed but got no response. There is nothing to fence, and
-         * a bump for each retry would make the target that it waits for stale again. */
-        req->done |= STEP_JOINED;
-        req->join.epoch = slot->committed->generation;
-        continue_join(c, runtime, req);
     } else {
-        rejoin(c, runtime, req, old, &record);
+        consumer_join_as_new(c, runtime, req, &record);
     }
 }

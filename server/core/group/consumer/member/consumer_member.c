@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/member/consumer_member.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "rpc/kafka/uuid.h"
@@ -38,19 +39,35 @@ static struct span regex_of(const struct request *req, const struct member *memb
     return member == NULL ? SPAN_NULL : member->consumer->subscription->regex;
 }
 
+/* A client omits the fields that have not changed since its last heartbeat (KIP-848). */
+static void inherit_omitted(struct record_consumer_member *record, const struct member *member)
+{
+    const struct consumer_subscription *had = member->consumer->subscription;
+    if (record->topics_count < 0) {
+        record->topics = had->topics;
+        record->topics_count = had->topics_count;
+    }
+    if (span_is_null(record->rack_id)) {
+        record->rack_id = had->rack_id;
+    }
+    if (span_is_null(record->server_assignor)) {
+        record->server_assignor = had->server_assignor;
+    }
+    if (record->rebalance_timeout_ms < 0) {
+        record->rebalance_timeout_ms = member->rebalance_timeout_ms;
+    }
+}
+
 struct record_consumer_member consumer_member_record(struct coordinator *c,
                                                      struct request *req,
                                                      const struct group *group,
                                                      const struct member *member)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
-    const struct consumer_subscription *had =
-        member == NULL ? NULL : member->consumer->subscription;
     struct record_consumer_member record = {
         .group = group->id,
-        .member = member == NULL ? 0 : member->id,
         .member_id = consumer_member_id(req),
-        .instance_id = member == NULL ? request->instance_id : member->instance_id,
+        .instance_id = request->instance_id,
         .rack_id = request->rack_id,
         .client_id = req->client_id,
         .client_host = req->client_host,
@@ -62,22 +79,13 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
         .regex = regex_of(req, member),
         .server_assignor = request->server_assignor,
     };
-    /* A client omits the fields that have not changed since its last heartbeat (KIP-848). */
-    if (had != NULL && request->subscribed_topic_names_count < 0) {
-        record.topics = had->topics;
-        record.topics_count = had->topics_count;
-    }
-    if (record.topics_count < 0) {
-        record.topics_count = 0;
-    }
-    if (had != NULL && span_is_null(request->rack_id)) {
-        record.rack_id = had->rack_id;
-    }
-    if (had != NULL && span_is_null(request->server_assignor)) {
-        record.server_assignor = had->server_assignor;
-    }
-    if (record.rebalance_timeout_ms < 0) {
-        record.rebalance_timeout_ms = member == NULL ? 0 : member->rebalance_timeout_ms;
+    if (member == NULL) {
+        record.topics_count = max(record.topics_count, 0);
+        record.rebalance_timeout_ms = max(record.rebalance_timeout_ms, 0);
+    } else {
+        record.member = member->id;
+        record.instance_id = member->instance_id;
+        inherit_omitted(&record, member);
     }
     return record;
 }
@@ -105,9 +113,14 @@ static bool regex_matters(const struct group *group,
     if (span_equal(had->regex, record->regex)) {
         return false;
     }
-    const struct consumer_pattern *pattern =
-        span_is_null(record->regex) ? NULL : consumer_pattern(group, record->regex);
-    return !span_is_null(had->regex) || (pattern != NULL && pattern->is_resolved);
+    if (!span_is_null(had->regex)) {
+        return true; /* it may lose the old matches */
+    }
+    if (span_is_null(record->regex)) {
+        return false;
+    }
+    const struct consumer_pattern *pattern = consumer_pattern(group, record->regex);
+    return pattern != NULL && pattern->is_resolved;
 }
 
 enum consumer_member_change consumer_member_compare(struct request *req,
@@ -116,6 +129,7 @@ enum consumer_member_change consumer_member_compare(struct request *req,
                                                     struct record_consumer_member *record)
 {
     const struct consumer_subscription *had = member->consumer->subscription;
+    /* The pointers are equal if the request has omitted the names, as a routine heartbeat does. */
     if (record->topics != had->topics) {
         record->topics = names_sort(req->arena, record->topics, &record->topics_count);
         if (!has_same_names(had, record)) {
@@ -126,12 +140,16 @@ enum consumer_member_change consumer_member_compare(struct request *req,
         !span_equal(had->server_assignor, record->server_assignor)) {
         return MEMBER_SUBSCRIBES;
     }
-    bool is_same = span_equal(had->regex, record->regex) &&
-                   span_equal(had->rack_id, record->rack_id) &&
-                   span_compare(member->client_id, record->client_id) == 0 &&
-                   span_compare(member->client_host, record->client_host) == 0 &&
-                   member->rebalance_timeout_ms == record->rebalance_timeout_ms;
-    return is_same ? MEMBER_SAME : MEMBER_OTHER;
+
+    if (!span_equal(had->regex, record->regex) || !span_equal(had->rack_id, record->rack_id)) {
+        return MEMBER_OTHER;
+    }
+    bool is_same_client = span_compare(member->client_id, record->client_id) == 0 &&
+                          span_compare(member->client_host, record->client_host) == 0;
+    if (!is_same_client || member->rebalance_timeout_ms != record->rebalance_timeout_ms) {
+        return MEMBER_OTHER;
+    }
+    return MEMBER_SAME;
 }
 
 /* Size of a subscription, as counted in group->bytes. */
@@ -156,9 +174,11 @@ bool consumer_member_is_too_large(struct coordinator *c,
         const struct consumer_subscription *had = member->consumer->subscription;
         more -= bytes_of(had->topics, had->topics_count, had->regex);
     }
-    int64_t gathered = (int64_t)runtime->consumer->batch.records.len;
-    if (more <= 0 ||
-        (int64_t)group->bytes + gathered + more <= c->limits.consumer_metadata_bytes_max) {
+
+    /* The members in the open batch are not part of group->bytes yet. */
+    int64_t batched = (int64_t)runtime->consumer->batch.records.len;
+    int64_t total = (int64_t)group->bytes + batched + more;
+    if (more <= 0 || total <= c->limits.consumer_metadata_bytes_max) {
         return false;
     }
 
@@ -176,8 +196,13 @@ bool consumer_member_waits_for_pattern(struct coordinator *c,
                                        const struct record_consumer_member *record)
 {
     const struct group *group = runtime->slot->committed;
-    if (span_is_null(record->regex) || (req->done & STEP_PATTERN_SEEN) != 0 ||
-        consumer_pattern(group, record->regex) != NULL) {
+    if (span_is_null(record->regex)) {
+        return false;
+    }
+
+    bool is_validated =
+        (req->done & STEP_PATTERN_SEEN) != 0 || consumer_pattern(group, record->regex) != NULL;
+    if (is_validated) {
         return false;
     }
     if (group->consumer->patterns_count >= LIMIT_PATTERNS) {

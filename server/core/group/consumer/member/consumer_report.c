@@ -18,13 +18,16 @@ void consumer_report_add(struct consumer_report_list *list,
                          const int32_t *partitions,
                          int32_t count)
 {
-    for (int32_t i = 0; topic != NULL && i < count; i++) {
+    if (topic == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < count; i++) {
         if (partitions[i] < 0 || partitions[i] >= LIMIT_PARTITIONS) {
             continue;
         }
         struct range *last = list->count == 0 ? NULL : &list->ranges[list->count - 1];
-        if (last != NULL && last->topic == topic->id &&
-            last->first + last->count == partitions[i]) {
+        bool is_same_topic = last != NULL && last->topic == topic->id;
+        if (is_same_topic && last->first + last->count == partitions[i]) {
             last->count++;
         } else {
             list->ranges[list->count++] = (struct range){topic->id, partitions[i], 1};
@@ -47,6 +50,7 @@ struct range_set consumer_report_of(struct coordinator *c, struct request *req)
     if (req->heartbeat.report != NULL) {
         return *req->heartbeat.report;
     }
+
     struct consumer_report_list list;
     consumer_report_begin(&list, req->arena, consumer_report_count(request));
     for (int32_t i = 0; i < request->topic_partitions_count; i++) {
@@ -56,6 +60,7 @@ struct range_set consumer_report_of(struct coordinator *c, struct request *req)
                                 owned->partitions, owned->partitions_count);
         }
     }
+
     req->heartbeat.report = arena_alloc_raw(req->arena, sizeof *req->heartbeat.report);
     *req->heartbeat.report = range_set_of_unsorted(req->arena, list.ranges, list.count);
     return *req->heartbeat.report;
@@ -83,16 +88,16 @@ static uint64_t newest_reported(const struct member *member,
 /* Ignores the member epoch, because a client sends a new epoch while it is still installing the
  * previous assignment. Partitions of deleted topics do not count. */
 static bool is_unacknowledged(const struct state *state,
-                              const struct client_progress *notes,
+                              const struct client_progress *progress,
                               const struct assigned_range *range,
                               size_t *place)
 {
-    return range->owner_epoch > notes->acknowledged &&
+    return range->owner_epoch > progress->acknowledged &&
            state_topic_summary(state, range->topic, place).exists;
 }
 
 struct range_set consumer_report_unacknowledged(const struct state *state,
-                                                const struct client_progress *notes,
+                                                const struct client_progress *progress,
                                                 const struct member *member,
                                                 struct arena *arena)
 {
@@ -102,7 +107,7 @@ struct range_set consumer_report_unacknowledged(const struct state *state,
         size_t place = 0;
         for (int32_t i = 0; i < lists.of[list].count; i++) {
             const struct assigned_range *range = &lists.of[list].at[i];
-            if (is_unacknowledged(state, notes, range, &place)) {
+            if (is_unacknowledged(state, progress, range, &place)) {
                 range_set_push(&sets[list], arena, assigned_range_plain(range));
             }
         }
@@ -112,14 +117,14 @@ struct range_set consumer_report_unacknowledged(const struct state *state,
 
 /* The highest owner epoch in [held] that the client has not acknowledged; 0: there is none. */
 static uint64_t newest_unacknowledged(const struct state *state,
-                                      const struct client_progress *notes,
+                                      const struct client_progress *progress,
                                       struct assigned_ranges held)
 {
     uint64_t newest = 0;
     size_t place = 0;
     for (int32_t i = 0; i < held.count; i++) {
         if (held.at[i].owner_epoch > newest &&
-            is_unacknowledged(state, notes, &held.at[i], &place)) {
+            is_unacknowledged(state, progress, &held.at[i], &place)) {
             newest = held.at[i].owner_epoch;
         }
     }
@@ -129,36 +134,43 @@ static uint64_t newest_unacknowledged(const struct state *state,
 /* A client installs an assignment atomically, so one reported partition acknowledges all others
  * with the same owner epoch. */
 void consumer_report_acknowledge(struct coordinator *c,
-                                 struct client_progress *notes,
+                                 struct client_progress *progress,
                                  const struct member *member,
                                  struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
-    if (request->topic_partitions_count > 0 &&
-        (newest_unacknowledged(c->state, notes, consumer_owned(member)) != 0 ||
-         newest_unacknowledged(c->state, notes, consumer_revoking(member)) != 0)) {
+    if (request->topic_partitions_count <= 0) {
+        return;
+    }
+    bool has_unacknowledged =
+        newest_unacknowledged(c->state, progress, consumer_owned(member)) != 0 ||
+        newest_unacknowledged(c->state, progress, consumer_revoking(member)) != 0;
+    if (has_unacknowledged) {
         struct range_set reported = consumer_report_of(c, req);
-        notes->acknowledged = newest_reported(
-            member, (struct ranges){reported.ranges, reported.count}, notes->acknowledged);
+        progress->acknowledged = newest_reported(
+            member, (struct ranges){reported.ranges, reported.count}, progress->acknowledged);
     }
 }
 
 bool consumer_report_needs_resend(struct coordinator *c,
-                                  struct client_progress *notes,
+                                  struct client_progress *progress,
                                   const struct member *member)
 {
-    uint64_t newest = newest_unacknowledged(c->state, notes, consumer_owned(member));
+    uint64_t newest = newest_unacknowledged(c->state, progress, consumer_owned(member));
     if (newest == 0) {
         return false;
     }
-    if (newest != notes->unacknowledged) {
-        notes->unacknowledged = newest;
-        notes->unacknowledged_heartbeats = 0;
+    if (newest != progress->unacknowledged) {
+        progress->unacknowledged = newest;
+        progress->unacknowledged_heartbeats = 0;
     }
-    uint32_t heartbeats = notes->unacknowledged_heartbeats + 1;
-    bool is_due = (heartbeats & (heartbeats - 1)) == 0;
-    if (!is_due || !read_barrier_is_needed(c)) { /* else it is counted after the barrier */
-        notes->unacknowledged_heartbeats = heartbeats;
+
+    uint32_t heartbeats = progress->unacknowledged_heartbeats + 1;
+    bool is_due = (heartbeats & (heartbeats - 1)) == 0; /* a power of two */
+    /* A heartbeat that waits for a read barrier is handled again, and must then still be due. */
+    bool is_handled_again = is_due && read_barrier_is_needed(c);
+    if (!is_handled_again) {
+        progress->unacknowledged_heartbeats = heartbeats;
     }
     return is_due;
 }

@@ -36,19 +36,19 @@ struct range_set consumer_report_of(struct coordinator *c, struct request *req);
 
 /* Records the assignments that a heartbeat acknowledges. */
 void consumer_report_acknowledge(struct coordinator *c,
-                                 struct client_progress *notes,
+                                 struct client_progress *progress,
                                  const struct member *member,
                                  struct request *req);
 /* The member's partitions that its client has not acknowledged, without deleted topics. */
 struct range_set consumer_report_unacknowledged(const struct state *state,
-                                                const struct client_progress *notes,
+                                                const struct client_progress *progress,
                                                 const struct member *member,
                                                 struct arena *arena);
 /* Whether the response to this heartbeat repeats the assignment, because the client has not
  * acknowledged it. A silent client may or may not have received it, so the leader repeats it at the
  * 1st, 2nd, 4th, 8th heartbeat, and so on. */
 bool consumer_report_needs_resend(struct coordinator *c,
-                                  struct client_progress *notes,
+                                  struct client_progress *progress,
                                   const struct member *member);
 
 #endif

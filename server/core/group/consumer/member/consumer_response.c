@@ -70,16 +70,23 @@ static void fill_assignment(struct coordinator *c,
             response_elements(req, consumer_group_heartbeat_response_owner_epoch_schema(),
                               (int32_t)assigned_ranges_partitions(owned));
     }
+
     size_t place = 0;
     while (owned.count > 0) {
+        /* Split the ranges of the first topic off [owned]. */
         struct assigned_ranges ranges = owned;
         assigned_ranges_next_topic(&owned);
         ranges.count -= owned.count;
         const struct topic *topic = state_topic_in_order(c->state, ranges.at->topic, &place);
-        if (topic != NULL &&
-            !(is_acl_filtered && regex_acl_hides(c, req, response->member_id, topic))) {
-            add_topic(req, response, topic, ranges);
+        if (topic == NULL) {
+            continue;
         }
+        if (is_acl_filtered) {
+            if (regex_acl_hides(c, req, response->member_id, topic)) {
+                continue;
+            }
+        }
+        add_topic(req, response, topic, ranges);
     }
 }
 
@@ -88,8 +95,10 @@ static bool is_known(struct coordinator *c, struct request *req, const struct me
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     struct assigned_ranges held = consumer_owned(member);
-    if (request->topic_partitions_count < 0 ||
-        (request->topic_partitions_count == 0 && held.count > 0)) {
+    if (request->topic_partitions_count < 0) {
+        return false;
+    }
+    if (request->topic_partitions_count == 0 && held.count > 0) {
         return false;
     }
     struct range_set owned = range_set_of_assigned(req->arena, held);
@@ -126,10 +135,13 @@ void consumer_response(struct coordinator *c,
 {
     /* A deposed leader's assignment could give a partition a second owner: R9 (frozen leader). One
      * that the client already has changes nothing, and needs no barrier. */
-    if (has_assignment && read_barrier_is_needed(c) && !is_known(c, req, member) &&
-        read_barrier_delays(c, req)) {
-        return;
+    bool may_be_stale = has_assignment && read_barrier_is_needed(c);
+    if (may_be_stale && !is_known(c, req, member)) {
+        if (read_barrier_delays(c, req)) {
+            return;
+        }
     }
+
     struct consumer_group_heartbeat_response *response = new_response(req);
     response->member_id = member->member_id;
     response->member_epoch = member->consumer->epoch;
@@ -159,7 +171,8 @@ static void delete_created_group(struct coordinator *c, const struct request *re
 {
     struct requester requester = requester_of(req);
     const struct group_slot *slot = state_group(c->state, requester.group_id);
-    if ((req->done & (STEP_CREATED | STEP_JOINED)) != STEP_CREATED || slot == NULL) {
+    bool is_unused = (req->done & STEP_CREATED) != 0 && (req->done & STEP_JOINED) == 0;
+    if (!is_unused || slot == NULL) {
         return;
     }
     struct audit *audit = audit_new(c, req, NULL);
@@ -181,7 +194,8 @@ static void log_error(struct coordinator *c,
 {
     struct requester requester = requester_of(req);
     bool is_limit = error == KAFKA_GROUP_MAX_SIZE_REACHED || error == KAFKA_POLICY_VIOLATION;
-    if (span_is_null(text) || response_is_fencing_error(error) || is_limit) {
+    bool needs_fix = !is_limit && !response_is_fencing_error(error);
+    if (span_is_null(text) || !needs_fix) {
         return;
     }
     effects_log(
@@ -202,5 +216,6 @@ void consumer_respond_error(struct coordinator *c,
     }
     log_error(c, req, error, text);
     delete_created_group(c, req);
-    response_send(c, req, requester_of(req).failure(req, error, text));
+    void *response = requester_of(req).failure(req, error, text);
+    response_send(c, req, response);
 }

@@ -27,10 +27,16 @@ int16_t consumer_session_identify(struct coordinator *c,
             return error;
         }
     }
-    bool is_one = *member != NULL && (*member)->consumer->is_classic == is_classic &&
-                  (*member)->consumer->state != CONSUMER_FENCED &&
-                  (*member)->consumer->worker == NULL;
-    return is_one ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+    if (*member == NULL) {
+        return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+
+    const struct consumer_member *consumer = (*member)->consumer;
+    bool has_same_protocol = consumer->is_classic == is_classic && consumer->worker == NULL;
+    if (!has_same_protocol || consumer->state == CONSUMER_FENCED) {
+        return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    return KAFKA_NONE;
 }
 
 /* libraft checks once per election timeout whether it has heard from a majority, so a leader that
@@ -68,11 +74,11 @@ int32_t consumer_session_timeout_ms(const struct coordinator *c,
     if (member->consumer->worker != NULL) {
         return worker_session_ms(c, member);
     }
-    return member->consumer->is_classic
-               ? member->session_timeout_ms
-               : group_policy_setting(session->runtime->slot->committed,
-                                      GROUP_SETTING_SESSION_TIMEOUT_MS,
-                                      c->limits.consumer_session_timeout_ms);
+    if (member->consumer->is_classic) {
+        return member->session_timeout_ms; /* a classic client chooses its own */
+    }
+    return group_policy_setting(session->runtime->slot->committed, GROUP_SETTING_SESSION_TIMEOUT_MS,
+                                c->limits.consumer_session_timeout_ms);
 }
 
 void consumer_session_touch(struct coordinator *c,
@@ -107,9 +113,13 @@ static void revoke_due(void *ctx, struct deadline *deadline)
         container_of(deadline, struct consumer_session, revoke_due)->session;
     const struct group *group = session->runtime->slot->committed;
     const struct member *member = group_member_by_id(group, session->member);
-    if (member == NULL || session->removal != CAUSE_NONE || c->is_stopping) {
+    if (member == NULL || session->removal != CAUSE_NONE) {
+        return;
+    }
+    if (c->is_stopping) {
         return; /* the next leader restarts the timeout */
     }
+
     effects_log(&c->effects, EFFECT_INFO,
                 "revocation_expired group=%s member=%s client_id=%s epoch=%d timeout_ms=%d",
                 effect_text(&c->effects, group->name),
@@ -192,10 +202,26 @@ static bool is_excused(const struct coordinator *c,
 {
     const struct consumer_session *consumer = session->consumer;
     bool saw_outage = consumer->is_inherited || consumer->began_ms < c->serving_ms;
-    int64_t grace_ms = saw_outage && cause != CAUSE_CRASH
-                           ? consumer_session_timeout_ms(c, session, session_member(session))
-                           : 0;
+    int64_t grace_ms = 0;
+    if (saw_outage && cause != CAUSE_CRASH) {
+        grace_ms = consumer_session_timeout_ms(c, session, session_member(session));
+    }
     return consumer->heard_ms < c->serving_ms + grace_ms;
+}
+
+static bool is_crash(enum rebalance_cause cause)
+{
+    return cause == CAUSE_SESSION || cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
+}
+
+/* The end of such a member says nothing about its shards. */
+static bool is_stopping(const struct member *member)
+{
+    if (member->consumer->is_away || consumer_is_fenced(member)) {
+        return true;
+    }
+    /* A worker that is leaving has no topics. */
+    return consumer_is_worker(member) && member->consumer->subscription->topics_count == 0;
 }
 
 void consumer_session_ended(struct coordinator *c,
@@ -203,17 +229,17 @@ void consumer_session_ended(struct coordinator *c,
                             enum rebalance_cause cause)
 {
     const struct member *member = session_member(session);
-    bool is_crash = cause == CAUSE_SESSION || cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
-    bool was_stopping =
-        member->consumer->is_away || consumer_is_fenced(member) ||
-        (consumer_is_worker(member) && member->consumer->subscription->topics_count == 0);
-    if (is_crash && !was_stopping && !is_excused(c, session, cause)) {
+    if (!is_crash(cause) || is_stopping(member)) {
+        return;
+    }
+    if (!is_excused(c, session, cause)) {
         strikes_add_crash(c, session->runtime, member);
         session->consumer->heard_ms = -1; /* a retry of the record gives no further strike */
     }
 }
 
-/* Appends one record per cause for the flagged sessions before [end]. */
+/* Appends one record per cause for the flagged sessions before [end]: with [is_fencing] for those
+ * that must be fenced (fencing.h), and otherwise for those that can be removed. */
 static void append_removed(struct coordinator *c,
                            struct group_runtime *runtime,
                            const struct member_session *end,
@@ -231,7 +257,11 @@ static void append_removed(struct coordinator *c,
                 record.members[record.members_count++] = session->member;
             }
         }
-        if (record.members_count > 0 && is_fencing) {
+        if (record.members_count == 0) {
+            continue;
+        }
+
+        if (is_fencing) {
             struct record_consumer_fenced fenced = {
                 .group = record.group,
                 .members = record.members,
@@ -239,7 +269,7 @@ static void append_removed(struct coordinator *c,
                 .epoch = record.epoch,
                 .cause = record.cause == CAUSE_OPERATOR ? CAUSE_NONE : record.cause};
             record_append(&runtime->consumer->batch.records, RECORD_CONSUMER_FENCED, &fenced);
-        } else if (record.members_count > 0) {
+        } else {
             record_append(&runtime->consumer->batch.records, RECORD_CONSUMER_REMOVED, &record);
         }
     }
@@ -251,18 +281,20 @@ void consumer_session_remove(struct coordinator *c, struct group_runtime *runtim
 {
     struct consumer_runtime *cg = runtime->consumer;
     struct member_session *session = runtime->removals;
-    int32_t n = 0;
-    for (; session != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
+    /* One batch takes only the first sessions, so that applying it does not stall the event loop.
+     */
+    for (int32_t cost = 0; session != NULL && cost < LIMIT_REMOVED_MEMBERS; cost++) {
         const struct member *member = session_member(session);
         if (member != NULL) {
-            n += consumer_count_ranges(member) / MEMBER_RANGES;
+            cost += consumer_count_ranges(member) / MEMBER_RANGES;
             consumer_session_ended(c, session, session->removal);
         }
         session = session->next_removal;
     }
+
     cg->batch.cause = runtime->removals->removal;
-    append_removed(c, runtime, session, true);
-    append_removed(c, runtime, session, false);
+    append_removed(c, runtime, session, /*is_fencing=*/true);
+    append_removed(c, runtime, session, /*is_fencing=*/false);
     if (session == NULL) { /* else LeaveGroups wait for the rest, too */
         pending_leaves_mark_proposed(c, &runtime->leaves);
     }
@@ -285,9 +317,10 @@ static void respond_to_leaves(struct coordinator *c, struct group_runtime *runti
 void consumer_session_removed(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
-    int32_t left = LIMIT_REMOVED_MEMBERS; /* the records cover only the first sessions */
-    for (struct member_session *session = runtime->removals, *next; session != NULL && left-- > 0;
-         session = next) {
+    struct member_session *next = runtime->removals;
+    /* The records cover only the first sessions. */
+    for (int32_t i = 0; i < LIMIT_REMOVED_MEMBERS && next != NULL; i++) {
+        struct member_session *session = next;
         next = session->next_removal;
         const struct member *member = group_member_by_id(group, session->member);
         if (member == NULL) {
@@ -298,6 +331,7 @@ void consumer_session_removed(struct coordinator *c, struct group_runtime *runti
             long_poll_wake(c, session);
         }
     }
+
     respond_to_leaves(c, runtime);
     pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_NONE);
     if (group->members_count == 0 && runtime->cause != CAUSE_NONE) {

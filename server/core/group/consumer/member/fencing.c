@@ -15,15 +15,22 @@ bool fencing_has_stopped(enum rebalance_cause removal)
 bool fencing_is_needed(const struct member_session *session)
 {
     const struct member *member = session_member(session);
+    if (member == NULL) {
+        return false;
+    }
+
     /* A worker relies on its lease until it expires, so only its own word or that expiry frees its
      * shards: R24 (worker leases). A Kafka consumer that misses its revocation timeout is removed
      * at once, as in Kafka. */
-    bool may_work =
-        member != NULL && (session->removal == CAUSE_OPERATOR ||
-                           (consumer_is_worker(member) && !fencing_has_stopped(session->removal)));
-    return may_work && !member->consumer->is_away &&
-           (session->removal == CAUSE_JOIN ||
-            consumer_owned(member).count + consumer_revoking(member).count > 0);
+    bool has_lease = consumer_is_worker(member) && !fencing_has_stopped(session->removal);
+    bool may_work = has_lease || session->removal == CAUSE_OPERATOR;
+    if (!may_work || member->consumer->is_away) {
+        return false;
+    }
+
+    bool has_lost_name = session->removal == CAUSE_JOIN;
+    bool has_shards = consumer_owned(member).count + consumer_revoking(member).count > 0;
+    return has_lost_name || has_shards;
 }
 
 void fencing_begin(struct coordinator *c, struct member_session *session)
@@ -37,6 +44,7 @@ void fencing_begin(struct coordinator *c, struct member_session *session)
     if (!deadline_is_set(&session->expiry)) { /* it expired while removal was pending */
         deadline_set(&c->deadlines, &session->expiry, c->now_ms);
     }
+
     effects_log(&c->effects, EFFECT_INFO,
                 "owner_fenced group=%s member=%s session_left_ms=%lld hint=\"its partitions move "
                 "when it has stopped, or its session has expired\"",
@@ -59,7 +67,7 @@ void fencing_on_heartbeat(struct coordinator *c,
     /* A client gives up all its partitions before it rejoins or leaves (KIP-848), so they can move
      * now, without waiting for the session to expire. */
     if (session->removal == CAUSE_NONE) {
-        consumer_session_log_left(c, session, false);
+        consumer_session_log_left(c, session, /*comes_back=*/false);
         session_schedule_removal(c, session, CAUSE_LEAVE);
     }
     pending_write_wait(c, session->runtime, req); /* R6 (removal in flight) */

@@ -36,7 +36,8 @@ struct request *long_poll_end(struct coordinator *c, struct long_poll *long_poll
 
 static void due(void *ctx, struct deadline *deadline)
 {
-    request_dispatch(ctx, long_poll_end(ctx, container_of(deadline, struct long_poll, due)));
+    struct request *req = long_poll_end(ctx, container_of(deadline, struct long_poll, due));
+    request_dispatch(ctx, req);
 }
 
 /* Adds the member's target to [cg->targets], unless it is there. */
@@ -46,8 +47,10 @@ static void index_target(struct consumer_runtime *cg, const struct member *membe
     if (cg->targets == NULL) {
         cg->targets = consumer_owners_new();
     }
-    for (int32_t i = 0; i < target.count && consumer_owners_is_unowned(cg->targets, target.at[i]);
-         i++) {
+    for (int32_t i = 0; i < target.count; i++) {
+        if (!consumer_owners_is_unowned(cg->targets, target.at[i])) {
+            return;
+        }
         struct assigned_range range = {
             .topic = target.at[i].topic, .first = target.at[i].first, .count = target.at[i].count};
         consumer_owners_move(cg->targets, &range, 0, member->id);
@@ -63,12 +66,14 @@ void long_poll_begin(struct coordinator *c,
         response_send_error(c, long_poll->req, KAFKA_NOT_COORDINATOR);
         return;
     }
+
     const struct member *member = session_member(session);
     /* Lets a release wake just the worker that waits for the shard, without visiting all
      * members. */
     if (member->consumer->state != CONSUMER_STABLE) {
         index_target(session->runtime->consumer, member);
     }
+
     ensure(session->consumer->worker->long_poll == NULL);
     session->consumer->worker->long_poll = long_poll;
     long_poll->session = session;
@@ -92,8 +97,10 @@ void long_poll_queue(struct long_poll *long_poll)
 
 void long_poll_wake(struct coordinator *c, struct member_session *session)
 {
-    if (session->consumer->worker != NULL && session->consumer->worker->long_poll != NULL) {
-        wait_wake(c, session->runtime, long_poll_end(c, session->consumer->worker->long_poll));
+    struct worker_session *worker = session->consumer->worker;
+    if (worker != NULL && worker->long_poll != NULL) {
+        struct request *req = long_poll_end(c, worker->long_poll);
+        wait_wake(c, session->runtime, req);
     }
 }
 
@@ -114,21 +121,36 @@ void long_poll_wake_all(struct coordinator *c, struct group_runtime *runtime)
 void long_poll_redirect(struct coordinator *c, struct group_runtime *runtime)
 {
     for (struct long_poll *first; (first = first_of(runtime->consumer)) != NULL;) {
-        ready_redirect(c, long_poll_end(c, first));
+        struct request *req = long_poll_end(c, first);
+        ready_redirect(c, req);
     }
 }
 
 void long_poll_expedite(struct coordinator *c, struct request *req)
 {
     req->heartbeat.skips_long_poll = true;
-    if (req->heartbeat.long_poll != NULL && req->heartbeat.long_poll->session != NULL) {
-        request_dispatch(c, long_poll_end(c, req->heartbeat.long_poll));
-    } else if (req->heartbeat.long_poll != NULL) {
+    if (req->heartbeat.long_poll == NULL) {
+        return;
+    }
+    if (req->heartbeat.long_poll->session != NULL) {
+        long_poll_end(c, req->heartbeat.long_poll);
+        request_dispatch(c, req);
+    } else {
         read_barrier_end_linger(c); /* it may be waiting for its offsets */
     }
 }
 
 /* ---- Assignment changes ---- */
+
+static bool may_have_update(const struct member_session *session, const struct long_poll *long_poll)
+{
+    const struct member *member = session_member(session);
+    if (member == NULL) {
+        return true; /* the worker must learn of its removal */
+    }
+    return !consumer_is_reconciled(session->runtime->slot->committed, member) ||
+           consumer_worker_of(member)->version != long_poll->version;
+}
 
 void long_poll_check_member(struct coordinator *c, struct member_session *session)
 {
@@ -136,9 +158,7 @@ void long_poll_check_member(struct coordinator *c, struct member_session *sessio
     if (worker == NULL || worker->long_poll == NULL) {
         return;
     }
-    const struct member *member = session_member(session);
-    if (member == NULL || !consumer_is_reconciled(session->runtime->slot->committed, member) ||
-        consumer_worker_of(member)->version != worker->long_poll->version) {
+    if (may_have_update(session, worker->long_poll)) {
         long_poll_queue(worker->long_poll);
         runtime_mark_dirty(c, session->runtime);
     }
@@ -157,6 +177,7 @@ void long_poll_check_ranges(struct coordinator *c,
         cg->polled_epoch = -1;
         runtime_mark_dirty(c, runtime);
     }
+
     struct consumer_owners_cursor cursor = {0};
     for (size_t i = 0; i < count; i++) {
         for (int32_t at = ranges[i].first; at < ranges[i].first + ranges[i].count;) {
@@ -186,6 +207,7 @@ void long_poll_check_group(struct coordinator *c, struct group_runtime *runtime)
     if (!is_changed) {
         return;
     }
+
     cg->polled_epoch = group->consumer->assignment_epoch;
     cg->polled_deleted_topic = deleted_topic;
     for (struct request *req = cg->polling.first, *next; req != NULL; req = next) {
@@ -196,24 +218,36 @@ void long_poll_check_group(struct coordinator *c, struct group_runtime *runtime)
 
 /* ---- Topic changes ---- */
 
+static bool has_long_polls(const struct group_slot *slot)
+{
+    if (slot->runtime == NULL || slot->runtime->consumer == NULL) {
+        return false;
+    }
+    return first_of(slot->runtime->consumer) != NULL;
+}
+
 void long_poll_check_topics(struct coordinator *c)
 {
     struct long_polls *long_polls = c->long_polls;
     if (long_polls->count == 0 || deadline_is_set(&long_polls->resume)) {
         return;
     }
+
     uint64_t version = state_totals(c->state)->topics_version;
+    /* Finish the running pass over the groups. If topics have changed since it began, start
+     * another. */
     for (int32_t cost = 0; long_polls->at != 0 || long_polls->topics_version != version; cost++) {
         if (cost >= LIMIT_SCAN_BATCH) {
             deadline_set(&c->deadlines, &long_polls->resume, c->now_ms + 1);
             return;
         }
-        long_polls->topics_version = long_polls->at == 0 ? version : long_polls->topics_version;
+        if (long_polls->at == 0) {
+            long_polls->topics_version = version;
+        }
         const struct group_slot *slot = state_next_group(c->state, &long_polls->at);
         if (slot == NULL) {
             long_polls->at = 0;
-        } else if (slot->runtime != NULL && slot->runtime->consumer != NULL &&
-                   first_of(slot->runtime->consumer) != NULL) {
+        } else if (has_long_polls(slot)) {
             consumer_runtime_check_topics(c, slot->runtime);
             cost += CHECK_COST;
         }

@@ -15,11 +15,15 @@
 /* Costs, where a topic or a shard that needs no lookup has 1. */
 enum { WORK_UNIT = 2, LOOKUP = 8, CHILD = 4 * LOOKUP };
 
+/* One call of assignable_shards_continue(). */
 struct pass {
     struct assignable_shards *assignable;
     struct arena *arena;
     const struct state *state;
     const struct group *group;
+    bool has_pauses;
+    bool is_leaving; /* the group is moving to Kafka */
+    size_t place;    /* for state_topic_in_order() */
     int64_t cost;
     int64_t max;
 };
@@ -27,7 +31,8 @@ struct pass {
 static void add_awaited(struct awaited_parents *awaited, struct range parent)
 {
     const struct range *last = awaited->count == 0 ? NULL : &awaited->parents[awaited->count - 1];
-    if (last != NULL && last->topic == parent.topic && last->first == parent.first) {
+    bool is_same_topic = last != NULL && last->topic == parent.topic;
+    if (is_same_topic && last->first == parent.first) {
         return; /* both children of a split wait for it */
     }
     if (awaited->count == LIMIT_AWAITED_SHARDS) {
@@ -69,16 +74,19 @@ static void scan_shard(struct pass *pass, const struct topic *topic, int32_t par
         topic->lineage == NULL ? &lineage_default_shard : lineage_at(topic->lineage, partition);
     bool is_withheld = shard->state != SHARD_ACTIVE;
     pass->cost++;
-    if (topic->labels != NULL || shard->parents[0] >= 0 ||
-        (shard->state == SHARD_SEALED && shard->end > 0)) {
+    bool is_child = shard->parents[0] >= 0;
+    bool has_end_to_reach = shard->state == SHARD_SEALED && shard->end > 0;
+    bool depends_on_group = is_child || has_end_to_reach;
+    if (depends_on_group || topic->labels != NULL) {
         is_withheld = lineage_is_withheld(pass->group, topic, partition);
         pass->cost += shard->state == SHARD_SEALED ? LOOKUP : 1;
     }
+
     if (is_withheld) {
         lineage_mark(pass->assignable->withheld_bits, partition);
         pass->assignable->has_withheld = true;
     }
-    if (shard->parents[0] >= 0) {
+    if (is_child) {
         scan_child(pass, topic, partition);
         pass->cost += CHILD;
     }
@@ -99,9 +107,11 @@ static bool scan_shards(struct pass *pass, const struct topic *topic, struct ass
         assignable->has_withheld = false;
         assignable->ready_bits = lineage_new_bits(topic, pass->arena);
     }
+
     do {
         scan_shard(pass, topic, assignable->next);
-    } while (++assignable->next < out->partition_count && pass->cost < pass->max);
+        assignable->next++;
+    } while (assignable->next < out->partition_count && pass->cost < pass->max);
     out->withheld = assignable->has_withheld ? assignable->withheld_bits : NULL;
     return assignable->next == out->partition_count;
 }
@@ -117,15 +127,17 @@ static void withhold_paused(struct pass *pass,
     if (paused.count == 0) {
         return;
     }
+
     size_t size = ((size_t)out->partition_count + 63) / 64 * sizeof(uint64_t);
     uint64_t *bits = arena_alloc(pass->arena, size);
     if (out->withheld != NULL) {
         memcpy(bits, out->withheld, size);
     }
+
     for (int32_t i = 0; i < paused.count; i++) {
         const struct range *range = &paused.ranges[i];
-        for (int32_t p = range->first; p < range->first + range->count && p < out->partition_count;
-             p++) {
+        int32_t end = min(range->first + range->count, out->partition_count);
+        for (int32_t p = range->first; p < end; p++) {
             lineage_mark(bits, p);
         }
         pass->cost += range->count;
@@ -188,6 +200,7 @@ static bool check_start(struct pass *pass, uint64_t topic, enum group_start star
     if (start == GROUP_START_UNSET) {
         return true;
     }
+
     pass->cost += LOOKUP;
     if (group_start_is_fixed(pass->group, topic)) {
         return true;
@@ -205,51 +218,96 @@ static bool check_start(struct pass *pass, uint64_t topic, enum group_start star
     return true;
 }
 
+static void begin_scan(struct pass *pass, int32_t topics_count)
+{
+    struct assignable_shards *assignable = pass->assignable;
+    size_t size = (size_t)topics_count * sizeof *assignable->topics;
+    assignable->topics = arena_alloc_raw(pass->arena, size);
+
+    /* Placement needs [resumed] to return suspended shards to their owners, and to retain draining
+     * members for them. */
+    bool may_suspend = pass->has_pauses || pass->is_leaving;
+    if (may_suspend || group_policy_rules(pass->group, POLICY_DRAIN).count > 0) {
+        assignable->resumed = arena_alloc_raw(pass->arena, size);
+    }
+    assignable->awaited.steps = pass->group->consumer->steps_hash;
+}
+
+/* Begins or continues the scan of the next topic. Returns whether [out] is complete. */
+static bool scan_topic(struct pass *pass,
+                       const struct job_subscriptions *subscriptions,
+                       uint64_t id,
+                       struct assignor_topic *out)
+{
+    struct topic_summary summary = state_topic_summary(pass->state, id, &pass->place);
+    bool is_beginning = pass->assignable->next == 0;
+    pass->cost++;
+
+    /* If the topic was deleted in the middle of its scan, this discards what was found. */
+    if (is_beginning || !summary.exists) {
+        int32_t admitted = admit(pass->assignable, summary.partitions_count);
+        *out = (struct assignor_topic){.partition_count = admitted};
+    }
+
+    bool is_cut = out->partition_count == 0 && summary.partitions_count > 0;
+    if (!summary.exists || is_cut) {
+        return true;
+    }
+
+    if (is_beginning) {
+        if (!check_start(pass, id, start_of(subscriptions, pass->group))) {
+            out->partition_count = 0;
+            return true;
+        }
+    }
+    if (summary.is_plain) {
+        return true;
+    }
+    const struct topic *topic = state_topic_in_order(pass->state, id, &pass->place);
+    return scan_shards(pass, topic, out);
+}
+
+/* Withholds the shards that are only suspended, after saving the result without them. */
+static void finish_topic(struct pass *pass, uint64_t id, struct assignor_topic *out)
+{
+    struct assignable_shards *assignable = pass->assignable;
+    if (assignable->resumed != NULL) {
+        assignable->resumed[assignable->topics_count] = *out;
+    }
+    if (pass->is_leaving && out->partition_count > 0) {
+        withhold_all(pass, out);
+    } else if (pass->has_pauses && out->partition_count > 0) {
+        const struct topic *topic = state_topic_in_order(pass->state, id, &pass->place);
+        withhold_paused(pass, topic, out);
+    }
+    assignable->topics_count++;
+    assignable->next = 0;
+}
+
 int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
                                    const struct state *state,
                                    const struct group *group,
                                    int64_t max)
 {
     struct assignable_shards *assignable = &subscriptions->assignable;
-    struct pass pass = {assignable, &subscriptions->arena, state, group, 0, max * WORK_UNIT};
-    bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
-    bool is_leaving = group_routes_is_leaving(state, group->name);
-    size_t place = 0;
+    struct pass pass = {
+        .assignable = assignable,
+        .arena = &subscriptions->arena,
+        .state = state,
+        .group = group,
+        .has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0,
+        .is_leaving = group_routes_is_leaving(state, group->name),
+        .max = max * WORK_UNIT,
+    };
     if (assignable->topics == NULL) {
-        size_t size = (size_t)subscriptions->topics_count * sizeof *assignable->topics;
-        bool has_drains = group_policy_rules(group, POLICY_DRAIN).count > 0;
-        assignable->topics = arena_alloc_raw(pass.arena, size);
-        bool may_suspend = has_pauses || is_leaving;
-        assignable->resumed = has_drains || may_suspend ? arena_alloc_raw(pass.arena, size) : NULL;
-        assignable->awaited.steps = group->consumer->steps_hash;
+        begin_scan(&pass, subscriptions->topics_count);
     }
+
     while (assignable->topics_count < subscriptions->topics_count && pass.cost < pass.max) {
         uint64_t id = subscriptions->topics[assignable->topics_count];
         struct assignor_topic *out = &assignable->topics[assignable->topics_count];
-        struct topic_summary outline = state_topic_summary(state, id, &place);
-        if (assignable->next == 0 || !outline.exists) {
-            *out = (struct assignor_topic){.partition_count =
-                                               admit(assignable, outline.partitions_count)};
-        }
-        bool is_cut = out->partition_count == 0 && outline.partitions_count > 0;
-        bool begins_topic = assignable->next == 0 && outline.exists && !is_cut;
-        if (begins_topic && !check_start(&pass, id, start_of(subscriptions, group))) {
-            out->partition_count = 0;
-            outline.exists = false;
-        }
-        pass.cost++;
-        if (!outline.exists || is_cut || outline.is_plain ||
-            scan_shards(&pass, state_topic_in_order(state, id, &place), out)) {
-            if (assignable->resumed != NULL) {
-                assignable->resumed[assignable->topics_count] = *out;
-            }
-            if (is_leaving && out->partition_count > 0) {
-                withhold_all(&pass, out);
-            } else if (has_pauses && out->partition_count > 0) {
-                withhold_paused(&pass, state_topic_in_order(state, id, &place), out);
-            }
-            assignable->topics_count++;
-            assignable->next = 0;
+        if (scan_topic(&pass, subscriptions, id, out)) {
+            finish_topic(&pass, id, out);
         }
     }
     return (pass.cost + WORK_UNIT - 1) / WORK_UNIT;
@@ -274,11 +332,20 @@ void assignable_shards_close(struct assignable_shards *assignable)
 
 int32_t assignable_shards_withheld(const struct assignor_topic *topic, int32_t first, int32_t count)
 {
+    if (topic->withheld == NULL) {
+        return 0;
+    }
+
     int32_t end = min(first + count, topic->partition_count);
     int32_t found = 0;
-    for (int32_t at = first; topic->withheld != NULL && at < end; at += 64 - at % 64) {
-        uint64_t word = topic->withheld[at / 64] >> at % 64;
-        found += __builtin_popcountll(end - at < 64 ? word << (64 - (end - at)) : word);
+    /* Count one word at a time, after shifting out the bits before [at], and those from [end] on.
+     */
+    for (int32_t at = first; at < end; at += 64 - at % 64) {
+        uint64_t word = topic->withheld[at / 64] >> (at % 64);
+        if (end - at < 64) {
+            word <<= 64 - (end - at);
+        }
+        found += __builtin_popcountll(word);
     }
     return found;
 }

@@ -20,11 +20,14 @@ void child_grants_add_topic(struct child_grants *grants, struct new_topic_start 
 void child_grants_add_child(struct child_grants *grants, uint64_t topic, int32_t child)
 {
     struct buf *children = &grants->children;
-    struct range *last =
-        children->len == 0 ? NULL : (void *)(children->data + children->len - sizeof *last);
-    if (last != NULL && last->topic == topic && last->first + last->count == child) {
-        last->count++;
-    } else if (grants->topics.len == 0) {
+    if (children->len > 0) {
+        struct range *last = (void *)(children->data + children->len - sizeof *last);
+        if (last->topic == topic && last->first + last->count == child) {
+            last->count++;
+            return;
+        }
+    }
+    if (grants->topics.len == 0) {
         buf_append(children, &(struct range){topic, child, 1}, sizeof(struct range));
     }
 }

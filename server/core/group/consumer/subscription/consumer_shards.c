@@ -32,6 +32,7 @@ static bool scan_shards(struct coordinator *c, struct group_runtime *runtime)
         consumer_shards_close(shards);
         return true;
     }
+
     struct job_subscriptions *subscriptions = subscription_scan_continue(c, runtime);
     if (subscriptions == NULL) {
         return false;
@@ -54,14 +55,21 @@ static bool scan_shards(struct coordinator *c, struct group_runtime *runtime)
 
 bool consumer_shards_scan(struct coordinator *c, struct group_runtime *runtime)
 {
-    return !scan_shards(c, runtime) || consumer_shards_are_pending(runtime);
+    bool is_complete = scan_shards(c, runtime);
+    return !is_complete || consumer_shards_are_pending(runtime);
 }
 
 bool consumer_shards_block_target(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_shards *shards = &runtime->consumer->shards;
-    if (shards->blocks_target || !scan_shards(c, runtime) || shards->blocks_target) {
+    if (shards->blocks_target) {
         return true;
+    }
+    if (!scan_shards(c, runtime)) {
+        return true;
+    }
+    if (shards->blocks_target) {
+        return true; /* the scan has found topics that must be started first */
     }
     /* Block only once, since each scan may find more children. */
     shards->blocks_target = !shards->has_blocked_target && consumer_shards_are_pending(runtime);
@@ -169,6 +177,7 @@ static void propose_children(struct coordinator *c, struct group_runtime *runtim
     } else if (!is_target_due) {
         record.epoch = batch_next_epoch(runtime); /* so that the shards get assigned */
     }
+
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_SHARDS_GRANTED, &record);
     propose(c, runtime, &records);
@@ -188,10 +197,12 @@ static void defer_start(struct coordinator *c,
                         struct group_runtime *runtime,
                         const struct record_topics_started *record)
 {
+    /* The log names the first topic that has offsets to store. */
     const struct record_topic_start *start = record->topics;
     while (start->offsets_count == 0) {
         start++;
     }
+
     effects_log(
         &c->effects, EFFECT_WARN,
         "start_blocked group=%s topic=%s error=POLICY_VIOLATION hint=\"new topics with ends "
@@ -221,6 +232,7 @@ static void propose_starts(struct coordinator *c, struct group_runtime *runtime)
         defer_start(c, runtime, &record);
         return;
     }
+
     runtime->consumer->topics_version = 0; /* the group scans again after the record */
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_TOPICS_STARTED, &record);

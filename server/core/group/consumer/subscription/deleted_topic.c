@@ -8,7 +8,9 @@ uint64_t deleted_topic_of_worker(const struct state *state, const struct member 
     uint64_t lost = DELETED_TOPIC_NONE;
     for (struct assigned_ranges *rest = lists.of; rest < lists.of + 2; rest++) {
         for (; rest->count > 0 && rest->at->topic < lost; assigned_ranges_next_topic(rest)) {
-            lost = state_topic_by_id(state, rest->at->topic) == NULL ? rest->at->topic : lost;
+            if (state_topic_by_id(state, rest->at->topic) == NULL) {
+                lost = rest->at->topic;
+            }
         }
     }
     return lost;
@@ -26,6 +28,17 @@ static bool is_held_by_worker(const struct group *group, uint64_t topic)
     return false;
 }
 
+static uint64_t find_lowest(const struct state *state, const struct group *group)
+{
+    uint64_t topic = 0;
+    while ((topic = consumer_owners_next_topic(group->consumer->owners, topic)) != 0) {
+        if (state_topic_by_id(state, topic) == NULL && is_held_by_worker(group, topic)) {
+            return topic;
+        }
+    }
+    return DELETED_TOPIC_NONE;
+}
+
 uint64_t deleted_topic_of_group(const struct state *state, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
@@ -33,19 +46,16 @@ uint64_t deleted_topic_of_group(const struct state *state, struct group_runtime 
     if (group->consumer->workers_count == 0) {
         return DELETED_TOPIC_NONE;
     }
+
     uint64_t version = state_totals(state)->topics_version;
-    if (cg->deleted_topics_version == version &&
-        (cg->deleted_topic == DELETED_TOPIC_NONE ||
-         cg->deleted_steps == group->consumer->steps_hash)) {
-        return cg->deleted_topic;
+    /* A deletion raises the topics version. A topic that was found also depends on the owners,
+     * since they may have released it. */
+    bool may_be_released =
+        cg->deleted_topic != DELETED_TOPIC_NONE && cg->deleted_steps != group->consumer->steps_hash;
+    if (cg->deleted_topics_version != version || may_be_released) {
+        cg->deleted_topics_version = version;
+        cg->deleted_steps = group->consumer->steps_hash;
+        cg->deleted_topic = find_lowest(state, group);
     }
-    cg->deleted_topics_version = version;
-    cg->deleted_steps = group->consumer->steps_hash;
-    uint64_t topic = 0;
-    do {
-        topic = consumer_owners_next_topic(group->consumer->owners, topic);
-    } while (topic != 0 &&
-             (state_topic_by_id(state, topic) != NULL || !is_held_by_worker(group, topic)));
-    cg->deleted_topic = topic == 0 ? DELETED_TOPIC_NONE : topic;
     return cg->deleted_topic;
 }

@@ -16,8 +16,7 @@ struct variant {
     int32_t class;
 };
 
-struct class
-{
+struct subscription_class {
     uint64_t *topics; /* topic.id, ascending */
     int32_t topics_count;
     enum group_start start; /* of its oldest worker; GROUP_START_UNSET: it has none */
@@ -28,8 +27,8 @@ struct subscriptions_cursor {
     const struct group *group;
     struct arena *arena;
     struct table variants;
-    struct table by_topics; /* index over [at] */
-    struct class *at;       /* capacity: one per member */
+    struct table by_topics;        /* index over [at] */
+    struct subscription_class *at; /* capacity: one per member */
     int32_t count;
     int32_t last;             /* the member of the previous variant */
     const uint64_t *last_ids; /* per name of that member: topic.id or 0; NULL at first */
@@ -100,33 +99,51 @@ static uint64_t hash_of_variant(const struct consumer_subscription *member)
 
 /* ---- Classes ---- */
 
+/* Advances through the names of the previous variant up to [name]. Returns whether it is there. */
+static bool seek_name(struct subscriptions_cursor *cursor,
+                      const struct consumer_subscription *last,
+                      struct span name)
+{
+    if (last == NULL) {
+        return false;
+    }
+    for (; cursor->passed < last->topics_count; cursor->passed++) {
+        int order = span_compare(last->topics[cursor->passed], name);
+        if (order >= 0) {
+            return order == 0;
+        }
+    }
+    return false;
+}
+
 /* Resolves each of the member's names to topic.id or 0. Returns false if the budget runs out. Names
  * are sorted and variants often overlap, so merging with the previous variant saves most
  * lookups. */
 static bool look_up(struct subscriptions_cursor *cursor, const struct consumer_subscription *member)
 {
-    const struct consumer_subscription *last =
-        cursor->last_ids == NULL ? NULL : names_at(cursor, cursor->last);
+    const struct consumer_subscription *last = NULL;
+    if (cursor->last_ids != NULL) {
+        last = names_at(cursor, cursor->last);
+    }
+
     for (; cursor->named < member->topics_count; cursor->named++) {
         if (cursor->work >= cursor->max) {
             return false;
         }
         struct span name = member->topics[cursor->named];
-        int order = -1;
-        while (last != NULL && cursor->passed < last->topics_count &&
-               (order = span_compare(last->topics[cursor->passed], name)) < 0) {
-            cursor->passed++;
-        }
-        if (order == 0) {
+        if (seek_name(cursor, last, name)) {
             cursor->ids[cursor->named] = cursor->last_ids[cursor->passed++];
             cursor->work++;
             continue;
         }
         const struct topic *topic = state_topic(cursor->state, name);
         cursor->ids[cursor->named] = topic == NULL ? 0 : topic->id;
-        cursor->has_missed |= topic == NULL;
+        if (topic == NULL) {
+            cursor->has_missed = true;
+        }
         cursor->work += LOOKUP_WORK;
     }
+
     cursor->last = cursor->member;
     cursor->last_ids = cursor->ids;
     cursor->ids = NULL;
@@ -134,14 +151,18 @@ static bool look_up(struct subscriptions_cursor *cursor, const struct consumer_s
 }
 
 /* The existing topics that the member names or its regex matches. Call after look_up(). */
-static struct class topics_of(struct subscriptions_cursor *cursor,
-                              const struct consumer_subscription *member)
+static struct subscription_class topics_of(struct subscriptions_cursor *cursor,
+                                           const struct consumer_subscription *member)
 {
-    const struct consumer_pattern *pattern =
-        span_is_null(member->regex) ? NULL : consumer_pattern(cursor->group, member->regex);
+    const struct consumer_pattern *pattern = NULL;
+    if (!span_is_null(member->regex)) {
+        pattern = consumer_pattern(cursor->group, member->regex);
+    }
+
     int32_t matched = pattern == NULL ? 0 : pattern->topics_count;
     size_t max = (size_t)(member->topics_count + matched);
-    struct class class = {.topics = arena_alloc_raw(cursor->arena, max * sizeof *class.topics)};
+    struct subscription_class class = {
+        .topics = arena_alloc_raw(cursor->arena, max * sizeof *class.topics)};
     cursor->work += matched;
     const uint64_t *named = cursor->last_ids;
     size_t place = 0;
@@ -150,6 +171,7 @@ static struct class topics_of(struct subscriptions_cursor *cursor,
             class.topics[class.topics_count++] = named[i];
         }
     }
+
     for (int32_t i = 0; i < matched; i++) {
         if (state_topic_in_order(cursor->state, pattern->topics[i], &place) != NULL) {
             class.topics[class.topics_count++] = pattern->topics[i];
@@ -159,7 +181,7 @@ static struct class topics_of(struct subscriptions_cursor *cursor,
     return class;
 }
 
-static struct span bytes_of(const struct class *class)
+static struct span bytes_of(const struct subscription_class *class)
 {
     return span_of((const uint8_t *)class->topics,
                    (size_t) class->topics_count * sizeof *class->topics);
@@ -175,18 +197,22 @@ static int32_t merge_topics(struct subscriptions_cursor *cursor)
 {
     uint64_t *ids = (uint64_t *)(void *)cursor->all.data;
     int32_t count = ids_sort(ids, (int32_t)(cursor->all.len / sizeof *ids));
-    cursor->sorted_bytes = cursor->all.len = (size_t)count * sizeof *ids;
+    cursor->all.len = (size_t)count * sizeof *ids;
+    cursor->sorted_bytes = cursor->all.len;
     return count;
 }
 
-static int32_t class_with(struct subscriptions_cursor *cursor, struct class topics)
+/* Finds or adds the class with these topics, and returns its index. */
+static int32_t class_with(struct subscriptions_cursor *cursor, struct subscription_class topics)
 {
     uint64_t hash = key_hash(bytes_of(&topics));
-    struct class *class = table_find(&cursor->by_topics, hash, has_topics, &topics);
+    struct subscription_class *class = table_find(&cursor->by_topics, hash, has_topics, &topics);
     if (class == NULL) {
         class = &cursor->at[cursor->count++];
         *class = topics;
         buf_append(&cursor->all, topics.topics, bytes_of(class).len);
+        /* Removing duplicates whenever the list has doubled bounds both its size and the sorting.
+         */
         if (cursor->all.len >= 2 * cursor->sorted_bytes) {
             merge_topics(cursor);
         }
@@ -215,7 +241,9 @@ static int32_t add_variant(struct subscriptions_cursor *cursor,
                            const struct consumer_subscription *member)
 {
     struct variant *variant = arena_alloc(cursor->arena, sizeof *variant);
-    *variant = (struct variant){cursor->member, class_with(cursor, topics_of(cursor, member))};
+    struct subscription_class topics = topics_of(cursor, member);
+    variant->member = cursor->member;
+    variant->class = class_with(cursor, topics);
     table_put(&cursor->variants, hash_of_variant(member), variant);
     return variant->class;
 }
@@ -223,7 +251,7 @@ static int32_t add_variant(struct subscriptions_cursor *cursor,
 /* ---- Assignor input ---- */
 
 static struct assignor_subscription subscription_of(const struct job_subscriptions *subscriptions,
-                                                    const struct class *class,
+                                                    const struct subscription_class *class,
                                                     struct arena *arena)
 {
     int32_t *topics = arena_alloc(arena, (size_t) class->topics_count * sizeof *topics);
@@ -251,7 +279,7 @@ struct job_subscriptions *job_subscriptions_new(const struct group *group)
     subscriptions->class_of = arena_alloc_raw(arena, members * sizeof *subscriptions->class_of);
     subscriptions->cursor = arena_alloc(arena, sizeof *subscriptions->cursor);
     subscriptions->cursor->arena = arena;
-    subscriptions->cursor->at = arena_alloc_raw(arena, members * sizeof(struct class));
+    subscriptions->cursor->at = arena_alloc_raw(arena, members * sizeof(struct subscription_class));
     return subscriptions;
 }
 
@@ -282,9 +310,25 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
 /* A policy replaces a classic member's assignor, but must preserve its co-partitioning. */
 static bool needs_range(const struct group *group, const struct member *member)
 {
-    return group_policy_rebalances(group, group_policy_all(group)) &&
-           member->protocols->count > 0 && member->consumer->subscription->topics_count > 1 &&
-           span_equal(member->protocols->at[0].name, SPAN_LITERAL("range"));
+    if (!group_policy_rebalances(group, group_policy_all(group))) {
+        return false;
+    }
+    bool prefers_range = member->protocols->count > 0 &&
+                         span_equal(member->protocols->at[0].name, SPAN_LITERAL("range"));
+    return prefers_range && member->consumer->subscription->topics_count > 1;
+}
+
+static void count_vote(struct job_subscriptions *subscriptions,
+                       const struct group *group,
+                       const struct member *member)
+{
+    struct span name = member->consumer->subscription->server_assignor;
+    enum assignor_kind kind;
+    if (!span_is_null(name) && assignor_find(name, &kind)) {
+        subscriptions->votes[kind]++;
+    } else if (needs_range(group, member)) {
+        subscriptions->votes[ASSIGNOR_RANGE]++;
+    }
 }
 
 /* Puts the current member into [class], and advances to the next. */
@@ -300,17 +344,13 @@ static void finish_member(struct job_subscriptions *subscriptions,
     subscriptions->class_of[cursor->member++] = class;
 }
 
+/* Finds the class of the next member. One with many new names takes several calls. */
 static void add_member(struct job_subscriptions *subscriptions, struct subscriptions_cursor *cursor)
 {
     const struct consumer_subscription *member = names_at(cursor, cursor->member);
-    if (cursor->ids == NULL) {
-        enum assignor_kind kind;
-        if (!span_is_null(member->server_assignor) &&
-            assignor_find(member->server_assignor, &kind)) {
-            subscriptions->votes[kind]++;
-        } else if (needs_range(cursor->group, cursor->group->members[cursor->member])) {
-            subscriptions->votes[ASSIGNOR_RANGE]++;
-        }
+    bool is_first_call = cursor->ids == NULL;
+    if (is_first_call) {
+        count_vote(subscriptions, cursor->group, cursor->group->members[cursor->member]);
         int32_t class = known_class(cursor, member, subscriptions->class_of);
         cursor->work += MEMBER_WORK;
         if (class >= 0) {
@@ -319,10 +359,13 @@ static void add_member(struct job_subscriptions *subscriptions, struct subscript
         }
         cursor->ids =
             arena_alloc_raw(cursor->arena, (size_t)member->topics_count * sizeof *cursor->ids);
-        cursor->named = cursor->passed = 0;
+        cursor->named = 0;
+        cursor->passed = 0;
     }
+
     if (look_up(cursor, member)) {
-        finish_member(subscriptions, cursor, add_variant(cursor, member));
+        int32_t class = add_variant(cursor, member);
+        finish_member(subscriptions, cursor, class);
     }
 }
 
@@ -351,6 +394,9 @@ int64_t job_subscriptions_continue(struct job_subscriptions *subscriptions,
     cursor->group = group;
     cursor->work = 0;
     cursor->max = max;
+
+    /* Each stage needs the previous one complete: the members' classes, the list of all their
+     * topics, the classes as indices into that list, and the assignable shards of each topic. */
     while (subscriptions->cursor != NULL && cursor->work < max) {
         if (cursor->member < group->members_count) {
             add_member(subscriptions, cursor);
@@ -358,7 +404,7 @@ int64_t job_subscriptions_continue(struct job_subscriptions *subscriptions,
         } else if (subscriptions->classes == NULL) {
             list_topics(subscriptions, cursor);
         } else if (subscriptions->classes_count < cursor->count) {
-            const struct class *class = &cursor->at[subscriptions->classes_count];
+            const struct subscription_class *class = &cursor->at[subscriptions->classes_count];
             subscriptions->classes[subscriptions->classes_count++] =
                 subscription_of(subscriptions, class, cursor->arena);
             cursor->work += class->topics_count;

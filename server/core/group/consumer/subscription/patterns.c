@@ -27,43 +27,67 @@ static bool is_new_pattern(const struct group *group, const struct request *req)
     }
     const struct consumer_group_heartbeat_request *request = req->body;
     struct span regex = request->subscribed_topic_regex;
-    return req->api_version >= 1 && regex.len > 0 && (req->done & STEP_PATTERN_SEEN) == 0 &&
-           consumer_pattern(group, regex) == NULL;
+    if (req->api_version < 1 || regex.len == 0) {
+        return false;
+    }
+    return (req->done & STEP_PATTERN_SEEN) == 0 && consumer_pattern(group, regex) == NULL;
 }
 
-/* Returns whether a regex of the group or of a delayed request needs matching. Adds all of them to
- * [job], unless it is NULL. */
-static bool list_patterns(struct coordinator *c,
-                          const struct group_runtime *runtime,
-                          struct job *job)
+/* Whether the regex was matched against the present topics. [last] is the last result, or NULL. */
+static bool is_up_to_date(const struct coordinator *c,
+                          const struct job *last,
+                          const struct consumer_pattern *pattern)
+{
+    uint64_t version = state_totals(c->state)->topics_version;
+    if (last != NULL && last->topics_version == version) {
+        return job_pattern_of(last, pattern->regex) != NULL;
+    }
+    return pattern->is_resolved && pattern->topics_version == version;
+}
+
+/* The list of delayed requests, or NULL if none of them has a new regex. */
+static const struct request *waiting_requests(const struct consumer_runtime *cg)
+{
+    return cg->has_new_pattern ? cg->for_target.first : NULL;
+}
+
+/* Whether a regex of the group or of a delayed request needs matching. */
+static bool needs_job(const struct coordinator *c, const struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
     const struct consumer_runtime *cg = runtime->consumer;
-    const struct job *last = cg->patterns;
-    bool is_stale = last == NULL || last->topics_version != state_totals(c->state)->topics_version;
-    bool is_needed = group->consumer->patterns_count > 0 && regex_acl_is_stale(c, runtime, last);
+    if (group->consumer->patterns_count > 0 && regex_acl_is_stale(c, runtime, cg->patterns)) {
+        return true;
+    }
+
     for (int32_t i = 0; i < group->consumer->patterns_count; i++) {
-        const struct consumer_pattern *pattern = &group->consumer->patterns[i];
-        bool is_known = is_stale
-                            ? pattern->is_resolved &&
-                                  pattern->topics_version == state_totals(c->state)->topics_version
-                            : job_pattern_of(last, pattern->regex) != NULL;
-        is_needed = is_needed || !is_known;
-        if (job != NULL) {
-            job_add_pattern(job, pattern->regex);
+        if (!is_up_to_date(c, cg->patterns, &group->consumer->patterns[i])) {
+            return true;
         }
     }
-    const struct request *req = cg->has_new_pattern ? cg->for_target.first : NULL;
-    for (; req != NULL; req = req->next) {
-        const struct consumer_group_heartbeat_request *request = req->body;
+
+    for (const struct request *req = waiting_requests(cg); req != NULL; req = req->next) {
         if (is_new_pattern(group, req)) {
-            is_needed = true;
-            if (job != NULL && job->patterns_count < LIMIT_PATTERNS) {
-                job_add_pattern(job, request->subscribed_topic_regex);
-            }
+            return true;
         }
     }
-    return is_needed;
+    return false;
+}
+
+/* Adds all regexes of the group, and as many new ones as the limit allows. */
+static void add_patterns(const struct group_runtime *runtime, struct job *job)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct consumer_runtime *cg = runtime->consumer;
+    for (int32_t i = 0; i < group->consumer->patterns_count; i++) {
+        job_add_pattern(job, group->consumer->patterns[i].regex);
+    }
+    for (const struct request *req = waiting_requests(cg); req != NULL; req = req->next) {
+        if (is_new_pattern(group, req) && job->patterns_count < LIMIT_PATTERNS) {
+            const struct consumer_group_heartbeat_request *request = req->body;
+            job_add_pattern(job, request->subscribed_topic_regex);
+        }
+    }
 }
 
 static void submit(struct coordinator *c, struct consumer_runtime *cg, struct job *job)
@@ -77,14 +101,17 @@ static void submit(struct coordinator *c, struct consumer_runtime *cg, struct jo
 void patterns_start_if_due(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
-    bool has_any = runtime->slot->committed->consumer->patterns_count > 0 || cg->has_new_pattern;
-    if (cg->patterns != NULL && !regex_acl_filter(c, runtime, cg->patterns)) {
-        return;
+    /* The last result must be filtered completely before another one may replace it. */
+    if (cg->patterns != NULL) {
+        if (!regex_acl_filter(c, runtime, cg->patterns)) {
+            return;
+        }
     }
-    if (!has_any || cg->patterns_job != 0 || !list_patterns(c, runtime, NULL)) {
+    if (cg->patterns_job != 0 || !needs_job(c, runtime)) {
         cg->names_version = 0;
         return;
     }
+
     int64_t due_ms =
         cg->patterns_ms == INT64_MIN ? c->now_ms : cg->patterns_ms + LIMIT_PATTERNS_INTERVAL_MS;
     if (due_ms > c->now_ms) {
@@ -94,6 +121,7 @@ void patterns_start_if_due(struct coordinator *c, struct group_runtime *runtime)
     if (cg->names_version == 0) { /* ignore later changes, or the job could starve */
         cg->names_version = state_totals(c->state)->topics_version;
     }
+
     uint64_t creator = runtime->slot->committed->creator;
     struct topic_names *topic_names = topic_names_acquire(c, creator, cg->names_version);
     if (topic_names == NULL) {
@@ -101,9 +129,10 @@ void patterns_start_if_due(struct coordinator *c, struct group_runtime *runtime)
         deadline_set(&c->deadlines, &cg->patterns_due, c->now_ms + wait_ms);
         return;
     }
+
     cg->names_version = 0;
     struct job *job = job_new_patterns(c->state, runtime->slot->committed, topic_names);
-    list_patterns(c, runtime, job);
+    add_patterns(runtime, job);
     regex_acl_prepare(c, runtime, job);
     submit(c, cg, job);
 }
@@ -117,14 +146,16 @@ static void wake_requests(struct coordinator *c, struct group_runtime *runtime)
     for (size_t n = cg->for_target.count; n > 0; n--) {
         struct request *req = request_list_pop(&cg->for_target);
         const struct consumer_group_heartbeat_request *request = req->body;
+        if (!is_new_pattern(runtime->slot->committed, req)) {
+            request_list_push(&cg->for_target, req); /* it waits for a target */
+            continue;
+        }
+
         const struct job_pattern *pattern =
-            is_new_pattern(runtime->slot->committed, req)
-                ? job_pattern_of(cg->patterns, request->subscribed_topic_regex)
-                : NULL;
+            job_pattern_of(cg->patterns, request->subscribed_topic_regex);
         if (pattern == NULL) {
-            request_list_push(&cg->for_target, req);
-            cg->has_new_pattern =
-                cg->has_new_pattern || is_new_pattern(runtime->slot->committed, req);
+            request_list_push(&cg->for_target, req); /* it waits for the next job */
+            cg->has_new_pattern = true;
         } else if (pattern->is_valid) {
             req->done |= STEP_PATTERN_SEEN;
             wait_wake(c, runtime, req);
@@ -163,18 +194,25 @@ static bool compare(const struct consumer_pattern *pattern,
     while (at < both && pattern->topics[at] == found->topics[at]) {
         at++;
     }
+
     int32_t left = found->topics_count - at;
-    if (pattern->is_resolved && left == 0 && at == pattern->topics_count) {
+    bool is_same = left == 0 && at == pattern->topics_count;
+    if (pattern->is_resolved && is_same) {
         return false;
     }
-    bool is_whole = left <= LIMIT_PATTERN_TOPICS;
+
+    /* The record replaces the matches whose ids are in [from, to). A bound of 0 is open. */
     *out = (struct record_pattern){
         .regex = pattern->regex,
         .topics = found->topics + at,
-        .topics_count = is_whole ? left : LIMIT_PATTERN_TOPICS,
-        .from = at == 0 ? 0 : found->topics[at - 1] + 1,
-        .to = is_whole ? 0 : found->topics[at + LIMIT_PATTERN_TOPICS],
+        .topics_count = min(left, LIMIT_PATTERN_TOPICS),
     };
+    if (at > 0) {
+        out->from = found->topics[at - 1] + 1;
+    }
+    if (left > LIMIT_PATTERN_TOPICS) {
+        out->to = found->topics[at + LIMIT_PATTERN_TOPICS];
+    }
     return true;
 }
 
@@ -183,18 +221,25 @@ static bool may_have_changed(const struct job *job,
                              const struct consumer_pattern *pattern,
                              const struct job_pattern *found)
 {
-    /* Without a sample principal, as after a failover, the filtered result is empty. Storing it
-     * would revoke all of the pattern's partitions. */
-    if (found != NULL && job->is_acl_filtered && found->samples_count == 0) {
+    if (found == NULL) {
         return false;
     }
-    if (found == NULL || !pattern->is_resolved) {
-        return found != NULL;
+    /* Without a sample principal, as after a failover, the filtered result is empty. Storing it
+     * would revoke all of the pattern's partitions. */
+    if (job->is_acl_filtered && found->samples_count == 0) {
+        return false;
     }
+    if (!pattern->is_resolved) {
+        return true;
+    }
+
     /* A valid regex becomes invalid only if matching has become too expensive. It then keeps its
      * old matches. */
-    return found->is_valid && !found->is_settled &&
-           (pattern->topics_version != job->topics_version || job->is_acl_filtered);
+    if (!found->is_valid) {
+        return false;
+    }
+    bool has_other_input = pattern->topics_version != job->topics_version || job->is_acl_filtered;
+    return has_other_input && !found->is_settled;
 }
 
 /* The result exceeds the state quota. Keep the old matches and retry later. */
@@ -214,6 +259,7 @@ bool patterns_propose(struct coordinator *c, struct group_runtime *runtime)
     if (job->is_acl_filtered && job->filtered < job->patterns_count) {
         return false;
     }
+
     struct record_consumer_patterns record = {.topics_version = job->topics_version};
     bool bumps_epoch = false;
     bool is_done = true;
@@ -228,29 +274,35 @@ bool patterns_propose(struct coordinator *c, struct group_runtime *runtime)
             continue;
         }
         int64_t topics = (int64_t)pattern->topics_count + found->topics_count;
-        is_done = compared == 0 || compared + topics <= LIMIT_PATTERN_TOPICS;
-        if (!is_done) {
+        /* The first regex is compared whatever its size, so that each call makes progress. */
+        if (compared > 0 && compared + topics > LIMIT_PATTERN_TOPICS) {
+            is_done = false;
             deadline_set(&c->deadlines, &runtime->consumer->resume, c->now_ms);
             break;
         }
         compared += topics;
         struct record_pattern *out = &record.patterns[record.patterns_count];
         if (compare(pattern, found, out)) {
-            bumps_epoch = bumps_epoch || found->topics_count > 0 || pattern->topics_count > 0;
+            /* A regex that is merely resolved, and matches nothing, needs no new target. */
+            if (found->topics_count > 0 || pattern->topics_count > 0) {
+                bumps_epoch = true;
+            }
             record.patterns_count++;
             more += (int64_t)(found->topics_count - pattern->topics_count) * STATE_SIZE_NAME;
         } else {
             found->is_settled = true;
         }
     }
-    if (state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more).error !=
-        KAFKA_NONE) {
+
+    struct request_error failure =
+        state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more);
+    if (failure.error != KAFKA_NONE) {
         postpone(c, runtime);
         return true;
     }
     if (record.patterns_count > 0) {
-        state_quota_force_reserve(
-            c, &topic_changes_propose(c, runtime, &record, bumps_epoch)->reserved, more);
+        struct proposal *proposal = topic_changes_propose(c, runtime, &record, bumps_epoch);
+        state_quota_force_reserve(c, &proposal->reserved, more);
     }
     return is_done;
 }

@@ -64,6 +64,28 @@ static int64_t *count_partitions(struct coordinator *c,
     return missing;
 }
 
+/* Whether a new target would give the pinned shard to [member]. */
+static bool is_pin_in_effect(const struct state *state,
+                             const struct group *group,
+                             const struct job_subscriptions *subscriptions,
+                             const struct policy_rule *pin,
+                             const struct member *member)
+{
+    const struct topic *topic = state_topic_by_id(state, pin->subject);
+    int32_t at = ids_find(subscriptions->topics, subscriptions->topics_count, pin->subject);
+    if (topic == NULL || at < 0) {
+        return false;
+    }
+    if (group_policy_drain(group, member) != NULL || placement_awaits(group, member)) {
+        return false;
+    }
+    if (!consumer_subscribes(group, member, topic)) {
+        return false;
+    }
+    const struct assignor_topic *assignable = &subscriptions->assignable.topics[at];
+    return assignable_shards_withheld(assignable, pin->partition, 1) == 0;
+}
+
 /* Counts each member's pinned shards in [counts]. Returns false if its target lacks one. */
 static bool count_pins(const struct state *state,
                        const struct group *group,
@@ -74,13 +96,7 @@ static bool count_pins(const struct state *state,
     for (int32_t i = 0; i < pins.count; i++) {
         const struct policy_rule *pin = &pins.at[i];
         const struct member *member = group_policy_member(group, pin->text);
-        const struct topic *topic = state_topic_by_id(state, pin->subject);
-        int32_t at = ids_find(subscriptions->topics, subscriptions->topics_count, pin->subject);
-        if (member == NULL || topic == NULL || at < 0 ||
-            group_policy_drain(group, member) != NULL || placement_awaits(group, member) ||
-            !consumer_subscribes(group, member, topic) ||
-            assignable_shards_withheld(&subscriptions->assignable.topics[at], pin->partition, 1) >
-                0) {
+        if (member == NULL || !is_pin_in_effect(state, group, subscriptions, pin, member)) {
             continue;
         }
         struct ranges target = consumer_target_of(member);
@@ -90,6 +106,21 @@ static bool count_pins(const struct state *state,
         counts[group_position(group, member)]++;
     }
     return true;
+}
+
+/* Whether placement could give the member another shard. [pinned] of its shards do not count. */
+static bool has_room(const struct group *group, const struct member *member, int32_t pinned)
+{
+    int64_t size = member->consumer->target == NULL ? 0 : member->consumer->target->partitions;
+    if (size - pinned >= placement_max_shards(group)) {
+        return false;
+    }
+    if (job_capacity(member) <= 0 || placement_awaits(group, member)) {
+        return false;
+    }
+    /* Until it is drained, a draining member gets the shards that nobody else can take. */
+    bool is_still_needed = size > 0 || group_policy_retains(group, member);
+    return is_still_needed || group_policy_drain(group, member) == NULL;
 }
 
 /* Whether a new target may have an owner for a missing partition. It has none if all subscribers
@@ -105,17 +136,20 @@ static bool may_assign_missing(const struct state *state,
     if (!count_pins(state, group, subscriptions, pinned)) {
         return true;
     }
-    for (int32_t i = 0, cost = 0; i < group->members_count; i++) {
+
+    int32_t cost = 0;
+    for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
-        int64_t size = member->consumer->target == NULL ? 0 : member->consumer->target->partitions;
-        bool has_room = size - pinned[i] < placement_max_shards(group) &&
-                        job_capacity(member) > 0 && !placement_awaits(group, member) &&
-                        (size > 0 || group_policy_drain(group, member) == NULL ||
-                         group_policy_retains(group, member));
-        for (int32_t t = 0; has_room && t < subscriptions->topics_count; t++) {
+        if (!has_room(group, member, pinned[i])) {
+            continue;
+        }
+        for (int32_t t = 0; t < subscriptions->topics_count; t++) {
             const struct topic *topic = state_topic_by_id(state, subscriptions->topics[t]);
-            if (cost++ >= LIMIT_SCAN_BATCH || topic == NULL ||
-                (scan->missing[t] != 0 && consumer_subscribes(group, member, topic))) {
+            if (cost >= LIMIT_SCAN_BATCH || topic == NULL) {
+                return true;
+            }
+            cost++;
+            if (scan->missing[t] != 0 && consumer_subscribes(group, member, topic)) {
                 return true;
             }
         }
@@ -132,25 +166,34 @@ static enum comparison compare_target(const struct state *state,
                                       struct subscription_scan *scan)
 {
     const struct job_subscriptions *subscriptions = scan->subscriptions;
-    for (int64_t cost = 0; scan->compared < group->members_count; scan->compared++, cost++) {
+    int64_t cost = 0;
+    /* Subtract each member's target from the assignable partitions. What remains has no owner. */
+    for (; scan->compared < group->members_count; scan->compared++) {
         if (cost >= LIMIT_SCAN_BATCH) {
             return TARGET_UNDECIDED;
         }
         struct ranges target = consumer_target_of(group->members[scan->compared]);
-        for (int32_t at = 0; scan->compared_ranges < target.count; scan->compared_ranges++) {
-            if (cost++ >= LIMIT_SCAN_BATCH) {
+        int32_t at = 0; /* the index of the range's topic */
+        for (; scan->compared_ranges < target.count; scan->compared_ranges++) {
+            if (cost >= LIMIT_SCAN_BATCH) {
                 return TARGET_UNDECIDED;
             }
+            cost++;
             struct range range = target.at[scan->compared_ranges];
             at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at, range.topic);
-            if (at < 0 || assignable_shards_withheld(&subscriptions->assignable.topics[at],
-                                                     range.first, range.count) > 0) {
+            if (at < 0) {
+                return TARGET_STALE; /* the topic is deleted, or has no subscriber */
+            }
+            const struct assignor_topic *assignable = &subscriptions->assignable.topics[at];
+            if (assignable_shards_withheld(assignable, range.first, range.count) > 0) {
                 return TARGET_STALE;
             }
             scan->missing[at] -= range.count;
         }
         scan->compared_ranges = 0;
+        cost++;
     }
+
     bool has_missing = false;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         has_missing = has_missing || scan->missing[i] != 0;
@@ -158,6 +201,7 @@ static enum comparison compare_target(const struct state *state,
     if (has_missing && may_assign_missing(state, group, scan)) {
         return TARGET_STALE;
     }
+
     /* As with the limits of a member, the next target reports what is cut off. */
     return subscriptions->assignable.partitions_cut > 0 ? TARGET_STALE : TARGET_CURRENT;
 }
@@ -181,30 +225,34 @@ void topic_changes_check(struct coordinator *c, struct group_runtime *runtime)
      * version: R21 (lineage). */
     bool is_seen = group->consumer->topics_version == version && state_totals(c->state)->ended == 0;
     /* A target that is already due will include the changes. */
-    bool fits = is_seen || group->consumer->assignment_epoch < group->generation;
+    bool is_target_due = group->consumer->assignment_epoch < group->generation;
     struct subscription_scan *scan = &runtime->consumer->scan;
-    if (fits) {
+    if (is_seen || is_target_due) {
         runtime->consumer->topics_version = version;
         return;
     }
+
     if (subscription_scan_continue(c, runtime) == NULL) {
         return;
     }
     if (scan->missing == NULL) {
         scan->missing = count_partitions(c, runtime, scan->subscriptions);
     }
+
     c->runtime.looked += group->members_count;
     enum comparison comparison = compare_target(c->state, group, scan);
     if (comparison == TARGET_UNDECIDED) {
         subscription_scan_keep(c, runtime);
         return;
     }
+
     runtime->consumer->topics_version = scan->topics_version;
     scan->missing = NULL;
-    scan->compared = scan->compared_ranges = 0;
+    scan->compared = 0;
+    scan->compared_ranges = 0;
     if (comparison == TARGET_STALE) {
         struct record_consumer_patterns record = {.topics_version = version};
-        topic_changes_propose(c, runtime, &record, true);
+        topic_changes_propose(c, runtime, &record, /*bumps_epoch=*/true);
     } else if (scan->topics_version != version) { /* topics changed during the scan */
         deadline_set(&c->deadlines, &runtime->consumer->resume, c->now_ms + 1);
     }

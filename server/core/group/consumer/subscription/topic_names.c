@@ -28,7 +28,7 @@ static void copy_batch(struct topic_names *topic_names, const struct state *stat
     for (int i = 0; i < LIMIT_SCAN_BATCH && !is_complete(topic_names); i++) {
         const struct topic *topic = state_next_topic(state, &topic_names->at);
         if (topic == NULL) {
-            topic_names->cap = topic_names->count;
+            topic_names->cap = topic_names->count; /* topics were deleted during the copy */
             return;
         }
         topic_names->names[topic_names->count] = arena_copy(&topic_names->arena, topic->name);
@@ -49,7 +49,7 @@ static struct topic_names **choose(struct coordinator *c, uint64_t topics_versio
         } else if (topic_names != NULL && topic_names->topics_version >= topics_version) {
             return &c->topic_names[i];
         } else if (topic_names == NULL || topic_names->users == 1) {
-            unused = &c->topic_names[i];
+            unused = &c->topic_names[i]; /* only the coordinator refers to it */
         }
     }
     return growing != NULL ? growing : unused;
@@ -57,7 +57,11 @@ static struct topic_names **choose(struct coordinator *c, uint64_t topics_versio
 
 static void drop(struct topic_names *topic_names)
 {
-    if (topic_names != NULL && --topic_names->users == 0) {
+    if (topic_names == NULL) {
+        return;
+    }
+    topic_names->users--;
+    if (topic_names->users == 0) {
         arena_close(&topic_names->arena);
         free(topic_names);
     }
@@ -70,10 +74,13 @@ static struct topic_names *prepare(struct coordinator *c, uint64_t topics_versio
     if (slot == NULL) {
         return NULL;
     }
-    if (*slot == NULL || (is_complete(*slot) && (*slot)->topics_version < topics_version)) {
+    if (*slot == NULL) {
+        *slot = new_copy(c->state);
+    } else if (is_complete(*slot) && (*slot)->topics_version < topics_version) {
         drop(*slot);
         *slot = new_copy(c->state);
     }
+
     struct topic_names *topic_names = *slot;
     if (!is_complete(topic_names) && topic_names->copied_ms != c->now_ms) {
         topic_names->copied_ms = c->now_ms;
@@ -99,9 +106,13 @@ struct topic_names *topic_names_acquire(struct coordinator *c,
                                         uint64_t topics_version)
 {
     struct topic_names *topic_names = used_by(c, creator);
-    topic_names = topic_names != NULL ? topic_names : prepare(c, topics_version);
-    if (topic_names == NULL || !is_complete(topic_names) ||
-        topic_names->topics_version < topics_version) {
+    if (topic_names == NULL) {
+        topic_names = prepare(c, topics_version);
+    }
+    if (topic_names == NULL) {
+        return NULL;
+    }
+    if (!is_complete(topic_names) || topic_names->topics_version < topics_version) {
         return NULL;
     }
     topic_names->users++;

@@ -34,7 +34,10 @@ bool topic_starts_may_store(const struct group *group,
     /* The ends of Kafka's topics are not in the state. The gateway stores them before a worker
      * joins (gateway/offsets/start_offsets.c). */
     bool has_ends = topic->lineage != NULL;
-    return has_ends && is_latest(group, topic, start) && !topic_starts_is_running(group, topic->id);
+    if (!has_ends) {
+        return false;
+    }
+    return is_latest(group, topic, start) && !topic_starts_is_running(group, topic->id);
 }
 
 /* Offsets keep shards from being retired, so a member that may not commit them must not get them
@@ -94,8 +97,9 @@ static void add_ends(const struct group *group,
     out->offsets = arena_alloc_raw(arena, (size_t)(end - first) * sizeof *out->offsets);
     for (int32_t partition = first; partition < end; partition++) {
         const struct shard *shard = lineage_shard(topic, partition);
-        bool is_live = shard_names_phase(topic, partition) == SHARD_LIVE;
-        bool has_records = is_live && shard->state != SHARD_RETIRED && shard->end > 0;
+        bool is_live =
+            shard_names_phase(topic, partition) == SHARD_LIVE && shard->state != SHARD_RETIRED;
+        bool has_records = is_live && shard->end > 0;
         bool has_position =
             has_offset(group, topic, partition) || lineage_has(continued, partition);
         if (has_records && !has_position) {
@@ -122,7 +126,10 @@ struct record_topics_started topic_starts_record(const struct coordinator *c,
     int32_t partitions_left = LIMIT_COMMIT_PARTITIONS;
     int64_t steps = 0;
     size_t place = 0;
-    for (int32_t i = 0; i < count && partitions_left > 0 && steps < LIMIT_SCAN_BATCH; i++) {
+    for (int32_t i = 0; i < count; i++) {
+        if (partitions_left <= 0 || steps >= LIMIT_SCAN_BATCH) {
+            break;
+        }
         const struct topic *topic = state_topic_in_order(c->state, topics[i].topic, &place);
         if (topic == NULL) {
             continue;
@@ -130,10 +137,13 @@ struct record_topics_started topic_starts_record(const struct coordinator *c,
         struct record_topic_start *out = &record.topics[record.topics_count++];
         out->topic = topic->id;
         out->is_latest = is_latest(group, topic, topics[i].start);
-        if (!topic_starts_may_store(group, topic, topics[i].start) ||
-            !has_reader(c, slot, topic, &steps)) {
+        if (!topic_starts_may_store(group, topic, topics[i].start)) {
             continue;
         }
+        if (!has_reader(c, slot, topic, &steps)) {
+            continue;
+        }
+        /* Continue downwards from where the last record has stopped. */
         int32_t fixed_from = group_start_fixed_from(group, topic->id);
         int32_t end = min(fixed_from, topic->partitions_count);
         int32_t partitions = min(end, partitions_left);
