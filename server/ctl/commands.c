@@ -3,10 +3,12 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "server/ctl/work/options.h"
 #include "server/ctl/work/work.h"
 
 /* clang-format off */
 #define MANY INT32_MAX
+/* The offset of a field in struct ctl. It does not compile if the field has another type. */
 #define FIELD(field, type) _Generic(((struct ctl *)0)->field, type: offsetof(struct ctl, field))
 #define OPTION(field, name, value, help) {name, value, help, FIELD(field, const char *), 0}
 #define FLAG(field, name, help) {name, "", help, FIELD(field, bool), 0}
@@ -42,7 +44,8 @@
     {words, operands, min, max, run, summary, example, details, \
      (const struct command_option[]){__VA_ARGS__, {0}}},
 #define CREDENTIAL(name, value, help) {name, value, help, 0, 0},
-#define WORK_OPTION(key, name, value, help) {name, value, help, 0, (key) == 'b' ? 'b' : 0},
+#define WORK_OPTION(key, name, value, help) {name, value, help, 0, \
+    OPTIONS_KEY_##key == OPTIONS_KEY_BOOTSTRAP ? 'b' : 0},
 /* clang-format on */
 
 const struct command commands_all[] = {
@@ -86,13 +89,22 @@ bool commands_is_noun(const char *word)
     return command->words != NULL;
 }
 
+static bool is_named_by(const struct command *command, int argc, char **argv)
+{
+    if (argc < commands_count_words(command)) {
+        return false;
+    }
+    const char *space = strchr(command->words, ' ');
+    if (space == NULL) {
+        return strcmp(argv[0], command->words) == 0;
+    }
+    return commands_has_noun(command, argv[0]) && strcmp(argv[1], space + 1) == 0;
+}
+
 const struct command *commands_find(int argc, char **argv)
 {
     for (const struct command *command = commands_all; command->words != NULL; command++) {
-        const char *space = strchr(command->words, ' ');
-        if (space == NULL ? argc > 0 && strcmp(argv[0], command->words) == 0
-                          : argc > 1 && commands_has_noun(command, argv[0]) &&
-                                strcmp(argv[1], space + 1) == 0) {
+        if (is_named_by(command, argc, argv)) {
             return command;
         }
     }
@@ -115,7 +127,10 @@ static const struct command_option *find_in(const struct command_option *option,
 const struct command_option *commands_find_option(const struct command *command, const char *name)
 {
     const struct command_option *option = find_in(commands_global_options, name);
-    return option != NULL || command == NULL ? option : find_in(commands_options(command), name);
+    if (option != NULL || command == NULL) {
+        return option;
+    }
+    return find_in(commands_options(command), name);
 }
 
 static bool takes_shards(const struct command *command)
@@ -143,10 +158,13 @@ bool commands_split_shards(const struct command *command, int *argc, char ***arg
         }
     }
     if (is_joined) {
+        /* The first operand becomes two, so the operands now begin one place earlier. */
+        char **operands = *argv - 1;
         topic[len] = '\0';
-        (*argv)[0] = topic + len + 1;
-        *--*argv = topic;
-        ++*argc;
+        operands[0] = topic;
+        operands[1] = topic + len + 1;
+        *argv = operands;
+        *argc += 1;
     }
     return true;
 }

@@ -31,7 +31,11 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
     errno = 0;
     long long value = strtoll(text, &end, 10);
     *out = value;
-    return errno == 0 && end != text && *end == '\0' && value >= 1 && value <= max;
+    bool is_number = end != text && *end == '\0';
+    if (!is_number || errno != 0) {
+        return false;
+    }
+    return value >= 1 && value <= max;
 }
 
 bool ctl_check_option(const char *name, const char *value, const char *error)
@@ -57,31 +61,45 @@ char *ctl_split_shard(const char *text, const char **name)
 
 /* The functions that return a bool report an error before they return false. */
 
+static bool take_output(struct ctl *ctl, const char *format)
+{
+    if (format == NULL || strcmp(format, "table") == 0) {
+        return true;
+    }
+    if (strcmp(format, "wide") == 0) {
+        table_set_wide();
+        return true;
+    }
+    if (strcmp(format, "json") == 0) {
+        ctl->is_json = true;
+        ctl_errors_as_json();
+        return true;
+    }
+    ctl_error("--output must be table, wide or json, not %s", format);
+    return false;
+}
+
 static bool take_global_options(struct ctl *ctl, const struct line *line)
 {
-    const char *output = line_value(line, "output");
-    const char *timeout = line_value(line, "timeout");
-    ctl->is_json = output != NULL && strcmp(output, "json") == 0;
-    if (ctl->is_json) {
-        ctl_errors_as_json();
+    /* The format comes first, because it applies to the errors below too. */
+    if (!take_output(ctl, line_value(line, "output"))) {
+        return false;
     }
-    bool is_wide = output != NULL && strcmp(output, "wide") == 0;
-    if (is_wide) {
-        table_set_wide();
-    }
-    if (output != NULL && !ctl->is_json && !is_wide && strcmp(output, "table") != 0) {
-        ctl_error("--output must be table, wide or json, not %s", output);
-    } else if (line->unknown != NULL) {
+    if (line->unknown != NULL) {
         ctl_error("unknown option %s; --help lists a command's options", line->unknown);
-    } else if (line->unfinished != NULL) {
-        ctl_error("--%s requires a value", line->unfinished);
-    } else {
-        return timeout == NULL ||
-               ctl_check_option(
-                   "timeout", timeout,
-                   duration_parse(timeout, TIMEOUT_MS_MIN, TIMEOUT_MS_MAX, &ctl->timeout_ms));
+        return false;
     }
-    return false;
+    if (line->unfinished != NULL) {
+        ctl_error("--%s requires a value", line->unfinished);
+        return false;
+    }
+
+    const char *timeout = line_value(line, "timeout");
+    if (timeout == NULL) {
+        return true;
+    }
+    const char *error = duration_parse(timeout, TIMEOUT_MS_MIN, TIMEOUT_MS_MAX, &ctl->timeout_ms);
+    return ctl_check_option("timeout", timeout, error);
 }
 
 static bool take_own_options(struct ctl *ctl, const struct line *line)
@@ -95,10 +113,11 @@ static bool take_own_options(struct ctl *ctl, const struct line *line)
             return false;
         }
         if (option->field == 0) {
-            continue;
+            continue; /* a global option */
         }
         void *field = (char *)ctl + option->field;
-        if (option->value[0] == '\0') {
+        bool is_flag = option->value[0] == '\0';
+        if (is_flag) {
             *(bool *)field = true;
         } else if (*(const char **)field == NULL) {
             *(const char **)field = line->options[i].value;
@@ -156,6 +175,15 @@ static bool open_client(struct ctl *ctl, const struct line *line)
     return ctl->client != NULL;
 }
 
+/* Ends the output of one run. Returns false, without an error, if it cannot be written. */
+static bool end_output(void)
+{
+    if (putchar('\n') == EOF) {
+        return false;
+    }
+    return fflush(stdout) == 0;
+}
+
 /* Continues after failures of the cluster, since that is when people watch. --timeout ends the
  * watch, with the status of the last run. */
 static enum ctl_status watch(struct ctl *ctl, const struct line *line)
@@ -168,7 +196,10 @@ static enum ctl_status watch(struct ctl *ctl, const struct line *line)
             puts("\033[H\033[J"); /* clears the screen */
         }
         enum ctl_status status = line->command->run(ctl, line->argc, line->argv);
-        if (status == CTL_USAGE || putchar('\n') == EOF || fflush(stdout) != 0) {
+        if (status == CTL_USAGE) {
+            return status;
+        }
+        if (!end_output()) {
             return status;
         }
         ctl_errors_flush(status);
@@ -195,15 +226,23 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
     if (line_value(line, "version") != NULL) {
         return help_version_run(ctl, 0, NULL);
     }
-    if (!take_command(line) || !take_own_options(ctl, line)) {
+    if (!take_command(line)) {
+        return CTL_USAGE;
+    }
+    if (!take_own_options(ctl, line)) {
         return CTL_USAGE;
     }
     ctl_command *command = line->command->run;
     bool is_local = command == help_run || command == help_version_run || command == completion_run;
-    if (!is_local && !open_client(ctl, line)) {
-        return CTL_USAGE;
+    if (!is_local) {
+        if (!open_client(ctl, line)) {
+            return CTL_USAGE;
+        }
     }
-    return ctl->watches ? watch(ctl, line) : line->command->run(ctl, line->argc, line->argv);
+    if (ctl->watches) {
+        return watch(ctl, line);
+    }
+    return command(ctl, line->argc, line->argv);
 }
 
 static enum ctl_status run(int argc, char **argv)
@@ -214,14 +253,18 @@ static enum ctl_status run(int argc, char **argv)
     enum ctl_status status = dispatch(&ctl, &line);
     bool has_changed = ctl.client != NULL && client_has_changed(ctl.client);
     client_free(ctl.client);
+    /* CTL_UNREACHABLE would tell a script that nothing was changed. */
     if (status == CTL_UNREACHABLE && has_changed) {
         ctl_error("the command is incomplete, but some of its changes were applied");
         status = CTL_UNKNOWN;
     }
-    if (fflush(stdout) != 0 || ferror(stdout) != 0) {
+    bool is_flushed = fflush(stdout) == 0;
+    if (!is_flushed || ferror(stdout) != 0) {
         ctl_error("cannot write the output: %s%s", strerror(errno),
                   has_changed ? "\nThe change was applied." : "");
-        status = status != CTL_OK ? status : has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
+        if (status == CTL_OK) {
+            status = has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
+        }
     }
     ctl_errors_flush(status);
     return status;
@@ -229,24 +272,28 @@ static enum ctl_status run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+    /* `rosterctl work` runs this program again under these names. */
     if (strcmp(argv[0], SHIM_NAME) == 0) {
         return shim_run(argc, argv);
     }
     if (strcmp(argv[0], WATCHDOG_NAME) == 0) {
         return watchdog_run(argc, argv);
     }
-    if (argc > 1 && strcmp(argv[1], WORK_NAME) == 0) {
+    /* These parse their own command lines, which contain those of other commands. */
+    const char *word = argc > 1 ? argv[1] : "";
+    if (strcmp(word, WORK_NAME) == 0) {
         int status = work_run(argc - 1, argv + 1);
         if (status == WORK_HELP) {
             help_print_command(commands_find(1, argv + 1));
+            return CTL_OK;
         }
-        return status == WORK_HELP ? CTL_OK : status;
+        return status;
     }
-    if (argc > 1 && strcmp(argv[1], INIT_NAME) == 0 &&
-        (argc == 2 || strcmp(argv[2], "--help") != 0)) {
+    bool asks_for_help = argc > 2 && strcmp(argv[2], "--help") == 0;
+    if (strcmp(word, INIT_NAME) == 0 && !asks_for_help) {
         return init_run(argv + 2);
     }
-    if (argc > 2 && strcmp(argv[1], COMPLETION_NAME) == 0) {
+    if (argc > 2 && strcmp(word, COMPLETION_NAME) == 0) {
         completion_print(argc - 1, argv + 1);
         return CTL_OK;
     }

@@ -16,6 +16,8 @@ static bool begins(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+/* Prints the first [len] bytes of [word] if they complete [typed], with the first clause of [help].
+ */
 static void offer(const char *typed, const char *word, size_t len, const char *help)
 {
     bool fits = strlen(typed) <= len && begins(word, typed);
@@ -33,8 +35,10 @@ static void offer_commands(const char *typed, int argc, char **argv)
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         const char *words = command->words;
         size_t len = strcspn(words, " ");
-        if (argc == 0 &&
-            (command == commands_all || strncmp(command[-1].words, words, len + 1) != 0)) {
+        /* Rows with the same first word are adjacent, and that word is offered only once. */
+        bool is_new_word =
+            command == commands_all || strncmp(command[-1].words, words, len + 1) != 0;
+        if (argc == 0 && is_new_word) {
             offer(typed, words, len, words[len] == ' ' ? "" : command->summary);
         } else if (argc == 1 && commands_has_noun(command, argv[0])) {
             offer(typed, words + len + 1, strlen(words + len + 1), command->summary);
@@ -50,17 +54,30 @@ static void offer_options(const char *typed, const struct command_option *option
     }
 }
 
-/* Offers the first page of the cluster's groups or topics. */
-static void offer_names(const char *typed, const struct line *line, bool are_groups)
+/* Offers the first page of the list [items], "groups" or "topics". [member] has an item's name. */
+static void offer_names(const char *typed,
+                        const struct line *line,
+                        const char *items,
+                        const char *member)
 {
     const char *problem;
-    struct client *client = client_new(line_apply_connection(line), LOOKUP_TIMEOUT_MS, &problem);
-    char *path = client_path(are_groups ? "/v1/groups?prefix=" : "/v1/topics?prefix=", typed, "");
-    json_t *page =
-        client != NULL && credentials_check() == NULL ? client_probe(client, path) : NULL;
-    const json_t *items = json_object_get(page, are_groups ? "groups" : "topics");
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const char *name = ctl_text(json_array_get(items, i), are_groups ? "group" : "topic");
+    const char *nodes = line_apply_connection(line);
+    struct client *client = client_new(nodes, LOOKUP_TIMEOUT_MS, &problem);
+    if (client == NULL) {
+        return;
+    }
+    if (credentials_check() != NULL) {
+        client_free(client);
+        return;
+    }
+
+    char route[32];
+    snprintf(route, sizeof route, "/v1/%s?prefix=", items);
+    char *path = client_path(route, typed, "");
+    json_t *page = client_probe(client, path);
+    const json_t *list = json_object_get(page, items);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *name = ctl_text(json_array_get(list, i), member);
         offer(typed, name, strlen(name), "");
     }
     json_decref(page);
@@ -74,8 +91,10 @@ static void offer_values(const char *typed, const struct line *line, const char 
     if (form[0] == '[') {
         form++;
     }
-    if (begins(form, "GROUP") || begins(form, "TOPIC")) {
-        offer_names(typed, line, form[0] == 'G');
+    if (begins(form, "GROUP")) {
+        offer_names(typed, line, "groups", "group");
+    } else if (begins(form, "TOPIC")) {
+        offer_names(typed, line, "topics", "topic");
     }
     while (islower((unsigned char)form[0])) {
         size_t len = strcspn(form, "| ");
@@ -85,6 +104,22 @@ static void offer_values(const char *typed, const struct line *line, const char 
             form++;
         }
     }
+}
+
+/* Returns the command's usage from the first operand on that [line] does not have yet. */
+static const char *next_operand(const struct line *line)
+{
+    const char *form = line->command->operands;
+    for (int i = commands_count_words(line->command); i < line->argc; i++) {
+        if (strcmp(form, "[GROUP...]") == 0) {
+            break; /* every further operand is a group too */
+        }
+        form += strcspn(form, " ");
+        if (form[0] == ' ') {
+            form++;
+        }
+    }
+    return form;
 }
 
 void completion_print(int argc, char **argv)
@@ -108,30 +143,23 @@ void completion_print(int argc, char **argv)
     } else if (command->run == help_run) {
         offer_commands(typed, line.argc - 1, line.argv + 1);
     } else {
-        const char *form = command->operands;
-        for (int i = commands_count_words(command); i < line.argc; i++) {
-            if (strcmp(form, "[GROUP...]") == 0) {
-                break; /* every further operand is a group too */
-            }
-            form += strcspn(form, " ");
-            if (form[0] == ' ') {
-                form++;
-            }
-        }
-        offer_values(typed, &line, form);
+        offer_values(typed, &line, next_operand(&line));
     }
 }
 
 enum ctl_status completion_run(struct ctl *ctl, int argc, char **argv)
 {
-    static const char *const scripts[][2] = {
+    static const struct {
+        const char *shell;
+        const char *text;
+    } scripts[] = {
 #include "server/ctl/completion_scripts.inc"
     };
     (void)ctl;
     (void)argc;
     for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
-        if (strcmp(argv[0], scripts[i][0]) == 0) {
-            fputs(scripts[i][1], stdout);
+        if (strcmp(argv[0], scripts[i].shell) == 0) {
+            fputs(scripts[i].text, stdout);
             return CTL_OK;
         }
     }

@@ -32,7 +32,9 @@ static bool sum_terms(const char *text, int64_t *ms)
         double count = strtod(text, &unit);
         size_t unit_len = strcspn(unit, DIGITS " \t");
         int64_t unit_ms = find_unit_ms(unit, unit_len);
-        if (unit == text || unit != text + strspn(text, DIGITS ".") || unit_ms == 0) {
+        /* strtod() also accepts signs, exponents and "inf". */
+        bool is_decimal = unit != text && unit == text + strspn(text, DIGITS ".");
+        if (!is_decimal || unit_ms == 0) {
             return false;
         }
         double sum = (double)*ms + count * (double)unit_ms + 0.5;

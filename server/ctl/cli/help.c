@@ -11,14 +11,26 @@ enum { WIDTH = 80, OPTION_WIDTH = 28 };
 /* Prints [text] from column [indent], where the cursor is. A newline begins a paragraph. */
 static void print_wrapped(const char *text, int indent)
 {
-    for (int column = indent; *text != '\0'; text += *text != '\0') {
+    int column = indent;
+    while (*text != '\0') {
         int len = (int)strcspn(text, " \n");
-        if (column > indent && (text[-1] == '\n' || column + 1 + len > WIDTH)) {
-            printf("%s\n%*s", text[-1] == '\n' ? "\n" : "", indent, "");
+        bool follows_word = column > indent;
+        if (follows_word && text[-1] == '\n') {
+            printf("\n\n%*s", indent, "");
             column = indent;
+        } else if (follows_word && column + 1 + len > WIDTH) {
+            printf("\n%*s", indent, "");
+            column = indent;
+        } else if (follows_word) {
+            putchar(' ');
+            column++;
         }
-        column += printf("%s%.*s", column > indent ? " " : "", len, text);
+
+        column += printf("%.*s", len, text);
         text += len;
+        if (*text != '\0') {
+            text++;
+        }
     }
     putchar('\n');
 }
@@ -34,10 +46,19 @@ static void print_options(const char *title, const struct command_option *option
         printf("\n%s:\n", title);
     }
     for (; option->name != NULL; option++) {
-        int len = option->letter != '\0' ? printf("  -%c, ", option->letter) : printf("      ");
+        int len;
+        if (option->letter != '\0') {
+            len = printf("  -%c, ", option->letter);
+        } else {
+            len = printf("      ");
+        }
         len += printf("--%s%s%s", option->name, space_before(option->value), option->value);
         bool fits = len + 2 <= OPTION_WIDTH;
-        printf("%s%*s", fits ? "" : "\n", OPTION_WIDTH - (fits ? len : 0), "");
+        if (!fits) {
+            putchar('\n');
+            len = 0;
+        }
+        printf("%*s", OPTION_WIDTH - len, "");
         print_wrapped(option->help, OPTION_WIDTH);
     }
 }
@@ -62,6 +83,7 @@ static void print_commands(const char *noun)
     const char *last = " ";
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         if (noun == NULL || commands_has_noun(command, noun)) {
+            /* An empty line precedes the list, and follows the commands of each noun. */
             size_t len = strcspn(last, " ");
             bool is_new = last[len] == ' ' && strncmp(last, command->words, len + 1) != 0;
             printf("%s  %-21s %s\n", is_new ? "\n" : "", command->words, command->summary);
@@ -79,12 +101,23 @@ static void roff(const char *markup, const char *text)
 {
     fputs(markup, stdout);
     for (; *text != '\0'; text++) {
-        fputs(*text == '-'    ? "\\-"
-              : *text == '\'' ? "\\(aq"
-              : *text == '\\' ? "\\e"
-              : *text == '\n' ? "\n.PP\n"
-                              : (char[]){*text, '\0'},
-              stdout);
+        switch (*text) {
+            case '-':
+                fputs("\\-", stdout);
+                break;
+            case '\'':
+                fputs("\\(aq", stdout);
+                break;
+            case '\\':
+                fputs("\\e", stdout);
+                break;
+            case '\n':
+                fputs("\n.PP\n", stdout);
+                break;
+            default:
+                putchar(*text);
+                break;
+        }
     }
 }
 
@@ -131,8 +164,10 @@ enum ctl_status help_run(struct ctl *ctl, int argc, char **argv)
         print_manual();
     } else if (command != NULL) {
         help_print_command(command);
-    } else if (argc == 0 || (argc == 1 && commands_is_noun(argv[0]))) {
-        print_commands(argc == 0 ? NULL : argv[0]);
+    } else if (argc == 0) {
+        print_commands(NULL);
+    } else if (argc == 1 && commands_is_noun(argv[0])) {
+        print_commands(argv[0]);
     } else {
         suggestion_report(argv[0], argc > 1 ? argv[1] : "");
         return CTL_USAGE;

@@ -7,7 +7,11 @@
 #include "rpc/base/ensure.h"
 #include "server/ctl/client/credentials.h"
 
-enum { NAMES_MAX = 128, FIRST_KEY = 256 };
+enum { NAMES_MAX = 128, FIRST_KEY = 256 /* of the options without a letter */ };
+
+/* With "-:" in front of the short options, getopt_long() prints nothing, and returns these. */
+#define SHORT_OPTIONS "-:b:f:o:hw"
+enum { KEY_WORD = 1, KEY_WITHOUT_VALUE = ':', KEY_UNKNOWN = '?' };
 
 static void add_names(struct option *table, const struct command_option *option)
 {
@@ -17,9 +21,11 @@ static void add_names(struct option *table, const struct command_option *option)
             i++;
         }
         int has_arg = option->value[0] != '\0' ? required_argument : no_argument;
-        ensure(i < NAMES_MAX && (table[i].name == NULL || table[i].has_arg == has_arg));
-        table[i] = (struct option){option->name, has_arg, NULL,
-                                   option->letter != '\0' ? option->letter : FIRST_KEY + i};
+        int key = option->letter != '\0' ? option->letter : FIRST_KEY + i;
+        ensure(i < NAMES_MAX);
+        /* Commands that share an option's name must agree on whether it takes a value. */
+        ensure(table[i].name == NULL || table[i].has_arg == has_arg);
+        table[i] = (struct option){option->name, has_arg, NULL, key};
     }
 }
 
@@ -33,25 +39,33 @@ static const char *name_of(const struct option *table, int key)
 
 void line_parse(struct line *line, int argc, char **argv)
 {
+    /* Options may precede the command's name, so the table has those of all commands. */
     struct option table[NAMES_MAX + 1] = {{"version", no_argument, NULL, FIRST_KEY}};
     add_names(table, commands_global_options);
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         add_names(table, commands_options(command));
     }
+    /* The words are collected in the part of [argv] that has been read. */
     *line = (struct line){.argv = argv + 1};
-    for (int key, at = 1; (key = getopt_long(argc, argv, "-:b:f:o:hw", table, NULL)) != -1;
-         at = optind) {
-        if (key == 1) {
+    int at = 1; /* the argument that is being read */
+    int key;
+    while ((key = getopt_long(argc, argv, SHORT_OPTIONS, table, NULL)) != -1) {
+        if (key == KEY_WORD) {
             line->argv[line->argc++] = optarg;
-        } else if (key == ':') {
+        } else if (key == KEY_WITHOUT_VALUE) {
             line->unfinished = name_of(table, optopt);
-        } else if (key == '?' || line->options_count == LINE_OPTIONS_MAX) {
-            line->unknown = line->unknown != NULL ? line->unknown : argv[at];
+        } else if (key == KEY_UNKNOWN || line->options_count == LINE_OPTIONS_MAX) {
+            if (line->unknown == NULL) {
+                line->unknown = argv[at];
+            }
         } else {
             line->options[line->options_count].name = name_of(table, key);
             line->options[line->options_count++].value = optarg;
         }
+        at = optind;
     }
+
+    /* Everything after "--" is a word. */
     while (optind < argc) {
         line->argv[line->argc++] = argv[optind++];
     }
@@ -75,6 +89,10 @@ const char *line_apply_connection(const struct line *line)
         credentials_set_option(line->options[i].name, line->options[i].value);
     }
     const char *given = line_value(line, "bootstrap");
+    if (given != NULL) {
+        return given;
+    }
     const char *preset = getenv("ROSTER_BOOTSTRAP");
-    return given != NULL ? given : preset != NULL && preset[0] != '\0' ? preset : "localhost";
+    bool has_preset = preset != NULL && preset[0] != '\0';
+    return has_preset ? preset : "localhost";
 }

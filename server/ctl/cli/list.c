@@ -64,21 +64,39 @@ static char scale(double *ms)
     return units[i].name;
 }
 
-void list_cell(struct ctl_table *table, const json_t *item, const char *member)
+static void duration_cell(struct ctl_table *table, const json_t *ms)
 {
-    char text[32] = "";
-    struct tm at = {0};
-    if (*member == '%' && json_is_integer(json_object_get(item, member + 1))) {
-        double value = json_number_value(json_object_get(item, member + 1));
+    char text[32] = "-";
+    if (json_is_integer(ms)) {
+        double value = json_number_value(ms);
         char unit = scale(&value);
         snprintf(text, sizeof text, "%.1f%c", value, unit);
-    } else if (*member == '@' && strptime(ctl_text(item, member + 1), "%FT%T", &at) != NULL) {
+    }
+    table_cell(table, text);
+}
+
+static void relative_time_cell(struct ctl_table *table, const char *utc)
+{
+    char text[32] = "-";
+    struct tm at = {0};
+    if (strptime(utc, "%FT%T", &at) != NULL) {
         double ahead_ms = difftime(timegm(&at), time(NULL)) * 1000;
         double value = ahead_ms < 0 ? -ahead_ms : ahead_ms;
         char unit = scale(&value);
         snprintf(text, sizeof text, ahead_ms > 0 ? "in %.0f%c" : "%.0f%c ago", value, unit);
     }
-    table_cell(table, text[0] != '\0' ? text : ctl_text(item, member));
+    table_cell(table, text);
+}
+
+void list_cell(struct ctl_table *table, const json_t *item, const char *member)
+{
+    if (*member == '%') {
+        duration_cell(table, json_object_get(item, member + 1));
+    } else if (*member == '@') {
+        relative_time_cell(table, ctl_text(item, member + 1));
+    } else {
+        table_cell(table, ctl_text(item, member));
+    }
 }
 
 void list_print(const json_t *list, const char *head, const char *members)

@@ -49,7 +49,10 @@ static char *prompt_twice(const char *user)
 
 static char *read_line(const char *path)
 {
-    FILE *file = path != NULL ? fopen(path, "re") : stdin;
+    FILE *file = stdin;
+    if (path != NULL) {
+        file = fopen(path, "re");
+    }
     if (file == NULL) {
         ctl_error("cannot read %s: %s", path, strerror(errno));
         return NULL;
@@ -77,7 +80,12 @@ char *password_get(const struct ctl *ctl, const char *user)
         return password_generate();
     }
     bool is_typed = ctl->new_password_file == NULL && isatty(STDIN_FILENO);
-    char *password = is_typed ? prompt_twice(user) : read_line(ctl->new_password_file);
+    char *password;
+    if (is_typed) {
+        password = prompt_twice(user);
+    } else {
+        password = read_line(ctl->new_password_file);
+    }
     if (password != NULL && password[0] == '\0') {
         ctl_error(
             "the password is empty; provide it on stdin or with --new-password-file, or use "

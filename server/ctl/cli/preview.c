@@ -65,30 +65,39 @@ static void print_groups(const json_t *groups, const char *topic)
 enum ctl_status preview_deletion(struct ctl *ctl,
                                  const char *kind,
                                  const char *name,
-                                 bool must_exist,
+                                 enum preview_existence existence,
                                  const char *loss)
 {
+    /* Only a group may be missing, since it may exist only at Kafka. */
+    bool needs_check = true;
+    if (existence == PREVIEW_MAY_BE_MISSING) {
+        needs_check = has_group(ctl, name);
+    }
+    enum ctl_status status = CTL_OK;
+    if (needs_check) {
+        status = check_deletable(ctl, kind, name);
+    }
     json_t *response = NULL;
-    enum ctl_status status =
-        must_exist || has_group(ctl, name) ? check_deletable(ctl, kind, name) : CTL_OK;
     if (status == CTL_OK && strcmp(kind, "topic") == 0) {
         status = fetch_groups(ctl, name, &response);
     }
+    if (status != CTL_OK) {
+        return status;
+    }
+
     json_t *groups = json_object_get(response, "groups");
-    if (status == CTL_OK && ctl->is_json) {
+    if (ctl->is_json) {
         json_t *json =
             json_pack("{sb so? sO*}", "executed", false, kind, json_string(name), "groups", groups);
         ctl_print_json(json);
         json_decref(json);
-    } else if (status == CTL_OK) {
+    } else {
         printf("%s %s: this would delete %s\n", kind, name, loss);
         print_groups(groups, name);
     }
-    if (status == CTL_OK) {
-        preview_warn();
-    }
+    preview_warn();
     json_decref(response);
-    return status;
+    return CTL_OK;
 }
 
 static bool has_shard(const json_t *shards, const char *name)

@@ -6,13 +6,16 @@
 
 #include "server/ctl/ctl.h"
 
+/* Whether a preview fails if the cluster does not have what it would delete. */
+enum preview_existence { PREVIEW_MUST_EXIST, PREVIEW_MAY_BE_MISSING };
+
 /* Reports that the command would delete [loss], a phrase about the [kind] of thing with this
  * [name]. The kind is "group", "topic" or "user". For a topic it also names the groups that use it.
- * With [must_exist] it fails if the cluster has no such thing. */
+ */
 enum ctl_status preview_deletion(struct ctl *ctl,
                                  const char *kind,
                                  const char *name,
-                                 bool must_exist,
+                                 enum preview_existence existence,
                                  const char *loss);
 
 /* Lists which of the shards [names] would be deleted and which are unknown, and the groups that use

@@ -24,7 +24,10 @@ void suggestion_put_connection(struct buf *line, const struct ctl *ctl)
 }
 
 /* Words of other tools, and the noun or verb that rosterctl has for each. */
-static const char *const synonyms[][2] = {
+static const struct {
+    const char *theirs;
+    const char *ours;
+} synonyms[] = {
     {"nodes", "cluster"},  {"info", "status"},        {"ls", "list"},        {"groups", "list"},
     {"topics", "list"},    {"shards", "list"},        {"groups", "group"},   {"show", "describe"},
     {"get", "describe"},   {"lag", "describe"},       {"add", "create"},     {"rm", "delete"},
@@ -34,47 +37,67 @@ static const char *const synonyms[][2] = {
 
 enum { SAME_LETTERS = 3, LIST_BYTES = 2048 };
 
-/* 2 if the user's [word] means the first of [words], 1 if it begins like it, or 0. */
+/* Scores. The user's first word counts twice. */
+enum {
+    UNRELATED = 0,
+    BEGINS_ALIKE = 1,
+    MEANT = 2,                  /* the same word, or a synonym */
+    MEANT_UNDER_OTHER_NOUN = 5, /* more than the noun alone, less than noun and verb */
+};
+
+/* Scores the user's [word] against the first of [words]. */
 static int fits(const char *word, const char *words)
 {
     char own[32];
     snprintf(own, sizeof own, "%.*s", (int)strcspn(words, " "), words);
     bool is_meant = strcmp(word, own) == 0;
     for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++) {
-        is_meant |= strcmp(word, synonyms[i][0]) == 0 && strcmp(own, synonyms[i][1]) == 0;
+        is_meant |= strcmp(word, synonyms[i].theirs) == 0 && strcmp(own, synonyms[i].ours) == 0;
     }
-    return is_meant ? 2 : strncmp(word, own, SAME_LETTERS) == 0;
+    if (is_meant) {
+        return MEANT;
+    }
+    return strncmp(word, own, SAME_LETTERS) == 0 ? BEGINS_ALIKE : UNRELATED;
 }
 
 static int score(const struct command *command, const char *first, const char *second)
 {
+    /* The doctor covers every noun. */
+    if (command->run == doctor_run && fits(second, command->words) == MEANT) {
+        return MEANT_UNDER_OTHER_NOUN;
+    }
+    int noun_score = 2 * fits(first, command->words) + fits(second, command->words);
     const char *space = strchr(command->words, ' ');
+    if (space == NULL) {
+        return noun_score;
+    }
+
     /* The commands that control shards and members have the noun "group". */
-    bool is_part = strcmp(first, "shard") == 0 || strcmp(first, "member") == 0;
-    if (is_part && space != NULL && fits("group", command->words) == 2 &&
-        fits(second, space + 1) == 2) {
-        return 5; /* more than the noun alone, less than noun and verb */
+    const char *verb = space + 1;
+    bool names_part_of_group = strcmp(first, "shard") == 0 || strcmp(first, "member") == 0;
+    bool is_verb_of_group = commands_has_noun(command, "group") && fits(second, verb) == MEANT;
+    if (names_part_of_group && is_verb_of_group) {
+        return MEANT_UNDER_OTHER_NOUN;
     }
-    if (command->run == doctor_run && fits(second, command->words) == 2) {
-        return 5; /* it covers every noun */
-    }
-    return 2 * fits(first, command->words) + fits(second, command->words) +
-           (space == NULL ? 0 : 2 * fits(first, space + 1) + fits(second, space + 1));
+    return noun_score + 2 * fits(first, verb) + fits(second, verb);
 }
 
 void suggestion_report(const char *first, const char *second)
 {
     char list[LIST_BYTES] = "";
-    int best = 1;
+    int best = BEGINS_ALIKE;
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         int own = score(command, first, second);
         if (own >= best) {
+            /* A better command replaces the list, and an equal one joins it. */
             size_t len = own > best ? 0 : strlen(list);
             snprintf(list + len, sizeof list - len, "\n  rosterctl %s%s%s", command->words,
                      command->operands[0] == '\0' ? "" : " ", command->operands);
             best = own;
         }
     }
-    ctl_error("unknown command '%s%s%s'; rosterctl help lists all commands%s%s", first,
-              second[0] == '\0' ? "" : " ", second, list[0] == '\0' ? "" : "\nDid you mean:", list);
+    const char *space = second[0] == '\0' ? "" : " ";
+    const char *question = list[0] == '\0' ? "" : "\nDid you mean:";
+    ctl_error("unknown command '%s%s%s'; rosterctl help lists all commands%s%s", first, space,
+              second, question, list);
 }

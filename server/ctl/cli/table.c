@@ -27,7 +27,8 @@ static void put(struct ctl_table *table, const char *text, size_t len)
     char *cell = memory_alloc(len + 1);
     for (size_t i = 0; i < len; i++) {
         unsigned char ch = (unsigned char)text[i];
-        cell[i] = ch < ' ' || ch == 0x7f ? '?' : (char)ch;
+        bool is_control = ch < ' ' || ch == 0x7f;
+        cell[i] = is_control ? '?' : (char)ch;
     }
     cell[len] = '\0';
     table->cells[table->count++] = cell;
@@ -96,7 +97,8 @@ static void fit(const struct ctl_table *table, int *widths)
     for (; total > TABLE_WIDTH; total--) {
         int *widest = NULL;
         for (size_t i = 0; i < table->columns; i++) {
-            if (table->marks[i] != 0 && widths[i] > (widest == NULL ? WIDTH_MIN : *widest)) {
+            int to_exceed = widest == NULL ? WIDTH_MIN : *widest;
+            if (table->marks[i] != 0 && widths[i] > to_exceed) {
                 widest = &widths[i];
             }
         }
@@ -109,18 +111,33 @@ static void fit(const struct ctl_table *table, int *widths)
 
 static void print_wrapped(const char *text, int indent, int width)
 {
-    for (const char *end; *(end = skip(text, width)) != '\0'; text = end + strspn(end, " ")) {
+    const char *end = skip(text, width);
+    while (*end != '\0') {
+        /* A word is split only if it is wider than the column. */
         const char *space = memrchr(text, ' ', (size_t)(end - text) + 1);
-        end = space != NULL ? space : end;
+        if (space != NULL) {
+            end = space;
+        }
         printf("%.*s\n%*s", (int)(end - text), text, indent, "");
+        text = end + strspn(end, " ");
+        end = skip(text, width);
     }
     fputs(text, stdout);
+}
+
+static void print_abbreviated(const char *text, char mark, int width)
+{
+    int kept = width - ELLIPSIS_LEN;
+    int kept_in_front = mark == '>' ? kept : kept / 4;
+    const char *cut = skip(text, kept_in_front);
+    const char *tail = skip(cut, width_of(text) - kept);
+    printf("%.*s" TABLE_ELLIPSIS "%s", (int)(cut - text), text, tail);
 }
 
 static void print_row(const struct ctl_table *table, char *const *cells, const int *widths)
 {
     int indent = 0;
-    int padding = 0;
+    int padding = 0; /* printed before the next cell, so that a line does not end with it */
     for (size_t i = 0; i < table->columns; i++) {
         if (widths[i] == 0) {
             continue;
@@ -132,10 +149,7 @@ static void print_row(const struct ctl_table *table, char *const *cells, const i
         } else if (table->marks[i] == '*') {
             print_wrapped(cells[i], indent, widths[i]);
         } else {
-            int kept = widths[i] - ELLIPSIS_LEN;
-            const char *cut = skip(cells[i], table->marks[i] == '>' ? kept : kept / 4);
-            printf("%.*s" TABLE_ELLIPSIS "%s", (int)(cut - cells[i]), cells[i],
-                   skip(cut, excess + ELLIPSIS_LEN));
+            print_abbreviated(cells[i], table->marks[i], widths[i]);
         }
         padding = excess < 0 ? GAP - excess : GAP;
         indent += widths[i] + GAP;
@@ -165,10 +179,12 @@ bool table_abbreviates(const char *cell, const char *text)
         return false;
     }
     /* Dots of the text itself may adjoin the ellipsis, so each position is tried. */
-    for (const char *at = cell; (at = strstr(at, TABLE_ELLIPSIS)) != NULL; at++) {
+    for (const char *at = strstr(cell, TABLE_ELLIPSIS); at != NULL;
+         at = strstr(at + 1, TABLE_ELLIPSIS)) {
         const char *tail = at + ELLIPSIS_LEN;
-        if (at > cell && strncmp(cell, text, (size_t)(at - cell)) == 0 &&
-            strcmp(tail, text + strlen(text) - strlen(tail)) == 0) {
+        bool begins_alike = at > cell && strncmp(cell, text, (size_t)(at - cell)) == 0;
+        bool ends_alike = strcmp(tail, text + strlen(text) - strlen(tail)) == 0;
+        if (begins_alike && ends_alike) {
             return true;
         }
     }

@@ -30,10 +30,13 @@ enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *response;
     (void)argc;
+    if (!ctl->executes && ctl->is_forced) {
+        return preview_deletion(ctl, "group", argv[0], PREVIEW_MAY_BE_MISSING,
+                                "the group and all its offsets, also at Kafka");
+    }
     if (!ctl->executes) {
-        return preview_deletion(ctl, "group", argv[0], !ctl->is_forced,
-                                ctl->is_forced ? "the group and all its offsets, also at Kafka"
-                                               : "the group and all its offsets");
+        return preview_deletion(ctl, "group", argv[0], PREVIEW_MUST_EXIST,
+                                "the group and all its offsets");
     }
     char *path = client_path("/v1/groups/", argv[0], ctl->is_forced ? "?force=true" : "");
     enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);

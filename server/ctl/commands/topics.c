@@ -52,7 +52,7 @@ enum ctl_status topic_delete_run(struct ctl *ctl, int argc, char **argv)
     json_t *response;
     (void)argc;
     if (!ctl->executes) {
-        return preview_deletion(ctl, "topic", argv[0], true,
+        return preview_deletion(ctl, "topic", argv[0], PREVIEW_MUST_EXIST,
                                 "the topic, and the offsets of every group in it");
     }
     char *path = client_path("/v1/topics/", argv[0], "");

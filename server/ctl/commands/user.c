@@ -106,7 +106,7 @@ enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)
     json_t *response;
     (void)argc;
     if (!ctl->executes) {
-        return preview_deletion(ctl, "user", argv[0], true,
+        return preview_deletion(ctl, "user", argv[0], PREVIEW_MUST_EXIST,
                                 "the user, its password and its permissions");
     }
     char *path = client_path("/v1/users/", argv[0], "");

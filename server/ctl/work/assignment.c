@@ -18,32 +18,48 @@ static int64_t number_of(const json_t *object, const char *key)
 
 static bool is_to_release(const struct work_task *task)
 {
-    return task->is_revoked && task_is_over(task) &&
-           (task->metadata.len <= SHORT_TEXT_BYTES || !task_is_unsaved(task));
+    bool has_long_text_to_save = task->metadata.len > SHORT_TEXT_BYTES && task_is_unsaved(task);
+    bool has_ended = task->is_revoked && task_is_over(task);
+    return has_ended && !has_long_text_to_save;
 }
 
 /* ---- Heartbeats ---- */
 
+static enum assignment_urgency urgency_of(const struct worker *worker, const struct work_task *task)
+{
+    if (task->is_warmup) {
+        bool has_unsent_end = task_is_over(task) && !task->is_end_sent;
+        return has_unsent_end ? ASSIGNMENT_URGENT : ASSIGNMENT_UNCHANGED;
+    }
+
+    /* The next owner waits for the release. */
+    bool is_release_sent = task->releases > 0 && !task->is_left_out;
+    if (is_to_release(task) && !is_release_sent) {
+        return ASSIGNMENT_URGENT;
+    }
+    if (task->reported > task->sent) {
+        /* A release or the shutdown waits for the last offset, and a cron run for its start to be
+         * committed. */
+        bool is_awaited = task_is_over(task) || worker->options.schedule != NULL;
+        return is_awaited ? ASSIGNMENT_URGENT : ASSIGNMENT_NEW_OFFSETS;
+    }
+    bool has_unsent_failures = task->failures.count != task->failures.sent;
+    return has_unsent_failures ? ASSIGNMENT_NEW_OFFSETS : ASSIGNMENT_UNCHANGED;
+}
+
 enum assignment_urgency assignment_urgency(const struct worker *worker)
 {
-    enum assignment_urgency urgency = ASSIGNMENT_UNCHANGED;
+    enum assignment_urgency highest = ASSIGNMENT_UNCHANGED;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (task->is_warmup) {
-            if (task_is_over(task) && !task->is_end_sent) {
-                return ASSIGNMENT_URGENT;
-            }
-            continue;
+        enum assignment_urgency urgency = urgency_of(worker, task);
+        if (urgency == ASSIGNMENT_URGENT) {
+            return urgency;
         }
-        bool is_new = task->reported > task->sent;
-        if ((is_to_release(task) && (task->releases == 0 || task->is_left_out)) ||
-            (is_new && (task_is_over(task) || worker->options.schedule != NULL))) {
-            return ASSIGNMENT_URGENT;
-        }
-        if (is_new || task->failures.count != task->failures.sent) {
-            urgency = ASSIGNMENT_NEW_OFFSETS;
+        if (urgency > highest) {
+            highest = urgency;
         }
     }
-    return urgency;
+    return highest;
 }
 
 /* Returns about how many bytes that adds. */
@@ -69,30 +85,45 @@ static json_t *offset_to_json(const struct work_task *task)
 
 static size_t report(struct work_task *task, json_t *heartbeat)
 {
-    size_t bytes =
-        task_is_unsaved(task) ? put(heartbeat, "offsets", task, offset_to_json(task)) : 0;
+    size_t bytes = 0;
+    if (task_is_unsaved(task)) {
+        json_t *offset = offset_to_json(task);
+        bytes += put(heartbeat, "offsets", task, offset);
+    }
     json_t *failures = failures_report(&task->failures, task->owner_epoch);
     if (failures != NULL) {
         bytes += put(heartbeat, "failures", task, failures);
     }
     if (is_to_release(task)) {
         task->releases++;
-        return bytes + put(heartbeat, "released", task, json_integer(task->owner_epoch));
+        bytes += put(heartbeat, "released", task, json_integer(task->owner_epoch));
+        return bytes;
     }
-    bytes += task->lag >= 0 ? put(heartbeat, "lag", task, json_integer(task->lag)) : 0;
-    return bytes + (task->load >= 0 ? put(heartbeat, "load", task, json_real(task->load)) : 0);
+
+    if (task->lag >= 0) {
+        bytes += put(heartbeat, "lag", task, json_integer(task->lag));
+    }
+    if (task->load >= 0) {
+        bytes += put(heartbeat, "load", task, json_real(task->load));
+    }
+    return bytes;
 }
 
 static void report_stall(const struct work_task *task, json_t *heartbeat)
 {
-    if (stall_is_detected(&task->stall, task->worker->stall_ms) &&
-        json_object_size(json_object_get(heartbeat, "stalled")) < ASSIGNMENT_HEARTBEAT_STALLS) {
-        put(heartbeat, "stalled", task,
-            json_pack(
-                "{sI sI ss*}", "owner_epoch", (json_int_t)task->owner_epoch, "silent_ms",
-                (json_int_t)task->stall.silent_ms + task->stall.exempt_ms, "location",
-                task->worker->is_output_blocked ? "the blocked output of rosterctl work" : NULL));
+    if (!stall_is_detected(&task->stall, task->worker->stall_ms)) {
+        return;
     }
+    if (json_object_size(json_object_get(heartbeat, "stalled")) >= ASSIGNMENT_HEARTBEAT_STALLS) {
+        return;
+    }
+
+    json_int_t silent_ms = task->stall.silent_ms + task->stall.exempt_ms;
+    const char *location =
+        task->worker->is_output_blocked ? "the blocked output of rosterctl work" : NULL;
+    json_t *stall = json_pack("{sI sI ss*}", "owner_epoch", (json_int_t)task->owner_epoch,
+                              "silent_ms", silent_ms, "location", location);
+    put(heartbeat, "stalled", task, stall);
 }
 
 static size_t report_warmup(struct work_task *task, json_t *heartbeat)
@@ -112,19 +143,31 @@ void assignment_report(struct worker *worker, json_t *heartbeat)
 {
     size_t count = 0;
     size_t bytes = 0;
-    struct work_task **cut = &worker->tasks;
-    struct work_task **end = &worker->tasks;
-    for (struct work_task *task; (task = *end) != NULL; end = &task->next) {
-        task->is_left_out =
-            count++ >= ASSIGNMENT_HEARTBEAT_SHARDS || bytes >= ASSIGNMENT_HEARTBEAT_BYTES;
-        task->sent = task->is_left_out ? task->saved : task->reported;
+    struct work_task **cut = &worker->tasks; /* the link after the last task that fits */
+    struct work_task **end = &worker->tasks; /* the link after the last task */
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        end = &task->next;
         report_stall(task, heartbeat);
-        if (!task->is_left_out) {
-            bytes += task->is_warmup ? report_warmup(task, heartbeat) : report(task, heartbeat);
-            cut = &task->next;
+        task->is_left_out =
+            count >= ASSIGNMENT_HEARTBEAT_SHARDS || bytes >= ASSIGNMENT_HEARTBEAT_BYTES;
+        if (task->is_left_out) {
+            /* The response must not acknowledge an offset that only an earlier heartbeat had. */
+            task->sent = task->saved;
+            continue;
         }
+
+        task->sent = task->reported;
+        if (task->is_warmup) {
+            bytes += report_warmup(task, heartbeat);
+        } else {
+            bytes += report(task, heartbeat);
+        }
+        count++;
+        cut = &task->next;
     }
-    if (cut != end) { /* those that were left out come first in the next heartbeat */
+
+    /* Rotate the list, so that those that were left out come first in the next heartbeat. */
+    if (cut != end) {
         *end = worker->tasks;
         worker->tasks = *cut;
         *cut = NULL;
@@ -137,7 +180,9 @@ static void drop_offset(struct work_task *task, const char *reason)
 {
     log_event(LOG_LEVEL_WARN, "not_saved shard=%s offset=%lld reason=\"%s\"", task->shard,
               (long long)task->offset, reason);
-    task->reported = task->sent = task->saved = 0;
+    task->reported = 0;
+    task->sent = 0;
+    task->saved = 0;
     task->worker->has_lost_offset |= task->worker->is_stopping;
 }
 
@@ -157,6 +202,7 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
                     reason.bytes);
         task_report(task, task->offset, SPAN_EMPTY);
     } else if (task_is_over(task) && task->sent == task->reported) {
+        /* No later offset will come, and an unsaved one would keep the worker from leaving. */
         drop_offset(task, reason.bytes);
     } else {
         log_limited(&error_log, LOG_LEVEL_WARN,
@@ -194,36 +240,62 @@ static struct work_task *add_task(struct worker *worker,
     return task;
 }
 
-static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
+/* A shard must be released even if this worker never saw its assignment. */
+static void add_releases(struct worker *worker, json_t *busy, json_t *release)
 {
     const char *shard;
-    json_t *entry;
-    struct work_task *task;
-    json_t *release = json_object_get(response, "release");
-    json_t *prepare = worker->options.prepare == NULL ? NULL : json_object_get(response, "prepare");
-    json_object_foreach(release, shard, entry)
+    json_t *owner_epoch;
+    json_object_foreach(release, shard, owner_epoch)
     {
-        if ((task = add_task(worker, busy, shard, json_integer_value(entry))) != NULL) {
+        struct work_task *task = add_task(worker, busy, shard, json_integer_value(owner_epoch));
+        if (task != NULL) {
             task->is_revoked = true;
         }
     }
-    json_object_foreach(worker->is_stopping ? NULL : worker->assignment, shard, entry)
+}
+
+static void add_assigned(struct worker *worker, json_t *busy)
+{
+    const char *shard;
+    json_t *entry;
+    json_object_foreach(worker->assignment, shard, entry)
     {
-        if ((task = add_task(worker, busy, shard, number_of(entry, "owner_epoch"))) != NULL) {
+        struct work_task *task = add_task(worker, busy, shard, number_of(entry, "owner_epoch"));
+        if (task != NULL) {
             load_offset(task, entry);
             log_event(LOG_LEVEL_INFO, "assigned shard=%s owner_epoch=%lld", task->shard,
                       (long long)task->owner_epoch);
         }
     }
-    json_object_foreach(worker->is_stopping ? NULL : prepare, shard, entry)
+}
+
+static void add_warmups(struct worker *worker, json_t *busy, json_t *prepare)
+{
+    const char *shard;
+    json_t *entry;
+    json_object_foreach(prepare, shard, entry)
     {
-        if ((task = add_task(worker, busy, shard, 0)) != NULL) {
+        struct work_task *task = add_task(worker, busy, shard, 0);
+        if (task != NULL) {
             const json_t *address = json_object_get(entry, "address");
             task->is_warmup = true;
             buf_append(&task->owner_address, json_string_value(address),
                        json_string_length(address));
             load_offset(task, entry);
         }
+    }
+}
+
+/* A shard gets only one task, so this order is also the precedence. */
+static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
+{
+    add_releases(worker, busy, json_object_get(response, "release"));
+    if (worker->is_stopping) {
+        return;
+    }
+    add_assigned(worker, busy);
+    if (worker->options.prepare != NULL) {
+        add_warmups(worker, busy, json_object_get(response, "prepare"));
     }
 }
 
@@ -236,12 +308,17 @@ static bool update_warmup(struct work_task *task, const json_t *response)
 
 static bool update_task(struct work_task *task, const json_t *response)
 {
+    if (task->is_warmup) {
+        return update_warmup(task, response);
+    }
+
     const json_t *error = json_object_get(json_object_get(response, "refused"), task->shard);
     handle_commit_result(task, error);
-    if (task->releases > 0 && !task->is_left_out) {
+    bool is_released = task->releases > 0 && !task->is_left_out;
+    if (is_released) {
+        bool has_saved = task->reported > 0 && error == NULL;
         log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard,
-                  (long long)task->owner_epoch,
-                  task->reported > 0 && error == NULL ? (long long)task->offset : -1);
+                  (long long)task->owner_epoch, has_saved ? (long long)task->offset : -1);
         return false;
     }
     const json_t *entry = json_object_get(task->worker->assignment, task->shard);
@@ -251,8 +328,10 @@ static bool update_task(struct work_task *task, const json_t *response)
         task->may_finish = task->has_run;
     }
     /* The lease covers a revoked shard only while it is listed for release. */
-    task->may_finish &= error == NULL && number_of(json_object_get(response, "release"),
-                                                   task->shard) == task->owner_epoch;
+    int64_t release_epoch = number_of(json_object_get(response, "release"), task->shard);
+    if (error != NULL || release_epoch != task->owner_epoch) {
+        task->may_finish = false;
+    }
     if (!task->is_left_out) {
         failures_ack(&task->failures);
     }
@@ -264,12 +343,16 @@ void assignment_apply(struct worker *worker, json_t *response)
     json_t *busy = json_object(); /* the shards that have a task */
     const json_t *stall_ms = json_object_get(response, "stall_ms");
     worker->stall_ms = stall_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_ms);
+    /* A response without "shards" leaves the assignment as it is. */
     if (json_object_get(response, "shards") != NULL) {
         json_decref(worker->assignment);
         worker->assignment = json_incref(json_object_get(response, "shards"));
     }
-    for (struct work_task **at = &worker->tasks, *task; (task = *at) != NULL;) {
-        if (!(task->is_warmup ? update_warmup(task, response) : update_task(task, response))) {
+    /* The old tasks come first: one that ends makes room for its shard's next task. */
+    struct work_task **at = &worker->tasks;
+    while (*at != NULL) {
+        struct work_task *task = *at;
+        if (!update_task(task, response)) {
             *at = task->next;
             task_free(task);
             continue;
@@ -303,11 +386,13 @@ void assignment_revoke(struct worker *worker)
 
 void assignment_clear(struct worker *worker)
 {
-    for (struct work_task *task; (task = worker->tasks) != NULL; task_free(task)) {
+    while (worker->tasks != NULL) {
+        struct work_task *task = worker->tasks;
         if (task_is_unsaved(task)) {
             drop_offset(task, "the worker is no longer a group member");
         }
         worker->tasks = task->next;
+        task_free(task);
     }
     json_decref(worker->assignment);
     worker->assignment = NULL;

@@ -27,10 +27,10 @@ static pid_t parent_of(const char *pid_text)
     close(fd);
     line[max(n, 0)] = '\0';
     const char *name_end = strrchr(line, ')');
-    if (name_end == NULL || strlen(name_end) < 5) {
+    if (name_end == NULL || strlen(name_end) <= strlen(") S ")) {
         return -1;
     }
-    return (pid_t)strtol(name_end + 4, NULL, 10);
+    return (pid_t)strtol(name_end + strlen(") S "), NULL, 10);
 }
 
 /* Appends the children of all threads of [parent] to an array of pid_t (proc_tid_children(5)). */
@@ -43,7 +43,11 @@ static void list_children(pid_t parent, struct buf *pids)
     for (size_t i = 0; i < threads.gl_pathc; i++) {
         FILE *file = fopen(threads.gl_pathv[i], "re");
         if (file != NULL) {
-            for (pid_t pid; fscanf(file, "%d", &pid) == 1 && pid > 0;) {
+            pid_t pid;
+            while (fscanf(file, "%d", &pid) == 1) {
+                if (pid <= 0) {
+                    break;
+                }
                 buf_append(pids, &pid, sizeof pid);
             }
             fclose(file);
@@ -57,6 +61,7 @@ void children_signal_tree(int signal, pid_t spared_group)
     struct buf pids = BUF_EMPTY;
     pid_t pid;
     list_children(getpid(), &pids);
+    /* The array grows during the loop, which thus visits the whole tree, breadth first. */
     for (size_t at = 0; at < pids.len; at += sizeof pid) {
         memcpy(&pid, pids.data + at, sizeof pid);
         list_children(pid, &pids); /* first, because its exit would reparent them */
@@ -78,10 +83,13 @@ size_t children_kill(bool (*is_spared)(void *ctx, pid_t pid), void *ctx)
     if (proc == NULL) {
         return 0;
     }
-    for (const struct dirent *entry; (entry = readdir(proc)) != NULL;) {
+    const struct dirent *entry;
+    while ((entry = readdir(proc)) != NULL) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-        if (pid <= 0 || parent_of(entry->d_name) != self ||
-            (is_spared != NULL && is_spared(ctx, pid))) {
+        if (pid <= 0 || parent_of(entry->d_name) != self) {
+            continue;
+        }
+        if (is_spared != NULL && is_spared(ctx, pid)) {
             continue;
         }
         found++;

@@ -32,7 +32,8 @@ struct work_command {
     int status;
     int closing; /* handles whose close callback has not come yet */
     bool is_reading;
-    bool has_ended;
+    bool has_shim_handle; /* uv_spawn() was called; the handle must be closed even if it failed */
+    bool has_ended;       /* the shim's report is complete */
     bool is_orphaned;
     bool is_over; /* spec.end() has been called */
 };
@@ -43,11 +44,36 @@ static void drain_report(struct work_command *command);
 
 /* ---- Exit ---- */
 
+static bool is_shim_running(const struct work_command *command)
+{
+    return command->drained_at_ms == 0;
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct work_command *command = handle->data;
     if (--command->closing == 0) {
         free(command);
+    }
+}
+
+static void close_handle(struct work_command *command, uv_handle_t *handle)
+{
+    command->closing++;
+    handle->data = command;
+    uv_close(handle, on_closed);
+}
+
+/* The loop calls on_closed() later, and the last of these calls frees the command. */
+static void close_handles(struct work_command *command)
+{
+    if (command->has_shim_handle) {
+        close_handle(command, (uv_handle_t *)&command->shim);
+    }
+    close_handle(command, (uv_handle_t *)&command->control);
+    for (int i = 0; i < STREAMS; i++) {
+        lines_close(&command->streams[i].lines);
+        close_handle(command, (uv_handle_t *)&command->streams[i].pipe);
     }
 }
 
@@ -69,19 +95,13 @@ static void close_stream(struct stream *stream)
 /* Ends the command if the shim and both streams have ended. */
 static void finish_if_over(struct work_command *command)
 {
-    if (command->is_over || command->drained_at_ms == 0 || command->is_orphaned ||
-        command->streams[0].is_open || command->streams[1].is_open) {
+    bool may_have_processes = is_shim_running(command) || command->is_orphaned;
+    bool may_have_output = command->streams[0].is_open || command->streams[1].is_open;
+    if (command->is_over || may_have_processes || may_have_output) {
         return;
     }
     command->is_over = true;
-    command->closing = 2 + STREAMS;
-    uv_close((uv_handle_t *)&command->shim, on_closed);
-    uv_close((uv_handle_t *)&command->control, on_closed);
-    for (int i = 0; i < STREAMS; i++) {
-        lines_close(&command->streams[i].lines);
-        command->streams[i].pipe.data = command;
-        uv_close((uv_handle_t *)&command->streams[i].pipe, on_closed);
-    }
+    close_handles(command);
     command->spec.end(command->spec.ctx, command->status, command->report.leftovers);
 }
 
@@ -98,7 +118,8 @@ static void on_shim_exit(uv_process_t *process, int64_t exit_status, int signal)
 
 void command_tick(struct work_command *command, int64_t now_ms)
 {
-    if (command->drained_at_ms != 0 && now_ms >= command->drained_at_ms && !command->is_over) {
+    bool is_overdue = !is_shim_running(command) && now_ms >= command->drained_at_ms;
+    if (is_overdue && !command->is_over) {
         for (int i = 0; i < STREAMS; i++) {
             close_stream(&command->streams[i]);
         }
@@ -234,20 +255,33 @@ static int spawn(uv_loop_t *loop, struct work_command *command, char **argv, con
         .stdio_count = 1 + STREAMS,
         .stdio = stdio,
     };
+    command->has_shim_handle = true;
     return uv_spawn(loop, &command->shim, &options);
 }
 
-static void abandon(struct work_command *command, bool has_shim_handle)
+/* Returns 0 or a libuv code. */
+static int start_shim(uv_loop_t *loop, struct work_command *command)
 {
-    command->closing = 1 + STREAMS + has_shim_handle;
-    if (has_shim_handle) {
-        uv_close((uv_handle_t *)&command->shim, on_closed);
+    int write_fds[STREAMS];
+    int opened = 0;
+    int error = 0;
+    for (; opened < STREAMS; opened++) {
+        error = open_stream(&command->streams[opened], &write_fds[opened]);
+        if (error != 0) {
+            break;
+        }
     }
-    uv_close((uv_handle_t *)&command->control, on_closed);
-    for (int i = 0; i < STREAMS; i++) {
-        command->streams[i].pipe.data = command;
-        uv_close((uv_handle_t *)&command->streams[i].pipe, on_closed);
+    if (error == 0) {
+        char **argv = shim_argv(command->spec.argv);
+        error = spawn(loop, command, argv, write_fds);
+        free(argv);
     }
+
+    /* The shim has its own copies. Ours would keep the streams from ever ending. */
+    for (int i = 0; i < opened; i++) {
+        close(write_fds[i]);
+    }
+    return error;
 }
 
 struct work_command *command_start(uv_loop_t *loop,
@@ -257,29 +291,16 @@ struct work_command *command_start(uv_loop_t *loop,
 {
     struct work_command *command = memory_new(sizeof *command);
     command->spec = *spec;
-    command->status = SIGKILL;
+    command->status = SIGKILL; /* unless the shim lives to report another */
     command->shim.data = command;
     init_pipe(loop, &command->control, command);
     for (int i = 0; i < STREAMS; i++) {
         command->streams[i] = (struct stream){.command = command, .fd = 1 + i, .is_open = true};
         init_pipe(loop, &command->streams[i].pipe, &command->streams[i]);
     }
-    int write_fds[STREAMS];
-    int opened = 0;
-    while (opened < STREAMS &&
-           (*error = open_stream(&command->streams[opened], &write_fds[opened])) == 0) {
-        opened++;
-    }
-    if (opened == STREAMS) {
-        char **argv = shim_argv(spec->argv);
-        *error = spawn(loop, command, argv, write_fds);
-        free(argv);
-    }
-    for (int i = 0; i < opened; i++) {
-        close(write_fds[i]);
-    }
+    *error = start_shim(loop, command);
     if (*error != 0) {
-        abandon(command, opened == STREAMS);
+        close_handles(command);
         return NULL;
     }
     /* The command inherits this limit, so set it before the first deadlines start the command. */
@@ -293,7 +314,7 @@ struct work_command *command_start(uv_loop_t *loop,
 void command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines)
 {
     uv_buf_t buf = uv_buf_init((char *)(uintptr_t)deadlines, sizeof *deadlines);
-    if (command->drained_at_ms == 0) {
+    if (is_shim_running(command)) {
         /* Deadlines are never sent in part. A full socket means that the shim is not reading: see
          * command_kill_shim(). */
         (void)uv_try_write((uv_stream_t *)&command->control, &buf, 1);
@@ -318,12 +339,12 @@ void command_set_reading(struct work_command *command, bool reads)
 
 void command_kill_shim(struct work_command *command)
 {
-    if (command->drained_at_ms == 0) {
+    if (is_shim_running(command)) {
         uv_process_kill(&command->shim, SIGKILL);
     }
 }
 
 pid_t command_shim_pid(const struct work_command *command)
 {
-    return command->drained_at_ms == 0 ? command->shim.pid : 0;
+    return is_shim_running(command) ? command->shim.pid : 0;
 }

@@ -8,7 +8,10 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/log/log.h"
 
-enum { SECOND_MS = 1000, BEGUN = 0, OVER = 1, SCHEDULE_BYTES = 256, TEXT_BYTES = 512 };
+enum { SECOND_MS = 1000, SCHEDULE_BYTES = 256, TEXT_BYTES = 512 };
+
+/* The last three digits of the offset. */
+enum stage { BEGUN = 0, OVER = 1 };
 
 struct date {
     char text[32];
@@ -32,26 +35,38 @@ static void copy_text(const struct work_task *task, char text[TEXT_BYTES])
     }
 }
 
-static void record_run(struct work_task *task, int64_t time_s, int stage, const char *what)
+/* Appends the result of the task's previous run, if it had one. */
+static void append_previous(const struct work_task *task, char text[TEXT_BYTES])
 {
-    char text[TEXT_BYTES];
-    char previous[24];
-    copy_text(task, text);
-    bool has_previous =
-        stage == BEGUN && sscanf(text, "%*s %23s", previous) == 1 && strcmp(previous, "new") != 0;
+    char old_text[TEXT_BYTES];
+    char result[24];
+    copy_text(task, old_text);
+    bool has_result = sscanf(old_text, "%*s %23s", result) == 1;
+    if (!has_result || strcmp(result, "new") == 0) {
+        return;
+    }
+    size_t len = strlen(text);
+    snprintf(text + len, TEXT_BYTES - len, " previous=%s",
+             strcmp(result, "begun") == 0 ? "interrupted" : result);
+}
+
+/* Reports the offset and the text for the run at [time_s], and schedules the next run. */
+static void record_run(struct work_task *task, int64_t time_s, enum stage stage, const char *result)
+{
     if (task->job.next_s <= time_s) {
         task->job.next_s = cron_after(&task->worker->options.cron, time_s);
     }
-    snprintf(text, sizeof text, "%s %s next=%s", date_of(time_s).text, what,
+
+    char text[TEXT_BYTES];
+    snprintf(text, sizeof text, "%s %s next=%s", date_of(time_s).text, result,
              date_of(task->job.next_s).text);
-    if (has_previous) {
-        size_t len = strlen(text);
-        snprintf(text + len, sizeof text - len, " previous=%s",
-                 strcmp(previous, "begun") == 0 ? "interrupted" : previous);
+    if (stage == BEGUN) {
+        append_previous(task, text);
     }
     const char *schedule = task->worker->options.schedule;
     snprintf(text + strlen(text), sizeof text - strlen(text), " schedule=%.*s%s", SCHEDULE_BYTES,
              schedule, strlen(schedule) > SCHEDULE_BYTES ? "..." : "");
+
     task_report(task, time_s * SECOND_MS + stage, span_from_cstr(text));
     task->has_run = stage == BEGUN;
 }
@@ -63,7 +78,10 @@ int64_t cron_job_time_s(const struct work_task *task)
 
 void cron_job_end(struct work_task *task, bool is_interrupted, const char *how)
 {
-    task->has_run = task->job.is_overdue = task->job.has_timed_out = false;
+    task->has_run = false;
+    task->job.is_overdue = false;
+    task->job.has_timed_out = false;
+    /* An interrupted run stays BEGUN, for recover_interrupted() here or at the next owner. */
     if (!is_interrupted) {
         record_run(task, cron_job_time_s(task), OVER, how);
     }
@@ -80,45 +98,74 @@ int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_
         task_stop(task, now_ms);
         return now_ms;
     }
-    if (!task->job.is_overdue && running_ms >= SECOND_MS &&
-        wall_ms / SECOND_MS >= task->job.next_s) {
+    bool delays_next_run = running_ms >= SECOND_MS && wall_ms / SECOND_MS >= task->job.next_s;
+    if (delays_next_run && !task->job.is_overdue) {
         task->job.is_overdue = true;
         log_event(LOG_LEVEL_WARN, "run_overdue shard=%s scheduled=%s effect=\"%s\"", task->shard,
                   date_of(cron_job_time_s(task)).text,
                   "the next run waits for its end, or for --run-timeout");
     }
     /* A run that never reports may take its whole interval, even if it has started late. */
-    if (task->stall.checked_ms == 0 &&
+    bool is_stall_check_running = task->stall.checked_ms != 0;
+    if (!is_stall_check_running &&
         running_ms / SECOND_MS >= task->job.next_s - cron_job_time_s(task)) {
         task->stall = (struct stall){.checked_ms = now_ms, .exempt_ms = running_ms};
     }
     return now_ms + min(SECOND_MS, limit_ms - running_ms);
 }
 
+struct stored_run {
+    char result[24];
+    int64_t next_s;
+};
+
+/* Returns false unless [text] begins with "TIME RESULT next=TIME". */
+static bool parse_text(const char *text, struct stored_run *run)
+{
+    char next[32];
+    struct tm at = {0};
+    if (sscanf(text, "%*s %23s next=%31s", run->result, next) != 2) {
+        return false;
+    }
+    if (strptime(next, "%FT%TZ", &at) == NULL) {
+        return false;
+    }
+    run->next_s = timegm(&at);
+    return true;
+}
+
+static bool has_schedule(const char *text, const char *schedule)
+{
+    const char *mark = strstr(text, " schedule=");
+    return mark != NULL && strncmp(mark + strlen(" schedule="), schedule, SCHEDULE_BYTES) == 0;
+}
+
 /* Continues from the previous owner's state, which may have had another schedule. */
 static void load_state(struct work_task *task, int64_t now_s)
 {
+    const struct options *options = &task->worker->options;
     char text[TEXT_BYTES];
-    char result[24];
-    char next[32];
-    struct tm at = {0};
-    int64_t last_s = cron_job_time_s(task);
+    struct stored_run stored = {0};
     copy_text(task, text);
-    bool has_next = sscanf(text, "%*s %23s next=%31s", result, next) == 2 &&
-                    strptime(next, "%FT%TZ", &at) != NULL;
-    int64_t stored_s = has_next ? timegm(&at) : 0;
-    task->job.next_s =
-        cron_after(&task->worker->options.cron, max(last_s, min(stored_s - 1, now_s)));
-    if (has_next && strncmp(result, "status=", strlen("status=")) == 0 &&
-        strcmp(result, "status=0") != 0) {
-        failures_add(&task->failures, result); /* the job is failing until a run succeeds */
+    bool is_valid = parse_text(text, &stored);
+
+    /* No run was missed before the stored next time, whatever our own schedule has there. */
+    int64_t last_s = cron_job_time_s(task);
+    int64_t done_until_s = max(last_s, min(stored.next_s - 1, now_s));
+    task->job.next_s = cron_after(&options->cron, done_until_s);
+    if (!is_valid) {
+        return;
     }
-    const char *mark = strstr(text, " schedule=");
-    bool is_current =
-        stored_s == task->job.next_s && mark != NULL &&
-        strncmp(mark + strlen(" schedule="), task->worker->options.schedule, SCHEDULE_BYTES) == 0;
-    if (has_next && !is_current && task->offset % SECOND_MS == OVER) {
-        record_run(task, last_s, OVER, result);
+
+    bool has_status = strncmp(stored.result, "status=", strlen("status=")) == 0;
+    if (has_status && strcmp(stored.result, "status=0") != 0) {
+        failures_add(&task->failures, stored.result); /* the job is failing until a run succeeds */
+    }
+
+    /* Operators read the schedule and the next run in the text, so an outdated one is replaced. */
+    bool is_current = stored.next_s == task->job.next_s && has_schedule(text, options->schedule);
+    if (!is_current && task->offset % SECOND_MS == OVER) {
+        record_run(task, last_s, OVER, stored.result);
     }
 }
 
@@ -140,8 +187,11 @@ static void recover_interrupted(struct work_task *task)
     log_event(LOG_LEVEL_WARN, "run_interrupted shard=%s scheduled=%s effect=\"it is %s\"",
               task->shard, date_of(cron_job_time_s(task)).text,
               repeats ? "repeated" : "not repeated");
-    record_run(task, cron_job_time_s(task), repeats ? BEGUN : OVER,
-               repeats ? "begun" : "interrupted");
+    if (repeats) {
+        record_run(task, cron_job_time_s(task), BEGUN, "begun");
+    } else {
+        record_run(task, cron_job_time_s(task), OVER, "interrupted");
+    }
 }
 
 static void begin_run(struct work_task *task, int64_t now_s)
@@ -180,6 +230,11 @@ int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms)
         log_event(LOG_LEVEL_INFO, "scheduled shard=%s next_run=%s", task->shard,
                   date_of(task->job.next_s).text);
     }
+    /* Until the start is committed, the next owner would not know of this run, and repeat it. */
+    bool is_start_committed = task->has_run && !task_is_unsaved(task);
+    if (is_start_committed) {
+        return 0;
+    }
     /* Somebody may set the clock, so the task looks at it each second. */
-    return task->has_run && !task_is_unsaved(task) ? 0 : SECOND_MS - wall_ms % SECOND_MS;
+    return SECOND_MS - wall_ms % SECOND_MS;
 }

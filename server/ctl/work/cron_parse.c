@@ -18,7 +18,7 @@ static const char spaces[] = " \t";
 static const struct field {
     long min;
     long max;
-    const char *names;
+    const char *names; /* NAME_LEN letters for each value, from [min] on */
     const char *error;
 } fields[CRON_FIELDS] = {
     {0, 59, "", "invalid second field (0-59)"},
@@ -29,7 +29,10 @@ static const struct field {
     {0, SUNDAY, "sunmontuewedthufrisat", "invalid weekday field (0-7, sun-sat)"},
 };
 
-static const char *const macros[][2] = {
+static const struct {
+    const char *name;
+    const char *fields;
+} macros[] = {
     {"@yearly", "0 0 1 1 *"}, {"@annually", "0 0 1 1 *"}, {"@monthly", "0 0 1 * *"},
     {"@weekly", "0 0 * * 0"}, {"@daily", "0 0 * * *"},    {"@midnight", "0 0 * * *"},
     {"@hourly", "0 * * * *"},
@@ -63,52 +66,115 @@ static long read_value(const char **at, const struct field *field)
 }
 
 /* Reads the rest of a range that begins at [from]. It may wrap around, as fri-mon does. */
-static bool read_range(const char **at, int index, long from, bool is_all, uint64_t *bits)
+static bool is_in_field(const struct field *field, long value)
+{
+    return value >= field->min && value <= field->max;
+}
+
+static bool is_wildcard(char ch)
+{
+    return ch == '*' || ch == '?';
+}
+
+/* The number of different values. Sunday is both 0 and 7. */
+static long period_of(int index)
+{
+    return index == CRON_WEEKDAY ? WEEK : fields[index].max - fields[index].min + 1;
+}
+
+/* Reads an optional "/STEP", and adds the range to the field [index]. It may wrap around, as
+ * fri-mon does. */
+static bool finish_range(const char **at, int index, long from, long to, struct cron *cron)
 {
     const struct field *field = &fields[index];
-    long period = index == CRON_WEEKDAY ? WEEK : field->max - field->min + 1;
-    long to = is_all || **at == '/' ? field->min + period - 1
-              : skip(at, '-')       ? read_value(at, field)
-                                    : from;
-    long step = skip(at, '/') ? read_value(at, field) : 1;
-    if (to < field->min || to > field->max || step < 1 || step > period) {
+    long period = period_of(index);
+    long step = 1;
+    if (skip(at, '/')) {
+        step = read_value(at, field);
+    }
+    bool is_step_valid = step >= 1 && step <= period;
+    if (!is_in_field(field, to) || !is_step_valid) {
         return false;
     }
-    for (long value = from; value <= (to < from ? to + period : to); value += step) {
-        *bits |= UINT64_C(1) << (field->min + (value - field->min) % period);
+
+    if (to < from) {
+        to += period;
+    }
+    for (long value = from; value <= to; value += step) {
+        long wrapped = field->min + (value - field->min) % period;
+        cron->fields[index] |= UINT64_C(1) << wrapped;
     }
     return true;
 }
 
+/* Reads the "#N" or "L" after a weekday: the Nth or the last one of the month. */
+static bool read_nth(const char **at, long weekday, struct cron *cron)
+{
+    long nth = 0;
+    if (skip(at, '#')) {
+        nth = read_value(at, &fields[CRON_WEEKDAY]);
+        if (nth < 1 || nth > NTH_MAX) {
+            return false;
+        }
+    } else {
+        skip(at, 'L');
+    }
+    cron->nth_weekdays |= UINT64_C(1) << (WEEK * nth + weekday % WEEK);
+    return true;
+}
+
+/* Reads one item of a field's list, such as 5, 1-5, 0/10, *, L or fri#2. */
 static bool read_item(const char **at, int index, struct cron *cron)
 {
     const struct field *field = &fields[index];
-    if (index == CRON_DAY && skip(at, 'L')) {
+    long last = field->min + period_of(index) - 1;
+    if (index == CRON_DAY && **at == 'L') {
+        (*at)++;
         cron->has_last_day = true;
         return true;
     }
-    bool is_all = skip(at, '*') || skip(at, '?');
-    long from = is_all ? field->min : read_value(at, field);
-    if (from < field->min || from > field->max) {
+    if (is_wildcard(**at)) {
+        (*at)++;
+        return finish_range(at, index, field->min, last, cron);
+    }
+
+    long from = read_value(at, field);
+    if (!is_in_field(field, from)) {
         return false;
     }
-    if (index != CRON_WEEKDAY || is_all || (**at != '#' && **at != 'L')) {
-        return read_range(at, index, from, is_all, &cron->fields[index]);
+    bool has_nth = **at == '#' || **at == 'L';
+    if (index == CRON_WEEKDAY && has_nth) {
+        return read_nth(at, from, cron);
     }
-    bool is_last = *(*at)++ == 'L';
-    long nth = is_last ? 0 : read_value(at, field);
-    if (!is_last && (nth < 1 || nth > NTH_MAX)) {
-        return false;
+
+    long to = from;
+    if (**at == '/') {
+        to = last;
+    } else if (skip(at, '-')) {
+        to = read_value(at, field);
     }
-    cron->nth_weekdays |= UINT64_C(1) << (WEEK * nth + from % WEEK);
-    return true;
+    return finish_range(at, index, from, to, cron);
+}
+
+/* Reads a list of items, which must be the whole word. */
+static bool read_field(const char **at, int index, struct cron *cron)
+{
+    do {
+        if (!read_item(at, index, cron)) {
+            return false;
+        }
+    } while (skip(at, ','));
+    return strcspn(*at, spaces) == 0;
 }
 
 static int count_words(const char *text)
 {
     int count = 0;
-    for (; *(text += strspn(text, spaces)) != '\0'; text += strcspn(text, spaces)) {
+    text += strspn(text, spaces);
+    while (*text != '\0') {
         count++;
+        text += strcspn(text, spaces);
+        text += strspn(text, spaces);
     }
     return count;
 }
@@ -120,19 +186,20 @@ static const char *parse_fields(struct cron *cron, const char *text)
         return "expected '[SECOND] MINUTE HOUR DAY MONTH WEEKDAY', @hourly, @daily, @weekly, "
                "@monthly, @yearly or '@every DURATION'";
     }
-    cron->fields[CRON_SECOND] = first == CRON_MINUTE;
-    cron->is_either_day = cron->is_fixed_time = true;
+    if (first == CRON_MINUTE) {
+        cron->fields[CRON_SECOND] = UINT64_C(1) << 0; /* only at second 0 */
+    }
+
+    /* As in cron(8), these two hold unless one of their fields begins with a wildcard. */
+    cron->is_either_day = true;
+    cron->is_fixed_time = true;
     for (int i = first; i < CRON_FIELDS; i++) {
         text += strspn(text, spaces);
-        if (*text == '*' || *text == '?') {
+        if (is_wildcard(*text)) {
             cron->is_either_day &= i != CRON_DAY && i != CRON_WEEKDAY;
             cron->is_fixed_time &= i != CRON_MINUTE && i != CRON_HOUR;
         }
-        bool is_valid;
-        do {
-            is_valid = read_item(&text, i, cron);
-        } while (is_valid && skip(&text, ','));
-        if (!is_valid || strcspn(text, spaces) != 0) {
+        if (!read_field(&text, i, cron)) {
             return fields[i].error;
         }
     }
@@ -145,7 +212,10 @@ static const char *parse_duration(struct cron *cron, const char *text)
     int64_t ms = 0;
     const char *error = duration_parse(text, 1000, INT32_MAX * INT64_C(1000), &ms);
     cron->every_s = ms / 1000;
-    return error == NULL && ms % 1000 != 0 ? "the interval must be a multiple of 1s" : error;
+    if (error == NULL && ms % 1000 != 0) {
+        return "the interval must be a multiple of 1s";
+    }
+    return error;
 }
 
 /* Checks the zone's file, because tzset() silently takes an unknown zone for UTC. */
@@ -160,7 +230,8 @@ static bool set_zone(const char *name, int len)
     if (file == NULL) {
         return false;
     }
-    bool is_zone = fgets(magic, sizeof magic, file) != NULL && strcmp(magic, "TZif") == 0;
+    bool is_read = fgets(magic, sizeof magic, file) != NULL;
+    bool is_zone = is_read && strcmp(magic, "TZif") == 0;
     fclose(file);
     if (is_zone) {
         ensure(setenv("TZ", path, 1) == 0);
@@ -173,18 +244,36 @@ static bool set_zone(const char *name, int len)
 static bool skip_prefix(const char **at, const char *prefix)
 {
     size_t len = strlen(prefix);
-    bool is_there = strncasecmp(*at, prefix, len) == 0;
-    *at += is_there ? len + strspn(*at + len, spaces) : 0;
-    return is_there;
+    if (strncasecmp(*at, prefix, len) != 0) {
+        return false;
+    }
+    *at += len + strspn(*at + len, spaces);
+    return true;
+}
+
+static bool skip_zone_prefix(const char **at)
+{
+    if (skip_prefix(at, "CRON_TZ=")) {
+        return true;
+    }
+    return skip_prefix(at, "TZ=");
+}
+
+static bool is_quoted(const char *word, size_t len)
+{
+    if (len < 2 || word[len - 1] != word[0]) {
+        return false;
+    }
+    return word[0] == '"' || word[0] == '\'';
 }
 
 const char *cron_parse(struct cron *cron, const char *text)
 {
     *cron = (struct cron){0};
     text += strspn(text, spaces);
-    if (skip_prefix(&text, "CRON_TZ=") || skip_prefix(&text, "TZ=")) {
+    if (skip_zone_prefix(&text)) {
         size_t len = strcspn(text, spaces);
-        int quotes = len >= 2 && (*text == '"' || *text == '\'') && text[len - 1] == *text;
+        int quotes = is_quoted(text, len) ? 1 : 0; /* on each side */
         if (!set_zone(text + quotes, (int)len - 2 * quotes)) {
             return "unknown time zone; use a name like Europe/Berlin, and install tzdata";
         }
@@ -196,8 +285,9 @@ const char *cron_parse(struct cron *cron, const char *text)
     }
     for (size_t i = 0; i < sizeof macros / sizeof macros[0]; i++) {
         const char *rest = text;
-        if (skip_prefix(&rest, macros[i][0]) && *rest == '\0') {
-            return parse_fields(cron, macros[i][1]);
+        bool has_name = skip_prefix(&rest, macros[i].name);
+        if (has_name && *rest == '\0') {
+            return parse_fields(cron, macros[i].fields);
         }
     }
     return parse_fields(cron, text);

@@ -12,9 +12,13 @@
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/task.h"
 
+enum { GROUP, TOPIC, SHARD, OFFSET, METADATA, OWNER_EPOCH, TIME, OWNER_ADDRESS };
+
 static const char *const names[ENVIRONMENT_OWN] = {
-    "ROSTER_GROUP",    "ROSTER_TOPIC",       "ROSTER_SHARD", "ROSTER_OFFSET",
-    "ROSTER_METADATA", "ROSTER_OWNER_EPOCH", "ROSTER_TIME",  "ROSTER_OWNER_ADDRESS",
+    [GROUP] = "ROSTER_GROUP",       [TOPIC] = "ROSTER_TOPIC",
+    [SHARD] = "ROSTER_SHARD",       [OFFSET] = "ROSTER_OFFSET",
+    [METADATA] = "ROSTER_METADATA", [OWNER_EPOCH] = "ROSTER_OWNER_EPOCH",
+    [TIME] = "ROSTER_TIME",         [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
 };
 
 static char **inherited;
@@ -78,20 +82,25 @@ void environment_init(struct environment *environment,
                       const struct work_task *task)
 {
     size_t at = inherited_count;
+    *environment = (struct environment){0};
     environment->entries = memory_new_array(at + ENVIRONMENT_OWN + 1, sizeof(char *));
     memcpy(environment->entries, inherited, at * sizeof(char *));
     char **own = environment->own;
     const char *slash = strchr(task->shard, '/');
-    own[0] = entry(names[0], options->group);
-    own[1] = span_entry(names[1], span_of(task->shard, (size_t)(slash - task->shard)));
-    own[2] = entry(names[2], slash + 1);
-    own[3] = number_entry(names[3], task->offset);
-    own[4] = span_entry(names[4], buf_span(&task->metadata));
-    own[5] = task->is_warmup ? NULL : number_entry(names[5], task->owner_epoch);
-    own[6] = options->schedule != NULL && !task->is_warmup
-                 ? number_entry(names[6], cron_job_time_s(task))
-                 : NULL;
-    own[7] = task->is_warmup ? span_entry(names[7], buf_span(&task->owner_address)) : NULL;
+    own[GROUP] = entry(names[GROUP], options->group);
+    own[TOPIC] = span_entry(names[TOPIC], span_of(task->shard, (size_t)(slash - task->shard)));
+    own[SHARD] = entry(names[SHARD], slash + 1);
+    own[OFFSET] = number_entry(names[OFFSET], task->offset);
+    own[METADATA] = span_entry(names[METADATA], buf_span(&task->metadata));
+    if (task->is_warmup) {
+        own[OWNER_ADDRESS] = span_entry(names[OWNER_ADDRESS], buf_span(&task->owner_address));
+    } else {
+        own[OWNER_EPOCH] = number_entry(names[OWNER_EPOCH], task->owner_epoch);
+        if (options->schedule != NULL) {
+            own[TIME] = number_entry(names[TIME], cron_job_time_s(task));
+        }
+    }
+
     for (size_t i = 0; i < ENVIRONMENT_OWN; i++) {
         if (own[i] != NULL) {
             environment->entries[at++] = own[i];

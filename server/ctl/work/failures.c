@@ -5,11 +5,17 @@
 
 #include "rpc/base/minmax.h"
 
+/* Whether a cut before the byte [at] would split a UTF-8 sequence. */
+static bool is_inside_character(struct span line, size_t at)
+{
+    return at < line.len && (line.data[at] & 0xc0) == 0x80;
+}
+
 void failures_note_line(struct failures *failures, struct span line)
 {
     size_t len = min(line.len, FAILURES_LINE_BYTES);
-    while (len > 0 && len < line.len && (line.data[len] & 0xc0) == 0x80) {
-        len--; /* do not split a UTF-8 sequence */
+    while (len > 0 && is_inside_character(line, len)) {
+        len--;
     }
     if (len > 0) {
         memcpy(failures->last_line, line.data, len);
@@ -22,8 +28,11 @@ void failures_add(struct failures *failures, const char *how)
     json_t *line = json_string(failures->last_line); /* NULL unless it is UTF-8 */
     bool has_line = json_string_length(line) > 0;
     failures->count++;
-    snprintf(failures->error, sizeof failures->error, "%s%s%s", how, has_line ? ": " : "",
-             has_line ? json_string_value(line) : "");
+    if (has_line) {
+        snprintf(failures->error, sizeof failures->error, "%s: %s", how, failures->last_line);
+    } else {
+        snprintf(failures->error, sizeof failures->error, "%s", how);
+    }
     json_decref(line);
 }
 

@@ -18,6 +18,15 @@
 
 enum { POLL_MS = 2 };
 
+static bool must_forward(const siginfo_t *info)
+{
+    /* A terminal sends these to the whole process group, so the command has them already. */
+    if (info->si_signo == SIGINT || info->si_signo == SIGQUIT) {
+        return info->si_code != SI_KERNEL;
+    }
+    return info->si_signo != SIGCHLD;
+}
+
 /* Returns the command's status, as waitpid() gives it. */
 static int wait_for_command(pid_t command, const sigset_t *signals)
 {
@@ -25,12 +34,11 @@ static int wait_for_command(pid_t command, const sigset_t *signals)
         siginfo_t info;
         int status;
         int number = sigwaitinfo(signals, &info);
-        /* A terminal sends these to the whole process group. */
-        bool is_delivered = (number == SIGINT || number == SIGQUIT) && info.si_code == SI_KERNEL;
-        if (number > 0 && number != SIGCHLD && !is_delivered) {
+        if (number > 0 && must_forward(&info)) {
             kill(command, number);
         }
-        for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        pid_t pid;
+        while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
             if (pid == command) {
                 return status;
             }
@@ -51,8 +59,11 @@ static bool is_watchdog(void *ctx, pid_t pid)
     char *entry = NULL;
     size_t size = 0;
     bool is_found = false;
-    while (!is_found && getdelim(&entry, &size, '\0', file) > 0) {
-        is_found = strncmp(entry, prefix, sizeof prefix - 1) == 0;
+    while (getdelim(&entry, &size, '\0', file) > 0) {
+        if (strncmp(entry, prefix, sizeof prefix - 1) == 0) {
+            is_found = true;
+            break;
+        }
     }
     free(entry);
     fclose(file);
@@ -66,7 +77,9 @@ static void stop_descendants(void)
     int64_t until_ms = clock_boottime_ms() + INIT_STOP_TIMEOUT_MS;
     bool has_work = true;
     children_signal_tree(SIGSTOP, 0);
-    for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG)) >= 0;) {
+    /* waitpid() fails when no child is left. */
+    pid_t pid;
+    while ((pid = waitpid(-1, NULL, WNOHANG)) >= 0) {
         if (pid > 0) {
             continue;
         }
@@ -74,9 +87,11 @@ static void stop_descendants(void)
             children_signal_tree(SIGKILL, 0);
             return;
         }
-        if (has_work && children_kill(is_watchdog, NULL) == 0) {
-            has_work = false;
-            children_signal_tree(SIGCONT, 0);
+        if (has_work) {
+            has_work = children_kill(is_watchdog, NULL) > 0;
+            if (!has_work) {
+                children_signal_tree(SIGCONT, 0);
+            }
         }
         poll(NULL, 0, POLL_MS);
     }
@@ -101,6 +116,7 @@ void init_fork(void)
     }
     int status = wait_for_command(command, &all);
     stop_descendants();
+    /* A shell reports a signal in the same way. */
     _exit(WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
 }
 

@@ -5,13 +5,15 @@
 #include "rpc/base/decimal.h"
 #include "rpc/base/minmax.h"
 
+enum ending { NEWLINE, NO_NEWLINE };
+
 static void emit_buffered(struct lines *lines,
-                          bool is_complete,
+                          enum ending ending,
                           lines_callback *callback,
                           void *ctx)
 {
-    bool is_whole = is_complete && !lines->is_continuing;
-    lines->is_continuing = !is_complete;
+    bool is_whole = ending == NEWLINE && !lines->is_continuing;
+    lines->is_continuing = ending == NO_NEWLINE;
     callback(ctx, lines->rest.len == 0 ? SPAN_EMPTY : buf_span(&lines->rest), is_whole);
     lines->rest.len = 0;
 }
@@ -26,16 +28,14 @@ void lines_put(struct lines *lines, struct span bytes, lines_callback *callback,
         if (len > room) {
             buf_append(&lines->rest, bytes.data + at, room);
             at += room;
-            emit_buffered(lines, false, callback, ctx);
+            emit_buffered(lines, NO_NEWLINE, callback, ctx);
             continue;
         }
         buf_append(&lines->rest, bytes.data + at, len);
         at += len;
         if (newline != NULL) {
             at++;
-        }
-        if (newline != NULL) {
-            emit_buffered(lines, true, callback, ctx);
+            emit_buffered(lines, NEWLINE, callback, ctx);
         }
     }
 }
@@ -43,7 +43,7 @@ void lines_put(struct lines *lines, struct span bytes, lines_callback *callback,
 void lines_finish(struct lines *lines, lines_callback *callback, void *ctx)
 {
     if (lines->rest.len > 0) {
-        emit_buffered(lines, false, callback, ctx);
+        emit_buffered(lines, NO_NEWLINE, callback, ctx);
     }
     lines->is_continuing = false;
 }
@@ -53,17 +53,24 @@ void lines_close(struct lines *lines)
     buf_close(&lines->rest);
 }
 
+/* Returns what follows [prefix] in [line], or nothing if the line begins otherwise. */
+static struct span after(struct span line, struct span prefix)
+{
+    if (line.len <= prefix.len || memcmp(line.data, prefix.data, prefix.len) != 0) {
+        return SPAN_EMPTY;
+    }
+    return span_of(line.data + prefix.len, line.len - prefix.len);
+}
+
 bool lines_parse_offset(struct span line, struct offset_report *offset_report)
 {
-    struct span word = SPAN_LITERAL("offset ");
-    size_t at = word.len;
-    if (line.len <= at || line.len > LINES_REPORT_BYTES_MAX ||
-        memcmp(line.data, word.data, at) != 0) {
+    struct span rest = after(line, SPAN_LITERAL("offset "));
+    if (rest.len == 0 || line.len > LINES_REPORT_BYTES_MAX) {
         return false;
     }
-    struct span rest = span_of(line.data + at, line.len - at);
     int64_t offset = decimal_take(&rest);
-    if (offset < 0 || (rest.len > 0 && rest.data[0] != ' ')) {
+    bool is_whole_word = rest.len == 0 || rest.data[0] == ' ';
+    if (offset < 0 || !is_whole_word) {
         return false;
     }
     offset_report->offset = offset;
@@ -73,30 +80,29 @@ bool lines_parse_offset(struct span line, struct offset_report *offset_report)
 
 bool lines_parse_load(struct span line, double *load)
 {
-    struct span word = SPAN_LITERAL("load ");
+    struct span rest = after(line, SPAN_LITERAL("load "));
     char number[32] = "";
+    if (rest.len == 0 || rest.len >= sizeof number) {
+        return false;
+    }
+    memcpy(number, rest.data, rest.len);
+
+    /* strtod() alone would also accept signs, exponents and "nan". */
     char *end;
-    size_t len = line.len - word.len;
-    if (line.len <= word.len || len >= sizeof number ||
-        memcmp(line.data, word.data, word.len) != 0) {
-        return false;
-    }
-    memcpy(number, line.data + word.len, len);
     double value = strtod(number, &end);
-    if (strspn(number, "0123456789.") != len || *end != '\0') {
+    if (strspn(number, "0123456789.") != rest.len || *end != '\0') {
         return false;
     }
-    *load = min(value, LINES_LOAD_MAX);
+    *load = min(value, (double)LINES_LOAD_MAX);
     return true;
 }
 
 bool lines_parse_lag(struct span line, int64_t *lag)
 {
-    struct span word = SPAN_LITERAL("lag ");
-    if (line.len <= word.len || memcmp(line.data, word.data, word.len) != 0) {
+    struct span rest = after(line, SPAN_LITERAL("lag "));
+    if (rest.len == 0) {
         return false;
     }
-    struct span rest = span_of(line.data + word.len, line.len - word.len);
     int64_t value = decimal_take(&rest);
     if (value < 0 || rest.len > 0) {
         return false;

@@ -23,6 +23,8 @@ enum { POLL_MS = 10 };
 enum { SIGNAL_DEBOUNCE_MS = 1000 };
 
 static const int signal_numbers[WORKER_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
+static const char *const signal_names[] =
+    {[SIGTERM] = "SIGTERM", [SIGINT] = "SIGINT", [SIGHUP] = "SIGHUP"};
 
 /* The request timeout is a tenth of the session timeout, within these bounds. */
 enum { TIMEOUT_MIN_MS = 250, TIMEOUT_MAX_MS = 2000 };
@@ -33,7 +35,8 @@ static int64_t tick_tasks(struct worker *worker, int64_t now_ms)
 {
     int64_t due_ms = INT64_MAX;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        due_ms = min(due_ms, task_tick(task, now_ms));
+        int64_t task_due_ms = task_tick(task, now_ms);
+        due_ms = min(due_ms, task_due_ms);
     }
     return due_ms;
 }
@@ -42,8 +45,9 @@ static int64_t tick_tasks(struct worker *worker, int64_t now_ms)
 
 static void check_lease(struct worker *worker, int64_t now_ms)
 {
-    if (!worker->is_disconnected && worker->member.has_joined &&
-        worker->member.state == MEMBER_ACTIVE && !lease_is_valid(&worker->lease, now_ms)) {
+    bool is_member = worker->member.has_joined && worker->member.state == MEMBER_ACTIVE;
+    bool has_lost_contact = is_member && !lease_is_valid(&worker->lease, now_ms);
+    if (has_lost_contact && !worker->is_disconnected) {
         worker->is_disconnected = true;
         worker->stats.contact_losses++;
         log_event(LOG_LEVEL_WARN, "contact_lost group=%s effect=\"the commands are stopped\"",
@@ -53,6 +57,7 @@ static void check_lease(struct worker *worker, int64_t now_ms)
 
 /* ---- Orphans ---- */
 
+/* Whether the child is a shim or the watchdog. Any other child is an adopted orphan. */
 static bool is_ours(void *ctx, pid_t pid)
 {
     const struct worker *worker = ctx;
@@ -100,6 +105,8 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
     worker->is_output_blocked = !reads;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL) {
+            /* A stopping command has a deadline, and its last offset must get through before that.
+             */
             command_set_reading(task->command, reads || task->state == TASK_STOPPING);
         }
     }
@@ -114,9 +121,7 @@ static void on_signal(uv_signal_t *handle, int number)
     int64_t now_ms = clock_boottime_ms();
     if (worker->signalled_at_ms == 0) {
         worker->signalled_at_ms = now_ms;
-        worker_drain(worker, number == SIGTERM  ? "SIGTERM"
-                             : number == SIGINT ? "SIGINT"
-                                                : "SIGHUP");
+        worker_drain(worker, signal_names[number]);
     } else if (number != SIGHUP && now_ms - worker->signalled_at_ms >= SIGNAL_DEBOUNCE_MS) {
         log_event(LOG_LEVEL_WARN, "forced_exit reason=\"second signal\"");
         _exit(WORK_UNFINISHED); /* the shims kill the commands */
@@ -179,6 +184,24 @@ static void on_timer(uv_timer_t *timer)
     (void)timer; /* only wakes the loop, which then calls tick() */
 }
 
+static int64_t tick_watchdog(struct worker *worker, int64_t now_ms)
+{
+    return watchdog_tick(&worker->watchdog, &worker->loop, &worker->options, worker->member.path,
+                         now_ms);
+}
+
+/* The steps of an iteration. Each returns when it must run again, or INT64_MAX. */
+typedef int64_t loop_step(struct worker *worker, int64_t now_ms);
+static loop_step *const steps[] = {
+    end_orphans,   /* may end a command, whose task then sees that */
+    tick_drain,    /* may begin the shutdown, which stops the tasks */
+    tick_tasks,    /* before the heartbeat, which carries their reports */
+    tick_watchdog, /* before the heartbeat with which its member joins */
+    member_tick,   /* sends the heartbeat */
+    tick_output,   /* after the tasks, since it depends on which of them are stopping */
+    tick_shutdown,
+};
+
 static void tick(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
@@ -188,20 +211,17 @@ static void tick(uv_prepare_t *prepare)
     }
     int64_t now_ms = clock_boottime_ms();
     check_lease(worker, now_ms);
-    int64_t due_ms = end_orphans(worker, now_ms);
-    due_ms = min(due_ms, tick_drain(worker, now_ms));
-    due_ms = min(due_ms, tick_tasks(worker, now_ms));
-    due_ms = min(due_ms, watchdog_tick(&worker->watchdog, &worker->loop, &worker->options,
-                                       worker->member.path, now_ms));
-    due_ms = min(due_ms, member_tick(worker, now_ms));
-    due_ms = min(due_ms, tick_output(worker, now_ms));
-    due_ms = min(due_ms, tick_shutdown(worker, now_ms));
+    int64_t due_ms = INT64_MAX;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        int64_t step_due_ms = steps[i](worker, now_ms);
+        due_ms = min(due_ms, step_due_ms);
+    }
+
     if (due_ms == INT64_MAX) {
         uv_timer_stop(&worker->timer);
     } else {
         uv_update_time(&worker->loop);
-        uv_timer_start(&worker->timer, on_timer, due_ms > now_ms ? (uint64_t)(due_ms - now_ms) : 0,
-                       0);
+        uv_timer_start(&worker->timer, on_timer, (uint64_t)max(due_ms - now_ms, 0), 0);
     }
 }
 
@@ -221,8 +241,8 @@ static void open_worker(struct worker *worker)
                       max(TIMEOUT_MIN_MS, min(worker->options.session_ms / 10, TIMEOUT_MAX_MS)));
     watchdog_init(&worker->watchdog);
     member_init(worker);
-    output_init(&worker->outputs[0], STDOUT_FILENO);
-    output_init(&worker->outputs[1], STDERR_FILENO);
+    output_init(&worker->outputs[WORKER_STDOUT], STDOUT_FILENO);
+    output_init(&worker->outputs[WORKER_STDERR], STDERR_FILENO);
 }
 
 /* We need three descriptors for each command. The commands get the old limit. */
@@ -245,18 +265,20 @@ int loop_run(struct worker *worker)
     }
     raise_files_limit(worker);
     ensure(uv_loop_init(&worker->loop) == 0);
-    if (worker->options.metrics_address.port != 0 &&
-        (worker->probe_port = probe_port_new(worker)) == NULL) {
-        return WORK_REJECTED;
+    if (worker->options.metrics_address.port != 0) {
+        worker->probe_port = probe_port_new(worker);
+        if (worker->probe_port == NULL) {
+            return WORK_REJECTED;
+        }
     }
     open_worker(worker);
     log_event(LOG_LEVEL_INFO, "working group=%s member=%s command=%s", worker->options.group,
               worker->member.id, worker->options.argv[0]);
     uv_run(&worker->loop, UV_RUN_DEFAULT);
-    output_flush(&worker->outputs[0]);
-    output_flush(&worker->outputs[1]);
-    output_close(&worker->outputs[0]);
-    output_close(&worker->outputs[1]);
+    output_flush(&worker->outputs[WORKER_STDOUT]);
+    output_flush(&worker->outputs[WORKER_STDERR]);
+    output_close(&worker->outputs[WORKER_STDOUT]);
+    output_close(&worker->outputs[WORKER_STDERR]);
     int error = uv_loop_close(&worker->loop);
     ensure(error == 0);
     if (worker->status == EXIT_SUCCESS && worker->has_lost_offset) {

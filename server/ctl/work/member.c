@@ -16,6 +16,7 @@
 
 enum { REJECTED_PAUSE_MS = 500, PROBE_MS = 2000 };
 enum {
+    STATUS_NONE = 0, /* no leader has responded */
     STATUS_UNAUTHORIZED = 401,
     STATUS_FORBIDDEN = 403,
     STATUS_NOT_FOUND = 404,
@@ -29,17 +30,24 @@ static const char topic_hint[] =
     " hint=\"create it with rosterctl topic create or rosterctl shard create\"";
 static struct log_dedup error_log;
 
+/* A random UUID. The fixed bits are its version, 4, and its variant (RFC 9562). */
+static void generate_secret(char secret[sizeof WORKER_SECRET_FORM])
+{
+    uint16_t words[8];
+    entropy_fill(words, sizeof words);
+    snprintf(secret, sizeof WORKER_SECRET_FORM, "%04x%04x-%04x-4%03x-%04x-%04x%04x%04x", words[0],
+             words[1], words[2], words[3] & 0xfff, (words[4] & 0x3fff) | 0x8000, words[5], words[6],
+             words[7]);
+}
+
 void member_init(struct worker *worker)
 {
     struct work_member *member = &worker->member;
-    uint16_t r[8];
     char secret[sizeof WORKER_SECRET_FORM];
     char tail[64];
-    *member = (struct work_member){.state = worker->options.single != NULL ? MEMBER_CREATING
-                                                                           : MEMBER_ACTIVE};
-    entropy_fill(r, sizeof r);
-    snprintf(secret, sizeof secret, "%04x%04x-%04x-4%03x-%04x-%04x%04x%04x", r[0], r[1], r[2],
-             r[3] & 0xfff, (r[4] & 0x3fff) | 0x8000, r[5], r[6], r[7]);
+    bool must_create_shard = worker->options.single != NULL;
+    *member = (struct work_member){.state = must_create_shard ? MEMBER_CREATING : MEMBER_ACTIVE};
+    generate_secret(secret);
     snprintf(tail, sizeof tail, "/members/%s", secret);
     ensure(worker_id_derive(span_from_cstr(secret), member->id));
     member->path = transport_path("/v1/groups/", worker->options.group, tail);
@@ -73,21 +81,38 @@ static bool is_shard(const struct transport_response *response)
     return json_is_integer(json_object_get(response->body, "partition"));
 }
 
-static bool is_wrong_port(const struct transport_response *response)
+/* Whether --bootstrap names another port than that for workers. This may block for a probe, but
+ * only before the first join, when no command runs. */
+static bool detect_wrong_port(const struct worker *worker,
+                              const struct transport_response *response)
 {
+    if (worker->has_ever_joined) {
+        return false;
+    }
     if (response->status == STATUS_NOT_FOUND) {
         return !has_error(response, "UNKNOWN_TOPIC_OR_PARTITION");
     }
-    return response->was_closed && kafka_port_responds(response->node, PROBE_MS);
+    if (!response->was_closed) {
+        return false;
+    }
+    return kafka_port_responds(response->node, PROBE_MS);
 }
 
 static bool is_retriable(const struct worker *worker, long status)
 {
-    /* Credentials and ACLs that have worked may be in the middle of a rotation. */
-    return status == STATUS_NOT_FOUND || status == STATUS_REQUEST_TIMEOUT ||
-           status == STATUS_CONFLICT || status == STATUS_TOO_MANY_REQUESTS ||
-           ((status == STATUS_UNAUTHORIZED || status == STATUS_FORBIDDEN) &&
-            worker->has_ever_joined);
+    switch (status) {
+        case STATUS_NOT_FOUND:
+        case STATUS_REQUEST_TIMEOUT:
+        case STATUS_CONFLICT:
+        case STATUS_TOO_MANY_REQUESTS:
+            return true;
+        case STATUS_UNAUTHORIZED:
+        case STATUS_FORBIDDEN:
+            /* Credentials and ACLs that have worked may be in the middle of a rotation. */
+            return worker->has_ever_joined;
+        default:
+            return false;
+    }
 }
 
 static void handle_error(struct worker *worker, const struct transport_response *response)
@@ -102,6 +127,7 @@ static void handle_error(struct worker *worker, const struct transport_response 
         member->retry_at_ms += REJECTED_PAUSE_MS;
         return;
     }
+    /* Any other error ends the membership. Only after a plain 410 does the worker join again. */
     member->state = MEMBER_FENCED;
     assignment_revoke(worker);
     if (status == STATUS_GONE && has_error(response, "FENCED_INSTANCE_ID")) {
@@ -124,13 +150,18 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
     if (!member->has_joined) {
         log_event(LOG_LEVEL_INFO, "joined group=%s member=%s", worker->options.group, member->id);
     }
-    member->has_joined = worker->has_ever_joined = true;
+    member->has_joined = true;
+    worker->has_ever_joined = true;
+    /* A later join names this cluster, so that one that was formed anew notices the lost offsets.
+     */
     if (json_is_true(json_object_get(response, "has_offsets"))) {
         json_decref(worker->former_cluster);
         worker->former_cluster = json_incref(json_object_get(response, "cluster"));
     }
     worker->stats.heartbeats++;
     log_dedup_reset(&error_log);
+    /* This needs the version that the heartbeat was sent with, so the new one is stored after it.
+     */
     assignment_apply(worker, response);
     member->version = json_integer_value(json_object_get(response, "version"));
     worker_renew(worker, member->sent_ms,
@@ -145,7 +176,12 @@ static void handle_final_commit(struct worker *worker, long status)
 {
     if (is_retriable(worker, status)) {
         worker->member.retry_at_ms += REJECTED_PAUSE_MS;
-    } else if (status == STATUS_GONE ? assignment_ack_final(worker) : status != 0) {
+    } else if (status == STATUS_GONE) {
+        bool is_all_saved = assignment_ack_final(worker);
+        if (is_all_saved) {
+            worker->member.state = MEMBER_LEAVING;
+        }
+    } else if (status != STATUS_NONE) {
         worker->member.state = MEMBER_LEAVING;
     }
 }
@@ -156,11 +192,15 @@ static void handle_leave(struct worker *worker, const struct transport_response 
     if (!member->has_failed) {
         log_event(LOG_LEVEL_INFO, "left group=%s member=%s", worker->options.group, member->id);
     } else if (member->has_joined) {
-        member->retry_at_ms += response->status == 0 ? 0 : REJECTED_PAUSE_MS;
+        /* The member may still hold shards, so the request is repeated. */
+        if (response->status != STATUS_NONE) {
+            member->retry_at_ms += REJECTED_PAUSE_MS;
+        }
         return;
     }
     worker->is_over = worker->is_stopping;
     if (!worker->is_over) {
+        /* The member was fenced, and the worker goes on as a new one. */
         member_close(worker);
         member_init(worker);
         member->retry_at_ms = clock_boottime_ms() + REJECTED_PAUSE_MS;
@@ -173,24 +213,28 @@ static void on_response(void *ctx, const struct transport_response *response)
     struct work_member *member = &worker->member;
     member->is_in_flight = false;
     member->has_failed = response->status / 100 != 2;
-    worker->stats.request_failures += member->has_failed;
+    if (member->has_failed) {
+        worker->stats.request_failures++;
+    }
     member->retry_at_ms = clock_boottime_ms() + response->pause_ms;
+
+    /* A worker that may not create its shard joins anyway, since another user may create it. */
+    bool may_join = !member->has_failed || response->status == STATUS_FORBIDDEN;
     if (member->state == MEMBER_LEAVING) {
         handle_leave(worker, response);
     } else if (member->state == MEMBER_FENCED) {
         handle_final_commit(worker, response->status);
-    } else if (!worker->has_ever_joined && is_wrong_port(response)) {
+    } else if (detect_wrong_port(worker, response)) {
         log_event(LOG_LEVEL_ERROR,
                   "wrong_port node=%s hint=\"rosterctl work needs the port for workers "
                   "(workers.listen, by default %d)\"",
                   nodes_address(response->node), OPTIONS_PORT);
         worker_shutdown(worker, WORK_USAGE, "wrong_port");
-    } else if (member->state == MEMBER_CREATING &&
-               (!member->has_failed || response->status == STATUS_FORBIDDEN)) {
-        member->state = MEMBER_ACTIVE; /* another user may create the shard */
+    } else if (member->state == MEMBER_CREATING && may_join) {
+        member->state = MEMBER_ACTIVE;
     } else if (!member->has_failed) {
         handle_heartbeat(worker, response->body);
-    } else if (response->status != 0) {
+    } else if (response->status != STATUS_NONE) {
         handle_error(worker, response);
     }
 }
@@ -234,51 +278,84 @@ static void leave(struct worker *worker)
     free(path);
 }
 
-static json_t *join_request(const struct options *options)
+static void set_if_given(json_t *body, const char *name, const char *option)
 {
+    if (option != NULL) {
+        json_object_set_new(body, name, json_string(option));
+    }
+}
+
+/* The fields that only a heartbeat with version 0 has. */
+static json_t *join_request(const struct worker *worker)
+{
+    const struct options *options = &worker->options;
     json_t *topics = json_array();
     for (size_t i = 0; i < options->topics_count; i++) {
         json_array_append_new(topics, json_string(options->topics[i]));
     }
+    /* A release may have to wait for a cron run, then for the command to stop, and then for a
+     * heartbeat to get through. */
     json_int_t release_ms = options->run_timeout_ms + options->stop_timeout_ms + WORKER_RELEASE_MS +
                             options->session_ms;
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof host - 1);
-    return json_pack("{so sI sI sI ss* ss* ss* ss* so* so*}", "topics", topics, "session_ms",
-                     (json_int_t)options->session_ms, "release_ms", release_ms, "capacity",
-                     (json_int_t)options->capacity, "address", options->address, "name",
-                     options->name, "rack", options->rack, "start", options->start, "process",
-                     json_sprintf("%s:%d", host, (int)getpid()), "prepare_ms",
-                     options->prepare == NULL ? NULL : json_integer(options->prepare_ms));
+    json_t *body = json_object();
+    json_object_set_new(body, "topics", topics);
+    json_object_set_new(body, "session_ms", json_integer(options->session_ms));
+    json_object_set_new(body, "release_ms", json_integer(release_ms));
+    json_object_set_new(body, "capacity", json_integer(options->capacity));
+    set_if_given(body, "address", options->address);
+    set_if_given(body, "name", options->name);
+    set_if_given(body, "rack", options->rack);
+    set_if_given(body, "start", options->start);
+    json_object_set_new(body, "process", json_sprintf("%s:%d", host, (int)getpid()));
+    if (options->prepare != NULL) {
+        json_object_set_new(body, "prepare_ms", json_integer(options->prepare_ms));
+    }
+
+    /* A worker that comes back must not fence a replacement that has taken its name. */
+    if (worker->has_ever_joined) {
+        json_object_set_new(body, "rejoin", json_true());
+    }
+    if (worker->former_cluster != NULL) {
+        json_object_set(body, "former_cluster", worker->former_cluster);
+    }
+    return body;
+}
+
+/* How long the leader may hold back its response. */
+static int64_t long_poll_ms(const struct worker *worker,
+                            enum assignment_urgency urgency,
+                            int64_t now_ms)
+{
+    if (urgency == ASSIGNMENT_URGENT || worker->member.has_failed) {
+        return 0;
+    }
+    /* A quarter of the remaining lease leaves time to detect an unresponsive node, and to find the
+     * next leader. */
+    int64_t wait_ms = max((worker->lease.term_at_ms - now_ms) / 4, 0);
+    if (urgency == ASSIGNMENT_NEW_OFFSETS) {
+        return min(wait_ms, worker->options.commit_interval_ms);
+    }
+    return wait_ms;
 }
 
 static void send_heartbeat(struct worker *worker, enum assignment_urgency urgency, int64_t now_ms)
 {
     struct work_member *member = &worker->member;
     const struct options *options = &worker->options;
-    /* Long-poll for a quarter of the remaining lease. That leaves time to detect an unresponsive
-     * node and to find the next leader. */
-    int64_t wait_ms = (worker->lease.term_at_ms - now_ms) / 4;
-    if (urgency == ASSIGNMENT_URGENT || member->has_failed || wait_ms < 0) {
-        wait_ms = 0;
-    }
+    int64_t wait_ms = long_poll_ms(worker, urgency, now_ms);
     if (urgency != ASSIGNMENT_UNCHANGED) {
-        wait_ms = min(wait_ms, options->commit_interval_ms);
         member->commit_at_ms = now_ms + options->commit_interval_ms;
     }
     if (now_ms >= worker->lease.kill_at_ms) {
         /* The response to version 0 needs a majority, so a deposed leader cannot give it. */
         member->version = 0;
     }
-    json_t *body = member->version == 0 ? join_request(options) : json_object();
-    if (member->version == 0 && worker->has_ever_joined) {
-        json_object_set_new(body, "rejoin", json_true());
-    }
-    if (member->version == 0 && worker->former_cluster != NULL) {
-        json_object_set(body, "former_cluster", worker->former_cluster);
-    }
+    json_t *body = member->version == 0 ? join_request(worker) : json_object();
     json_object_set_new(body, "version", json_integer(member->version));
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
+    /* "leaving" would give away the shards that --back is to reserve. */
     json_object_set_new(body, "leaving",
                         json_boolean(worker->is_stopping && options->back_ms == 0));
     member->is_draining = worker->drain_end_ms != 0;
@@ -292,6 +369,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
                                         .body = body,
                                         .wait_ms = wait_ms,
                                         .is_valid = is_assignment};
+    /* Without a long poll the response comes at once, so nothing needs to supersede the request. */
     send_request(worker, request, wait_ms == 0 ? ASSIGNMENT_URGENT : urgency);
     json_decref(body);
 }
@@ -300,7 +378,10 @@ static bool can_leave(const struct worker *worker)
 {
     bool is_fenced = worker->member.state >= MEMBER_FENCED;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (!task_is_over(task) || (task_is_unsaved(task) && !is_fenced)) {
+        /* Leaving frees the shards at once, so nothing may run. A fenced member saves its offsets
+         * in a last step of its own: see member_tick(). */
+        bool awaits_commit = task_is_unsaved(task) && !is_fenced;
+        if (!task_is_over(task) || awaits_commit) {
             return false;
         }
     }
@@ -312,19 +393,25 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     struct work_member *member = &worker->member;
     bool leaves = can_leave(worker);
     bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
-    enum assignment_urgency urgency =
-        leaves || begins_drain ? ASSIGNMENT_URGENT : assignment_urgency(worker);
+    enum assignment_urgency urgency = ASSIGNMENT_URGENT;
+    if (!leaves && !begins_drain) {
+        urgency = assignment_urgency(worker);
+    }
+
+    /* Only something more urgent supersedes a request, and new offsets do so at most once per
+     * --commit-interval. */
     if (member->is_in_flight && urgency <= member->urgency) {
         return INT64_MAX;
     }
-    int64_t due_ms = member->is_in_flight && urgency == ASSIGNMENT_NEW_OFFSETS
-                         ? member->commit_at_ms
-                         : member->retry_at_ms;
+    bool supersedes_for_offsets = member->is_in_flight && urgency == ASSIGNMENT_NEW_OFFSETS;
+    int64_t due_ms = supersedes_for_offsets ? member->commit_at_ms : member->retry_at_ms;
     if (now_ms < due_ms) {
         return due_ms;
     }
-    if (leaves && member->state == MEMBER_FENCED && now_ms < worker->lease.kill_at_ms) {
-        send_heartbeat(worker, urgency, now_ms); /* offsets are accepted until the lease expires */
+    /* The offsets of a fenced member are accepted until its lease expires. */
+    bool may_still_commit = member->state == MEMBER_FENCED && now_ms < worker->lease.kill_at_ms;
+    if (leaves && may_still_commit) {
+        send_heartbeat(worker, urgency, now_ms);
     } else if (leaves) {
         leave(worker);
     } else if (member->state == MEMBER_CREATING) {

@@ -20,15 +20,19 @@ enum {
     RUN_TIMEOUT_MS = DAY_MS,
 };
 
-/* The parsers return an error message, or NULL on success. */
+/* The parsers read getopt's [optarg]. They return an error message, or NULL on success. */
 
 static const char *parse_capacity(int64_t *out)
 {
     char *end;
     errno = 0;
     *out = strtoll(optarg, &end, 10);
-    bool is_valid = errno == 0 && end != optarg && *end == '\0' && *out >= 0 && *out <= INT32_MAX;
-    return is_valid ? NULL : "must be a non-negative 32-bit integer";
+    bool is_number = errno == 0 && end != optarg && *end == '\0';
+    bool is_in_range = *out >= 0 && *out <= INT32_MAX;
+    if (!is_number || !is_in_range) {
+        return "must be a non-negative 32-bit integer";
+    }
+    return NULL;
 }
 
 static const char *parse_text(const char **out)
@@ -45,12 +49,10 @@ static bool is(const char *word)
     return strcmp(optarg, word) == 0;
 }
 
-enum { CREDENTIALS_OPTION = 0x1000 };
-
 static const struct option table[] = {
 #define WORK_OPTION(key, name, value, help) \
-    {name, sizeof value > 1 ? required_argument : no_argument, NULL, key},
-#define CREDENTIAL(name, value, help) {name, required_argument, NULL, CREDENTIALS_OPTION},
+    {name, sizeof value > 1 ? required_argument : no_argument, NULL, OPTIONS_KEY_##key},
+#define CREDENTIAL(name, value, help) {name, required_argument, NULL, OPTIONS_KEY_CREDENTIAL},
 #include "server/ctl/client/credentials.def"
 #include "server/ctl/work/options.def"
     {"help", no_argument, NULL, 'h'},
@@ -65,10 +67,32 @@ static const char *parse_log_format(struct options *options)
 
 static const char *parse_missed(struct options *options)
 {
-    options->missed = is("all")    ? CRON_MISSED_ALL
-                      : is("none") ? CRON_MISSED_NONE
-                                   : CRON_MISSED_LATEST;
-    return is("latest") || is("all") || is("none") ? NULL : "must be latest, all or none";
+    if (is("latest")) {
+        options->missed = CRON_MISSED_LATEST;
+    } else if (is("all")) {
+        options->missed = CRON_MISSED_ALL;
+    } else if (is("none")) {
+        options->missed = CRON_MISSED_NONE;
+    } else {
+        return "must be latest, all or none";
+    }
+    return NULL;
+}
+
+static const char *parse_topic(struct options *options)
+{
+    if (options->topics_count == OPTIONS_TOPICS_MAX) {
+        return "at most 256 topics are allowed";
+    }
+    return parse_text(&options->topics[options->topics_count++]);
+}
+
+static const char *parse_single(struct options *options)
+{
+    if (strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX) {
+        return "must be at most 242 bytes";
+    }
+    return parse_text(&options->single);
 }
 
 static const char *parse_kill_mode(struct options *options)
@@ -80,73 +104,72 @@ static const char *parse_kill_mode(struct options *options)
 static const char *parse_option(struct options *options, int option)
 {
     switch (option) {
-        case 'b':
+        case OPTIONS_KEY_BOOTSTRAP:
             options->bootstrap = optarg;
             return NULL;
-        case 'g':
+        case OPTIONS_KEY_GROUP:
             return parse_text(&options->group);
-        case 't':
-            return options->topics_count == OPTIONS_TOPICS_MAX
-                       ? "at most 256 topics are allowed"
-                       : parse_text(&options->topics[options->topics_count++]);
-        case '1':
-            return strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX ? "must be at most 242 bytes"
-                                                             : parse_text(&options->single);
-        case 'C':
+        case OPTIONS_KEY_TOPIC:
+            return parse_topic(options);
+        case OPTIONS_KEY_SINGLE:
+            return parse_single(options);
+        case OPTIONS_KEY_CRON:
             options->schedule = optarg;
             return cron_parse(&options->cron, optarg);
-        case 'm':
+        case OPTIONS_KEY_MISSED:
             return parse_missed(options);
-        case 'I':
+        case OPTIONS_KEY_INTERRUPTED:
             options->repeats_interrupted = is("repeat");
             return is("skip") || is("repeat") ? NULL : "must be skip or repeat";
-        case 'a':
+        case OPTIONS_KEY_ADDRESS:
             return parse_text(&options->address);
-        case 'n':
+        case OPTIONS_KEY_NAME:
             return parse_text(&options->name);
-        case 'B':
+        case OPTIONS_KEY_BACK:
             return duration_parse(optarg, 0, DAY_MS, &options->back_ms);
-        case 'w':
+        case OPTIONS_KEY_CAPACITY:
             return parse_capacity(&options->capacity);
-        case 'd':
+        case OPTIONS_KEY_DRAIN:
             return duration_parse(optarg, 0, DAY_MS, &options->drain_ms);
-        case 'u':
+        case OPTIONS_KEY_PREPARE:
             return parse_text(&options->prepare);
-        case 'U':
+        case OPTIONS_KEY_PREPARE_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->prepare_ms);
-        case 'r':
+        case OPTIONS_KEY_RACK:
             return parse_text(&options->rack);
-        case 's':
+        case OPTIONS_KEY_START:
             options->start = optarg;
             return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
-        case 'T':
+        case OPTIONS_KEY_STOP_TIMEOUT:
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
-        case 'k':
+        case OPTIONS_KEY_KILL_MODE:
             return parse_kill_mode(options);
-        case 'p':
+        case OPTIONS_KEY_MAX_RESTART_PAUSE:
             return duration_parse(optarg, 1, DAY_MS, &options->restart_pause_max_ms);
-        case 'c':
+        case OPTIONS_KEY_COMMIT_INTERVAL:
             return duration_parse(optarg, 0, DAY_MS, &options->commit_interval_ms);
-        case 'S':
+        case OPTIONS_KEY_SESSION_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->session_ms);
-        case 'R':
+        case OPTIONS_KEY_RUN_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->run_timeout_ms);
-        case 'M':
+        case OPTIONS_KEY_METRICS_ADDRESS:
             return endpoint_parse(span_from_cstr(optarg), &options->metrics_address);
-        case 'x':
+        case OPTIONS_KEY_RESTART_STALLED:
             options->restarts_stalled = true;
             return NULL;
-        case 'J':
+        case OPTIONS_KEY_LOG_FORMAT:
             return parse_log_format(options);
-        case 'P':
+        case OPTIONS_KEY_NO_PREFIX:
             options->omits_prefix = true;
             return NULL;
+        case OPTIONS_KEY_QUIET:
         default:
             options->is_quiet = true;
             return NULL;
     }
 }
 
+/* Checks the options against each other, and sets the defaults that depend on another option. */
 static const char *complete(struct options *options)
 {
     if (options->single != NULL) {
@@ -169,9 +192,9 @@ static const char *complete(struct options *options)
     if (options->prepare != NULL && options->prepare_ms == 0) {
         options->prepare_ms = PREPARE_MS;
     }
-    if (options->schedule == NULL &&
-        (options->missed != CRON_MISSED_LATEST || options->repeats_interrupted ||
-         options->run_timeout_ms > 0)) {
+    bool has_cron_option = options->missed != CRON_MISSED_LATEST || options->repeats_interrupted ||
+                           options->run_timeout_ms > 0;
+    if (options->schedule == NULL && has_cron_option) {
         return "--missed, --interrupted and --run-timeout require --cron";
     }
     if (options->schedule != NULL && options->restarts_stalled) {
@@ -180,7 +203,10 @@ static const char *complete(struct options *options)
     if (options->schedule != NULL && options->run_timeout_ms == 0) {
         options->run_timeout_ms = RUN_TIMEOUT_MS;
     }
-    return options->argv[0] == NULL ? "no command specified" : credentials_check();
+    if (options->argv[0] == NULL) {
+        return "no command specified";
+    }
+    return credentials_check();
 }
 
 static enum options_result invalid_option(const char *option, const char *value, const char *error)
@@ -202,23 +228,36 @@ enum options_result options_parse(struct options *options, int argc, char **argv
         .session_ms = SESSION_MS,
     };
     optind = 0; /* getopt_long() may have read the words before these */
-    for (int option, row = 0; (option = getopt_long(argc, argv, "+hb:", table, &row)) != -1;) {
-        if (option == 'h' || option == '?') {
-            return option == 'h' ? OPTIONS_HELP
-                                 : OPTIONS_INVALID; /* getopt_long() has printed the error */
+    int option;
+    int row = 0;
+    /* With "+" it stops at the user's command, whose options are not ours. */
+    while ((option = getopt_long(argc, argv, "+hb:", table, &row)) != -1) {
+        if (option == 'h') {
+            return OPTIONS_HELP;
         }
-        if (option == CREDENTIALS_OPTION) {
+        if (option == '?') {
+            return OPTIONS_INVALID; /* getopt_long() has printed the error */
+        }
+        if (option == OPTIONS_KEY_CREDENTIAL) {
             credentials_set_option(table[row].name, optarg);
-        } else if ((error = parse_option(options, option)) != NULL) {
+            continue;
+        }
+        error = parse_option(options, option == 'b' ? OPTIONS_KEY_BOOTSTRAP : option);
+        if (error != NULL) {
             return invalid_option(table[row].name, optarg, error);
         }
     }
     options->argv = argv + optind;
-    if ((error = nodes_parse(&options->nodes, options->bootstrap, OPTIONS_PORT)) != NULL) {
+
+    /* This follows all options, because the credentials decide between http and https. */
+    error = nodes_parse(&options->nodes, options->bootstrap, OPTIONS_PORT);
+    if (error != NULL) {
         return invalid_option("bootstrap", options->bootstrap, error);
     }
-    if ((error = complete(options)) != NULL) {
+    error = complete(options);
+    if (error != NULL) {
         fprintf(stderr, "rosterctl work: %s\n", error);
+        return OPTIONS_INVALID;
     }
-    return error == NULL ? OPTIONS_RUN : OPTIONS_INVALID;
+    return OPTIONS_RUN;
 }

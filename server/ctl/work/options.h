@@ -13,6 +13,14 @@
 
 enum { OPTIONS_PORT = 9095, OPTIONS_TOPICS_MAX = 256, OPTIONS_SINGLE_BYTES_MAX = 242 };
 
+/* What getopt_long() returns for each long option. The values are above those of letters. */
+enum options_key {
+    OPTIONS_KEY_CREDENTIAL = 256,
+#define WORK_OPTION(key, name, value, help) OPTIONS_KEY_##key,
+#include "server/ctl/work/options.def"
+#undef WORK_OPTION
+};
+
 /* Strings are NULL if the option is absent. */
 struct options {
     const char *bootstrap;

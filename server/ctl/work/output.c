@@ -52,10 +52,13 @@ static size_t write_chunk(struct output *output, const uint8_t *bytes, size_t le
         return 0;
     }
     ssize_t written = write(output->fd, bytes, min(len, CHUNK_BYTES));
-    if (written < 0 && errno != EINTR && errno != EAGAIN) {
+    if (written >= 0) {
+        return (size_t)written;
+    }
+    if (errno != EINTR && errno != EAGAIN) {
         output->is_broken = true;
     }
-    return written > 0 ? (size_t)written : 0;
+    return 0;
 }
 
 bool output_flush(struct output *output)

@@ -68,9 +68,14 @@ static void respond(const struct worker *worker, int fd, const struct parser_par
     char head[256];
     bool is_get = span_equal(request->method, SPAN_LITERAL("GET"));
     bool is_allowed = is_get || span_equal(request->method, SPAN_LITERAL("HEAD"));
-    const char *status = request->error != NULL ? "400 Bad Request"
-                         : is_allowed           ? route(worker, request->target, &body)
-                                                : "405 Method Not Allowed";
+    const char *status;
+    if (request->error != NULL) {
+        status = "400 Bad Request";
+    } else if (!is_allowed) {
+        status = "405 Method Not Allowed";
+    } else {
+        status = route(worker, request->target, &body);
+    }
     int len = snprintf(head, sizeof head,
                        "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
                        "Content-Length: %zu\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n",
@@ -108,11 +113,14 @@ static void close_conn(struct probe_conn *conn)
     }
 }
 
+/* Takes a free entry, or else that of the oldest connection. */
 static void add_conn(struct probe_port *port, int fd)
 {
     struct probe_conn *conn = port->conns;
     for (size_t i = 1; i < CONNS_MAX; i++) {
-        conn = port->conns[i].rounds_left < conn->rounds_left ? &port->conns[i] : conn;
+        if (port->conns[i].rounds_left < conn->rounds_left) {
+            conn = &port->conns[i];
+        }
     }
     close_conn(conn);
     *conn = (struct probe_conn){.fd = fd, .rounds_left = CONN_ROUNDS_MAX};
@@ -126,12 +134,19 @@ static void on_round(uv_timer_t *timer)
     struct probe_port *port = timer->data;
     struct sockaddr_storage from;
     bool is_idle = true;
-    for (int i = 0, fd; i < ROUND_ACCEPTS && (fd = listen_socket_accept(port->fd, &from)) >= 0;
-         i++) {
+    for (int i = 0; i < ROUND_ACCEPTS; i++) {
+        int fd = listen_socket_accept(port->fd, &from);
+        if (fd < 0) {
+            break;
+        }
         add_conn(port, fd);
     }
     for (struct probe_conn *conn = port->conns; conn < port->conns + CONNS_MAX; conn++) {
-        if (conn->rounds_left > 1 && serve(port->worker, conn)) {
+        bool stays_open = false;
+        if (conn->rounds_left > 1) {
+            stays_open = serve(port->worker, conn);
+        }
+        if (stays_open) {
             conn->rounds_left--;
             is_idle = false;
         } else {
@@ -194,7 +209,8 @@ struct probe_port *probe_port_new(struct worker *worker)
     port->fd = fd;
     uv_timer_init(&worker->loop, &port->timer);
     ensure(uv_poll_init(&worker->loop, &port->poll, fd) == 0);
-    port->timer.data = port->poll.data = port;
+    port->timer.data = port;
+    port->poll.data = port;
     uv_poll_start(&port->poll, UV_READABLE, on_connection);
     return port;
 }

@@ -20,6 +20,7 @@
 #include "server/system/clock.h"
 
 enum { CONTROL = STDIN_FILENO, PAUSE_MIN_MS = 2, PAUSE_MAX_MS = 200 };
+enum { NOT_STARTED_STATUS = SHIM_NOT_EXECUTABLE << 8 }; /* as waitpid() would give it */
 
 struct shim {
     struct shim_deadlines deadlines;
@@ -33,15 +34,15 @@ struct shim {
     int leftovers;      /* see struct shim_report */
     bool was_stopped;   /* the command got SIGTERM before it ended */
     bool has_deadlines;
-    bool sent_sigterm; /* SIGTERM was sent */
-    bool is_orphan;
+    bool sent_sigterm;
+    bool is_orphan; /* the worker has died, or the timer has failed */
 };
 
-static void report(const struct shim *g)
+static void report(const struct shim *shim)
 {
-    struct shim_report r = {.status = g->status, .leftovers = g->leftovers};
+    struct shim_report message = {.status = shim->status, .leftovers = shim->leftovers};
     /* If this fails the worker has died, and nobody needs the report. */
-    (void)!send(CONTROL, &r, sizeof r, MSG_NOSIGNAL);
+    (void)!send(CONTROL, &message, sizeof message, MSG_NOSIGNAL);
 }
 
 /* ---- The command ---- */
@@ -52,8 +53,17 @@ static _Noreturn void exec_command(char **argv, pid_t shim)
     sigemptyset(&none);
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    /* If the shim has died before that call, the signal will never come. */
+    if (getppid() != shim) {
+        _exit(SHIM_NOT_EXECUTABLE);
+    }
+
+    /* Standard input is still the control socket, which the command must not read. */
     int null = open("/dev/null", O_RDONLY);
-    if (getppid() != shim || null < 0 || dup2(null, STDIN_FILENO) < 0) {
+    if (null < 0) {
+        _exit(SHIM_NOT_EXECUTABLE);
+    }
+    if (dup2(null, STDIN_FILENO) < 0) {
         _exit(SHIM_NOT_EXECUTABLE);
     }
     if (null != STDIN_FILENO) {
@@ -66,46 +76,60 @@ static _Noreturn void exec_command(char **argv, pid_t shim)
     _exit(error == ENOENT ? SHIM_NOT_FOUND : SHIM_NOT_EXECUTABLE);
 }
 
-static bool start(struct shim *g, char **argv)
+static bool start(struct shim *shim, char **argv)
 {
     pid_t self = getpid();
-    g->command = fork();
-    if (g->command == 0) {
+    shim->command = fork();
+    if (shim->command == 0) {
         exec_command(argv, self);
     }
-    if (g->command < 0) {
+    if (shim->command < 0) {
         dprintf(STDERR_FILENO, "cannot start a process: %s\n", strerror(errno));
         return false;
     }
-    setpgid(g->command, g->command); /* the command does so, too; one of them is first */
+    setpgid(shim->command, shim->command); /* the command does so, too; one of them is first */
     return true;
 }
 
-static void signal_all(const struct shim *g, int signal)
+static void signal_all(const struct shim *shim, int signal)
 {
-    children_signal_tree(signal, g->command);
-    if (g->command != 0) {
-        kill(-g->command, signal);
-        kill(-g->command, SIGCONT); /* a stopped process would not see SIGTERM */
+    children_signal_tree(signal, shim->command);
+    if (shim->command != 0) {
+        kill(-shim->command, signal);
+        kill(-shim->command, SIGCONT); /* a stopped process would not see SIGTERM */
     }
 }
 
-static void terminate(struct shim *g)
+static void terminate(struct shim *shim)
 {
-    if (!g->sent_sigterm) {
-        g->sent_sigterm = true;
-        g->stop_at_ms = clock_boottime_ms() + g->deadlines.stop_timeout_ms;
-        if (g->deadlines.kill_mode == SHIM_KILL_MIXED) {
-            kill(g->command, SIGTERM); /* not 0: reap() calls this function first */
-            signal_all(g, SIGCONT);
+    if (!shim->sent_sigterm) {
+        shim->sent_sigterm = true;
+        shim->stop_at_ms = clock_boottime_ms() + shim->deadlines.stop_timeout_ms;
+        if (shim->deadlines.kill_mode == SHIM_KILL_MIXED) {
+            kill(shim->command, SIGTERM); /* not 0: reap() calls this function first */
+            signal_all(shim, SIGCONT);
         } else {
-            signal_all(g, SIGTERM);
+            signal_all(shim, SIGTERM);
         }
     }
 }
 
+/* Whether a descendant that has ended had to be stopped because the command left it behind. */
+static bool is_leftover(const struct shim *shim, const siginfo_t *info)
+{
+    if (shim->command != 0) {
+        return false;
+    }
+    /* In this mode it gets no SIGTERM, and may finish by itself until the stop timeout. */
+    if (shim->deadlines.kill_mode == SHIM_KILL_MIXED) {
+        return info->si_code == CLD_KILLED;
+    }
+    /* Processes that were stopped together may end in any order. */
+    return !shim->was_stopped;
+}
+
 /* Reaps the command and adopted orphans. Returns false if no child is left. */
-static bool reap(struct shim *g)
+static bool reap(struct shim *shim)
 {
     for (;;) {
         siginfo_t info = {0};
@@ -115,17 +139,14 @@ static bool reap(struct shim *g)
         if (info.si_pid == 0) {
             return true;
         }
-        if (info.si_pid == g->command) {
-            g->was_stopped = g->sent_sigterm;
-            terminate(g); /* while the zombie still reserves the id of the process group */
-            waitpid(g->command, &g->status, 0);
-            g->command = 0;
+        if (info.si_pid == shim->command) {
+            shim->was_stopped = shim->sent_sigterm;
+            terminate(shim); /* while the zombie still reserves the id of the process group */
+            waitpid(shim->command, &shim->status, 0);
+            shim->command = 0;
         } else {
-            bool is_unexpected = g->deadlines.kill_mode == SHIM_KILL_MIXED
-                                     ? info.si_code == CLD_KILLED
-                                     : !g->was_stopped;
-            if (g->command == 0 && is_unexpected) {
-                g->leftovers++;
+            if (is_leftover(shim, &info)) {
+                shim->leftovers++;
             }
             waitpid(info.si_pid, NULL, 0);
         }
@@ -134,120 +155,157 @@ static bool reap(struct shim *g)
 
 /* Returns when no process is left. Processes of another user cannot be killed; waits for them. The
  * search for those that signal_all() has missed reads all of /proc, and is rarely needed. */
-static void kill_descendants(struct shim *g)
+static void kill_descendants(struct shim *shim)
 {
-    signal_all(g, SIGKILL);
-    for (int pause_ms = PAUSE_MIN_MS; reap(g); pause_ms = min(2 * pause_ms, PAUSE_MAX_MS)) {
+    signal_all(shim, SIGKILL);
+    int pause_ms = PAUSE_MIN_MS;
+    while (reap(shim)) {
         if (pause_ms > PAUSE_MIN_MS) {
             children_kill(NULL, NULL);
         }
         poll(NULL, 0, pause_ms);
+        pause_ms = min(2 * pause_ms, PAUSE_MAX_MS);
     }
 }
 
 /* ---- Deadlines ---- */
 
-static void arm(struct shim *g)
+static void arm(struct shim *shim)
 {
-    int64_t due_ms =
-        min(g->deadlines.kill_at_ms, g->sent_sigterm ? g->stop_at_ms : g->deadlines.term_at_ms);
-    due_ms = max(due_ms, 1);
+    int64_t due_ms = min(shim->deadlines.kill_at_ms,
+                         shim->sent_sigterm ? shim->stop_at_ms : shim->deadlines.term_at_ms);
+    due_ms = max(due_ms, 1); /* 0 would stop the timer */
     struct itimerspec due = {.it_value = {.tv_sec = (time_t)(due_ms / 1000),
                                           .tv_nsec = (long)(due_ms % 1000) * 1000000}};
-    if (timerfd_settime(g->timer, TFD_TIMER_ABSTIME, &due, NULL) != 0) {
-        g->is_orphan = true; /* without a timer the command must end now */
+    if (timerfd_settime(shim->timer, TFD_TIMER_ABSTIME, &due, NULL) != 0) {
+        shim->is_orphan = true; /* without a timer the command must end now */
     }
 }
 
-static void store_deadlines(struct shim *g)
+static void store_deadlines(struct shim *shim)
 {
-    memcpy(&g->deadlines, g->partial, sizeof g->deadlines);
-    g->partial_len = 0;
-    g->has_deadlines = true;
+    memcpy(&shim->deadlines, shim->partial, sizeof shim->deadlines);
+    shim->partial_len = 0;
+    shim->has_deadlines = true;
 }
 
 /* Reads all pending control messages. */
-static void read_control(struct shim *g)
+static void read_control(struct shim *shim)
 {
     for (;;) {
-        ssize_t n = recv(CONTROL, g->partial + g->partial_len, sizeof g->partial - g->partial_len,
-                         MSG_DONTWAIT);
+        ssize_t n = recv(CONTROL, shim->partial + shim->partial_len,
+                         sizeof shim->partial - shim->partial_len, MSG_DONTWAIT);
         if (n > 0) {
-            g->partial_len += (size_t)n;
-            if (g->partial_len == sizeof g->partial) {
-                store_deadlines(g);
+            shim->partial_len += (size_t)n;
+            if (shim->partial_len == sizeof shim->partial) {
+                store_deadlines(shim);
             }
-        } else if (n < 0 && errno == EINTR) {
-            continue;
-        } else {
-            g->is_orphan |= n == 0 || (errno != EAGAIN && errno != EWOULDBLOCK);
+        } else if (n == 0) {
+            shim->is_orphan = true;
+            return;
+        } else if (errno != EINTR) {
+            shim->is_orphan |= errno != EAGAIN && errno != EWOULDBLOCK;
             return;
         }
     }
 }
 
 /* Waits for a control message, SIGCHLD or the timer. */
-static void wait_for_event(struct shim *g)
+static void wait_for_event(struct shim *shim)
 {
     struct pollfd fds[] = {
         {.fd = CONTROL, .events = POLLIN},
-        {.fd = g->children, .events = POLLIN},
-        {.fd = g->timer, .events = POLLIN},
+        {.fd = shim->children, .events = POLLIN},
+        {.fd = shim->timer, .events = POLLIN},
     };
     poll(fds, sizeof fds / sizeof fds[0], -1);
+    /* These two only end the wait. They are emptied so that the next poll() blocks again. */
     uint64_t expirations;
     struct signalfd_siginfo info;
-    (void)!read(g->timer, &expirations, sizeof expirations);
-    while (read(g->children, &info, sizeof info) == (ssize_t)sizeof info) {
+    (void)!read(shim->timer, &expirations, sizeof expirations);
+    while (read(shim->children, &info, sizeof info) == (ssize_t)sizeof info) {
     }
-    read_control(g);
+    read_control(shim);
 }
 
 /* Enforces the current deadlines. Returns true if all processes must be killed now. */
-static bool enforce_deadlines(struct shim *g)
+static bool enforce_deadlines(struct shim *shim)
 {
     int64_t now_ms = clock_boottime_ms();
-    if (g->is_orphan || now_ms >= min(g->deadlines.kill_at_ms, g->stop_at_ms)) {
+    if (shim->is_orphan || now_ms >= min(shim->deadlines.kill_at_ms, shim->stop_at_ms)) {
         return true;
     }
-    if (now_ms >= g->deadlines.term_at_ms) {
-        terminate(g);
+    if (now_ms >= shim->deadlines.term_at_ms) {
+        terminate(shim);
     }
-    arm(g);
-    return g->is_orphan;
+    arm(shim);
+    return shim->is_orphan;
 }
 
-static bool open_shim(struct shim *g)
+static bool open_shim(struct shim *shim)
 {
     sigset_t all;
     sigset_t child;
     sigfillset(&all);
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
-    g->children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
-    g->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    return sigprocmask(SIG_SETMASK, &all, NULL) == 0 && g->children >= 0 && g->timer >= 0 &&
-           fcntl(CONTROL, F_SETFD, FD_CLOEXEC) == 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
+    shim->children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    shim->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (shim->children < 0 || shim->timer < 0) {
+        return false;
+    }
+
+    /* The shim must outlive the command, so it blocks every signal that it can. */
+    if (sigprocmask(SIG_SETMASK, &all, NULL) != 0) {
+        return false;
+    }
+    if (fcntl(CONTROL, F_SETFD, FD_CLOEXEC) != 0) {
+        return false;
+    }
+    return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
+}
+
+static _Noreturn void fail_to_open(void)
+{
+    dprintf(STDERR_FILENO, "%s: only rosterctl work can start this program: %s\n", SHIM_NAME,
+            strerror(errno));
+    _exit(EXIT_FAILURE);
+}
+
+/* Runs the command. Returns when it and all its descendants have ended. */
+static void supervise(struct shim *shim, char **argv)
+{
+    if (!start(shim, argv)) {
+        return;
+    }
+    while (reap(shim)) {
+        bool must_kill = enforce_deadlines(shim);
+        if (must_kill) {
+            break;
+        }
+        wait_for_event(shim);
+    }
+    kill_descendants(shim);
 }
 
 int shim_run(int argc, char **argv)
 {
-    struct shim g = {.status = SHIM_NOT_EXECUTABLE << 8, .stop_at_ms = INT64_MAX};
+    struct shim shim = {.status = NOT_STARTED_STATUS, .stop_at_ms = INT64_MAX};
     prctl(PR_SET_NAME, SHIM_NAME);
-    if (argc < 2 || !open_shim(&g)) {
-        dprintf(STDERR_FILENO, "%s: only rosterctl work can start this program: %s\n", SHIM_NAME,
-                strerror(errno));
-        _exit(EXIT_FAILURE);
+    if (argc < 2) {
+        fail_to_open();
     }
-    while (!g.has_deadlines && !g.is_orphan) {
-        wait_for_event(&g);
+    if (!open_shim(&shim)) {
+        fail_to_open();
     }
-    if (!g.is_orphan && clock_boottime_ms() < g.deadlines.term_at_ms && start(&g, argv + 1)) {
-        while (reap(&g) && !enforce_deadlines(&g)) {
-            wait_for_event(&g);
-        }
-        kill_descendants(&g);
+
+    /* The command must never run without a lease, which may have expired while we started. */
+    while (!shim.has_deadlines && !shim.is_orphan) {
+        wait_for_event(&shim);
     }
-    report(&g);
+    if (!shim.is_orphan && clock_boottime_ms() < shim.deadlines.term_at_ms) {
+        supervise(&shim, argv + 1);
+    }
+    report(&shim);
     _exit(EXIT_SUCCESS);
 }

@@ -22,15 +22,18 @@ int64_t stall_tick(struct stall *stall, int64_t threshold_ms, bool is_read, int6
     int64_t elapsed_ms = min(now_ms - stall->checked_ms, 2 * interval_ms);
     stall->checked_ms = now_ms;
     stall->silent_ms += elapsed_ms;
-    stall->waited_ms += is_read ? elapsed_ms : 0;
+    /* While its output is not read, the command cannot report, and a restart would not help. */
+    if (is_read) {
+        stall->waited_ms += elapsed_ms;
+    }
     return now_ms + interval_ms;
 }
 
 /* The wait doubles, because the command's startup may take longer than the threshold. */
 bool stall_take_restart(struct stall *stall, int64_t threshold_ms)
 {
-    if (threshold_ms <= 0 ||
-        stall->waited_ms >> min(stall->restarts, DOUBLINGS_MAX) < threshold_ms) {
+    int doublings = min(stall->restarts, DOUBLINGS_MAX);
+    if (threshold_ms <= 0 || (stall->waited_ms >> doublings) < threshold_ms) {
         return false;
     }
     stall->waited_ms = 0;

@@ -9,9 +9,10 @@ const char *stats_unready_reason(const struct worker *worker)
     if (!worker->has_ever_joined) {
         return "the worker has not joined its group; see its log";
     }
-    return worker->stats.command_failures > 0 && !worker->stats.has_succeeded
-               ? "the command has failed and never succeeded; see the worker's log"
-               : NULL;
+    if (worker->stats.command_failures > 0 && !worker->stats.has_succeeded) {
+        return "the command has failed and never succeeded; see the worker's log";
+    }
+    return NULL;
 }
 
 void stats_write_metrics(const struct worker *worker, struct buf *text)
@@ -21,9 +22,15 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
     uint64_t failing = 0;
     uint64_t stalled = 0;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        shards += !task->is_warmup;
-        failing += !task->is_warmup && task->failures.count > 0;
-        stalled += stall_is_detected(&task->stall, worker->stall_ms);
+        if (!task->is_warmup) {
+            shards++;
+        }
+        if (!task->is_warmup && task->failures.count > 0) {
+            failing++;
+        }
+        if (stall_is_detected(&task->stall, worker->stall_ms)) {
+            stalled++;
+        }
     }
     const struct {
         const char *type, *name, *help;

@@ -61,20 +61,36 @@ void task_report(struct work_task *task, int64_t offset, struct span metadata)
     task->metadata.len = 0;
     buf_append(&task->metadata, metadata.data, metadata.len);
     task->reported++;
-    task->has_reported = task->worker->has_checked_offsets = true;
+    task->has_reported = true;
+    task->worker->has_checked_offsets = true;
 }
 
 /* ---- The command ---- */
 
-/* Returns false if the line is not a report. */
+/* Stores what the line reports. These two return false if it is not a report. */
+static bool store_report(struct work_task *task, struct span line)
+{
+    /* With --cron the offset is the state of the schedule, which the command must not change. */
+    if (task->worker->options.schedule == NULL) {
+        struct offset_report report;
+        if (lines_parse_offset(line, &report)) {
+            task_report(task, report.offset, report.metadata);
+            return true;
+        }
+    }
+    if (lines_parse_load(line, &task->load)) {
+        return true;
+    }
+    if (lines_parse_lag(line, &task->lag)) {
+        return true;
+    }
+    return span_equal(line, SPAN_LITERAL("alive"));
+}
+
 static bool handle_report(struct work_task *task, struct span line)
 {
-    struct offset_report offset_report;
     int64_t old_offset = task->offset;
-    if (task->worker->options.schedule == NULL && lines_parse_offset(line, &offset_report)) {
-        task_report(task, offset_report.offset, offset_report.metadata);
-    } else if (!lines_parse_load(line, &task->load) && !lines_parse_lag(line, &task->lag) &&
-               !span_equal(line, SPAN_LITERAL("alive"))) {
+    if (!store_report(task, line)) {
         return false;
     }
     task->worker->stats.has_succeeded |= task->offset > old_offset;
@@ -91,10 +107,15 @@ static void on_line(void *ctx, int fd, struct span line, bool is_whole)
 {
     struct work_task *task = ctx;
     bool may_report = fd == STDOUT_FILENO && is_whole && !task->is_warmup;
-    if (!may_report || !handle_report(task, line)) {
-        output_put(&task->worker->outputs[fd == STDOUT_FILENO ? 0 : 1],
-                   task->worker->options.omits_prefix ? NULL : task->shard, line);
+    if (may_report) {
+        if (handle_report(task, line)) {
+            return;
+        }
     }
+
+    int stream = fd == STDOUT_FILENO ? WORKER_STDOUT : WORKER_STDERR;
+    const char *label = task->worker->options.omits_prefix ? NULL : task->shard;
+    output_put(&task->worker->outputs[stream], label, line);
     if (fd == STDERR_FILENO) {
         failures_note_line(&task->failures, line);
     }
@@ -120,6 +141,7 @@ static void describe_status(int status, char *text, size_t size)
     }
 }
 
+/* Whether the command was told to stop. The shim does that by itself when the lease ends. */
 static bool is_stopped(const struct work_task *task, int64_t now_ms)
 {
     return task->state == TASK_STOPPING || !lease_is_valid(&task->worker->lease, now_ms);
@@ -132,10 +154,70 @@ static void on_warmup_end(void *ctx, int status, int leftovers)
     (void)leftovers;
     describe_status(status, how, sizeof how);
     task->is_ready = !is_stopped(task, clock_boottime_ms());
-    log_event(status != 0 && task->is_ready ? LOG_LEVEL_WARN : LOG_LEVEL_INFO, "%s shard=%s %s",
-              task->is_ready ? "prepared" : "prepare_stopped", task->shard, how);
+    if (task->is_ready) {
+        log_event(status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "prepared shard=%s %s",
+                  task->shard, how);
+    } else {
+        log_event(LOG_LEVEL_INFO, "prepare_stopped shard=%s %s", task->shard, how);
+    }
     task->command = NULL;
     task->state = TASK_IDLE;
+}
+
+/* How a command has ended. */
+struct ending {
+    int status; /* as waitpid() gives it */
+    bool was_stopped;
+    bool has_failed;
+    bool is_interrupted; /* its work was cut short, so a cron run has no result */
+    char how[24];
+};
+
+static struct ending ending_of(const struct work_task *task, int status, int64_t now_ms)
+{
+    struct ending ending = {.status = status, .was_stopped = is_stopped(task, now_ms)};
+    if (task->job.has_timed_out) {
+        ending.has_failed = true;
+        snprintf(ending.how, sizeof ending.how, "status=timeout");
+        return ending;
+    }
+
+    describe_status(status, ending.how, sizeof ending.how);
+    if (ending.was_stopped) {
+        /* An error status is the result of our signal, and not the command's fault. */
+        ending.is_interrupted = status != 0;
+    } else {
+        ending.has_failed = status != 0;
+        ending.is_interrupted = WIFSIGNALED(status);
+    }
+    return ending;
+}
+
+static void count_result(struct work_task *task, const struct ending *ending)
+{
+    if (ending->has_failed) {
+        failures_add(&task->failures, ending->how);
+        task->worker->stats.command_failures++;
+    } else if (ending->was_stopped) {
+        warn_if_no_offset(task);
+    } else {
+        task->failures.count = 0;
+        task->worker->stats.has_succeeded = true;
+    }
+}
+
+/* The pause before the next start. It grows only while the command fails without reporting an
+ * offset. */
+static int64_t take_restart_pause_ms(struct work_task *task, const struct ending *ending)
+{
+    if (ending->status == 0 || task->has_reported) {
+        backoff_reset(&task->restarts);
+    }
+    bool waits_for_schedule = task->worker->options.schedule != NULL && !ending->is_interrupted;
+    if (ending->was_stopped || waits_for_schedule) {
+        return 0;
+    }
+    return backoff_next(&task->restarts);
 }
 
 static void on_end(void *ctx, int status, int leftovers)
@@ -143,26 +225,13 @@ static void on_end(void *ctx, int status, int leftovers)
     struct work_task *task = ctx;
     bool has_cron = task->worker->options.schedule != NULL;
     int64_t now_ms = clock_boottime_ms();
-    bool was_stopped = is_stopped(task, now_ms);
-    bool is_timeout = task->job.has_timed_out;
-    bool is_interrupted = !is_timeout && (WIFSIGNALED(status) || (was_stopped && status != 0));
-    char how[24] = "status=timeout";
-    if (!is_timeout) {
-        describe_status(status, how, sizeof how);
-    }
-    if (is_timeout || (status != 0 && !was_stopped)) {
-        failures_add(&task->failures, how);
-        task->worker->stats.command_failures++;
-    } else if (was_stopped) {
-        warn_if_no_offset(task);
-    } else {
-        task->failures.count = 0;
-        task->worker->stats.has_succeeded = true;
-    }
-    if (status == 0 || task->has_reported) {
-        backoff_reset(&task->restarts);
-    }
-    if (!was_stopped || has_cron || !stall_is_detected(&task->stall, task->worker->stall_ms)) {
+    struct ending ending = ending_of(task, status, now_ms);
+    count_result(task, &ending);
+
+    /* A restart does not end a stall, since the command may hang at the same record again. */
+    bool was_stopped_while_stalled =
+        ending.was_stopped && stall_is_detected(&task->stall, task->worker->stall_ms);
+    if (has_cron || !was_stopped_while_stalled) {
         task->stall = (struct stall){0};
     }
     if (leftovers > 0) {
@@ -170,30 +239,33 @@ static void on_end(void *ctx, int status, int leftovers)
                     task->shard, leftovers,
                     "the command exited before its background processes; make it wait for them");
     }
-    bool pauses = !was_stopped && (!has_cron || is_interrupted);
-    int64_t pause_ms = pauses ? backoff_next(&task->restarts) : 0;
-    log_event(status == 0 || was_stopped ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
-              "%s shard=%s %s offset=%lld pause_ms=%lld", was_stopped ? "stopped" : "ended",
-              task->shard, how, (long long)task->offset, (long long)pause_ms);
+    int64_t pause_ms = take_restart_pause_ms(task, &ending);
+    bool is_expected = status == 0 || ending.was_stopped;
+    const char *event = ending.was_stopped ? "stopped" : "ended";
+    log_event(is_expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+              "%s shard=%s %s offset=%lld pause_ms=%lld", event, task->shard, ending.how,
+              (long long)task->offset, (long long)pause_ms);
+
     task->command = NULL;
     task->state = TASK_IDLE;
     task->restart_at_ms = now_ms + pause_ms;
     if (has_cron) {
-        cron_job_end(task, is_interrupted, how);
+        cron_job_end(task, ending.is_interrupted, ending.how);
     }
 }
 
 static struct shim_deadlines deadlines_of(const struct work_task *task)
 {
     const struct lease *lease = &task->worker->lease;
-    struct shim_deadlines deadlines = {lease->term_at_ms, lease->kill_at_ms,
-                                       task->worker->options.stop_timeout_ms,
-                                       task->worker->options.kill_mode};
+    struct shim_deadlines deadlines = {
+        .term_at_ms = lease->term_at_ms,
+        .kill_at_ms = lease->kill_at_ms,
+        .stop_timeout_ms = task->worker->options.stop_timeout_ms,
+        .kill_mode = task->worker->options.kill_mode,
+    };
     if (task->state == TASK_STOPPING) {
-        deadlines.term_at_ms = 0;
-        if (task->stop_kill_at_ms < deadlines.kill_at_ms) {
-            deadlines.kill_at_ms = task->stop_kill_at_ms;
-        }
+        deadlines.term_at_ms = 0; /* in the past, so the shim sends SIGTERM at once */
+        deadlines.kill_at_ms = min(deadlines.kill_at_ms, task->stop_kill_at_ms);
     }
     return deadlines;
 }
@@ -215,7 +287,8 @@ void task_stop(struct work_task *task, int64_t now_ms)
     }
 }
 
-static void start(struct work_task *task, int64_t now_ms)
+/* Returns NULL on failure, with a libuv code in [*error]. */
+static struct work_command *spawn(struct work_task *task, int *error)
 {
     struct worker *worker = task->worker;
     struct environment environment;
@@ -223,46 +296,72 @@ static void start(struct work_task *task, int64_t now_ms)
     char *prepare_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"},
                             (char *)(uintptr_t)worker->options.prepare, NULL};
     struct command_spec spec = {
-        .argv = task->is_warmup ? prepare_argv : worker->options.argv,
+        .argv = worker->options.argv,
         .env = environment.entries,
         .files = &worker->files,
         .ctx = task,
         .line = on_line,
-        .end = task->is_warmup ? on_warmup_end : on_end,
+        .end = on_end,
     };
+    if (task->is_warmup) {
+        spec.argv = prepare_argv;
+        spec.end = on_warmup_end;
+    }
+
     struct shim_deadlines deadlines = deadlines_of(task);
-    int error;
-    task->command = command_start(&worker->loop, &spec, &deadlines, &error);
+    struct work_command *command = command_start(&worker->loop, &spec, &deadlines, error);
     environment_close(&environment);
+    return command;
+}
+
+static void handle_start_failure(struct work_task *task, int error, int64_t now_ms)
+{
+    failures_add(&task->failures, uv_strerror(error));
+    if (!task->is_warmup) {
+        task->worker->stats.command_failures++;
+    }
+    task->may_finish = false; /* a release must not wait for a run that cannot start */
+
+    int64_t pause_ms = backoff_next(&task->restarts);
+    task->restart_at_ms = now_ms + pause_ms;
+    log_event(LOG_LEVEL_ERROR, "cannot_start shard=%s reason=\"%s\" retry_in_ms=%lld", task->shard,
+              uv_strerror(error), (long long)pause_ms);
+}
+
+static void start(struct work_task *task, int64_t now_ms)
+{
+    int error;
+    task->command = spawn(task, &error);
     task->has_reported = false;
     task->started_ms = now_ms;
     task->failures.last_line[0] = '\0';
-    if (task->command != NULL && task->is_warmup) {
-        task->state = TASK_RUNNING;
+    if (task->command == NULL) {
+        handle_start_failure(task, error, now_ms);
+        return;
+    }
+
+    task->state = TASK_RUNNING;
+    if (task->is_warmup) {
         log_event(LOG_LEVEL_INFO, "preparing shard=%s offset=%lld", task->shard,
                   (long long)task->offset);
-    } else if (task->command != NULL) {
-        task->state = TASK_RUNNING;
-        worker->stats.command_starts++;
+    } else {
+        task->worker->stats.command_starts++;
         log_event(LOG_LEVEL_INFO, "started shard=%s shim=%d offset=%lld owner_epoch=%lld",
                   task->shard, (int)command_shim_pid(task->command), (long long)task->offset,
                   (long long)task->owner_epoch);
-    } else {
-        failures_add(&task->failures, uv_strerror(error));
-        worker->stats.command_failures += !task->is_warmup;
-        task->may_finish = false;
-        task->restart_at_ms = now_ms + backoff_next(&task->restarts);
-        log_event(LOG_LEVEL_ERROR, "cannot_start shard=%s reason=\"%s\" retry_in_ms=%lld",
-                  task->shard, uv_strerror(error), (long long)(task->restart_at_ms - now_ms));
     }
 }
 
 /* ---- States ---- */
 
+/* Whether the command should run, provided that the lease is valid. */
 static bool is_wanted(const struct work_task *task)
 {
-    return (!task->is_revoked || (task->may_finish && task->has_run)) && !task->is_ready &&
-           !task->worker->is_stopping;
+    if (task->is_ready || task->worker->is_stopping) {
+        return false;
+    }
+    bool finishes_cron_run = task->may_finish && task->has_run;
+    return !task->is_revoked || finishes_cron_run;
 }
 
 bool task_is_over(const struct work_task *task)
@@ -279,16 +378,27 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
         return task->restart_at_ms;
     }
     bool is_scheduled = task->worker->options.schedule != NULL && !task->is_warmup;
-    int64_t wait_ms = is_scheduled ? cron_job_wait_ms(task, clock_wall_ms()) : 0;
-    if (wait_ms == 0 && clock_boottime_ms() < now_ms + STARTS_MS) {
+    if (is_scheduled) {
+        int64_t wait_ms = cron_job_wait_ms(task, clock_wall_ms());
+        if (wait_ms != 0) {
+            return now_ms + wait_ms;
+        }
+    }
+
+    /* [now_ms] is when this iteration began. If its budget is spent, the next one follows at once.
+     */
+    if (clock_boottime_ms() < now_ms + STARTS_MS) {
         start(task, now_ms);
     }
-    return now_ms + wait_ms;
+    return now_ms;
 }
 
 /* Returns when to call it again. */
 static int64_t check_health(struct work_task *task, int64_t now_ms)
 {
+    if (task->is_warmup) {
+        return INT64_MAX;
+    }
     if (task->worker->options.schedule != NULL) {
         return cron_job_check_run(task, now_ms, clock_wall_ms());
     }
@@ -308,12 +418,16 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
     struct stall *stall = &task->stall;
     bool was_stalled = stall_is_detected(stall, worker->stall_ms);
     int64_t due_ms = stall_tick(stall, worker->stall_ms, !worker->is_output_blocked, now_ms);
-    if (!was_stalled && stall_is_detected(stall, worker->stall_ms) && !worker->is_output_blocked) {
+    bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_ms);
+    if (is_new_stall && !worker->is_output_blocked) {
         log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld hint=\"%s\"",
                     task->shard, (long long)stall->silent_ms,
                     "a command that is only idle must print the line 'alive'");
     }
-    if (worker->options.restarts_stalled && stall_take_restart(stall, worker->stall_ms)) {
+    if (!worker->options.restarts_stalled) {
+        return due_ms;
+    }
+    if (stall_take_restart(stall, worker->stall_ms)) {
         log_event(LOG_LEVEL_WARN, "restarting shard=%s silent_ms=%lld", task->shard,
                   (long long)stall->silent_ms);
         task_stop(task, now_ms);
@@ -321,19 +435,9 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
     return due_ms;
 }
 
-/* When the lease ends without being renewed, the shim stops the command by itself. The worker then
- * goes to TASK_STOPPING, too. */
-static int64_t tick_running(struct work_task *task, int64_t now_ms)
+/* The shim kills the command at the deadline. The worker steps in only if the shim is late. */
+static int64_t tick_stopping(struct work_task *task, int64_t now_ms)
 {
-    const struct lease *lease = &task->worker->lease;
-    if (task->state == TASK_RUNNING) {
-        if (is_wanted(task) && lease_is_valid(lease, now_ms)) {
-            int64_t due_ms = task->is_warmup ? INT64_MAX : check_health(task, now_ms);
-            due_ms = min(due_ms, check_stall(task, now_ms));
-            return min(due_ms, lease->term_at_ms);
-        }
-        task_stop(task, now_ms);
-    }
     int64_t kill_at_ms = deadlines_of(task).kill_at_ms;
     if (now_ms < kill_at_ms) {
         return kill_at_ms;
@@ -345,10 +449,30 @@ static int64_t tick_running(struct work_task *task, int64_t now_ms)
     return now_ms + SHIM_LATE_MS;
 }
 
+/* When the lease ends without being renewed, the shim stops the command by itself. The worker then
+ * goes to TASK_STOPPING, too. */
+static int64_t tick_running(struct work_task *task, int64_t now_ms)
+{
+    const struct lease *lease = &task->worker->lease;
+    if (!is_wanted(task) || !lease_is_valid(lease, now_ms)) {
+        task_stop(task, now_ms);
+        return tick_stopping(task, now_ms);
+    }
+    int64_t health_due_ms = check_health(task, now_ms);
+    int64_t stall_due_ms = check_stall(task, now_ms);
+    return min(min(health_due_ms, stall_due_ms), lease->term_at_ms);
+}
+
 int64_t task_tick(struct work_task *task, int64_t now_ms)
 {
     if (task->command != NULL) {
-        command_tick(task->command, now_ms);
+        command_tick(task->command, now_ms); /* may end the command, and make the task idle */
     }
-    return task->state == TASK_IDLE ? tick_idle(task, now_ms) : tick_running(task, now_ms);
+    if (task->state == TASK_IDLE) {
+        return tick_idle(task, now_ms);
+    }
+    if (task->state == TASK_RUNNING) {
+        return tick_running(task, now_ms);
+    }
+    return tick_stopping(task, now_ms);
 }

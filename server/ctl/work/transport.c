@@ -79,17 +79,19 @@ static void choose_node(struct work_transport *transport, CURL *curl, const json
         return;
     }
     transport->at = (transport->at + 1) % transport->nodes->count;
+    /* After a redirect, the next node of the list may be the one that has just failed. */
     if (strcmp(transport->nodes->urls[transport->at], transport->node) == 0) {
         transport->at = (transport->at + 1) % transport->nodes->count;
     }
     memcpy(transport->node, transport->nodes->urls[transport->at], sizeof transport->node);
 }
 
+/* The timeout grows quickly when it expires, and otherwise returns slowly to its minimum. */
 static void adapt_timeout(struct work_transport *transport, bool has_timed_out)
 {
     int64_t min_ms = transport->timeout_min_ms;
     int64_t ms = has_timed_out ? transport->timeout_ms * 3 / 2 : transport->timeout_ms * 7 / 8;
-    transport->timeout_ms = ms < min_ms ? min_ms : min(ms, 4 * min_ms);
+    transport->timeout_ms = max(min_ms, min(ms, 4 * min_ms));
 }
 
 /* Whether to retry on the same connection. During an election every node responds with 503, or
@@ -100,7 +102,9 @@ static bool awaits_election(struct work_transport *transport, CURL *curl, CURLco
 {
     long status = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    if (code != CURLE_OK || (status != 503 && status != 504) || transport->nodes->count > 1) {
+    bool has_no_leader = status == 503 || status == 504;
+    bool has_other_address = transport->nodes->count > 1;
+    if (code != CURLE_OK || !has_no_leader || has_other_address) {
         return false;
     }
     int64_t now_ms = clock_boottime_ms();
@@ -123,17 +127,50 @@ static void describe(char *text,
     if (code == CURLE_OK && message == NULL) {
         snprintf(text, size, "HTTP status %ld%s", response->status,
                  response->status / 100 == 2 ? ", but not from Roster" : "");
+    } else if (code == CURLE_OK && name == NULL) {
+        snprintf(text, size, "%s%s", message, credentials_hint_on_status(response->status));
     } else if (code == CURLE_OK) {
-        snprintf(text, size, "%s%s%s%s", name == NULL ? "" : name, name == NULL ? "" : ": ",
-                 message, credentials_hint_on_status(response->status));
+        snprintf(text, size, "%s: %s%s", name, message,
+                 credentials_hint_on_status(response->status));
     } else if (hint[0] != '\0') {
         snprintf(text, size, "%s.%s", transfer->error, hint);
     } else {
         snprintf(text, size, "%s", curl_easy_strerror(code));
     }
-    for (char *quote = text; (quote = strchr(quote, '"')) != NULL;) {
+    for (char *quote = strchr(text, '"'); quote != NULL; quote = strchr(quote, '"')) {
         *quote = '\''; /* the log would write \x22 */
     }
+}
+
+/* A rejection (4xx) is not a failure: the request has reached a node that could decide on it. */
+static bool is_failure(const struct work_transport *transport,
+                       CURLcode code,
+                       const struct transport_response *response)
+{
+    if (code != CURLE_OK || response->status >= 500) {
+        return true;
+    }
+    return response->status / 100 == 2 && !transport->request.is_valid(response);
+}
+
+static void note_failure(struct work_transport *transport,
+                         const struct transfer *transfer,
+                         CURLcode code,
+                         const char *message)
+{
+    /* An idle connection may lead to the same node. */
+    bool needs_other_node_at_address = transport->nodes->count == 1 && !transfer->keeps_connection;
+    transport->must_reconnect = code == CURLE_OPERATION_TIMEDOUT || needs_other_node_at_address;
+    log_dedup_warn(&transport->failure_log, clock_boottime_ms(),
+                   "request_failed node=%s reason=\"%s\"", nodes_address(transport->node), message);
+}
+
+static void note_success(struct work_transport *transport)
+{
+    transport->connect_ms = max(CONNECT_FIRST_MS, transport->rtt_ms * 3 / 2);
+    transport->unavailable_since_ms = 0;
+    backoff_reset(&transport->pause);
+    log_dedup_reset(&transport->failure_log);
 }
 
 static void deliver_response(struct work_transport *transport,
@@ -154,54 +191,61 @@ static void deliver_response(struct work_transport *transport,
     response.message = log_sentence(&sentence, span_from_cstr(text));
     response.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     adapt_timeout(transport, code == CURLE_OPERATION_TIMEDOUT);
-    bool has_failed = code != CURLE_OK || response.status >= 500 ||
-                      (response.status / 100 == 2 && !transport->request.is_valid(&response));
+
+    bool has_failed = is_failure(transport, code, &response);
     if (has_failed) {
-        /* An idle connection may lead to the same node. */
-        transport->must_reconnect = code == CURLE_OPERATION_TIMEDOUT ||
-                                    (transport->nodes->count == 1 && !transfer->keeps_connection);
-        log_dedup_warn(&transport->failure_log, clock_boottime_ms(),
-                       "request_failed node=%s reason=\"%s\"", nodes_address(transport->node),
-                       response.message);
+        note_failure(transport, transfer, code, response.message);
     }
+    /* The caller retries after a redirect too, since it must know when its request was sent. */
     if (has_failed || location != NULL) {
         response.status = 0;
         response.pause_ms = backoff_next(&transport->pause);
     }
+
+    /* The callback comes first, because choose_node() overwrites the text of response.node. */
     transport->request.done(transport->request.ctx, &response);
     if (response.status == 0) {
         choose_node(transport, transfer->curl, response.body);
     } else {
-        transport->connect_ms = max(CONNECT_FIRST_MS, transport->rtt_ms * 3 / 2);
-        transport->unavailable_since_ms = 0;
-        backoff_reset(&transport->pause);
-        log_dedup_reset(&transport->failure_log);
+        note_success(transport);
     }
     json_decref(response.body);
 }
 
 /* ---- libcurl in the loop ---- */
 
+static void finish_transfer(struct work_transport *transport,
+                            struct transfer *transfer,
+                            CURLcode code)
+{
+    /* addresses_finish() would drop the connection after a 5xx. */
+    bool must_repeat = false;
+    transfer->keeps_connection = awaits_election(transport, transfer->curl, code);
+    if (!transfer->keeps_connection) {
+        must_repeat = addresses_finish(&transfer->addresses, transfer->curl, code);
+    }
+
+    bool is_superseded = transfer != &transport->transfers[transport->newest];
+    if (is_superseded) {
+        end_transfer(transport, transfer);
+    } else if (must_repeat) {
+        /* Nothing was sent. Adding the handle again starts it over. */
+        curl_multi_remove_handle(transport->multi, transfer->curl);
+        ensure(curl_multi_add_handle(transport->multi, transfer->curl) == CURLM_OK);
+    } else {
+        deliver_response(transport, transfer, code);
+        end_transfer(transport, transfer);
+    }
+}
+
 static void drive_curl(struct work_transport *transport, curl_socket_t socket, int events)
 {
     int count;
     curl_multi_socket_action(transport->multi, socket, events, &count);
-    for (const CURLMsg *ended; (ended = curl_multi_info_read(transport->multi, &count)) != NULL;) {
+    const CURLMsg *ended;
+    while ((ended = curl_multi_info_read(transport->multi, &count)) != NULL) {
         size_t which = ended->easy_handle == transport->transfers[0].curl ? 0 : 1;
-        struct transfer *transfer = &transport->transfers[which];
-        transfer->keeps_connection = awaits_election(transport, transfer->curl, ended->data.result);
-        bool must_repeat =
-            !transfer->keeps_connection &&
-            addresses_finish(&transfer->addresses, transfer->curl, ended->data.result);
-        if (which == transport->newest && must_repeat) {
-            curl_multi_remove_handle(transport->multi, transfer->curl);
-            ensure(curl_multi_add_handle(transport->multi, transfer->curl) == CURLM_OK);
-            continue;
-        }
-        if (which == transport->newest) {
-            deliver_response(transport, transfer, ended->data.result);
-        }
-        end_transfer(transport, transfer);
+        finish_transfer(transport, &transport->transfers[which], ended->data.result);
     }
 }
 
@@ -209,10 +253,12 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 {
     uv_os_fd_t socket = -1;
     uv_fileno((uv_handle_t *)poll, &socket);
-    events = status < 0 ? UV_READABLE | UV_WRITABLE : events; /* libcurl then finds the error */
-    drive_curl(poll->data, socket,
-               (events & UV_READABLE ? CURL_CSELECT_IN : 0) |
-                   (events & UV_WRITABLE ? CURL_CSELECT_OUT : 0));
+    if (status < 0) {
+        events = UV_READABLE | UV_WRITABLE; /* libcurl then finds the error */
+    }
+    int in = (events & UV_READABLE) != 0 ? CURL_CSELECT_IN : 0;
+    int out = (events & UV_WRITABLE) != 0 ? CURL_CSELECT_OUT : 0;
+    drive_curl(poll->data, socket, in | out);
 }
 
 static void on_due(uv_timer_t *timer)
@@ -243,8 +289,11 @@ static void on_connect_timeout(uv_timer_t *timer)
     struct work_transport *transport = watched->poll.data;
     struct sockaddr peer;
     uv_os_fd_t socket;
-    if (uv_fileno((uv_handle_t *)&watched->poll, &socket) == 0 &&
-        getpeername(socket, &peer, &(socklen_t){sizeof peer}) != 0 && errno == ENOTCONN) {
+    if (uv_fileno((uv_handle_t *)&watched->poll, &socket) != 0) {
+        return;
+    }
+    bool has_peer = getpeername(socket, &peer, &(socklen_t){sizeof peer}) == 0;
+    if (!has_peer && errno == ENOTCONN) {
         shutdown(socket, SHUT_RDWR);
         transport->connect_ms += CONNECT_STEP_MS;
     }
@@ -253,12 +302,14 @@ static void on_connect_timeout(uv_timer_t *timer)
 static void record_rtt(struct work_transport *transport, curl_socket_t socket)
 {
     struct tcp_info info;
-    if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) == 0 &&
-        info.tcpi_rtt > 0) {
+    int result = getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
+    if (result == 0 && info.tcpi_rtt > 0) {
         transport->rtt_ms = info.tcpi_rtt / 1000;
     }
 }
 
+/* libcurl says which events of a socket it waits for. [assigned] is our handle for that socket, or
+ * NULL at first. */
 static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, void *assigned)
 {
     struct work_transport *transport = ctx;
@@ -275,6 +326,7 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
         struct watched_socket *watched = memory_alloc(sizeof *watched);
         uv_timer_init(transport->timer.loop, &watched->connect_timer);
         watched->connect_timer.data = watched;
+        /* A socket that is connecting waits to become writable. */
         if (what & CURL_POLL_OUT) {
             uv_update_time(transport->timer.loop);
             uv_timer_start(&watched->connect_timer, on_connect_timeout,
@@ -286,9 +338,9 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
         curl_multi_assign(transport->multi, socket, poll);
         fcntl(socket, F_SETFD, FD_CLOEXEC); /* a command must not keep the connection open */
     }
-    return uv_poll_start(
-        poll, (what & CURL_POLL_IN ? UV_READABLE : 0) | (what & CURL_POLL_OUT ? UV_WRITABLE : 0),
-        on_ready);
+    int readable = (what & CURL_POLL_IN) != 0 ? UV_READABLE : 0;
+    int writable = (what & CURL_POLL_OUT) != 0 ? UV_WRITABLE : 0;
+    return uv_poll_start(poll, readable | writable, on_ready);
 }
 
 static int set_timer(CURLM *multi, long ms, void *ctx)
@@ -296,9 +348,12 @@ static int set_timer(CURLM *multi, long ms, void *ctx)
     struct work_transport *transport = ctx;
     (void)multi;
     uv_update_time(transport->timer.loop);
+    if (ms < 0) {
+        return uv_timer_stop(&transport->timer);
+    }
     /* The loop counts whole milliseconds, and libcurl ignores a timer that comes early. */
-    return ms < 0 ? uv_timer_stop(&transport->timer)
-                  : uv_timer_start(&transport->timer, on_due, ms == 0 ? 0 : (uint64_t)ms + 2, 0);
+    uint64_t delay_ms = ms == 0 ? 0 : (uint64_t)ms + 2;
+    return uv_timer_start(&transport->timer, on_due, delay_ms, 0);
 }
 
 static void open_pool(struct work_transport *transport)
@@ -366,12 +421,17 @@ void transport_send(struct work_transport *transport, const struct transport_req
         close_pool(transport);
         open_pool(transport);
     }
+    /* The request before this one keeps running in the other slot. One that is older still is
+     * aborted. */
     transport->request = *request;
     transport->newest = 1 - transport->newest;
     struct transfer *transfer = &transport->transfers[transport->newest];
     end_transfer(transport, transfer);
-    CURL *curl = transfer->curl = curl_easy_init();
-    ensure(curl != NULL && asprintf(&url, "%s%s", transport->node, request->path) > 0);
+    CURL *curl = curl_easy_init();
+    ensure(curl != NULL);
+    transfer->curl = curl;
+
+    ensure(asprintf(&url, "%s%s", transport->node, request->path) > 0);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     free(url);
     curl_easy_setopt(curl, CURLOPT_SHARE, transport->dns_cache);
@@ -407,7 +467,8 @@ char *transport_path(const char *before, const char *name, const char *after)
 {
     char *path;
     char *escaped = curl_easy_escape(NULL, name, 0);
-    ensure(escaped != NULL && asprintf(&path, "%s%s%s", before, escaped, after) > 0);
+    ensure(escaped != NULL);
+    ensure(asprintf(&path, "%s%s%s", before, escaped, after) > 0);
     curl_free(escaped);
     return path;
 }

@@ -26,7 +26,9 @@ enum { ARGUMENT_NODES = 1, ARGUMENT_SESSION_MS, ARGUMENT_LOG_FORMAT, ARGUMENTS }
 void watchdog_init(struct watchdog *watchdog)
 {
     int ends[2];
-    ensure(pipe2(ends, O_CLOEXEC) == 0 && fcntl(ends[1], F_DUPFD, PIPE_FD_MIN) >= 0);
+    ensure(pipe2(ends, O_CLOEXEC) == 0);
+    /* The copy lacks FD_CLOEXEC, so children inherit it. It stays open until this process ends. */
+    ensure(fcntl(ends[1], F_DUPFD, PIPE_FD_MIN) >= 0);
     close(ends[1]);
     *watchdog = (struct watchdog){.pipe = ends[0]};
 }
@@ -39,7 +41,8 @@ static void on_closed(uv_handle_t *handle)
 static void on_end(uv_process_t *process, int64_t status, int signal)
 {
     struct watchdog *watchdog = process->data;
-    if (watchdog->start_at_ms != 0) {
+    bool was_stopped = watchdog->start_at_ms == 0;
+    if (!was_stopped) {
         log_event(LOG_LEVEL_WARN, "watchdog_lost status=%lld signal=%d effect=\"%s\"",
                   (long long)status, signal, "restarting it");
     }
@@ -66,9 +69,13 @@ int64_t watchdog_tick(struct watchdog *watchdog,
                       const char *member,
                       int64_t now_ms)
 {
-    if (watchdog->process != NULL || now_ms < watchdog->start_at_ms) {
-        return watchdog->process != NULL ? INT64_MAX : watchdog->start_at_ms;
+    if (watchdog->process != NULL) {
+        return INT64_MAX;
     }
+    if (now_ms < watchdog->start_at_ms) {
+        return watchdog->start_at_ms;
+    }
+
     char session_ms[24];
     snprintf(session_ms, sizeof session_ms, "%lld", (long long)options->session_ms);
     const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_ms,
@@ -140,17 +147,40 @@ static bool leave(const struct nodes *nodes, const char *member, int64_t session
     return has_left;
 }
 
+static bool read_arguments(int argc,
+                           char **argv,
+                           const char *member,
+                           char id[WORKER_ID_LEN + 1],
+                           struct nodes *nodes)
+{
+    if (argc != ARGUMENTS || member == NULL) {
+        return false;
+    }
+    const char *secret = basename(member);
+    if (!worker_id_derive(span_from_cstr(secret), id)) {
+        return false;
+    }
+    return nodes_parse(nodes, argv[ARGUMENT_NODES], OPTIONS_PORT) == NULL;
+}
+
+/* Returns true when all holders of the pipe have ended, or false after a read error. */
+static bool wait_for_eof(void)
+{
+    char ignored[256];
+    ssize_t count;
+    do {
+        count = read(STDIN_FILENO, ignored, sizeof ignored);
+    } while (count > 0);
+    return count == 0;
+}
+
 int watchdog_run(int argc, char **argv)
 {
     struct nodes nodes;
     sigset_t all;
-    char ignored[256];
-    ssize_t count;
     char id[WORKER_ID_LEN + 1];
     const char *member = getenv(WATCHDOG_PATH_VARIABLE);
-    if (argc != ARGUMENTS || member == NULL ||
-        !worker_id_derive(span_from_cstr(basename(member)), id) ||
-        nodes_parse(&nodes, argv[ARGUMENT_NODES], OPTIONS_PORT) != NULL) {
+    if (!read_arguments(argc, argv, member, id, &nodes)) {
         dprintf(STDERR_FILENO, WATCHDOG_NAME ": only rosterctl work can start this program\n");
         return EXIT_FAILURE;
     }
@@ -160,10 +190,11 @@ int watchdog_run(int argc, char **argv)
     sigprocmask(SIG_SETMASK, &all, NULL);
     closefrom(STDERR_FILENO + 1); /* the watchdog has inherited the pipe's other end, too */
     prctl(PR_SET_NAME, WATCHDOG_NAME);
-    while ((count = read(STDIN_FILENO, ignored, sizeof ignored)) > 0) {
+    /* After a read error the commands may still run, so the shards must not be freed. */
+    bool has_left = false;
+    if (wait_for_eof()) {
+        has_left = leave(&nodes, member, strtoll(argv[ARGUMENT_SESSION_MS], NULL, 10));
     }
-    bool has_left =
-        count == 0 && leave(&nodes, member, strtoll(argv[ARGUMENT_SESSION_MS], NULL, 10));
     log_event(LOG_LEVEL_WARN, "worker_died member=%s effect=\"its shards are free %s\"", id,
               has_left ? "now" : "when its session expires");
     _exit(has_left ? EXIT_SUCCESS : EXIT_FAILURE);

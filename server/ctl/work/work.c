@@ -12,6 +12,7 @@
 int work_run(int argc, char **argv)
 {
     static struct worker worker;
+    /* The end of a container's first process would kill the watchdog too (init.h). */
     if (getpid() == 1) {
         init_fork();
     }

@@ -26,7 +26,8 @@ void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
 
 void worker_drain(struct worker *worker, const char *reason)
 {
-    if (worker->options.drain_ms == 0 || worker->tasks == NULL || worker->is_stopping) {
+    bool needs_drain = worker->options.drain_ms != 0 && worker->tasks != NULL;
+    if (!needs_drain || worker->is_stopping) {
         worker_shutdown(worker, EXIT_SUCCESS, reason);
         return;
     }

@@ -18,7 +18,8 @@
 #include "server/ctl/work/transport.h"
 #include "server/ctl/work/watchdog.h"
 
-enum { WORKER_SIGNALS = 3, WORKER_OUTPUTS = 2 };
+enum { WORKER_SIGNALS = 3 };
+enum { WORKER_STDOUT, WORKER_STDERR, WORKER_OUTPUTS };
 
 /* Time allowed for the final commit and the release after a command has exited. */
 enum { WORKER_RELEASE_MS = 15000 };
