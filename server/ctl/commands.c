@@ -19,27 +19,31 @@
 #define FORCE_STANDALONE \
     FLAG(is_forced, "force", "proceeds despite recent commits by non-members")
 #define SEEK_OPTIONS EXECUTE, \
-    FLAG(removes_owner, "remove-owner", "removes the shards' owners, as remove-member does"), \
-    FLAG(allows_out_of_range, "allow-out-of-range", "accepts offsets outside Kafka's log"), \
-    FLAG(skips_retired, "skip-retired", "leaves out retired shards, which cannot be rewound"), \
+    FLAG(group_seek.removes_owner, "remove-owner", \
+         "removes the shards' owners, as remove-member does"), \
+    FLAG(group_seek.allows_out_of_range, "allow-out-of-range", \
+         "accepts offsets outside Kafka's log"), \
+    FLAG(group_seek.skips_retired, "skip-retired", \
+         "leaves out retired shards, which cannot be rewound"), \
     FORCE_STANDALONE
 #define FORCE_NODES \
     FLAG(is_forced, "force", "allows a two-node cluster, or a node that has never connected")
 #define NEW_PASSWORD \
-    OPTION(new_password_file, "new-password-file", "FILE", "the new password (default: stdin)"), \
-    FLAG(generates, "generate", "generates the password, and prints it once")
+    OPTION(password.file, "new-password-file", "FILE", "the new password (default: stdin)"), \
+    FLAG(password.generates, "generate", "generates the password, and prints it once")
 #define PERMISSIONS \
-    OPTION(role, "role", "worker|operator|monitor", "the permissions of this role"), \
-    OPTION(group, "group", "GROUP,...", "applies to these groups; 'crawl-*' is a prefix"), \
-    OPTION(topic, "topic", "TOPIC,...", "applies to these topics"), \
-    OPTION(host, "host", "ADDRESS[/BITS]", "applies only to clients with these addresses")
+    OPTION(acl.role, "role", "worker|operator|monitor", "the permissions of this role"), \
+    OPTION(acl.group, "group", "GROUP,...", "applies to these groups; 'crawl-*' is a prefix"), \
+    OPTION(acl.topic, "topic", "TOPIC,...", "applies to these topics"), \
+    OPTION(acl.host, "host", "ADDRESS[/BITS]", "applies only to clients with these addresses")
 #define OPERATIONS \
-    FLAG(is_cluster, "cluster", "applies to the cluster"), \
-    OPTION(allow, "allow", "OPERATION,...", "allows read, describe, create, alter, all, ..."), \
-    OPTION(deny, "deny", "OPERATION,...", "denies these operations")
+    FLAG(acl.is_cluster, "cluster", "applies to the cluster"), \
+    OPTION(acl.allow, "allow", "OPERATION,...", "allows read, describe, create, alter, all, ..."), \
+    OPTION(acl.deny, "deny", "OPERATION,...", "denies these operations")
 #define MEMBERS \
-    OPTION(rack, "rack", "RACK", "instead of MEMBER: all current members in this rack"), \
-    OPTION(host, "host", "HOST", "instead of MEMBER: all current members on this host")
+    OPTION(group_drain.rack, "rack", "RACK", \
+           "instead of MEMBER: all current members in this rack"), \
+    OPTION(group_drain.host, "host", "HOST", "instead of MEMBER: all current members on this host")
 #define COMMAND(words, operands, min, max, run, summary, example, details, ...) \
     {words, operands, min, max, run, summary, example, details, \
      (const struct command_option[]){__VA_ARGS__, {0}}},

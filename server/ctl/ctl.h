@@ -21,55 +21,101 @@ enum ctl_status {
     CTL_HEALTH_UNKNOWN = 5, /* a health check found no fault, but could not check everything */
 };
 
+/* What a command gets. main.c stores each option in the field that commands.def names. NULL or
+ * false: it was not given. */
 struct ctl {
     struct client *client;
     const struct line *line;
+
+    /* Global options. */
     bool is_json;
     int64_t timeout_ms; /* 0: --timeout was not given. Waits use cli/time_limit.h */
-    /* Options that only some commands have. NULL or 0: not given. */
-    const char *prefix;
-    const char *state;
-    const char *type;
-    const char *topic;
-    const char *children;
-    const char *weight;
-    const char *without;
-    const char *to, *start;
-    const char *reason;
-    bool is_all;
-    const char *new_password_file;
-    bool generates;
-    const char *role;
-    const char *allow;
-    const char *deny;
-    const char *group;
-    const char *transactional_id;
-    const char *host;
-    const char *rack;
-    const char *rebalance_delay;
-    const char *max_shards;
-    const char *crash_backoff;
-    const char *session_timeout;
-    const char *heartbeat_interval;
-    const char *health_threshold;
-    const char *disabled_findings;
-    bool waits_for_spare;
-    bool is_cluster;
-    const char *partitions;
+
+    /* Options that many commands have. */
     bool watches;
-    bool is_manual;
-    bool executes;
+    bool executes; /* see cli/preview.h */
     bool is_forced;
-    bool removes_owner;
-    bool allows_out_of_range;
-    bool skips_retired;
-    bool shows_status;
-    bool cancels;
-    bool is_plaintext;
-    bool may_exist;
-    const char *file;
-    bool is_dry_run;
-    bool prunes;
+    bool may_exist; /* --if-not-exists */
+
+    /* The options of particular commands. */
+    struct {
+        const char *prefix;
+        const char *state;
+        const char *type;
+        const char *topic;
+    } list; /* group list and topic list */
+    struct {
+        const char *reason;
+        bool is_all;
+    } group_pause; /* group pause and group resume */
+    struct {
+        bool removes_owner;
+        bool allows_out_of_range;
+        bool skips_retired;
+        bool shows_status;
+        bool cancels;
+    } group_seek; /* group seek and group import */
+    struct {
+        const char *without;
+    } group_plan;
+    struct {
+        const char *rebalance_delay;
+        const char *max_shards;
+        const char *crash_backoff;
+        const char *session_timeout;
+        const char *heartbeat_interval;
+        const char *health_threshold;
+        const char *disabled_findings;
+    } group_set;
+    struct {
+        const char *rack;
+        const char *host;
+        bool waits_for_spare;
+    } group_drain; /* group drain and group undrain */
+    struct {
+        const char *partitions;
+    } topic_create;
+    struct {
+        const char *children;
+    } topic_lineage; /* topic split and topic merge */
+    struct {
+        const char *weight;
+    } shard_create;
+    struct {
+        bool is_plaintext;
+    } cluster_init;
+    struct {
+        const char *group;
+        const char *topic;
+        const char *transactional_id;
+    } gateway_check;
+    struct {
+        const char *to;
+        const char *start;
+        const char *prefix;
+        bool is_all;
+    } gateway_move;
+    struct {
+        const char *file;
+        bool generates;
+    } password; /* user add and user passwd */
+    struct {
+        const char *role;
+        const char *allow;
+        const char *deny;
+        const char *group;
+        const char *topic;
+        const char *host;
+        bool is_cluster;
+    } acl; /* acl add, acl remove and user add */
+    struct {
+        const char *file;
+        bool is_dry_run;
+        bool prunes;
+    } apply;
+    struct {
+        bool is_manual;
+    } help;
 };
 
 typedef enum ctl_status ctl_command(struct ctl *ctl, int argc, char **argv);

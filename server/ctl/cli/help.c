@@ -160,7 +160,7 @@ static void print_manual(void)
 enum ctl_status help_run(struct ctl *ctl, int argc, char **argv)
 {
     const struct command *command = commands_find(argc, argv);
-    if (ctl->is_manual) {
+    if (ctl->help.is_manual) {
         print_manual();
     } else if (command != NULL) {
         help_print_command(command);

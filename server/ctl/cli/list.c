@@ -135,10 +135,10 @@ enum ctl_status list_run(struct ctl *ctl,
 {
     json_t *response;
     char *url = memory_strdup(path);
-    url = add_parameter(url, "prefix", ctl->prefix);
-    url = add_parameter(url, "state", ctl->state);
-    url = add_parameter(url, "type", ctl->type);
-    url = add_parameter(url, "topic", ctl->topic);
+    url = add_parameter(url, "prefix", ctl->list.prefix);
+    url = add_parameter(url, "state", ctl->list.state);
+    url = add_parameter(url, "type", ctl->list.type);
+    url = add_parameter(url, "topic", ctl->list.topic);
     enum ctl_status status = client_pages(ctl->client, url, items, &response);
     free(url);
     if (status != CTL_OK) {

@@ -72,19 +72,19 @@ static char *read_line(const char *path)
 
 char *password_get(const struct ctl *ctl, const char *user)
 {
-    if (ctl->generates && ctl->new_password_file != NULL) {
+    if (ctl->password.generates && ctl->password.file != NULL) {
         ctl_error("--generate and --new-password-file are mutually exclusive");
         return NULL;
     }
-    if (ctl->generates) {
+    if (ctl->password.generates) {
         return password_generate();
     }
-    bool is_typed = ctl->new_password_file == NULL && isatty(STDIN_FILENO);
+    bool is_typed = ctl->password.file == NULL && isatty(STDIN_FILENO);
     char *password;
     if (is_typed) {
         password = prompt_twice(user);
     } else {
-        password = read_line(ctl->new_password_file);
+        password = read_line(ctl->password.file);
     }
     if (password != NULL && password[0] == '\0') {
         ctl_error(

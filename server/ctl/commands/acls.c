@@ -46,16 +46,16 @@ static enum ctl_status change(struct ctl *ctl,
     if (action == REMOVE && !ctl->executes) {
         json_object_set_new(body, "dry_run", json_true());
     }
-    if (ctl->is_cluster) {
+    if (ctl->acl.is_cluster) {
         json_object_set_new(body, "cluster", json_true());
     }
     bool is_utf8 = set_text(body, "user", user);
-    is_utf8 &= set_text(body, "role", ctl->role);
-    is_utf8 &= set_text(body, "host", ctl->host);
-    is_utf8 &= set_list(body, "allow", ctl->allow);
-    is_utf8 &= set_list(body, "deny", ctl->deny);
-    is_utf8 &= set_list(body, "groups", ctl->group);
-    is_utf8 &= set_list(body, "topics", ctl->topic);
+    is_utf8 &= set_text(body, "role", ctl->acl.role);
+    is_utf8 &= set_text(body, "host", ctl->acl.host);
+    is_utf8 &= set_list(body, "allow", ctl->acl.allow);
+    is_utf8 &= set_list(body, "deny", ctl->acl.deny);
+    is_utf8 &= set_list(body, "groups", ctl->acl.group);
+    is_utf8 &= set_list(body, "topics", ctl->acl.topic);
     if (!is_utf8) {
         ctl_error("a name is not valid UTF-8");
         json_decref(body);
@@ -176,7 +176,7 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
                   count_of(response));
     }
     json_decref(response);
-    if (ctl->role == NULL) {
+    if (ctl->acl.role == NULL) {
         return status;
     }
     status = change(ctl, user, ADD, &response);
@@ -191,7 +191,7 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
 enum ctl_status acls_on_user_deleted(struct ctl *ctl, const char *user)
 {
     json_t *response;
-    ctl->allow = "any";
+    ctl->acl.allow = "any";
     enum ctl_status status = change(ctl, user, REMOVE, &response);
     if (status != CTL_OK) {
         ctl_error("the user was deleted, but its ACLs may remain; use rosterctl acl remove");

@@ -151,7 +151,7 @@ static enum ctl_status fill_directory(const struct ctl *ctl, const struct cluste
 
 enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
 {
-    struct cluster_files cluster = {.is_secure = !ctl->is_plaintext};
+    struct cluster_files cluster = {.is_secure = !ctl->cluster_init.is_plaintext};
     (void)argc;
     if (!add_nodes(&cluster, argv[1])) {
         return CTL_USAGE;

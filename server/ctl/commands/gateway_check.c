@@ -218,9 +218,11 @@ static const char *or_empty(const char *option)
 /* The caller frees the result. */
 static char *check_path(const struct ctl *ctl)
 {
-    char *with_group = client_path("/node/gateway/check?group=", or_empty(ctl->group), "&topic=");
-    char *with_topic = client_path(with_group, or_empty(ctl->topic), "&transactional_id=");
-    char *path = client_path(with_topic, or_empty(ctl->transactional_id), "");
+    char *with_group =
+        client_path("/node/gateway/check?group=", or_empty(ctl->gateway_check.group), "&topic=");
+    char *with_topic =
+        client_path(with_group, or_empty(ctl->gateway_check.topic), "&transactional_id=");
+    char *path = client_path(with_topic, or_empty(ctl->gateway_check.transactional_id), "");
     free(with_group);
     free(with_topic);
     return path;
@@ -263,15 +265,15 @@ static json_t *not_tested(const struct ctl *ctl)
 {
     json_t *lines = json_array();
     add_line(lines, "the clients' logins and permissions, and their route to the nodes");
-    if (!is_name(ctl->group)) {
+    if (!is_name(ctl->gateway_check.group)) {
         add_line(lines, "ACLs on particular groups: add --group");
     }
-    if (is_name(ctl->topic)) {
+    if (is_name(ctl->gateway_check.topic)) {
         add_line(lines, "whether these topics exist, and are all that the group reads");
     } else {
         add_line(lines, "ACLs on particular topics: add --topic");
     }
-    if (!is_name(ctl->transactional_id)) {
+    if (!is_name(ctl->gateway_check.transactional_id)) {
         add_line(lines, "an application's transactions: add --transactional-id");
     }
     return lines;

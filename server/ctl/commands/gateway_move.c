@@ -19,7 +19,7 @@ enum {
 
 static bool is_to_kafka(const struct ctl *ctl)
 {
-    return strcmp(ctl->to, "kafka") == 0;
+    return strcmp(ctl->gateway_move.to, "kafka") == 0;
 }
 
 /* Waits until the group has moved, or in a dry run has been checked. */
@@ -28,8 +28,8 @@ static enum ctl_status request_move(const struct ctl *ctl,
                                     const char *group,
                                     json_t **response)
 {
-    json_t *body =
-        json_pack("{ss sb ss*}", "to", ctl->to, "dry_run", !ctl->executes, "start", ctl->start);
+    json_t *body = json_pack("{ss sb ss*}", "to", ctl->gateway_move.to, "dry_run", !ctl->executes,
+                             "start", ctl->gateway_move.start);
     char *path = client_path("/v1/gateway/groups/", group, "/move");
     client_set_timeout(client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
     enum ctl_status status = client_post_until_done(client, path, body, LIMIT_IMPORT_MS, response);
@@ -70,7 +70,7 @@ static bool has_arrived(const struct ctl *ctl, const json_t *row)
     /* A move that is in progress has to be awaited, or cancelled. */
     bool is_leaving =
         ctl_text_is(row, "route", "leaving-kafka") || ctl_text_is(row, "route", "leaving-roster");
-    if (is_leaving || !ctl_text_is(row, "coordinator", ctl->to)) {
+    if (is_leaving || !ctl_text_is(row, "coordinator", ctl->gateway_move.to)) {
         return false;
     }
     /* gateway.groups makes Roster the coordinator before it has imported the offsets. */
@@ -261,8 +261,8 @@ static void print_json(const struct batch *batch)
                               json_pack("{ss ss sO?}", "group", move->group, "result",
                                         RESULT_NAMES[move->result], "message", move->message));
     }
-    json_t *json = json_pack("{ss sb so}", "to", batch->ctl->to, "dry_run", !batch->ctl->executes,
-                             "groups", rows);
+    json_t *json = json_pack("{ss sb so}", "to", batch->ctl->gateway_move.to, "dry_run",
+                             !batch->ctl->executes, "groups", rows);
     ctl_print_json(json);
     json_decref(json);
 }
@@ -351,20 +351,21 @@ static bool is_start(const char *text)
 
 static bool check_usage(const struct ctl *ctl, int names_count)
 {
-    if (ctl->to == NULL || !is_side(ctl->to)) {
+    if (ctl->gateway_move.to == NULL || !is_side(ctl->gateway_move.to)) {
         ctl_error("gateway move requires --to roster or --to kafka");
         return false;
     }
-    if (ctl->start != NULL && !is_start(ctl->start)) {
+    if (ctl->gateway_move.start != NULL && !is_start(ctl->gateway_move.start)) {
         ctl_error("--start must be earliest or latest");
         return false;
     }
-    if (!ctl_is_exactly_one(names_count > 0, ctl->prefix != NULL, ctl->is_all)) {
+    if (!ctl_is_exactly_one(names_count > 0, ctl->gateway_move.prefix != NULL,
+                            ctl->gateway_move.is_all)) {
         ctl_error("gateway move requires exactly one of: names of groups, --prefix, --all");
         return false;
     }
     /* An unset variable in a script must not move every group. */
-    if (ctl->prefix != NULL && ctl->prefix[0] == '\0') {
+    if (ctl->gateway_move.prefix != NULL && ctl->gateway_move.prefix[0] == '\0') {
         ctl_error("--prefix is empty; use --all to move every group");
         return false;
     }
@@ -388,7 +389,8 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
     if (argc > 0) {
         status = select_named(argc, argv, selection);
     } else {
-        status = select_by_prefix(ctl, ctl->is_all ? "" : ctl->prefix, selection);
+        status = select_by_prefix(ctl, ctl->gateway_move.is_all ? "" : ctl->gateway_move.prefix,
+                                  selection);
     }
     if (status == CTL_OK) {
         status = move_selected(ctl, selection);

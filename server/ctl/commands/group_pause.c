@@ -11,8 +11,8 @@ static enum ctl_status post(struct ctl *ctl,
                             const char *action,
                             const json_t *scope)
 {
-    json_t *body =
-        json_pack("{ss* so*}", "reason", ctl->reason, "force", ctl->is_forced ? json_true() : NULL);
+    json_t *body = json_pack("{ss* so*}", "reason", ctl->group_pause.reason, "force",
+                             ctl->is_forced ? json_true() : NULL);
     if (body == NULL) {
         ctl_error("the reason is not valid UTF-8");
         return CTL_USAGE;
@@ -52,7 +52,7 @@ static enum ctl_status run(struct ctl *ctl,
                            const char *done)
 {
     bool has_names = argc > 1;
-    if (ctl->is_all == has_names) {
+    if (ctl->group_pause.is_all == has_names) {
         ctl_error("specify either topics and shards (TOPIC or TOPIC/SHARD), or --all");
         return CTL_USAGE;
     }
@@ -77,7 +77,7 @@ static enum ctl_status run(struct ctl *ctl,
         return status;
     }
 
-    if (ctl->is_json || ctl->is_all) {
+    if (ctl->is_json || ctl->group_pause.is_all) {
         ctl_print_done(ctl, "group", argv[0], done);
     } else {
         for (int i = 1; i < argc; i++) {

@@ -135,22 +135,24 @@ static enum ctl_status change_drain(struct ctl *ctl,
 {
     bool drains = action == DRAIN;
     bool has_member = argc > 1;
-    if (!ctl_is_exactly_one(has_member, ctl->rack != NULL, ctl->host != NULL)) {
+    if (!ctl_is_exactly_one(has_member, ctl->group_drain.rack != NULL,
+                            ctl->group_drain.host != NULL)) {
         ctl_error("specify exactly one of MEMBER, --rack and --host");
         return CTL_USAGE;
     }
     const char *field = "host";
-    const char *given = ctl->host;
+    const char *given = ctl->group_drain.host;
     if (has_member) {
         field = "member";
         given = argv[1];
-    } else if (ctl->rack != NULL) {
+    } else if (ctl->group_drain.rack != NULL) {
         field = "rack";
-        given = ctl->rack;
+        given = ctl->group_drain.rack;
     }
 
     json_t *response = NULL;
-    json_t *body = json_pack("{sssb}", field, given, "wait_for_spare", ctl->waits_for_spare);
+    json_t *body =
+        json_pack("{sssb}", field, given, "wait_for_spare", ctl->group_drain.waits_for_spare);
     if (body == NULL) {
         ctl_error("the %s must be valid UTF-8", field);
         return CTL_USAGE;

@@ -61,7 +61,7 @@ static void print(const struct ctl *ctl, const json_t *plan, const char *group)
     if ((size_t)count > json_array_size(moves)) {
         printf("Showing the first %zu moves.\n", json_array_size(moves));
     }
-    bool is_cooling_down = cooldown_ms > 0 && ctl->without == NULL;
+    bool is_cooling_down = cooldown_ms > 0 && ctl->group_plan.without == NULL;
     if (count > 0 && is_cooling_down) {
         printf("\nLoad balancing resumes in %llds, after the cooldown of a join or failover.\n",
                (cooldown_ms + 999) / 1000);
@@ -76,8 +76,9 @@ enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     char *path = client_path("/v1/groups/", argv[0], "/plan");
     enum ctl_status status = CTL_OK;
-    if (ctl->without != NULL) {
-        status = group_members_select(ctl->client, argv[0], ctl->without, body, "without");
+    if (ctl->group_plan.without != NULL) {
+        status =
+            group_members_select(ctl->client, argv[0], ctl->group_plan.without, body, "without");
     }
     if (status == CTL_OK) {
         status = client_request(ctl->client, "POST", path, body, &plan);

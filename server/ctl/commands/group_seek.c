@@ -262,8 +262,8 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
 {
     struct seek seek = {.ctl = ctl, .group = argv[0]};
     const int first_scope = 2;
-    if (ctl->shows_status || ctl->cancels) {
-        if (argc > 1 || ctl->removes_owner) {
+    if (ctl->group_seek.shows_status || ctl->group_seek.cancels) {
+        if (argc > 1 || ctl->group_seek.removes_owner) {
             ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
             return CTL_USAGE;
         }

@@ -53,7 +53,7 @@ static const char *parse_codes(const char *text, json_t **value)
     return NULL;
 }
 
-#define KEY(key) #key, offsetof(struct ctl, key)
+#define KEY(key) #key, offsetof(struct ctl, group_set.key)
 const struct group_set_option group_set_options[] = {
     {KEY(rebalance_delay), "rebalance-delay", "rebalance_delay_ms", parse_duration},
     {KEY(max_shards), "max-shards", "max_shards", parse_count},

@@ -89,13 +89,14 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
 
 enum ctl_status named_shards_create(struct ctl *ctl, int argc, char **argv)
 {
-    if (ctl->weight == NULL) {
+    if (ctl->shard_create.weight == NULL) {
         return run(ctl, "create", NAMED_SHARDS_NO_WEIGHT, argc, argv);
     }
     int64_t weight = 0;
-    if (strcmp(ctl->weight, "0") != 0 &&
-        !ctl_parse_number(ctl->weight, LIMIT_SHARD_WEIGHT, &weight)) {
-        ctl_error("--weight must be from 0 to %d, not %s", LIMIT_SHARD_WEIGHT, ctl->weight);
+    if (strcmp(ctl->shard_create.weight, "0") != 0 &&
+        !ctl_parse_number(ctl->shard_create.weight, LIMIT_SHARD_WEIGHT, &weight)) {
+        ctl_error("--weight must be from 0 to %d, not %s", LIMIT_SHARD_WEIGHT,
+                  ctl->shard_create.weight);
         return CTL_USAGE;
     }
     return run(ctl, "create", weight, argc, argv);

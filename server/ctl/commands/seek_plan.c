@@ -217,7 +217,7 @@ static void report_wait(const struct ctl *ctl,
                 "waiting for %s to release %s/%s, until %s at the latest. %s",
                 group_members_lookup(index, owner), ctl_text(row, "topic"), seek_plan_shard(row),
                 ctl_time(seek, "deadline_ms"),
-                ctl->removes_owner
+                ctl->group_seek.removes_owner
                     ? "It was removed, and keeps the shard until it stops or its session ends."
                     : "If it hangs, repeat the seek with --remove-owner.");
             json_object_set_new(reported, owner, json_true());
@@ -289,10 +289,10 @@ static json_t *request_of(const struct ctl *ctl, json_t *batch, bool is_dry_run)
 {
     unsigned long long id;
     ensure(getrandom(&id, sizeof id, 0) == sizeof id);
-    json_t *body =
-        json_pack("{so so sb sb sb sb}", "offsets", batch, "id", json_sprintf("%016llx", id),
-                  "dry_run", is_dry_run, "remove_owner", ctl->removes_owner, "allow_out_of_range",
-                  ctl->allows_out_of_range, "force", ctl->is_forced);
+    json_t *body = json_pack("{so so sb sb sb sb}", "offsets", batch, "id",
+                             json_sprintf("%016llx", id), "dry_run", is_dry_run, "remove_owner",
+                             ctl->group_seek.removes_owner, "allow_out_of_range",
+                             ctl->group_seek.allows_out_of_range, "force", ctl->is_forced);
     if (time_limit_is_set()) {
         int64_t timeout_ms = max(time_limit_left_ms(), 1);
         json_object_set_new(body, "timeout_ms", json_integer(min(timeout_ms, LIMIT_SEEK_MS)));
@@ -374,7 +374,7 @@ static enum ctl_status validate(struct ctl *ctl, json_t *plan, struct seek_repor
     if (!drop_repeated(plan)) {
         return CTL_USAGE;
     }
-    if (ctl->skips_retired) {
+    if (ctl->group_seek.skips_retired) {
         enum ctl_status status = drop_retired(ctl, plan);
         if (status != CTL_OK) {
             return status;
@@ -415,8 +415,8 @@ enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
     json_t *seek;
     char *path = client_path("/v1/groups/", group, "/seek");
     enum ctl_status status =
-        client_request(ctl->client, ctl->cancels ? "DELETE" : "GET", path, NULL, &seek);
-    if (status == CTL_OK && ctl->cancels) {
+        client_request(ctl->client, ctl->group_seek.cancels ? "DELETE" : "GET", path, NULL, &seek);
+    if (status == CTL_OK && ctl->group_seek.cancels) {
         ctl_print_done(ctl, "seek", ctl_text(seek, "id"), ctl_text(seek, "status"));
     } else if (status == CTL_OK) {
         ctl_error(
@@ -425,7 +425,7 @@ enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
             ctl_time(seek, "began_ms"));
         status = await_end(ctl, group, 0, &seek);
     }
-    if (status == CTL_OK && !ctl->cancels) {
+    if (status == CTL_OK && !ctl->group_seek.cancels) {
         const struct seek_report report = {
             .group = group, .rows = json_object_get(seek, "offsets"), .is_done = true};
         seek_report_print(ctl, &report);

@@ -178,7 +178,7 @@ enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *rep
 {
     json_t *owners = NULL;
     enum ctl_status status = CTL_OK;
-    bool previews_removal = ctl->removes_owner && !report->is_done;
+    bool previews_removal = ctl->group_seek.removes_owner && !report->is_done;
     if (previews_removal && report->has_members) {
         owners = json_object();
         status = find_owners(ctl, report, owners);

@@ -101,8 +101,8 @@ static enum ctl_status change_shards(struct ctl *ctl,
     }
     snprintf(after, sizeof after, "/shards/%s", change);
     char *path = client_path("/v1/topics/", argv[0], after);
-    if (ctl->children != NULL) {
-        json_object_set_new(body, "children", read_children(ctl->children));
+    if (ctl->topic_lineage.children != NULL) {
+        json_object_set_new(body, "children", read_children(ctl->topic_lineage.children));
     }
     enum ctl_status status = client_request(ctl->client, "POST", path, body, &response);
     free(path);
@@ -110,7 +110,7 @@ static enum ctl_status change_shards(struct ctl *ctl,
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
-        print(response, done, ctl->children);
+        print(response, done, ctl->topic_lineage.children);
     }
     json_decref(response);
     return status;

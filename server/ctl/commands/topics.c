@@ -16,8 +16,9 @@ enum ctl_status topics_run(struct ctl *ctl, int argc, char **argv)
 enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
 {
     int64_t partitions = 1;
-    if (ctl->partitions != NULL && !ctl_parse_number(ctl->partitions, INT32_MAX, &partitions)) {
-        ctl_error("--partitions must be a positive integer, not %s", ctl->partitions);
+    if (ctl->topic_create.partitions != NULL &&
+        !ctl_parse_number(ctl->topic_create.partitions, INT32_MAX, &partitions)) {
+        ctl_error("--partitions must be a positive integer, not %s", ctl->topic_create.partitions);
         return CTL_USAGE;
     }
     json_t *response;

@@ -15,7 +15,7 @@ enum user_kind { NEW_USER, EXISTING_USER };
 /* A generated password is all that stdout gets, so a script can take it from there. */
 static void report(const struct ctl *ctl, const char *user, const char *password, const char *done)
 {
-    if (!ctl->generates) {
+    if (!ctl->password.generates) {
         ctl_print_done(ctl, "user", user, done);
     } else if (ctl->is_json) {
         json_t *json = json_pack("{s:s,s:b,s:s}", "user", user, done, true, "password", password);
@@ -65,15 +65,15 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, enum user
 /* The node would say the same, but only after it has added the user. */
 static const char *check_role(const struct ctl *ctl)
 {
-    if (ctl->role == NULL) {
-        bool has_names = ctl->group != NULL || ctl->topic != NULL || ctl->host != NULL;
+    if (ctl->acl.role == NULL) {
+        bool has_names = ctl->acl.group != NULL || ctl->acl.topic != NULL || ctl->acl.host != NULL;
         return has_names ? "--group, --topic and --host require --role" : NULL;
     }
-    const struct role *role = roles_find(span_from_cstr(ctl->role));
+    const struct role *role = roles_find(span_from_cstr(ctl->acl.role));
     if (role == NULL) {
         return "--role must be " ROLES_NAMES;
     }
-    bool has_both = ctl->group != NULL && ctl->topic != NULL;
+    bool has_both = ctl->acl.group != NULL && ctl->acl.topic != NULL;
     if (role->needs_names && !has_both) {
         return "this role requires --group and --topic; '*' means all";
     }

@@ -24,11 +24,11 @@ struct entry {
 static void warn(const struct run *run, struct entry entry, const char *message)
 {
     if (entry.declared == NULL) {
-        ctl_error("%s: %s %s: %s", run->ctl->file, entry.kind, entry.name, message);
+        ctl_error("%s: %s %s: %s", run->ctl->apply.file, entry.kind, entry.name, message);
         return;
     }
-    ctl_error("%s:%s: %s %s: %s", run->ctl->file, ctl_text(entry.declared, "line"), entry.kind,
-              entry.name, message);
+    ctl_error("%s:%s: %s %s: %s", run->ctl->apply.file, ctl_text(entry.declared, "line"),
+              entry.kind, entry.name, message);
 }
 
 static void locate_failure(const struct run *run, struct entry entry)
@@ -40,7 +40,7 @@ static void locate_failure(const struct run *run, struct entry entry)
 
 static bool may_send(const struct run *run)
 {
-    return run->status == CTL_OK && !run->ctl->is_dry_run;
+    return run->status == CTL_OK && !run->ctl->apply.is_dry_run;
 }
 
 /* Takes ownership of [path] and [body]. */
@@ -138,7 +138,7 @@ static json_t *changed_values(const struct run *run, struct entry entry)
     json_object_foreach(current, key, value)
     {
         bool is_undeclared = !json_is_null(value) && json_object_get(declared, key) == NULL;
-        if (run->ctl->prunes && is_undeclared) {
+        if (run->ctl->apply.prunes && is_undeclared) {
             json_object_set_new(changed, key, json_null());
         }
     }
@@ -191,7 +191,7 @@ static void check_group(struct run *run, struct entry entry)
         json_object_set_new(body, "dry_run", json_true());
         run->status = client_request_ignoring(
             run->ctl->client, "PUT", path, body,
-            run->ctl->is_dry_run ? "GROUP_AUTHORIZATION_FAILED" : NULL, &response);
+            run->ctl->apply.is_dry_run ? "GROUP_AUTHORIZATION_FAILED" : NULL, &response);
     }
     json_decref(response);
     json_decref(body);
@@ -405,7 +405,7 @@ static void apply_all(struct run *run)
     apply_acls(run, ADD, "deny");
     apply_acls(run, ADD, "allow");
     visit_all(run, "quota", run->file.quotas, run->cluster.quotas, apply_quota);
-    if (run->ctl->prunes) {
+    if (run->ctl->apply.prunes) {
         apply_acls(run, REMOVE, "allow");
         apply_acls(run, REMOVE, "deny");
     }
@@ -419,13 +419,13 @@ static void print_result(const struct run *run)
     bool has_result = run->status == CTL_OK || count > 0;
     if (run->ctl->is_json && has_result) {
         json_t *result =
-            json_pack("{sb sO}", "executed", !run->ctl->is_dry_run, "changes", run->changes);
+            json_pack("{sb sO}", "executed", !run->ctl->apply.is_dry_run, "changes", run->changes);
         ctl_print_json(result);
         json_decref(result);
     } else if (run->status == CTL_OK && count == 0) {
         puts("no changes");
     } else if (run->status == CTL_OK) {
-        const char *done = run->ctl->is_dry_run ? "to apply (dry run)" : "applied";
+        const char *done = run->ctl->apply.is_dry_run ? "to apply (dry run)" : "applied";
         printf("%zu change%s %s\n", count, count == 1 ? "" : "s", done);
     }
 }
@@ -434,14 +434,14 @@ enum ctl_status apply_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    if (ctl->file == NULL) {
+    if (ctl->apply.file == NULL) {
         ctl_error("specify the manifest with -f FILE, or -f - for standard input");
         return CTL_USAGE;
     }
     struct run run = {.ctl = ctl, .changes = json_array()};
     manifest_init(&run.file);
     manifest_init(&run.cluster);
-    if (manifest_read(&run.file, ctl->file)) {
+    if (manifest_read(&run.file, ctl->apply.file)) {
         run.status = manifest_fetch(&run.cluster, ctl, &run.file);
     } else {
         run.status = CTL_USAGE;

@@ -352,7 +352,7 @@ enum ctl_status manifest_fetch(struct manifest *manifest,
         fetch_list(&fetch, "acls", fetch_acl);
     }
     bool has_quotas = scope == NULL || json_object_size(scope->quotas) > 0;
-    bool prunes_quotas = has_users && ctl->prunes; /* those of the declared users */
+    bool prunes_quotas = has_users && ctl->apply.prunes; /* those of the declared users */
     if (has_quotas || prunes_quotas) {
         fetch_list(&fetch, "quotas", fetch_quota);
     }
