@@ -1,50 +1,85 @@
 // Small charts of lag and progress. The node keeps no time series, so the page samples the totals
 // of each refresh.
-import { duration, number } from './components.js'
-import { h } from './dom.js'
+import { duration, number } from './components.js';
+import { h } from './dom.js';
 
-const WINDOW_MS = 300e3
-const RATE_MS = 5000 // rates are averages over Kafka's default commit interval
+const WINDOW_MS = 300e3;
+const RATE_MS = 5000; // rates are averages over Kafka's default commit interval
 
-let series = { key: null, samples: [] }
+let series = { key: null, samples: [] };
 
 // The jump of a seek is no progress.
 export function resetCharts() {
-  series.key = null
+  series.key = null;
 }
 
-function sample(key, { lag, committed, offsets }) {
-  const at = performance.now()
-  const samples = series.key === key ? series.samples.filter(old => at - old.at < WINDOW_MS) : []
+// Offsets per second up to the sample [latest], or null if no earlier one can be compared with it.
+function progressRate(earlier, latest) {
   // The sums of different sets of shards cannot be compared.
-  const comparable = samples.slice(samples.findLastIndex(old => old.offsets !== offsets) + 1)
-  const base = comparable.findLast(old => at - old.at >= RATE_MS) ?? comparable[0]
-  const rate = base && Math.max(0, Number(BigInt(committed) - BigInt(base.committed))) * 1000 / (at - base.at)
-  series = { key, samples: [...samples, { at, lag, committed, offsets, rate }] }
-  return series.samples
-}
-
-function chart(all, name, format, unknown) {
-  const samples = all.filter(one => one[name] != null)
-  if (all.at(-1)[name] == null) return ['–', h('small', unknown)]
-  const spanMs = Math.round(samples.at(-1).at - samples[0].at)
-  const peak = Math.max(...samples.map(one => Number(one[name])))
-  const points = samples.map(one => `${(one.at - samples[0].at) / spanMs},${1 - Number(one[name]) / (peak || 1)}`).join(' ')
-  return [
-    h('div.chart', format(samples.at(-1)[name]), spanMs > 0 &&
-      h('svg', { viewBox: '0 0 1 1', preserveAspectRatio: 'none', 'aria-hidden': true },
-        h('polygon', { points: `0,1 ${points} 1,1` }), h('polyline', { points }))),
-    h('small', spanMs > 0 ? `peak ${format(peak)} in ${duration(spanMs)}` : 'measuring…'),
-  ]
-}
-
-// Returns entries for stats(). A new [key] starts a new series.
-export function charts(key, totals) {
-  const samples = sample(JSON.stringify(key), totals)
-  const perSecond = rate => `${rate.toLocaleString('en', { notation: 'compact' })}/s`
-  return {
-    Lag: chart(samples, 'lag', number, 'no end offset'),
-    ...totals.lag_ms !== null && { 'Time lag': duration(totals.lag_ms) },
-    Progress: chart(samples, 'rate', perSecond, 'measuring…'),
+  const lastOfOtherSet = earlier.findLastIndex((old) => old.offsets !== latest.offsets);
+  const comparable = earlier.slice(lastOfOtherSet + 1);
+  if (comparable.length === 0) {
+    return null;
   }
+  const base = comparable.findLast((old) => latest.at - old.at >= RATE_MS) ?? comparable[0];
+  const progress = Number(BigInt(latest.committed) - BigInt(base.committed));
+  return (Math.max(0, progress) * 1000) / (latest.at - base.at);
+}
+
+function addSample(key, { lag, committed, offsets }) {
+  if (series.key !== key) {
+    series = { key, samples: [] };
+  }
+  const latest = { at: performance.now(), lag, committed, offsets };
+  const earlier = series.samples.filter((old) => latest.at - old.at < WINDOW_MS);
+  latest.rate = progressRate(earlier, latest);
+  series.samples = [...earlier, latest];
+}
+
+// Draws in a square of size 1, which the style sheet stretches. Its y axis points down.
+function sparkline(samples, name, spanMs, peak) {
+  const coordinates = samples.map((sample) => {
+    const x = (sample.at - samples[0].at) / spanMs;
+    const y = 1 - Number(sample[name]) / (peak || 1);
+    return `${x},${y}`;
+  });
+  const points = coordinates.join(' ');
+  return h(
+    'svg',
+    { viewBox: '0 0 1 1', preserveAspectRatio: 'none', 'aria-hidden': true },
+    h('polygon', { points: `0,1 ${points} 1,1` }),
+    h('polyline', { points }),
+  );
+}
+
+// Shows the field [name] of the samples, or the text [unknown] if the latest one lacks it.
+function chart(name, format, unknown) {
+  const latest = series.samples.at(-1);
+  if (latest[name] == null) {
+    return ['–', h('small', unknown)];
+  }
+  const value = format(latest[name]);
+  const samples = series.samples.filter((sample) => sample[name] != null);
+  const spanMs = Math.round(latest.at - samples[0].at);
+  if (spanMs === 0) {
+    return [h('div.chart', value), h('small', 'measuring…')];
+  }
+  const peak = Math.max(...samples.map((sample) => Number(sample[name])));
+  return [
+    h('div.chart', value, sparkline(samples, name, spanMs, peak)),
+    h('small', `peak ${format(peak)} in ${duration(spanMs)}`),
+  ];
+}
+
+const perSecond = (rate) => `${rate.toLocaleString('en', { notation: 'compact' })}/s`;
+
+// Adds [totals] as a sample, and returns entries for stats(). A new [key] starts a new series.
+export function charts(key, totals) {
+  addSample(JSON.stringify(key), totals);
+  const entries = { Lag: chart('lag', number, 'no end offset') };
+  if (totals.lag_ms !== null) {
+    entries['Time lag'] = duration(totals.lag_ms);
+  }
+  entries.Progress = chart('rate', perSecond, 'measuring…');
+  return entries;
 }

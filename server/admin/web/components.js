@@ -1,21 +1,57 @@
 // Components shared by the views.
-import { groupLink, link, route } from './api.js'
-import { h } from './dom.js'
+import { groupLink, link, route } from './api.js';
+import { h } from './dom.js';
 
-export const number = value => value?.toLocaleString('en') ?? '–'
-export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`
+// ---- Numbers and times ----
 
-export function duration(ms) {
-  for (const [unit, size] of [['days', 86400e3], ['h', 3600e3], ['min', 60e3]]) {
-    if (ms >= 2 * size) return `${Math.floor(Number(ms) / size)} ${unit}`
-  }
-  return ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(ms < 10e3 ? 1 : 0)} s`
+const SECOND_MS = 1000;
+const LONG_UNITS_MS = { days: 86400e3, h: 3600e3, min: 60e3 };
+const DECIMAL_BELOW_MS = 10e3;
+
+export const number = (value) => value?.toLocaleString('en') ?? '–';
+
+export function count(value, noun) {
+  const plural = value === 1 ? '' : 's';
+  return `${number(value)} ${noun}${plural}`;
 }
 
-export const ago = ms =>
-  ms < 1000 ? 'just now' : `${ms < 10e3 ? `${Math.floor(ms / 1000)} s` : duration(ms)} ago`
+export function duration(ms) {
+  for (const [unit, unitMs] of Object.entries(LONG_UNITS_MS)) {
+    // From two on, since "1 h" would be too coarse for 119 minutes. [ms] may be a BigInt.
+    if (ms >= 2 * unitMs) {
+      return `${Math.floor(Number(ms) / unitMs)} ${unit}`;
+    }
+  }
+  if (ms < SECOND_MS) {
+    return `${ms} ms`;
+  }
+  const decimals = ms < DECIMAL_BELOW_MS ? 1 : 0;
+  return `${(ms / SECOND_MS).toFixed(decimals)} s`;
+}
 
-export const lagOf = ({ lag, lag_ms }) => [number(lag), lag_ms > 0 && h('small', `${duration(lag_ms)} behind`)]
+// It has no fractions of a second, because the page refreshes only once in a second.
+export function ago(ms) {
+  if (ms < SECOND_MS) {
+    return 'just now';
+  }
+  if (ms < DECIMAL_BELOW_MS) {
+    return `${Math.floor(ms / SECOND_MS)} s ago`;
+  }
+  return `${duration(ms)} ago`;
+}
+
+// A point in time, in the browser's time zone and relative to the node's clock.
+export function moment(at, nowMs) {
+  const date = new Date(at);
+  const relative = date > nowMs ? `in ${duration(date - nowMs)}` : ago(nowMs - date);
+  return h('time', { datetime: date.toISOString(), title: date.toLocaleString() }, relative);
+}
+
+export function lagOf({ lag, lag_ms }) {
+  return [number(lag), lag_ms > 0 && h('small', `${duration(lag_ms)} behind`)];
+}
+
+// ---- Parts of a page ----
 
 export const STATES = {
   Stable: 'Stable',
@@ -24,116 +60,202 @@ export const STATES = {
   Reconciling: 'Moving shards',
   PreparingRebalance: 'Preparing rebalance',
   CompletingRebalance: 'Completing rebalance',
-}
-export const TYPES = { consumer: 'Assigned by Roster', classic: 'Classic Kafka' }
+};
+export const TYPES = { consumer: 'Assigned by Roster', classic: 'Classic Kafka' };
 
-export const badge = (kind, text) => h(`span.badge.${kind}`, text)
-export const button = (text, onclick) => h('button.button', { type: 'button', name: text, onclick }, text)
+export const badge = (kind, text) => h(`span.badge.${kind}`, text);
 
-// A point in time, in the browser's time zone and relative to the node's clock.
-export function moment(at, nowMs) {
-  const date = new Date(at)
-  return h('time', { datetime: date.toISOString(), title: date.toLocaleString() },
-    date > nowMs ? `in ${duration(date - nowMs)}` : ago(nowMs - date))
+export function button(text, onclick) {
+  return h('button.button', { type: 'button', name: text, onclick }, text);
 }
 
-export const crumbs = (...links) =>
-  h('nav.crumbs', { 'aria-label': 'Breadcrumbs' }, links.map(([text, href]) => h('a', { href }, text)))
-export const groupCrumbs = name => crumbs(['Groups', '#'], [name || '(no name)', groupLink('group')])
-export const heading = (name, status, ...buttons) =>
-  h('div.title.page', h('h1', name), status, h('div.actions', buttons))
+// Each link is [text, href].
+export function crumbs(...links) {
+  const anchors = links.map(([text, href]) => h('a', { href }, text));
+  return h('nav.crumbs', { 'aria-label': 'Breadcrumbs' }, anchors);
+}
 
-export const unavailable = text => [h('h1', 'Not available'), h('p.lead', text)]
+export function groupCrumbs(name) {
+  return crumbs(['Groups', '#'], [name || '(no name)', groupLink('group')]);
+}
+
+export function heading(name, status, ...buttons) {
+  return h('div.title.page', h('h1', name), status, h('div.actions', buttons));
+}
+
+export const unavailable = (text) => [h('h1', 'Not available'), h('p.lead', text)];
+
+const definition = ([name, value]) => [h('dt', name), h('dd', value)];
 
 // Labeled values. Those that are absent are left out.
-export const properties = rows => h('dl.properties',
-  Object.entries(rows).map(([name, value]) => (value ? [h('dt', name), h('dd', value)] : null)))
+export function properties(rows) {
+  const present = Object.entries(rows).filter(([, value]) => value);
+  return h('dl.properties', present.map(definition));
+}
 
-export const stats = rows => h('dl.stats',
-  Object.entries(rows).map(([name, value]) => h('div', h('dt', name), h('dd', value))))
+// The labeled figures at the top of a view.
+export function stats(rows) {
+  const tiles = Object.entries(rows).map((row) => h('div', definition(row)));
+  return h('dl.stats', tiles);
+}
+
+// ---- Tables, their filters and their pages ----
+
+const isDescending = (order) => order.startsWith('-');
 
 // Links to the order [first], or to its reverse if the table has that order already.
 function sortLink(text, first, order) {
-  const reverse = first.startsWith('-') ? first.slice(1) : `-${first}`
-  const arrow = [first, reverse].includes(order) && (order.startsWith('-') ? ' ↓' : ' ↑')
-  return h('a', { href: link({ sort: order === first ? reverse : first, pages: null }), title: `Sort by ${text}` },
-    text, arrow)
+  const reverse = isDescending(first) ? first.slice(1) : `-${first}`;
+  const sort = order === first ? reverse : first;
+  let arrow = null;
+  if (order === first || order === reverse) {
+    arrow = isDescending(order) ? ' ↓' : ' ↑';
+  }
+  return h('a', { href: link({ sort, pages: null }), title: `Sort by ${text}` }, text, arrow);
+}
+
+function parseColumn([key, cellOf]) {
+  const [title, ...classes] = key.split('.');
+  return { title, classes: classes.join('.'), cellOf };
 }
 
 // [columns] is {'Heading.classes': row => cell}. A phone leaves out those of the class "wide".
-// [sorts] is {Heading: order} for the sortable ones, and [order] is the current order.
+// The text [none] replaces an empty table.
+// [sorts] is {Heading: order} for the sortable columns, and [order] is the current order.
 export function table(rows, columns, none, { classOf = () => '', sorts = {}, order } = {}) {
-  if (rows.length === 0) return h('p.none', none)
-  const each = make => Object.entries(columns).map(([key, cell]) => {
-    const [heading, ...classes] = key.split('.')
-    return make(classes.join('.'), heading, cell)
-  })
-  return h('table',
-    h('thead', h('tr', each((classes, heading) =>
-      h(`th.${classes}`, heading in sorts ? sortLink(heading, sorts[heading], order) : heading)))),
-    h('tbody', rows.map(row =>
-      h(`tr.${classOf(row)}`, each((classes, _, cell) => h(`td.${classes}`, cell(row)))))))
+  if (rows.length === 0) {
+    return h('p.none', none);
+  }
+  const parsed = Object.entries(columns).map(parseColumn);
+  const headings = parsed.map(({ title, classes }) => {
+    const content = title in sorts ? sortLink(title, sorts[title], order) : title;
+    return h(`th.${classes}`, content);
+  });
+  const body = rows.map((row) => {
+    const cells = parsed.map(({ classes, cellOf }) => h(`td.${classes}`, cellOf(row)));
+    return h(`tr.${classOf(row)}`, cells);
+  });
+  return h('table', h('thead', h('tr', headings)), h('tbody', body));
 }
 
-export const search = (name, label, attributes) => h('input', {
-  type: 'search', name, value: route()[name] ?? '', placeholder: label, 'aria-label': label,
-  autocapitalize: 'off', autocomplete: 'off', spellcheck: 'false', ...attributes,
-})
+// A search field for the link's parameter [name]. app.js stores its changes in the link.
+export function search(name, label, attributes) {
+  return h('input', {
+    type: 'search',
+    name,
+    value: route()[name] ?? '',
+    placeholder: label,
+    'aria-label': label,
+    autocapitalize: 'off',
+    autocomplete: 'off',
+    spellcheck: 'false',
+    ...attributes,
+  });
+}
 
-export const choice = (name, all, options) => h('select', { name, 'aria-label': name },
-  Object.entries({ '': all, ...options }).map(([value, text]) =>
-    h('option', { value, selected: value === (route()[name] ?? '') }, text)))
+// The same with a menu. [options] is {value: text}, and [all] is the text for no filter.
+export function choice(name, all, options) {
+  const current = route()[name] ?? '';
+  const items = Object.entries({ '': all, ...options }).map(([value, text]) =>
+    h('option', { value, selected: value === current }, text),
+  );
+  return h('select', { name, 'aria-label': name }, items);
+}
 
 // The link keeps where each page so far has begun, because the node's lists only lead forward.
-const trail = name => route()[name]?.split('_') ?? []
-export const after = name => trail(name).at(-1)
+const cursorsOf = (name) => route()[name]?.split('_') ?? [];
 
+// The cursor of the current page of the pager [name].
+export const after = (name) => cursorsOf(name).at(-1);
+
+// The button is disabled if [cursors] is null.
+function pageButton(name, rel, text, cursors) {
+  if (cursors === null) {
+    return h('a.button', { rel, 'aria-disabled': true }, text);
+  }
+  return h('a.button', { rel, href: link({ [name]: cursors.join('_') }) }, text);
+}
+
+// [next] is the cursor of the next page, or null on the last one.
 export function pager(name, next) {
-  const pages = trail(name)
-  const step = (rel, text, to) => h('a.button', { rel, 'aria-disabled': !to, href: to && link({ [name]: to.join('_') }) }, text)
-  return (pages.length > 0 || next !== null) && h('nav.pager', { 'aria-label': name },
-    step('prev', 'Previous', pages.length > 0 && pages.slice(0, -1)),
-    `Page ${pages.length + 1}`,
-    step('next', 'Next', next !== null && [...pages, next]))
+  const cursors = cursorsOf(name);
+  const back = cursors.length > 0 ? cursors.slice(0, -1) : null;
+  const forward = next !== null ? [...cursors, next] : null;
+  if (back === null && forward === null) {
+    return null;
+  }
+  return h(
+    'nav.pager',
+    { 'aria-label': name },
+    pageButton(name, 'prev', 'Previous', back),
+    `Page ${cursors.length + 1}`,
+    pageButton(name, 'next', 'Next', forward),
+  );
 }
 
 // ---- Members. Each keeps its colour while it is in the group, and is grey afterwards. ----
 
-const COLOURS = 8
-let colours = new Map()
+const COLOURS = 8;
+const ID_SUFFIX_LENGTH = 6;
 
-export const nameOf = member => member.name || member.instance_id || member.process || member.member_id
-export const colourOf = name => (colours.has(name) ? `colour${colours.get(name)}` : '')
+let colours = new Map(); // by member name
 
+export const nameOf = (member) =>
+  member.name || member.instance_id || member.process || member.member_id;
+export const colourOf = (name) => (colours.has(name) ? `colour${colours.get(name)}` : '');
+
+// Forgets the members that are not in [names], and gives each new one the least used colour.
 export function giveColours(names) {
-  const uses = Array(COLOURS).fill(0)
-  colours = new Map(names.filter(name => colours.has(name)).map(name => [name, colours.get(name)]))
-  for (const colour of colours.values()) uses[colour]++
-  for (const name of names.filter(name => !colours.has(name))) {
-    colours.set(name, uses.indexOf(Math.min(...uses)))
-    uses[colours.get(name)]++
+  const known = names.filter((name) => colours.has(name));
+  const added = names.filter((name) => !colours.has(name));
+  colours = new Map(known.map((name) => [name, colours.get(name)]));
+
+  const uses = Array(COLOURS).fill(0);
+  for (const colour of colours.values()) {
+    uses[colour]++;
+  }
+  for (const name of added) {
+    const leastUsed = uses.indexOf(Math.min(...uses));
+    colours.set(name, leastUsed);
+    uses[leastUsed]++;
   }
 }
 
-let labels = new Map() // by member id
+let labels = new Map(); // by member id
+
+function needsLabel(member) {
+  const isKafkaClient = member?.client_id && member.protocol !== 'worker';
+  return isKafkaClient && nameOf(member) === member.member_id;
+}
+
+const clientAtHost = (member) => `${member.client_id}@${member.host}`;
+const idSuffix = (member) => member.member_id.slice(-ID_SUFFIX_LENGTH);
+
+function uniqueLabel(member, all) {
+  const label = clientAtHost(member);
+  const suffix = idSuffix(member);
+  const isShared = all.some((other) => clientAtHost(other) === label && idSuffix(other) !== suffix);
+  return isShared ? `${label}#${suffix}` : label;
+}
 
 // The API names a dynamic Kafka member by its id. Like rosterctl, the page shows CLIENT-ID@HOST,
 // with the end of the id if that is ambiguous. [members] are all that a view has read, or null.
 export function giveLabels(members) {
-  const named = members.filter(one => one?.client_id && one.protocol !== 'worker' && nameOf(one) === one.member_id)
-  const plain = one => `${one.client_id}@${one.host}`
-  const end = one => one.member_id.slice(-6)
-  labels = new Map(named.map(one => [one.member_id,
-    named.some(other => plain(other) === plain(one) && end(other) !== end(one)) ? `${plain(one)}#${end(one)}` : plain(one)]))
+  const unnamed = members.filter(needsLabel);
+  labels = new Map(unnamed.map((member) => [member.member_id, uniqueLabel(member, unnamed)]));
 }
 
-export const labelOf = name => labels.get(name) ?? name
-export const who = name => name == null
-  ? h('span.faint', 'nobody')
-  : h(`bdi.who.${colourOf(name)}`, { title: name }, labelOf(name))
+export const labelOf = (name) => labels.get(name) ?? name;
+
+// A member's label, in its colour.
+export function who(name) {
+  if (name == null) {
+    return h('span.faint', 'nobody');
+  }
+  return h(`bdi.who.${colourOf(name)}`, { title: name }, labelOf(name));
+}
 
 export const memberLink = (name, member = name) =>
-  h('a.member', { href: groupLink('member', { member }) }, who(name))
+  h('a.member', { href: groupLink('member', { member }) }, who(name));
 
-export const clientOf = member =>
-  [member.client_id, member.host].filter(Boolean).join(' at ')
+export const clientOf = (member) => [member.client_id, member.host].filter(Boolean).join(' at ');

@@ -1,58 +1,127 @@
 // The table of a group's members, and the view of one member.
-import { drainButton, undrainButton } from './actions.js'
-import { groupPath, read, route } from './api.js'
-import { charts } from './chart.js'
+import { drainButton, undrainButton } from './actions.js';
+import { groupPath, read, route } from './api.js';
+import { charts } from './chart.js';
 import {
-  badge, clientOf, colourOf, duration, giveLabels, groupCrumbs, heading, labelOf, memberLink, nameOf, number, pager,
-  properties, search, stats, table, unavailable,
-} from './components.js'
-import { h } from './dom.js'
-import { areCronJobs, readShards, showShards, total } from './shards.js'
-import { topicLink } from './topics.js'
+  badge,
+  clientOf,
+  colourOf,
+  duration,
+  giveLabels,
+  groupCrumbs,
+  heading,
+  labelOf,
+  memberLink,
+  nameOf,
+  number,
+  pager,
+  properties,
+  search,
+  stats,
+  table,
+  unavailable,
+} from './components.js';
+import { h } from './dom.js';
+import { areCronJobs, readShards, showShards, total } from './shards.js';
+import { topicLink } from './topics.js';
 
-const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' }
-const ROLES = { spare: 'Spare', draining: 'Draining', drained: 'Drained' }
-const PROTOCOLS = { worker: 'HTTP worker', consumer: 'Kafka consumer (KIP-848)', classic: 'Kafka client (classic protocol)' }
+const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' };
+const ROLES = { spare: 'Spare', draining: 'Draining', drained: 'Drained' };
+const PROTOCOLS = {
+  worker: 'HTTP worker',
+  consumer: 'Kafka consumer (KIP-848)',
+  classic: 'Kafka client (classic protocol)',
+};
 
-const sizeOf = member => member.assignment?.reduce((sum, of) => sum + of.partitions.length, 0)
-const badges = ({ role, state }) => [ROLES[role], STATES[state]].map(text => text && badge('busy', text))
+// Undefined if the member's assignment is not known.
+function shardCount(member) {
+  return member.assignment?.reduce((sum, topic) => sum + topic.partitions.length, 0);
+}
 
-export const showMembers = ({ members, member_count, next }) => h('section.members',
-  h('div.tools', h('h2', 'Members'), search('name', 'Search members…', { 'data-pager': 'members' })),
-  members.length === member_count && members.some(sizeOf) && h('div.bar', members.filter(sizeOf).map(member =>
-    h(`i.${colourOf(nameOf(member))}`, { 'data-grow': sizeOf(member), 'data-key': member.member_id }))),
-  table(members, {
-    Member: member => [memberLink(nameOf(member), member.member_id), ' ', badges(member), h('small', clientOf(member))],
-    'Shards.number': member => number(sizeOf(member)),
-  }, route().name ? 'No member matches.' : 'This group has no members.'),
-  pager('members', next))
+function badges({ role, state }) {
+  const texts = [ROLES[role], STATES[state]].filter(Boolean);
+  return texts.map((text) => badge('busy', text));
+}
 
-export async function member(cluster, { member: name = '', search }) {
-  const path = groupPath()
-  const { group, members: [found] } = await read(path, { member: name, limit: 1 })
-  if (!name || !found) return [groupCrumbs(group), unavailable(`This group has no member "${name}". It may have left.`)]
-  const page = await readShards(path, found.member_id)
-  giveLabels([found])
+// Each member's share of the shards. The shares among only some of the members would mislead.
+function showShares(members, memberCount) {
+  const owners = members.filter((member) => shardCount(member) > 0);
+  if (members.length !== memberCount || owners.length === 0) {
+    return null;
+  }
+  const segments = owners.map((owner) => {
+    const colour = colourOf(nameOf(owner));
+    return h(`i.${colour}`, { 'data-grow': shardCount(owner), 'data-key': owner.member_id });
+  });
+  return h('div.bar', segments);
+}
+
+function nameCell(member) {
+  const name = memberLink(nameOf(member), member.member_id);
+  return [name, ' ', badges(member), h('small', clientOf(member))];
+}
+
+export function showMembers({ members, member_count, next }) {
+  const filter = search('name', 'Search members…', { 'data-pager': 'members' });
+  const columns = { Member: nameCell, 'Shards.number': (member) => number(shardCount(member)) };
+  const none = route().name ? 'No member matches.' : 'This group has no members.';
+  return h(
+    'section.members',
+    h('div.tools', h('h2', 'Members'), filter),
+    showShares(members, member_count),
+    table(members, columns, none),
+    pager('members', next),
+  );
+}
+
+function drainAction(path, member, permissions) {
+  if (member.role === 'draining' || member.role === 'drained') {
+    return permissions.may_change && undrainButton(path, member);
+  }
+  return permissions.may_drain && drainButton(path, member);
+}
+
+function showStats(path, name, page, filter) {
+  const shardsLabel = filter ? 'Matching shards' : 'Shards';
+  const entries = { [shardsLabel]: number(total(page.counts)) };
+  if (!areCronJobs(page.shards)) {
+    Object.assign(entries, charts([path, name, filter], page.totals));
+  }
+  return stats(entries);
+}
+
+function showProperties(member) {
+  return properties({
+    'Member id': member.member_id,
+    Client: clientOf(member),
+    Address: member.address,
+    Rack: member.rack,
+    Topics: member.subscribed_topics?.map(topicLink),
+    Pattern: member.subscribed_regex,
+    Capacity: member.capacity?.toString(), // as a number, 0 would be left out
+    Epoch: member.epoch,
+    'Session timeout': member.session_timeout_ms > 0 && duration(member.session_timeout_ms),
+    'Rebalance timeout': duration(member.rebalance_timeout_ms),
+  });
+}
+
+export async function member(cluster, { member: name = '', search: filter }) {
+  const path = groupPath();
+  const { group, members } = await read(path, { member: name, limit: 1 });
+  const found = members[0];
+  // Without a name, the node has listed the group's first member.
+  if (!name || !found) {
+    const message = `This group has no member "${name}". It may have left.`;
+    return [groupCrumbs(group), unavailable(message)];
+  }
+  const page = await readShards(path, found.member_id);
+
+  giveLabels([found]);
   return [
     groupCrumbs(group),
-    heading(labelOf(nameOf(found)), badges(found), ['draining', 'drained'].includes(found.role)
-      ? page.may_change && undrainButton(path, found) : page.may_drain && drainButton(path, found)),
+    heading(labelOf(nameOf(found)), badges(found), drainAction(path, found, page)),
     h('p.lead', PROTOCOLS[found.protocol]),
-    stats({
-      [search ? 'Matching shards' : 'Shards']: number(total(page.counts)),
-      ...!areCronJobs(page.shards) && charts([path, name, search], page.totals),
-    }),
-    h('div.columns', showShards(page, cluster.own.clock_ms), h('section', properties({
-      'Member id': found.member_id,
-      Client: clientOf(found),
-      Address: found.address,
-      Rack: found.rack,
-      Topics: found.subscribed_topics?.map(topicLink),
-      Pattern: found.subscribed_regex,
-      Capacity: found.capacity?.toString(),
-      Epoch: found.epoch,
-      'Session timeout': found.session_timeout_ms > 0 && duration(found.session_timeout_ms),
-      'Rebalance timeout': duration(found.rebalance_timeout_ms),
-    }))),
-  ]
+    showStats(path, name, page, filter),
+    h('div.columns', showShards(page, cluster.own.clock_ms), h('section', showProperties(found))),
+  ];
 }

@@ -1,44 +1,92 @@
 // The nodes of the cluster, as seen by the node that served the page.
-import { h } from './dom.js'
-import { showFindings } from './health.js'
-import { badge, choice, stats, number, search, table } from './components.js'
+import { h } from './dom.js';
+import { showFindings } from './health.js';
+import { badge, choice, stats, number, search, table } from './components.js';
 
-const ROLES = { leader: 'Leader', follower: 'Follower', learner: 'Not a member', down: 'Unreachable' }
-const BADGE_CLASSES = { leader: 'good', follower: 'idle', learner: 'busy', down: 'bad' }
+const ROLES = {
+  leader: 'Leader',
+  follower: 'Follower',
+  learner: 'Not a member',
+  down: 'Unreachable',
+};
+const BADGE_CLASSES = { leader: 'good', follower: 'idle', learner: 'busy', down: 'bad' };
 
-export const address = at => (at ? `${at.host.includes(':') ? `[${at.host}]` : at.host}:${at.port}` : '–')
-const mebibytes = bytes => `${number(Math.ceil(bytes / 2 ** 20))} MiB`
+export function address(endpoint) {
+  if (!endpoint) {
+    return '–';
+  }
+  const { host, port } = endpoint;
+  const isIpv6 = host.includes(':');
+  return isIpv6 ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+const mebibytes = (bytes) => `${number(Math.ceil(bytes / 2 ** 20))} MiB`;
 
 // The present view, served by another node.
-export const pageOf = node => `${location.protocol}//${address(node.admin)}/${location.hash}`
+export const pageOf = (node) => `${location.protocol}//${address(node.admin)}/${location.hash}`;
 
-export function nodes(cluster, { text = '', role }) {
-  const roleOf = node =>
-    !node.is_up ? 'down' : cluster.learners.includes(node) ? 'learner' : node.is_leader ? 'leader' : 'follower'
-  const matches = node => (!role || role === roleOf(node)) &&
-    `node ${node.id} ${address(node.admin)} ${node.rack ?? ''}`.toLowerCase().includes(text.toLowerCase())
-  const all = cluster.nodes.length
+function roleOf(cluster, node) {
+  if (!node.is_up) {
+    return 'down';
+  }
+  if (cluster.learners.includes(node)) {
+    return 'learner';
+  }
+  return node.is_leader ? 'leader' : 'follower';
+}
+
+const roleBadge = (role) => badge(BADGE_CLASSES[role], ROLES[role]);
+
+function matches(cluster, node, { text = '', role }) {
+  if (role && role !== roleOf(cluster, node)) {
+    return false;
+  }
+  const searched = `node ${node.id} ${address(node.admin)} ${node.rack ?? ''}`;
+  return searched.toLowerCase().includes(text.toLowerCase());
+}
+
+function nameCell(cluster, node) {
+  const name = h('a.name', { href: node.admin && pageOf(node) }, `Node ${node.id}`);
+  return [name, node.id === cluster.node && h('small', 'serves this page')];
+}
+
+function nodeTable(cluster, filters) {
+  const all = [...cluster.nodes, ...cluster.learners];
+  const rows = all.filter((node) => matches(cluster, node, filters));
+  const columns = {
+    Node: (node) => nameCell(cluster, node),
+    Role: (node) => roleBadge(roleOf(cluster, node)),
+    'For workers': (node) => address(node.workers),
+    'For Kafka clients.wide': (node) => node.listeners.map(address).join(', '),
+    'Rack.wide': (node) => node.rack || '–',
+    'Log index.number.wide': (node) => number(node.index),
+  };
+  return table(rows, columns, 'No node matches.');
+}
+
+function showStats({ leader, nodes, totals, own }) {
+  const up = nodes.filter((node) => node.is_up);
+  const entries = {
+    Leader: leader === null ? 'None' : `Node ${leader}`,
+    'Nodes up': `${up.length} of ${nodes.length}`,
+  };
+  if (totals) {
+    entries[`State, of ${mebibytes(totals.state_bytes_max)}`] = mebibytes(totals.state_bytes);
+  }
+  entries.Version = own.version;
+  return stats(entries);
+}
+
+export function nodes(cluster, route) {
+  const voters = cluster.nodes.length;
+  const quorum = Math.floor(voters / 2) + 1;
+  const requirement = `The cluster needs ${quorum} of its ${voters} to work.`;
+  const filters = [search('text', 'Node, address or rack…'), choice('role', 'Any role', ROLES)];
   return [
     h('h1', 'Nodes'),
-    h('p.lead', `Every node has the whole state. The cluster needs ${(all >> 1) + 1} of its ${all} to work.`),
+    h('p.lead', `Every node has the whole state. ${requirement}`),
     showFindings(cluster, 'Cluster findings'),
-    stats({
-      Leader: cluster.leader === null ? 'None' : `Node ${cluster.leader}`,
-      'Nodes up': `${cluster.nodes.filter(node => node.is_up).length} of ${all}`,
-      ...cluster.totals &&
-        { [`State, of ${mebibytes(cluster.totals.state_bytes_max)}`]: mebibytes(cluster.totals.state_bytes) },
-      Version: cluster.own.version,
-    }),
-    h('section',
-      h('div.tools', search('text', 'Node, address or rack…'), choice('role', 'Any role', ROLES)),
-      table([...cluster.nodes, ...cluster.learners].filter(matches), {
-        Node: node => [h('a.name', { href: node.admin && pageOf(node) }, `Node ${node.id}`),
-          node.id === cluster.node && h('small', 'serves this page')],
-        Role: node => badge(BADGE_CLASSES[roleOf(node)], ROLES[roleOf(node)]),
-        'For workers': node => address(node.workers),
-        'For Kafka clients.wide': node => node.listeners.map(address).join(', '),
-        'Rack.wide': node => node.rack || '–',
-        'Log index.number.wide': node => number(node.index),
-      }, 'No node matches.')),
-  ]
+    showStats(cluster),
+    h('section', h('div.tools', filters), nodeTable(cluster, route)),
+  ];
 }

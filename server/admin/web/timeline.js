@@ -1,8 +1,8 @@
 // The last rebalances of a group, the newest first.
-import { h } from './dom.js'
-import { ago, badge, clientOf, count, duration, nameOf, who } from './components.js'
+import { h } from './dom.js';
+import { ago, badge, clientOf, count, duration, nameOf, who } from './components.js';
 
-const UNFOLDED = 2 // this many are initially expanded
+const UNFOLDED = 2; // this many are initially expanded
 
 const MEMBER_CAUSES = {
   join: 'joined',
@@ -17,7 +17,7 @@ const MEMBER_CAUSES = {
   operator: 'was removed by an operator',
   drain: 'began to drain',
   undrain: 'was undrained',
-}
+};
 const EVENTS = {
   topics: 'The shards changed',
   failover: 'A new leader resumed a rebalance',
@@ -31,7 +31,7 @@ const EVENTS = {
   delay: 'The rebalance delay ended',
   backoff: 'A back-off began or ended, or strikes expired',
   warmup: 'A warm-up finished',
-}
+};
 const PHASES = {
   plan: 'planning',
   release: 'revocation',
@@ -39,56 +39,140 @@ const PHASES = {
   settle: 'members catch up',
   join: 'members join',
   sync: 'the group leader assigns',
-}
+};
 
-export function headline({ cause, member, members_before, members_after }) {
-  if (!(cause in MEMBER_CAUSES)) return EVENTS[cause] ?? `Cause: ${cause}`
-  const action = cause === 'leave' && members_after === members_before ? 'began to leave' : MEMBER_CAUSES[cause]
-  return [member ? who(nameOf(member)) : 'A member', ` ${action}`,
-    cause === 'session' && member?.session_timeout_ms && ` for ${duration(member.session_timeout_ms)}`]
-}
-
-const shardsOf = ({ topic, name, partition, count }) =>
-  `${topic ?? '(deleted)'}/${name ?? (count > 1 ? `${partition}–${partition + count - 1}` : partition)}`
-
-function showMoves({ moves, moved, has_more_moves, outcome }, open) {
-  if (moved === null) return h('p.faint', 'Roster cannot tell which shards moved.')
-  if (moves.length + moved === 0) return outcome === 'done' && h('p.faint', 'No shard moved.')
-  const ways = new Map()
-  for (const move of moves) {
-    const key = JSON.stringify([move.from, move.to])
-    ways.set(key, [...ways.get(key) ?? [], move])
+function whatMemberDid({ cause, member, members_before, members_after }) {
+  if (cause === 'leave' && members_after === members_before) {
+    return 'began to leave';
   }
-  return h('details', { open },
-    h('summary', moved > 0 ? `${count(moved, 'move')} to a new owner` : 'Shards were released'),
-    [...ways.values()].map(way => h('div.way',
-      h('div', who(way[0].from), h('span.faint', ' → '), who(way[0].to)),
-      way.map(move => h('code', shardsOf(move))))),
-    has_more_moves && h('p.faint', 'Only the first moves are listed.'))
+  if (cause === 'session' && member?.session_timeout_ms) {
+    return `${MEMBER_CAUSES.session} for ${duration(member.session_timeout_ms)}`;
+  }
+  return MEMBER_CAUSES[cause];
+}
+
+export function headline(rebalance) {
+  const { cause, member } = rebalance;
+  if (!(cause in MEMBER_CAUSES)) {
+    return EVENTS[cause] ?? `Cause: ${cause}`;
+  }
+  const subject = member ? who(nameOf(member)) : 'A member';
+  return [subject, ` ${whatMemberDid(rebalance)}`];
+}
+
+// A move is that of a named shard, of a range of partitions, or of one partition.
+function shardsOf(move) {
+  const topic = move.topic ?? '(deleted)';
+  if (move.name != null) {
+    return `${topic}/${move.name}`;
+  }
+  if (move.count > 1) {
+    return `${topic}/${move.partition}–${move.partition + move.count - 1}`;
+  }
+  return `${topic}/${move.partition}`;
+}
+
+// Returns {from, to, shards} for each pair of an old and a new owner.
+function groupByOwners(moves) {
+  const handovers = new Map();
+  for (const move of moves) {
+    const { from, to } = move;
+    const key = JSON.stringify([from, to]);
+    if (!handovers.has(key)) {
+      handovers.set(key, { from, to, shards: [] });
+    }
+    handovers.get(key).shards.push(shardsOf(move));
+  }
+  return [...handovers.values()];
+}
+
+function showHandover({ from, to, shards }) {
+  const owners = h('div', who(from), h('span.faint', ' → '), who(to));
+  const names = shards.map((name) => h('code', name));
+  return h('div.way', owners, names);
+}
+
+function showMoves({ moves, moved, has_more_moves, outcome }, isOpen) {
+  if (moved === null) {
+    return h('p.faint', 'Roster cannot tell which shards moved.');
+  }
+  if (moves.length === 0 && moved === 0) {
+    return outcome === 'done' && h('p.faint', 'No shard moved.');
+  }
+  const summary = moved > 0 ? `${count(moved, 'move')} to a new owner` : 'Shards were released';
+  return h(
+    'details',
+    { open: isOpen },
+    h('summary', summary),
+    groupByOwners(moves).map(showHandover),
+    has_more_moves && h('p.faint', 'Only the first moves are listed.'),
+  );
+}
+
+function showTitle(rebalance, nowMs) {
+  const { began_at } = rebalance;
+  const ageMs = nowMs - Date.parse(began_at);
+  const time = h('time.faint', { datetime: began_at, title: began_at }, ago(ageMs));
+  return h('div.title', h('h3', headline(rebalance)), time);
+}
+
+function showSubtitle({ began_at, member, members_before, members_after }) {
+  const parts = [
+    new Date(began_at).toLocaleTimeString(),
+    member && clientOf(member),
+    `${members_before} → ${count(members_after, 'member')}`,
+  ];
+  return h('small', parts.filter(Boolean).join(' · '));
+}
+
+function showDuration({ outcome, took_ms }, phases) {
+  const segments = phases.map(({ phase, took_ms }) => h(`i.${phase}`, { 'data-grow': took_ms }));
+  return h(
+    'div.took',
+    h('div.bar', segments),
+    h('b', duration(took_ms)),
+    outcome === 'running' && badge('busy', 'Under way'),
+    outcome === 'overtaken' && badge('idle', 'Overtaken'),
+  );
+}
+
+function showLegend(phases) {
+  const entries = phases.map(({ phase, took_ms }) =>
+    h(`span.${phase}`, `${PHASES[phase]} ${duration(took_ms)}`),
+  );
+  return h('div.legend', entries);
+}
+
+function showAwaited({ member, shard }, outcome) {
+  const verb = outcome === 'running' ? 'Waiting for ' : 'Waited for ';
+  return h('small', verb, who(member), shard && ` to release ${shard}`);
 }
 
 function showRebalance(rebalance, nowMs, isOpen) {
-  const { began_at, epoch, member, members_before, members_after, outcome, reason, took_ms, waited_for } = rebalance
-  const phases = rebalance.phases.filter(phase => phase.took_ms > 0)
-  return h(`li.${outcome}`, { 'data-key': epoch },
-    h('div.title', h('h3', headline(rebalance)),
-      h('time.faint', { datetime: began_at, title: began_at }, ago(nowMs - Date.parse(began_at)))),
-    h('small', [new Date(began_at).toLocaleTimeString(), member && clientOf(member),
-      `${members_before} → ${count(members_after, 'member')}`].filter(Boolean).join(' · ')),
-    phases.length > 0 && h('div.took',
-      h('div.bar', phases.map(({ phase, took_ms }) => h(`i.${phase}`, { 'data-grow': took_ms }))),
-      h('b', duration(took_ms)),
-      outcome === 'running' && badge('busy', 'Under way'),
-      outcome === 'overtaken' && badge('idle', 'Overtaken')),
-    h('div.legend', phases.map(({ phase, took_ms }) => h(`span.${phase}`, `${PHASES[phase]} ${duration(took_ms)}`))),
+  const { epoch, outcome, reason, waited_for } = rebalance;
+  const phases = rebalance.phases.filter((phase) => phase.took_ms > 0);
+  return h(
+    `li.${outcome}`,
+    { 'data-key': epoch },
+    showTitle(rebalance, nowMs),
+    showSubtitle(rebalance),
+    phases.length > 0 && showDuration(rebalance, phases),
+    showLegend(phases),
     reason && h('small', `Reason: ${reason}`),
-    waited_for && h('small', outcome === 'running' ? 'Waiting for ' : 'Waited for ', who(waited_for.member),
-      waited_for.shard && ` to release ${waited_for.shard}`),
-    showMoves(rebalance, isOpen))
+    waited_for && showAwaited(waited_for, outcome),
+    showMoves(rebalance, isOpen),
+  );
 }
 
-export const timeline = ({ rebalances }, nowMs) => h('section.timeline',
-  h('h2', 'Last rebalances'),
-  rebalances.length > 0
-    ? h('ol', { tabindex: 0 }, rebalances.map((rebalance, i) => showRebalance(rebalance, nowMs, i < UNFOLDED)))
-    : h('p.none', 'None recorded. Shards are reassigned when members join or leave.'))
+function showList(rebalances, nowMs) {
+  if (rebalances.length === 0) {
+    return h('p.none', 'None recorded. Shards are reassigned when members join or leave.');
+  }
+  const items = rebalances.map((rebalance, i) => showRebalance(rebalance, nowMs, i < UNFOLDED));
+  // With a tabindex, the keyboard can scroll the list.
+  return h('ol', { tabindex: 0 }, items);
+}
+
+export function timeline({ rebalances }, nowMs) {
+  return h('section.timeline', h('h2', 'Last rebalances'), showList(rebalances, nowMs));
+}
