@@ -11,33 +11,46 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Creates clients whose timeouts are shorter than most faults, so that they retry elsewhere. */
 final class Clients {
-    private final Properties common = new Properties();
+  private final Properties common = new Properties();
 
-    Clients(String path) throws IOException {
-        try (var file = new FileReader(path)) {
-            common.load(file);
-        }
-        common.putAll(Map.of(
-                "request.timeout.ms", 5000, "socket.connection.setup.timeout.ms", 4000,
-                "retry.backoff.ms", 250, "reconnect.backoff.ms", 250,
-                "reconnect.backoff.max.ms", 1000,
-                "metadata.max.age.ms", 10_000, "enable.auto.commit", false,
-                "enable.metrics.push", false, "metric.reporters", ""));
+  Clients(String path) throws IOException {
+    try (var file = new FileReader(path)) {
+      common.load(file);
     }
+    common.putAll(
+        Map.of(
+            "request.timeout.ms",
+            5000,
+            "socket.connection.setup.timeout.ms",
+            4000,
+            "retry.backoff.ms",
+            250,
+            "reconnect.backoff.ms",
+            250,
+            "reconnect.backoff.max.ms",
+            1000,
+            "metadata.max.age.ms",
+            10_000,
+            "enable.auto.commit",
+            false,
+            "enable.metrics.push",
+            false,
+            "metric.reporters",
+            ""));
+  }
 
-    KafkaConsumer<String, Long> consumer(Map<String, ?> settings) {
-        return new KafkaConsumer<>(with(settings), new StringDeserializer(),
-                new LongDeserializer());
-    }
+  KafkaConsumer<String, Long> consumer(Map<String, ?> settings) {
+    return new KafkaConsumer<>(with(settings), new StringDeserializer(), new LongDeserializer());
+  }
 
-    KafkaProducer<String, Long> producer(Map<String, ?> settings) {
-        return new KafkaProducer<>(with(settings), new StringSerializer(), new LongSerializer());
-    }
+  KafkaProducer<String, Long> producer(Map<String, ?> settings) {
+    return new KafkaProducer<>(with(settings), new StringSerializer(), new LongSerializer());
+  }
 
-    private Properties with(Map<String, ?> settings) {
-        var all = new Properties();
-        all.putAll(common);
-        all.putAll(settings);
-        return all;
-    }
+  private Properties with(Map<String, ?> settings) {
+    var all = new Properties();
+    all.putAll(common);
+    all.putAll(settings);
+    return all;
+  }
 }

@@ -5,24 +5,35 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Appends the lines that checkers/delivery.py describes, each with a single write. */
 final class Journal {
-    private final FileOutputStream file;
-    private final AtomicLong operations = new AtomicLong();
+  private final FileOutputStream file;
+  private final AtomicLong operations = new AtomicLong();
 
-    Journal(String path) throws IOException {
-        file = new FileOutputStream(path, true);
-    }
+  Journal(String path) throws IOException {
+    file = new FileOutputStream(path, true);
+  }
 
-    long nextOperation() {
-        return operations.incrementAndGet();
-    }
+  long nextOperation() {
+    return operations.incrementAndGet();
+  }
 
-    synchronized void note(String what, String group, int partition, long offset, long number) {
-        String line = System.nanoTime() + " " + what + " " + group + " " + partition + " " + offset
-                + " " + number + "\n";
-        try {
-            file.write(line.getBytes());
-        } catch (IOException error) {
-            throw new UncheckedIOException(error);
-        }
+  synchronized void note(String what, String group, int partition, long offset, long number) {
+    String line =
+        System.nanoTime()
+            + " "
+            + what
+            + " "
+            + group
+            + " "
+            + partition
+            + " "
+            + offset
+            + " "
+            + number
+            + "\n";
+    try {
+      file.write(line.getBytes());
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
     }
+  }
 }

@@ -19,84 +19,90 @@ import org.apache.kafka.common.TopicPartition;
  * committed them all, and writes the contents of both topics to the journal.
  */
 public final class Records {
-    static final String INPUT = "records-input", OUTPUT = "records-output";
-    static final Duration PERIOD = Duration.ofMillis(500);
-    private static final int FOREVER_MS = Integer.MAX_VALUE;
+  static final String INPUT = "records-input", OUTPUT = "records-output";
+  static final Duration PERIOD = Duration.ofMillis(500);
+  private static final int FOREVER_MS = Integer.MAX_VALUE;
 
-    final Clients clients;
-    final Journal journal;
-    /** The end offsets of the input; null while it grows. */
-    volatile Map<TopicPartition, Long> ends;
+  final Clients clients;
+  final Journal journal;
 
-    private Records(String settings, String journalPath) throws IOException {
-        clients = new Clients(settings);
-        journal = new Journal(journalPath);
-    }
+  /** The end offsets of the input; null while it grows. */
+  volatile Map<TopicPartition, Long> ends;
 
-    public static void main(String[] words) throws Exception {
-        Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
-            error.printStackTrace();
-            System.exit(1);
+  private Records(String settings, String journalPath) throws IOException {
+    clients = new Clients(settings);
+    journal = new Journal(journalPath);
+  }
+
+  public static void main(String[] words) throws Exception {
+    Thread.setDefaultUncaughtExceptionHandler(
+        (thread, error) -> {
+          error.printStackTrace();
+          System.exit(1);
         });
-        new Records(words[0], words[1]).run(new Random(Long.parseLong(words[2])),
-                Arrays.asList(words).subList(3, words.length));
-    }
+    new Records(words[0], words[1])
+        .run(new Random(Long.parseLong(words[2])), Arrays.asList(words).subList(3, words.length));
+  }
 
-    private void run(Random random, List<String> names) throws InterruptedException {
-        var groups = names.stream().map(name -> new Group(this, name, random.nextLong())).toList();
-        try (var producer = clients.producer(
-                Map.of("delivery.timeout.ms", FOREVER_MS, "max.block.ms", FOREVER_MS))) {
-            producer.partitionsFor(OUTPUT); // creates the topic
-            int partitions = producer.partitionsFor(INPUT).size();
-            groups.forEach(Thread::start);
-            produce(producer, partitions);
-        }
-        ends = read(INPUT, r -> journal.note("input", "-", r.partition(), r.offset(), r.value()));
-        for (var group : groups) {
-            group.join();
-        }
-        read(OUTPUT, r -> journal.note("output", r.key(), r.partition(), r.value(), 0));
-        journal.note("done", "-", 0, 0, 0);
+  private void run(Random random, List<String> names) throws InterruptedException {
+    var groups = names.stream().map(name -> new Group(this, name, random.nextLong())).toList();
+    try (var producer =
+        clients.producer(Map.of("delivery.timeout.ms", FOREVER_MS, "max.block.ms", FOREVER_MS))) {
+      producer.partitionsFor(OUTPUT); // creates the topic
+      int partitions = producer.partitionsFor(INPUT).size();
+      groups.forEach(Thread::start);
+      produce(producer, partitions);
     }
+    ends = read(INPUT, r -> journal.note("input", "-", r.partition(), r.offset(), r.value()));
+    for (var group : groups) {
+      group.join();
+    }
+    read(OUTPUT, r -> journal.note("output", r.key(), r.partition(), r.value(), 0));
+    journal.note("done", "-", 0, 0, 0);
+  }
 
-    private void produce(Producer<String, Long> producer, int partitions)
-            throws InterruptedException {
-        var end = CompletableFuture.runAsync(Records::awaitEndOfInput);
-        while (!end.isDone()) {
-            for (int i = 0; i < 2 * partitions; i++) {
-                long value = journal.nextOperation();
-                producer.send(new ProducerRecord<>(INPUT, i % partitions, null, value),
-                        (at, error) -> {
-                            if (error == null) {
-                                journal.note("produced", "-", at.partition(), at.offset(), value);
-                            }
-                        });
-            }
-            Thread.sleep(PERIOD.toMillis());
-        }
+  private void produce(Producer<String, Long> producer, int partitions)
+      throws InterruptedException {
+    var end = CompletableFuture.runAsync(Records::awaitEndOfInput);
+    while (!end.isDone()) {
+      for (int i = 0; i < 2 * partitions; i++) {
+        long value = journal.nextOperation();
+        producer.send(
+            new ProducerRecord<>(INPUT, i % partitions, null, value),
+            (at, error) -> {
+              if (error == null) {
+                journal.note("produced", "-", at.partition(), at.offset(), value);
+              }
+            });
+      }
+      Thread.sleep(PERIOD.toMillis());
     }
+  }
 
-    private static void awaitEndOfInput() {
-        try {
-            System.in.readAllBytes();
-        } catch (IOException error) {
-            throw new UncheckedIOException(error);
-        }
+  private static void awaitEndOfInput() {
+    try {
+      System.in.readAllBytes();
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
     }
+  }
 
-    /** Visits all committed records, waiting for open transactions. Returns the end offsets. */
-    private Map<TopicPartition, Long> read(String topic,
-                                           Consumer<ConsumerRecord<String, Long>> visit) {
-        try (var uncommitted = clients.consumer(Map.of("default.api.timeout.ms", FOREVER_MS));
-             var reader = clients.consumer(Map.of("isolation.level", "read_committed"))) {
-            var last = uncommitted.endOffsets(uncommitted.partitionsFor(topic).stream()
-                    .map(info -> new TopicPartition(topic, info.partition())).toList());
-            reader.assign(last.keySet());
-            last.keySet().forEach(partition -> reader.seek(partition, 0));
-            while (last.keySet().stream().anyMatch(p -> reader.position(p) < last.get(p))) {
-                reader.poll(PERIOD).forEach(visit);
-            }
-            return last;
-        }
+  /** Visits all committed records, waiting for open transactions. Returns the end offsets. */
+  private Map<TopicPartition, Long> read(
+      String topic, Consumer<ConsumerRecord<String, Long>> visit) {
+    try (var uncommitted = clients.consumer(Map.of("default.api.timeout.ms", FOREVER_MS));
+        var reader = clients.consumer(Map.of("isolation.level", "read_committed"))) {
+      var last =
+          uncommitted.endOffsets(
+              uncommitted.partitionsFor(topic).stream()
+                  .map(info -> new TopicPartition(topic, info.partition()))
+                  .toList());
+      reader.assign(last.keySet());
+      last.keySet().forEach(partition -> reader.seek(partition, 0));
+      while (last.keySet().stream().anyMatch(p -> reader.position(p) < last.get(p))) {
+        reader.poll(PERIOD).forEach(visit);
+      }
+      return last;
     }
+  }
 }

@@ -14,87 +14,103 @@ import roster.Shard;
 import roster.Worker;
 
 /**
- * Takes a Kafka topic's partitions as shards, and reads them directly from the brokers.
- * Arguments: NODES BROKERS GROUP TOPIC [earliest|latest]
+ * Takes a Kafka topic's partitions as shards, and reads them directly from the brokers. Arguments:
+ * NODES BROKERS GROUP TOPIC [earliest|latest]
  */
 public class KafkaExample {
-    static final long POLL_MS = 20;
-    static final int MAX_BUFFERED = 4; // batches per partition
+  static final long POLL_MS = 20;
+  static final int MAX_BUFFERED = 4; // batches per partition
 
-    record Batch(List<ConsumerRecord<byte[], byte[]>> records, long nextOffset) {}
+  record Batch(List<ConsumerRecord<byte[], byte[]>> records, long nextOffset) {}
 
-    /** The records fetched for one call of work(). The next call has a new buffer. */
-    record Buffer(long start, BlockingQueue<Batch> batches) {}
+  /** The records fetched for one call of work(). The next call has a new buffer. */
+  record Buffer(long start, BlockingQueue<Batch> batches) {}
 
-    static final Map<TopicPartition, Buffer> wanted = new ConcurrentHashMap<>();
+  static final Map<TopicPartition, Buffer> wanted = new ConcurrentHashMap<>();
 
-    static void process(Shard shard, ConsumerRecord<byte[], byte[]> record) {
-        System.out.println(
-                shard.id() + " offset " + record.offset() + " epoch " + shard.ownerEpoch());
-    }
+  static void process(Shard shard, ConsumerRecord<byte[], byte[]> record) {
+    System.out.println(shard.id() + " offset " + record.offset() + " epoch " + shard.ownerEpoch());
+  }
 
-    static void work(Shard shard) throws InterruptedException {
-        var partition = new TopicPartition(shard.topic(), Integer.parseInt(shard.name()));
-        var buffer = new Buffer(shard.offset(), new LinkedBlockingQueue<>());
-        wanted.put(partition, buffer);
-        try {
-            while (shard.isMine()) {
-                var batch = buffer.batches().poll(POLL_MS, TimeUnit.MILLISECONDS);
-                if (batch == null) continue;
-                for (var record : batch.records()) {
-                    if (!shard.isMine()) return;
-                    process(shard, record);
-                    shard.save(record.offset() + 1);
-                }
-                shard.save(batch.nextOffset()); // past any transaction markers
-            }
-        } finally {
-            wanted.remove(partition); // discards the buffered records before the release
+  static void work(Shard shard) throws InterruptedException {
+    var partition = new TopicPartition(shard.topic(), Integer.parseInt(shard.name()));
+    var buffer = new Buffer(shard.offset(), new LinkedBlockingQueue<>());
+    wanted.put(partition, buffer);
+    try {
+      while (shard.isMine()) {
+        var batch = buffer.batches().poll(POLL_MS, TimeUnit.MILLISECONDS);
+        if (batch == null) continue;
+        for (var record : batch.records()) {
+          if (!shard.isMine()) return;
+          process(shard, record);
+          shard.save(record.offset() + 1);
         }
+        shard.save(batch.nextOffset()); // past any transaction markers
+      }
+    } finally {
+      wanted.remove(partition); // discards the buffered records before the release
     }
+  }
 
-    /** Fills the wanted buffers. Only this thread uses the consumer. */
-    static void fetch(KafkaConsumer<byte[], byte[]> consumer) throws InterruptedException {
-        Map<TopicPartition, Buffer> assigned = Map.of();
-        while (true) {
-            var previous = assigned;
-            var buffers = assigned = Map.copyOf(wanted);
-            if (!buffers.keySet().equals(previous.keySet())) consumer.assign(buffers.keySet());
-            buffers.forEach((partition, buffer) -> {
-                if (buffer != previous.get(partition)) consumer.seek(partition, buffer.start());
-                if (buffer.batches().size() < MAX_BUFFERED) consumer.resume(List.of(partition));
-                else consumer.pause(List.of(partition));
-            });
-            if (buffers.isEmpty()) {
-                Thread.sleep(POLL_MS);
-                continue;
-            }
-            var records = consumer.poll(Duration.ofMillis(POLL_MS));
-            records.nextOffsets().forEach((partition, next) -> buffers.get(partition).batches()
-                    .add(new Batch(records.records(partition), next.offset())));
-        }
+  /** Fills the wanted buffers. Only this thread uses the consumer. */
+  static void fetch(KafkaConsumer<byte[], byte[]> consumer) throws InterruptedException {
+    Map<TopicPartition, Buffer> assigned = Map.of();
+    while (true) {
+      var previous = assigned;
+      var buffers = assigned = Map.copyOf(wanted);
+      if (!buffers.keySet().equals(previous.keySet())) consumer.assign(buffers.keySet());
+      buffers.forEach(
+          (partition, buffer) -> {
+            if (buffer != previous.get(partition)) consumer.seek(partition, buffer.start());
+            if (buffer.batches().size() < MAX_BUFFERED) consumer.resume(List.of(partition));
+            else consumer.pause(List.of(partition));
+          });
+      if (buffers.isEmpty()) {
+        Thread.sleep(POLL_MS);
+        continue;
+      }
+      var records = consumer.poll(Duration.ofMillis(POLL_MS));
+      records
+          .nextOffsets()
+          .forEach(
+              (partition, next) ->
+                  buffers
+                      .get(partition)
+                      .batches()
+                      .add(new Batch(records.records(partition), next.offset())));
     }
+  }
 
-    public static void main(String[] args) throws Exception {
-        var consumer = new KafkaConsumer<>(Map.<String, Object>of(
-                "bootstrap.servers", args[1],
-                "enable.auto.commit", false,
-                "auto.offset.reset", "earliest",
-                "isolation.level", "read_committed",
-                "fetch.max.wait.ms", 100),
-                new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        var fetcher = new Thread(() -> {
-            try {
+  public static void main(String[] args) throws Exception {
+    var consumer =
+        new KafkaConsumer<>(
+            Map.<String, Object>of(
+                "bootstrap.servers",
+                args[1],
+                "enable.auto.commit",
+                false,
+                "auto.offset.reset",
+                "earliest",
+                "isolation.level",
+                "read_committed",
+                "fetch.max.wait.ms",
+                100),
+            new ByteArrayDeserializer(),
+            new ByteArrayDeserializer());
+    var fetcher =
+        new Thread(
+            () -> {
+              try {
                 fetch(consumer);
-            } catch (Throwable error) {
+              } catch (Throwable error) {
                 error.printStackTrace();
                 Runtime.getRuntime().halt(1); // The watchdog frees the shards.
-            }
-        });
-        fetcher.setDaemon(true);
-        fetcher.start();
-        var client = new Client(List.of(args[0].split(",")));
-        var options = Map.<String, Object>of("start", args.length > 4 ? args[4] : "earliest");
-        new Worker(client, args[2], List.of(args[3]), options, KafkaExample::work).run();
-    }
+              }
+            });
+    fetcher.setDaemon(true);
+    fetcher.start();
+    var client = new Client(List.of(args[0].split(",")));
+    var options = Map.<String, Object>of("start", args.length > 4 ? args[4] : "earliest");
+    new Worker(client, args[2], List.of(args[3]), options, KafkaExample::work).run();
+  }
 }

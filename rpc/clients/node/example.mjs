@@ -17,7 +17,9 @@ if (process.env.PROBE_PORT) {
   createServer((request, response) => {
     const statuses = { '/livez': 200, '/readyz': worker.status().ready ? 200 : 503 };
     response.writeHead(statuses[request.url] ?? 404).end();
-  }).listen(process.env.PROBE_PORT).unref();
+  })
+    .listen(process.env.PROBE_PORT)
+    .unref();
 }
 await client.createShards('bots', ['alice', 'bob', 'carol', 'dave']);
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => worker.stop());

@@ -19,8 +19,10 @@ const DEFAULT_LOGGER = {
 
 // How Roster's successful response to a request differs from a proxy's own.
 const SUCCESSES = [
-  [/^PUT \/v1\/groups\/[^/]+\/members\//,
-    (result) => Number.isInteger(result.valid_ms) && Number.isInteger(result.version)],
+  [
+    /^PUT \/v1\/groups\/[^/]+\/members\//,
+    (result) => Number.isInteger(result.valid_ms) && Number.isInteger(result.version),
+  ],
   [/^DELETE \/v1\/(groups\/[^/]+\/members|topics\/[^/]+\/shards)\//, (_, status) => status !== 200],
   [/^GET \/v1\/groups\/[^/]+\/owners/, (result) => 'owners' in result],
   [/^GET \/v1\/topics\/[^/]+\/shards$/, (result) => 'shards' in result],
@@ -48,7 +50,8 @@ class Client {
     this.logger = logger;
     this.credentials = new Credentials(credentials);
     const scheme = this.credentials.areGiven ? 'https' : 'http';
-    this.nodes = nodes.map((node) => (node.includes('://') ? node : `${scheme}://${node}`))
+    this.nodes = nodes
+      .map((node) => (node.includes('://') ? node : `${scheme}://${node}`))
       .map((url) => url.replace(/\/+$/, ''))
       .map((url) => (/:\d+$/.test(url) ? url : `${url}:9095`));
   }
@@ -61,7 +64,7 @@ class Client {
     await this.#changeShards(topic, 'delete', names);
     if (!waitMs) return false;
     const deadline = performance.now() + waitMs;
-    for (let i = 0; i < names.length;) {
+    for (let i = 0; i < names.length; ) {
       const left = Math.ceil(Math.min(Math.max(deadline - performance.now(), 0), MAX_WAIT_MS));
       const path = `${pathOf('topics', topic, 'shards', names[i])}?wait_ms=${left}`;
       const [status] = await this.#request('DELETE', path, undefined, left);
@@ -80,8 +83,9 @@ class Client {
   }
 
   async listShards(topic) {
-    const names = [], path = pathOf('topics', topic, 'shards');
-    for (let query = ''; ;) {
+    const names = [],
+      path = pathOf('topics', topic, 'shards');
+    for (let query = ''; ; ) {
       const { shards, next } = await this.call('GET', path + query).catch((error) => {
         if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
         return { shards: [] };
@@ -99,7 +103,8 @@ class Client {
     if (names.length === 0 && !allowEmpty) {
       throw new RangeError(`an empty list deletes all shards of ${topic}: pass allowEmpty`);
     }
-    const wanted = new Set(names), existing = new Set(await this.listShards(topic));
+    const wanted = new Set(names),
+      existing = new Set(await this.listShards(topic));
     const created = [...wanted].filter((name) => !existing.has(name));
     const deleted = [...existing].filter((name) => !wanted.has(name));
     await this.createShards(topic, created);
@@ -118,7 +123,12 @@ class Client {
     while (!signal?.aborted) {
       const known = new URLSearchParams({ cluster: cluster ?? '', version: version ?? 0 });
       const [status, result] = await this.attempt(
-        'GET', `${path}&${known}`, undefined, WATCH_WAIT_MS + TIMEOUT_MS, signal);
+        'GET',
+        `${path}&${known}`,
+        undefined,
+        WATCH_WAIT_MS + TIMEOUT_MS,
+        signal,
+      );
       if (status !== 200 && status !== 503) throw new RosterError(status, result);
       if (status === 503 || (result.cluster === cluster && result.version === version)) continue;
       const merged = 'since' in result ? { ...owners, ...result.owners } : result.owners;
@@ -137,7 +147,7 @@ class Client {
   }
 
   async #request(method, path, content, waitMs) {
-    for (const deadline = performance.now() + RETRY_MS + waitMs; ;) {
+    for (const deadline = performance.now() + RETRY_MS + waitMs; ; ) {
       const [status, result] = await this.attempt(method, path, content, waitMs + TIMEOUT_MS);
       if (status < 300) return [status, result];
       if (status !== 503 || performance.now() > deadline) throw new RosterError(status, result);
@@ -149,7 +159,8 @@ class Client {
     const [node] = this.nodes;
     const endpoint = this.#endpoints.get(node) ?? new Endpoint(node, this.credentials);
     this.#endpoints.set(node, endpoint);
-    let message, redirects = [];
+    let message,
+      redirects = [];
     try {
       const response = await endpoint.send(method, path, content, timeoutMs, signal);
       const result = parse(`${method} ${path.split('?')[0]}`, response);
@@ -170,7 +181,9 @@ class Client {
       message = `${node}: ${error.message || error.code}`;
     }
     if (this.#endpoints.get(node) === endpoint) this.#endpoints.set(node, endpoint.next());
-    this.nodes = [...new Set([...redirects, ...this.nodes.filter((other) => other !== node), node])];
+    this.nodes = [
+      ...new Set([...redirects, ...this.nodes.filter((other) => other !== node), node]),
+    ];
     await sleep(Math.min(20 * this.#failures++, 250));
     if (this.#failures % 100 === 10) this.logger.warn(`cannot reach a leader: ${message}`);
     return [503, { message }];

@@ -8,8 +8,12 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const PROVIDER_WAIT_MS = 250; // After this, requests use the previous token.
 const PROVIDER_TIMEOUT_MS = 10000; // After this, a provider that has not returned is called again.
 const VARIABLES = {
-  tokenFile: 'ROSTER_TOKEN_FILE', user: 'ROSTER_USER', password: 'ROSTER_PASSWORD',
-  passwordFile: 'ROSTER_PASSWORD_FILE', caFile: 'ROSTER_CA_FILE', certFile: 'ROSTER_CERT_FILE',
+  tokenFile: 'ROSTER_TOKEN_FILE',
+  user: 'ROSTER_USER',
+  password: 'ROSTER_PASSWORD',
+  passwordFile: 'ROSTER_PASSWORD_FILE',
+  caFile: 'ROSTER_CA_FILE',
+  certFile: 'ROSTER_CERT_FILE',
   keyFile: 'ROSTER_KEY_FILE',
 };
 // A variable is ignored if it would override, or not match, this argument.
@@ -46,7 +50,8 @@ class Credentials {
 
   environment() {
     return Object.fromEntries(
-      Object.entries(VARIABLES).map(([name, variable]) => [variable, this.#settings[name]]));
+      Object.entries(VARIABLES).map(([name, variable]) => [variable, this.#settings[name]]),
+    );
   }
 
   async headers() {
@@ -73,7 +78,7 @@ class Credentials {
       this.#refresh = { token, timeout, startedAt: performance.now() };
     }
     const { token, timeout } = this.#refresh;
-    return await Promise.race([token, timeout]) ?? this.#lastToken ?? token;
+    return (await Promise.race([token, timeout])) ?? this.#lastToken ?? token;
   }
 
   async #fetchToken() {

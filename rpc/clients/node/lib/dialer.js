@@ -7,7 +7,9 @@ const net = require('node:net');
 const { setTimeout: sleep } = require('node:timers/promises');
 
 const LOOKUP_WAIT_MS = 200; // After this, the previous addresses are used.
-const ATTEMPT_DELAY_MS = 100, MAX_ATTEMPTS = 10, TIMEOUT_MS = 3000;
+const ATTEMPT_DELAY_MS = 100,
+  MAX_ATTEMPTS = 10,
+  TIMEOUT_MS = 3000;
 
 exports.Dialer = class Dialer {
   #addresses = []; // the preferred one first
@@ -25,17 +27,25 @@ exports.Dialer = class Dialer {
 
   async dial(host, port) {
     const delay = (ms) => sleep(ms, null, { ref: false });
-    this.#lookup ??= this.#resolve(host).finally(() => { this.#lookup = undefined; });
+    this.#lookup ??= this.#resolve(host).finally(() => {
+      this.#lookup = undefined;
+    });
     if (this.#addresses.length === 0) await this.#lookup;
     else await Promise.race([this.#lookup.catch(() => {}), delay(LOOKUP_WAIT_MS)]);
-    const addresses = [...this.#addresses], pending = new Map();
+    const addresses = [...this.#addresses],
+      pending = new Map();
     try {
-      for (let started = 0, end = performance.now() + TIMEOUT_MS; performance.now() < end;) {
+      for (let started = 0, end = performance.now() + TIMEOUT_MS; performance.now() < end; ) {
         if (started < MAX_ATTEMPTS) {
           const i = started++ % addresses.length;
           const socket = net.connect({ host: addresses[i], port, noDelay: true });
-          pending.set(socket,
-            once(socket, 'connect').then(() => ({ socket, i }), (error) => ({ socket, error })));
+          pending.set(
+            socket,
+            once(socket, 'connect').then(
+              () => ({ socket, i }),
+              (error) => ({ socket, error }),
+            ),
+          );
         }
         const result = await Promise.race([...pending.values(), delay(ATTEMPT_DELAY_MS)]);
         if (!result) continue;
@@ -44,7 +54,8 @@ exports.Dialer = class Dialer {
           for (const skipped of addresses.slice(0, result.i)) this.demote(skipped);
           return result.socket;
         }
-        if (!pending.size && started >= Math.min(addresses.length, MAX_ATTEMPTS)) throw result.error;
+        if (!pending.size && started >= Math.min(addresses.length, MAX_ATTEMPTS))
+          throw result.error;
       }
       throw new Error('the connection timed out');
     } finally {

@@ -36,13 +36,15 @@ exports.Endpoint = class Endpoint {
 
   // The timeout also covers name resolution and the token provider.
   async send(method, path, content, timeoutMs, signal) {
-    const controller = new AbortController(), abort = () => controller.abort();
+    const controller = new AbortController(),
+      abort = () => controller.abort();
     const timer = setTimeout(abort, timeoutMs);
     signal?.addEventListener('abort', abort);
     try {
       const response = await Promise.race([
         once(controller.signal, 'abort').then(() => null),
-        this.#exchange(path, { method, signal: controller.signal }, content)]);
+        this.#exchange(path, { method, signal: controller.signal }, content),
+      ]);
       if (!response) throw new Error('the request timed out');
       return response;
     } finally {
@@ -54,12 +56,14 @@ exports.Endpoint = class Endpoint {
   async #exchange(path, options, content) {
     const url = new URL(this.#url + path);
     options.headers = {
-      'Content-Type': 'application/json', 'User-Agent': 'roster-node',
-      ...await this.#credentials.headers(),
+      'Content-Type': 'application/json',
+      'User-Agent': 'roster-node',
+      ...(await this.#credentials.headers()),
     };
-    const request = url.protocol === 'http:'
-      ? http.request(url, { ...options, agent: this.#agent })
-      : https.request(url, { ...options, agent: this.#agent, ...this.#credentials.tlsOptions() });
+    const request =
+      url.protocol === 'http:'
+        ? http.request(url, { ...options, agent: this.#agent })
+        : https.request(url, { ...options, agent: this.#agent, ...this.#credentials.tlsOptions() });
     const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
@@ -68,8 +72,8 @@ exports.Endpoint = class Endpoint {
   }
 
   async #connect({ host, port, servername, ca, cert, key }) {
-    const secureContext = this.#agent instanceof https.Agent
-      && tls.createSecureContext({ ca, cert, key });
+    const secureContext =
+      this.#agent instanceof https.Agent && tls.createSecureContext({ ca, cert, key });
     const socket = await this.#dialer.dial(host, port);
     return secureContext ? tls.connect({ socket, host, servername, secureContext }) : socket;
   }

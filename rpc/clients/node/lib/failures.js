@@ -37,7 +37,9 @@ class Failures {
     this.#startedAt = Infinity;
     if (error === undefined) return BACKOFF_MS;
     const count = (this.#report?.count ?? 0) + 1;
-    const text = describe(error).slice(0, MAX_ERROR_LENGTH).replace(/[\0\p{Surrogate}]/gu, '?');
+    const text = describe(error)
+      .slice(0, MAX_ERROR_LENGTH)
+      .replace(/[\0\p{Surrogate}]/gu, '?');
     this.#report = { count, error: text };
     return Math.min(BACKOFF_MS * 2 ** (count - 1), MAX_BACKOFF_MS);
   }

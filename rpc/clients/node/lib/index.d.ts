@@ -24,8 +24,11 @@ export interface Router {
    * Resolves to the result of `send`. Retries while there is no owner, or `send` throws NotOwner.
    * Rejects with NotOwner after `timeoutMs` (10,000) or close(). It does not interrupt `send`.
    */
-  call<T>(shard: string, send: (owner: Owner) => T | Promise<T>,
-          options?: { timeoutMs?: number }): Promise<T>;
+  call<T>(
+    shard: string,
+    send: (owner: Owner) => T | Promise<T>,
+    options?: { timeoutMs?: number },
+  ): Promise<T>;
   close(): void;
 }
 
@@ -61,8 +64,11 @@ export class Client {
   /** The sorted names of the topic's shards, without those that are being deleted. */
   listShards(topic: string): Promise<string[]>;
   /** Creates and deletes shards so that the topic has exactly these. This is not atomic. */
-  syncShards(topic: string, names: string[], options?: { allowEmpty?: boolean }):
-    Promise<{ created: string[]; deleted: string[] }>;
+  syncShards(
+    topic: string,
+    names: string[],
+    options?: { allowEmpty?: boolean },
+  ): Promise<{ created: string[]; deleted: string[] }>;
   /** `shard` is "topic/name". */
   owner(group: string, shard: string): Promise<Owner | undefined>;
   /** Yields all owners, now and after each change, until the signal. It retries through outages. */
@@ -173,8 +179,13 @@ export interface Status {
  * If it settles while the shard stays here, it is called again.
  */
 export class Worker {
-  constructor(client: Client, group: string, topics: string[],
-              work: (shard: Shard) => Promise<void>, options?: WorkerOptions);
+  constructor(
+    client: Client,
+    group: string,
+    topics: string[],
+    work: (shard: Shard) => Promise<void>,
+    options?: WorkerOptions,
+  );
   /** Works until stop(), and resolves when all is handed over. */
   run(): Promise<void>;
   /** Begins to hand all shards over and to leave. */

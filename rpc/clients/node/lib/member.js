@@ -19,9 +19,16 @@ const DEFAULT_STALL_MS = 60000;
 const MAX_LOGGED_SHARDS = 10;
 const MAX_STOP_MS = 5000; // With a long session, work is overdue this long after it must stop.
 const ABANDONED = Object.freeze({}); // the result of a long poll that wakeup() has ended
-const RETRIABLE = [404, 409, 429], DENIED = [401, 403];
-const CALLBACKS = ['onAssigned', 'onRevoked', 'onLeaderLost', 'onLeaseExpired',
-  'prepare', 'discard'];
+const RETRIABLE = [404, 409, 429],
+  DENIED = [401, 403];
+const CALLBACKS = [
+  'onAssigned',
+  'onRevoked',
+  'onLeaderLost',
+  'onLeaseExpired',
+  'prepare',
+  'discard',
+];
 const DURATIONS = ['backMs', 'drainMs', 'prepareMs'];
 const OPTIONS = ['address', 'capacity', 'name', 'rack', 'releaseMs', 'sessionMs', 'start'];
 
@@ -50,7 +57,10 @@ class Member extends EventEmitter {
     for (const [name, value] of Object.entries(options)) {
       if (OPTIONS.includes(name)) this.joinFields[name.replace(/Ms$/, '_ms')] = value;
       else if (CALLBACKS.includes(name)) this.callbacks[name] = value;
-      else throw new TypeError(`unknown option ${name}; expected one of ${[DURATIONS, OPTIONS, CALLBACKS]}`);
+      else
+        throw new TypeError(
+          `unknown option ${name}; expected one of ${[DURATIONS, OPTIONS, CALLBACKS]}`,
+        );
     }
     if (options.prepare) this.joinFields.prepare_ms = prepareMs;
     this.path = pathOf('groups', group, 'members', randomUUID());
@@ -68,8 +78,10 @@ class Member extends EventEmitter {
         this.hasJoined ||= status === 200;
         if (status === 200 || status === 503) continue;
         const error = new RosterError(status, result);
-        const isRetriable = status === 410 || RETRIABLE.includes(status)
-          || (DENIED.includes(status) && this.hasJoined);
+        const isRetriable =
+          status === 410 ||
+          RETRIABLE.includes(status) ||
+          (DENIED.includes(status) && this.hasJoined);
         if (!isRetriable || error.error === 'FENCED_INSTANCE_ID') throw error;
         this.warn(`a heartbeat was rejected: ${error.message}`, error);
         if (status === 410) break;
@@ -93,8 +105,9 @@ class Member extends EventEmitter {
 
   // A removed member can still commit, although the response is 410.
   async commitFinalOffsets() {
-    for (let deadline = now() + RETRY_MS; !this.isDone() && now() < deadline;) {
-      const batch = this.pending.batch(), [status] = await this.heartbeat(batch);
+    for (let deadline = now() + RETRY_MS; !this.isDone() && now() < deadline; ) {
+      const batch = this.pending.batch(),
+        [status] = await this.heartbeat(batch);
       if (status === 410) this.pending.remove(batch);
       if (this.pending.size === 0) return;
       if (status === 200 || status === 410) deadline = now() + RETRY_MS;
@@ -113,9 +126,12 @@ class Member extends EventEmitter {
 
   ownedShards() {
     if (this.state() !== 'active') return [];
-    const isOwned = ({ id, ownerEpoch, isFinished }) => !isFinished
-      && this.latest.shards[id]?.owner_epoch === ownerEpoch;
-    return [...this.shards.values()].filter(isOwned).map(({ id }) => id).sort();
+    const isOwned = ({ id, ownerEpoch, isFinished }) =>
+      !isFinished && this.latest.shards[id]?.owner_epoch === ownerEpoch;
+    return [...this.shards.values()]
+      .filter(isOwned)
+      .map(({ id }) => id)
+      .sort();
   }
 
   isDone() {
@@ -153,10 +169,14 @@ class Member extends EventEmitter {
 
   async heartbeat(batch = this.pending.batch()) {
     const { offsets, isPartial } = batch;
-    const sent = now(), leftMs = Math.min(Math.max(this.stopAt - sent, 0), 2 * MAX_WAIT_MS);
+    const sent = now(),
+      leftMs = Math.min(Math.max(this.stopAt - sent, 0), 2 * MAX_WAIT_MS);
     const waitMs = this.isUrgent || isPartial ? 0 : Math.floor(leftMs / 2);
     const timeoutMs = waitMs + (leftMs ? Math.max(leftMs / 4, 1000) : TIMEOUT_MS);
-    const finished = {}, load = {}, lags = [], released = { ...this.latest.release };
+    const finished = {},
+      load = {},
+      lags = [],
+      released = { ...this.latest.release };
     for (const [id, shard] of this.shards) {
       const isOffsetDeferred = this.pending.has(shard) && !(id in offsets);
       if (this.running.has(id) || isOffsetDeferred) delete released[id];
@@ -165,7 +185,11 @@ class Member extends EventEmitter {
       if (shard.lag !== undefined) lags.push([id, shard.lag]);
     }
     const heartbeat = JSON.stringify({
-      ...this.joinFields, offsets, released, finished, load,
+      ...this.joinFields,
+      offsets,
+      released,
+      finished,
+      load,
       rejoin: this.hasJoined,
       former_cluster: this.formerCluster,
       failures: this.failures(),
@@ -197,9 +221,12 @@ class Member extends EventEmitter {
   }
 
   stalls() {
-    const entries = [], started = [], stallMs = this.latest.stallMs ?? DEFAULT_STALL_MS;
+    const entries = [],
+      started = [],
+      stallMs = this.latest.stallMs ?? DEFAULT_STALL_MS;
     for (const id of this.running.keys()) {
-      const { activity, ownerEpoch } = this.shards.get(id), silentMs = activity.silentMs();
+      const { activity, ownerEpoch } = this.shards.get(id),
+        silentMs = activity.silentMs();
       if (stallMs === 0 || silentMs <= stallMs) continue;
       const location = activity.location();
       entries.push([id, { owner_epoch: ownerEpoch, silent_ms: silentMs, location }]);
@@ -219,7 +246,7 @@ class Member extends EventEmitter {
   }
 
   renewLease(sent, validMs) {
-    Object.assign(this, { validMs, stopAt: sent + validMs * 2 / 3, leaseEnd: sent + validMs });
+    Object.assign(this, { validMs, stopAt: sent + (validMs * 2) / 3, leaseEnd: sent + validMs });
     this.updateWatchdog();
     const at = (time, action) => setTimeout(action, Math.max(time - now(), 1)).unref();
     this.timers.forEach(clearTimeout);
@@ -227,7 +254,8 @@ class Member extends EventEmitter {
       at(this.stopAt, () => this.pause()),
       at(this.leaseEnd, () => {
         if (this.running.size > 0) this.notify('onLeaseExpired', [...this.running.keys()].sort());
-      })];
+      }),
+    ];
   }
 
   // Work has a third of the lease to stop. The warning comes after half of that.
@@ -267,7 +295,7 @@ class Member extends EventEmitter {
     }
     this.revoke(revoked);
     this.assign(Object.keys(this.latest.shards).filter((id) => !this.shards.has(id)));
-    this.warmup.update(this.isLeaving ? {} : response.prepare ?? {}, this.latest.shards);
+    this.warmup.update(this.isLeaving ? {} : (response.prepare ?? {}), this.latest.shards);
     this.startIdleShards();
     this.emit('change');
   }

@@ -6,7 +6,8 @@ const MAX_BATCH_BYTES = 512 * 1024; // half of the default limit of a request
 exports.OffsetQueue = class OffsetQueue extends Set {
   // Returns the `offsets` of one heartbeat, and in `seqs` which save of each shard they are.
   batch() {
-    const offsets = {}, seqs = new Map();
+    const offsets = {},
+      seqs = new Map();
     let bytes = 0;
     for (const shard of this) {
       bytes += Buffer.byteLength(JSON.stringify([shard.id, shard.saved]));

@@ -3,7 +3,8 @@
 
 const { setTimeout: sleep } = require('node:timers/promises');
 
-const RETRY_INTERVAL_MS = 20, WATCH_BACKOFF_MS = 1000;
+const RETRY_INTERVAL_MS = 20,
+  WATCH_BACKOFF_MS = 1000;
 
 class NotOwner extends Error {
   name = 'NotOwner';
@@ -19,7 +20,7 @@ class Router {
   }
 
   async call(shard, send, { timeoutMs = 10000 } = {}) {
-    for (const deadline = performance.now() + timeoutMs; ;) {
+    for (const deadline = performance.now() + timeoutMs; ; ) {
       const hasOwner = !this.#closer.signal.aborted && Object.hasOwn(this.#owners, shard);
       try {
         if (hasOwner) return await send(this.#owners[shard]);
@@ -54,7 +55,8 @@ class Router {
 }
 
 function murmur2(data) {
-  const multiply = (value) => Math.imul(value, 0x5bd1e995), tail = data.length & ~3;
+  const multiply = (value) => Math.imul(value, 0x5bd1e995),
+    tail = data.length & ~3;
   let state = 0x9747b28c ^ data.length;
   for (let at = 0; at < tail; at += 4) {
     const word = multiply(data.readInt32LE(at));
@@ -66,7 +68,8 @@ function murmur2(data) {
 }
 
 function shardFor(topic, key, count) {
-  if (!Number.isInteger(count) || count < 1) throw new RangeError('count must be a positive integer');
+  if (!Number.isInteger(count) || count < 1)
+    throw new RangeError('count must be a positive integer');
   return `${topic}/${(murmur2(Buffer.from(key)) & 0x7fffffff) % count}`;
 }
 

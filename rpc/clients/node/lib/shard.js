@@ -66,7 +66,8 @@ exports.Shard = class Shard {
   }
 
   async flush() {
-    const member = this.#member, seq = this.savedSeq;
+    const member = this.#member,
+      seq = this.savedSeq;
     this.activity.called(Shard.prototype.flush);
     member.wakeup();
     while (this.ackedSeq < seq && now() < member.stopAt) {

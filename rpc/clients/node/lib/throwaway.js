@@ -12,7 +12,8 @@ exports.Throwaway = class Throwaway {
   static async start(rosterd = process.env.ROSTERD ?? 'rosterd') {
     const child = spawn(rosterd, ['--throwaway'], { stdio: ['pipe', 'pipe', 'inherit'] });
     await once(child, 'spawn');
-    for await (const line of createInterface(child.stdout)) return new Throwaway(child, JSON.parse(line));
+    for await (const line of createInterface(child.stdout))
+      return new Throwaway(child, JSON.parse(line));
     throw new Error(`${rosterd} exited; see its standard error`);
   }
 

@@ -41,7 +41,8 @@ exports.Warmup = class Warmup {
   }
 
   #prepare(id, { offset = 0, text = '', address: ownerAddress = null }) {
-    const [topic, name] = id.split('/'), pending = new AbortController();
+    const [topic, name] = id.split('/'),
+      pending = new AbortController();
     const shard = { id, topic, name, offset, text, ownerAddress, signal: pending.signal };
     const move = { shard, pending };
     this.#incoming.set(id, move);

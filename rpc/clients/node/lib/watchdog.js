@@ -15,9 +15,10 @@ const { Client } = require('./client');
 const POLL_MS = 100;
 
 // All processes share this clock, and it runs during suspend.
-const now = process.platform === 'linux'
-  ? () => os.uptime() * 1000
-  : () => Number(process.hrtime.bigint() / 1000000n);
+const now =
+  process.platform === 'linux'
+    ? () => os.uptime() * 1000
+    : () => Number(process.hrtime.bigint() / 1000000n);
 
 // The worker's end of the channel.
 class Watchdog {
@@ -30,10 +31,14 @@ class Watchdog {
     // The path has the member's secret, and every local user can read a command line.
     this.child = fork(__filename, [process.pid], {
       env: {
-        ...process.env, ...credentials.environment(),
-        NODE_OPTIONS: '', ROSTER_LEAVE_PATH: leavePath,
+        ...process.env,
+        ...credentials.environment(),
+        NODE_OPTIONS: '',
+        ROSTER_LEAVE_PATH: leavePath,
       },
-      execArgv: [], detached: true, stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+      execArgv: [],
+      detached: true,
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     await new Promise((resolve, reject) => {
       const failure = new Error(`the watchdog did not start under ${process.execPath}`);
@@ -69,7 +74,11 @@ function endWorker() {
 }
 
 async function watchdogMain(worker, leavePath) {
-  let end = 0, cause = '&cause=crash', nodes, shards, token;
+  let end = 0,
+    cause = '&cause=crash',
+    nodes,
+    shards,
+    token;
   const poll = () => {
     const time = now(); // The clock comes before the channel, which Node reads before an immediate.
     setImmediate(() => {
@@ -86,14 +95,16 @@ async function watchdogMain(worker, leavePath) {
   };
   poll();
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => {});
-  process.on('message', (message) => {
-    if (message.hasLeft) {
-      cause = '';
-      if (process.connected) process.disconnect();
-    } else {
-      ({ end, nodes, shards, token = token } = message);
-    }
-  }).send('ready');
+  process
+    .on('message', (message) => {
+      if (message.hasLeft) {
+        cause = '';
+        if (process.connected) process.disconnect();
+      } else {
+        ({ end, nodes, shards, token = token } = message);
+      }
+    })
+    .send('ready');
   await once(process, 'disconnect');
   end = 0;
   if (!nodes) return;

@@ -14,8 +14,10 @@ exports.Worker = class Worker {
   #readiness = { hasJoined: false, hasFailed: false, hasSucceeded: false };
 
   constructor(client, group, topics, work, options = {}) {
-    this.#newMember = () => new Member(client, group, topics, work, options, this.#readiness)
-      .on('failure', (error) => { this.#lastError = error; });
+    this.#newMember = () =>
+      new Member(client, group, topics, work, options, this.#readiness).on('failure', (error) => {
+        this.#lastError = error;
+      });
     this.#member = this.#newMember();
   }
 

@@ -38,22 +38,28 @@ const options = {
   pinned: { capacity: 0 },
   prepare: { prepare, discard, prepareMs: 300000 },
 }[mode];
-const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (shard) => {
-  if (mode === 'probed' && shard.name !== 'alice') {
-    shard.save(shard.offset);
-    if (['idle', 'aborted'].includes(shard.name)) await shard.sleep(3600000);
-    if (['broken', 'aborted'].includes(shard.name)) throw new Error('this work fails');
-    return;
-  }
-  if (mode === 'hanging') await hang(shard);
-  while (shard.isMine() || mode === 'stubborn') {
-    await step(shard);
-    if (mode === 'failing' && shard.offset < 3) throw new Error('this step fails');
-    if (mode === 'failing' && shard.offset === 3) return;
-    if (mode === 'finish' && shard.name === '0') shard.finish();
-  }
-  for (let more = mode === 'slow' ? 20 : 0; more > 0; more--) await step(shard);
-}, { sessionMs: Number(sessionMs), ...options });
+const worker = new Worker(
+  new Client(nodes.split(',')),
+  group,
+  [topic],
+  async (shard) => {
+    if (mode === 'probed' && shard.name !== 'alice') {
+      shard.save(shard.offset);
+      if (['idle', 'aborted'].includes(shard.name)) await shard.sleep(3600000);
+      if (['broken', 'aborted'].includes(shard.name)) throw new Error('this work fails');
+      return;
+    }
+    if (mode === 'hanging') await hang(shard);
+    while (shard.isMine() || mode === 'stubborn') {
+      await step(shard);
+      if (mode === 'failing' && shard.offset < 3) throw new Error('this step fails');
+      if (mode === 'failing' && shard.offset === 3) return;
+      if (mode === 'finish' && shard.name === '0') shard.finish();
+    }
+    for (let more = mode === 'slow' ? 20 : 0; more > 0; more--) await step(shard);
+  },
+  { sessionMs: Number(sessionMs), ...options },
+);
 if (mode === 'probed') {
   setInterval(() => {
     const folder = process.env.SCENARIO;

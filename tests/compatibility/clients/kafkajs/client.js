@@ -3,17 +3,31 @@
 // kafkajs has no rebalance listener, but its instrumentation events tell the same. GROUP_JOIN names
 // all partitions of the member ("full": true). REBALANCING says that the member gives them up to
 // join again. CRASH says that it stops; after an error that may pass it starts again.
-'use strict'
-const { existsSync } = require('node:fs')
-const { setTimeout: sleep } = require('node:timers/promises')
-const { Kafka, logLevel } = require('kafkajs')
-const { version } = require('kafkajs/package.json')
-const { args, properties, tls, sasl, emit, name, reportRecord, failure, run } = require('../program.js')
+'use strict';
+const { existsSync } = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { Kafka, logLevel } = require('kafkajs');
+const { version } = require('kafkajs/package.json');
+const {
+  args,
+  properties,
+  tls,
+  sasl,
+  emit,
+  name,
+  reportRecord,
+  failure,
+  run,
+} = require('../program.js');
 
-const names = byTopic =>
-  Object.entries(byTopic).flatMap(([topic, list]) => list.map(partition => name({ topic, partition }))).sort()
-const log = () => ({ level, namespace, log: { message, error } }) =>
-  console.error(new Date().toISOString(), level, namespace, message, error || '')
+const names = (byTopic) =>
+  Object.entries(byTopic)
+    .flatMap(([topic, list]) => list.map((partition) => name({ topic, partition })))
+    .sort();
+const log =
+  () =>
+  ({ level, namespace, log: { message, error } }) =>
+    console.error(new Date().toISOString(), level, namespace, message, error || '');
 
 const kafka = new Kafka({
   clientId: args.client,
@@ -25,7 +39,7 @@ const kafka = new Kafka({
   requestTimeout: Number(args.request_ms ?? 30000),
   logLevel: logLevel.INFO,
   logCreator: log,
-})
+});
 const consumer = kafka.consumer({
   groupId: args.group,
   sessionTimeout: Number(args.session_ms),
@@ -34,65 +48,70 @@ const consumer = kafka.consumer({
   ...(args.metadata_ms && { metadataMaxAge: Number(args.metadata_ms) }),
   ...(args.fetch_wait_ms && { maxWaitTimeInMs: Number(args.fetch_wait_ms) }),
   ...(args.max_retry_ms && { retry: { maxRetryTime: Number(args.max_retry_ms) } }),
-})
-const admin = kafka.admin() // the consumer itself has no call that reads committed offsets
-let owned = []
-let memberId = null
-let polls = 0
-let records = 0
+});
+const admin = kafka.admin(); // the consumer itself has no call that reads committed offsets
+let owned = [];
+let memberId = null;
+let polls = 0;
+let records = 0;
 
 consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
-  owned = names(payload.memberAssignment)
-  memberId = payload.memberId
-  emit('assigned', { partitions: owned, full: true, member_id: memberId })
-})
-const giveUp = event => {
-  emit(event, { partitions: owned })
-  owned = []
-}
-consumer.on(consumer.events.REBALANCING, () => giveUp('revoked'))
+  owned = names(payload.memberAssignment);
+  memberId = payload.memberId;
+  emit('assigned', { partitions: owned, full: true, member_id: memberId });
+});
+const giveUp = (event) => {
+  emit(event, { partitions: owned });
+  owned = [];
+};
+consumer.on(consumer.events.REBALANCING, () => giveUp('revoked'));
 consumer.on(consumer.events.CRASH, ({ payload }) => {
-  emit('error', failure(payload.error))
-  giveUp('lost')
-})
-consumer.on(consumer.events.FETCH, () => { polls += 1 })
+  emit('error', failure(payload.error));
+  giveUp('lost');
+});
+consumer.on(consumer.events.FETCH, () => {
+  polls += 1;
+});
 
 const member = {
-  commit: offsets => consumer.commitOffsets(offsets.map(one => ({ ...one, offset: String(one.offset) }))),
+  commit: (offsets) =>
+    consumer.commitOffsets(offsets.map((one) => ({ ...one, offset: String(one.offset) }))),
   async fetch(wanted) {
-    const topics = [...new Set(wanted.map(({ topic }) => topic))]
-    const found = await admin.fetchOffsets({ groupId: args.group, topics })
-    const all = found.flatMap(({ topic, partitions }) => partitions.map(one => ({ topic, ...one })))
-    const requested = new Set(wanted.map(name))
-    return all.filter(one => requested.has(name(one)))
+    const topics = [...new Set(wanted.map(({ topic }) => topic))];
+    const found = await admin.fetchOffsets({ groupId: args.group, topics });
+    const all = found.flatMap(({ topic, partitions }) =>
+      partitions.map((one) => ({ topic, ...one })),
+    );
+    const requested = new Set(wanted.map(name));
+    return all.filter((one) => requested.has(name(one)));
   },
   status: () => ({ polls, records, owned }),
   identity: () => ({ member_id: memberId }),
   leave: () => consumer.disconnect(),
-}
+};
 
 async function main() {
-  await consumer.connect()
-  await admin.connect()
+  await consumer.connect();
+  await admin.connect();
   await consumer.subscribe({
     topics: args.pattern ? [new RegExp(args.pattern)] : args.topics.split(','),
     fromBeginning: properties['auto.offset.reset'] === 'earliest',
-  })
-  run(member, `kafkajs ${version}`)
+  });
+  run(member, `kafkajs ${version}`);
   await consumer.run({
     autoCommit: false,
     async eachMessage({ topic, partition, message }) {
-      records += 1
-      reportRecord({ topic, partition, ...message })
-      const isBusy = () => existsSync(args.busy_file ?? '')
-      if (!isBusy()) return
-      emit('busy', { partition: name({ topic, partition }) })
-      while (isBusy()) await sleep(100)
+      records += 1;
+      reportRecord({ topic, partition, ...message });
+      const isBusy = () => existsSync(args.busy_file ?? '');
+      if (!isBusy()) return;
+      emit('busy', { partition: name({ topic, partition }) });
+      while (isBusy()) await sleep(100);
     },
-  })
+  });
 }
 
-main().catch(error => {
-  emit('error', failure(error))
-  process.exit(1)
-})
+main().catch((error) => {
+  emit('error', failure(error));
+  process.exit(1);
+});

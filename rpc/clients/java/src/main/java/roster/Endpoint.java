@@ -21,89 +21,90 @@ import org.apache.hc.core5.util.Timeout;
 
 /** The connections to one URL, until a request fails. */
 final class Endpoint {
-    record RawResponse(int status, String location, String text) {}
+  record RawResponse(int status, String location, String text) {}
 
-    private static final int MAX_IDLE_CONNECTIONS = 4;
+  private static final int MAX_IDLE_CONNECTIONS = 4;
 
-    private final String url;
-    private final Authenticator authenticator;
-    private final Dialer dialer;
-    private final Queue<DefaultBHttpClientConnection> idle =
-            new ArrayBlockingQueue<>(MAX_IDLE_CONNECTIONS);
-    private volatile boolean hasFailed;
+  private final String url;
+  private final Authenticator authenticator;
+  private final Dialer dialer;
+  private final Queue<DefaultBHttpClientConnection> idle =
+      new ArrayBlockingQueue<>(MAX_IDLE_CONNECTIONS);
+  private volatile boolean hasFailed;
 
-    Endpoint(String url, Authenticator authenticator, Dialer dialer) {
-        this.url = url;
-        this.authenticator = authenticator;
-        this.dialer = dialer;
+  Endpoint(String url, Authenticator authenticator, Dialer dialer) {
+    this.url = url;
+    this.authenticator = authenticator;
+    this.dialer = dialer;
+  }
+
+  /** Returns the endpoint to use after this one has failed. */
+  Endpoint next() {
+    hasFailed = true;
+    for (var one = idle.poll(); one != null; one = idle.poll()) one.close(CloseMode.IMMEDIATE);
+    dialer.demoteFirst();
+    return new Endpoint(url, authenticator, dialer);
+  }
+
+  RawResponse send(String method, String path, Object body, String authorization, int timeoutMs)
+      throws IOException, HttpException, KeyException, URISyntaxException, InterruptedException {
+    var host = HttpHost.create(url);
+    var request = new BasicClassicHttpRequest(method, host, path);
+    request.setHeader("Host", host.toHostString());
+    request.setHeader("Content-Type", "application/json");
+    request.setHeader("User-Agent", "roster-java");
+    if (authorization != null) request.setHeader("Authorization", authorization);
+    var content = (body == null ? "" : Json.write(body)).getBytes(StandardCharsets.UTF_8);
+    request.setHeader("Content-Length", content.length);
+    request.setEntity(new ByteArrayEntity(content, null));
+
+    var connection = connect(host, Math.min(timeoutMs, Nodes.TIMEOUT_MS));
+    boolean isKept = false;
+    try {
+      connection.setSocketTimeout(Timeout.ofMilliseconds(timeoutMs));
+      var executor = new HttpRequestExecutor();
+      var context = HttpCoreContext.create();
+      var response = executor.execute(request, connection, context);
+      var entity = response.getEntity();
+      var text = entity == null ? "" : EntityUtils.toString(entity, StandardCharsets.UTF_8);
+      var location = response.getFirstHeader("Location");
+      isKept =
+          executor.keepAlive(request, response, connection, context)
+              && !hasFailed
+              && idle.offer(connection);
+      return new RawResponse(response.getCode(), location == null ? "" : location.getValue(), text);
+    } finally {
+      if (!isKept) connection.close(CloseMode.IMMEDIATE);
     }
+  }
 
-    /** Returns the endpoint to use after this one has failed. */
-    Endpoint next() {
-        hasFailed = true;
-        for (var one = idle.poll(); one != null; one = idle.poll()) one.close(CloseMode.IMMEDIATE);
-        dialer.demoteFirst();
-        return new Endpoint(url, authenticator, dialer);
+  private DefaultBHttpClientConnection connect(HttpHost host, int timeoutMs)
+      throws IOException, KeyException, InterruptedException {
+    for (var one = idle.poll(); one != null; one = idle.poll()) {
+      if (!one.isStale()) return one;
+      one.close(CloseMode.IMMEDIATE);
     }
-
-    RawResponse send(String method, String path, Object body, String authorization, int timeoutMs)
-            throws IOException, HttpException, KeyException, URISyntaxException,
-            InterruptedException {
-        var host = HttpHost.create(url);
-        var request = new BasicClassicHttpRequest(method, host, path);
-        request.setHeader("Host", host.toHostString());
-        request.setHeader("Content-Type", "application/json");
-        request.setHeader("User-Agent", "roster-java");
-        if (authorization != null) request.setHeader("Authorization", authorization);
-        var content = (body == null ? "" : Json.write(body)).getBytes(StandardCharsets.UTF_8);
-        request.setHeader("Content-Length", content.length);
-        request.setEntity(new ByteArrayEntity(content, null));
-
-        var connection = connect(host, Math.min(timeoutMs, Nodes.TIMEOUT_MS));
-        boolean isKept = false;
-        try {
-            connection.setSocketTimeout(Timeout.ofMilliseconds(timeoutMs));
-            var executor = new HttpRequestExecutor();
-            var context = HttpCoreContext.create();
-            var response = executor.execute(request, connection, context);
-            var entity = response.getEntity();
-            var text = entity == null ? "" : EntityUtils.toString(entity, StandardCharsets.UTF_8);
-            var location = response.getFirstHeader("Location");
-            isKept = executor.keepAlive(request, response, connection, context)
-                    && !hasFailed && idle.offer(connection);
-            return new RawResponse(response.getCode(), location == null ? "" : location.getValue(), text);
-        } finally {
-            if (!isKept) connection.close(CloseMode.IMMEDIATE);
-        }
+    var tls = url.startsWith("http:") ? null : authenticator.sockets();
+    int port = host.getPort() >= 0 ? host.getPort() : tls == null ? 80 : 443;
+    var connection = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
+    var socket = dialer.dial(host.getHostName(), port, timeoutMs);
+    try {
+      socket.setTcpNoDelay(true);
+      socket.setSoTimeout(timeoutMs);
+      if (tls == null) {
+        connection.bind(socket);
+      } else {
+        var secured = (SSLSocket) tls.createSocket(socket, host.getHostName(), port, true);
+        var parameters = secured.getSSLParameters();
+        parameters.setEndpointIdentificationAlgorithm("HTTPS"); // Verifies the name.
+        secured.setSSLParameters(parameters);
+        secured.startHandshake();
+        connection.bind(secured, socket);
+      }
+      return connection;
+    } catch (IOException | RuntimeException error) {
+      socket.close();
+      throw error;
     }
-
-    private DefaultBHttpClientConnection connect(HttpHost host, int timeoutMs)
-            throws IOException, KeyException, InterruptedException {
-        for (var one = idle.poll(); one != null; one = idle.poll()) {
-            if (!one.isStale()) return one;
-            one.close(CloseMode.IMMEDIATE);
-        }
-        var tls = url.startsWith("http:") ? null : authenticator.sockets();
-        int port = host.getPort() >= 0 ? host.getPort() : tls == null ? 80 : 443;
-        var connection = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
-        var socket = dialer.dial(host.getHostName(), port, timeoutMs);
-        try {
-            socket.setTcpNoDelay(true);
-            socket.setSoTimeout(timeoutMs);
-            if (tls == null) {
-                connection.bind(socket);
-            } else {
-                var secured = (SSLSocket) tls.createSocket(socket, host.getHostName(), port, true);
-                var parameters = secured.getSSLParameters();
-                parameters.setEndpointIdentificationAlgorithm("HTTPS"); // Verifies the name.
-                secured.setSSLParameters(parameters);
-                secured.startHandshake();
-                connection.bind(secured, socket);
-            }
-            return connection;
-        } catch (IOException | RuntimeException error) {
-            socket.close();
-            throw error;
-        }
-    }
+  }
 }

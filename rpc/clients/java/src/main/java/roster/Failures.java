@@ -4,51 +4,56 @@ import java.util.Map;
 
 /** Counts the consecutive failures of the work on one shard. The member's lock guards it. */
 final class Failures {
-    private static final long MAX_BACKOFF_MS = 10_000;
-    private static final long RECOVERY_MS = 60_000; // Work that runs this long counts as a success.
-    private static final int MAX_ERROR_LENGTH = 512;
+  private static final long MAX_BACKOFF_MS = 10_000;
+  private static final long RECOVERY_MS = 60_000; // Work that runs this long counts as a success.
+  private static final int MAX_ERROR_LENGTH = 512;
 
-    boolean mustReport; // until the cluster has acknowledged a count of 0
-    private int count;
-    private String lastError;
-    private long startedAt = Long.MAX_VALUE;
-    private long resetSeq; // the last heartbeat that carried a count of 0
+  boolean mustReport; // until the cluster has acknowledged a count of 0
+  private int count;
+  private String lastError;
+  private long startedAt = Long.MAX_VALUE;
+  private long resetSeq; // the last heartbeat that carried a count of 0
 
-    void started() { startedAt = Watchdog.now(); }
+  void started() {
+    startedAt = Watchdog.now();
+  }
 
-    boolean hasRunLong() { return Watchdog.now() - startedAt >= RECOVERY_MS; }
+  boolean hasRunLong() {
+    return Watchdog.now() - startedAt >= RECOVERY_MS;
+  }
 
-    /** The error is null after a success. Returns the back-off in milliseconds. */
-    long ended(Throwable error) {
-        if (error == null || hasRunLong()) count = 0;
-        startedAt = Long.MAX_VALUE;
-        if (error == null) return Member.BACKOFF_MS;
-        lastError = describe(error);
-        mustReport = true;
-        return Math.min(Member.BACKOFF_MS << Math.min(count++, 16), MAX_BACKOFF_MS);
+  /** The error is null after a success. Returns the back-off in milliseconds. */
+  long ended(Throwable error) {
+    if (error == null || hasRunLong()) count = 0;
+    startedAt = Long.MAX_VALUE;
+    if (error == null) return Member.BACKOFF_MS;
+    lastError = describe(error);
+    mustReport = true;
+    return Math.min(Member.BACKOFF_MS << Math.min(count++, 16), MAX_BACKOFF_MS);
+  }
+
+  /** The error and its causes. The length limit also ends a cycle of causes. */
+  private static String describe(Throwable error) {
+    var text = new StringBuilder(error.toString());
+    for (var cause = error.getCause();
+        cause != null && text.length() < MAX_ERROR_LENGTH;
+        cause = cause.getCause()) {
+      text.append("; caused by ").append(cause);
     }
+    return text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)).replace('\0', '?');
+  }
 
-    /** The error and its causes. The length limit also ends a cycle of causes. */
-    private static String describe(Throwable error) {
-        var text = new StringBuilder(error.toString());
-        for (var cause = error.getCause(); cause != null && text.length() < MAX_ERROR_LENGTH;
-                cause = cause.getCause()) {
-            text.append("; caused by ").append(cause);
-        }
-        return text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)).replace('\0', '?');
+  /** Returns the shard's entry for the heartbeat with the number seq. */
+  Map<String, Object> report(long ownerEpoch, long seq) {
+    if (count == 0 || hasRunLong()) {
+      count = 0;
+      lastError = "";
+      resetSeq = seq;
     }
+    return Map.of("owner_epoch", ownerEpoch, "count", count, "error", lastError);
+  }
 
-    /** Returns the shard's entry for the heartbeat with the number seq. */
-    Map<String, Object> report(long ownerEpoch, long seq) {
-        if (count == 0 || hasRunLong()) {
-            count = 0;
-            lastError = "";
-            resetSeq = seq;
-        }
-        return Map.of("owner_epoch", ownerEpoch, "count", count, "error", lastError);
-    }
-
-    void acknowledged(long seq) {
-        if (count == 0 && resetSeq == seq) mustReport = false;
-    }
+  void acknowledged(long seq) {
+    if (count == 0 && resetSeq == seq) mustReport = false;
+  }
 }

@@ -7,18 +7,25 @@ import java.util.Map;
 
 /** Converts between JSON and maps. Integers become Long. */
 final class Json {
-    private static final Gson GSON = new GsonBuilder().disableHtmlEscaping()
-            .setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE).create();
+  private static final Gson GSON =
+      new GsonBuilder()
+          .disableHtmlEscaping()
+          .setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE)
+          .create();
 
-    private Json() {}
+  private Json() {}
 
-    static String write(Object value) { return GSON.toJson(value); }
+  static String write(Object value) {
+    return GSON.toJson(value);
+  }
 
-    static Map<String, Object> parse(String text) { return object(GSON.fromJson(text, Map.class)); }
+  static Map<String, Object> parse(String text) {
+    return object(GSON.fromJson(text, Map.class));
+  }
 
-    /** An absent object counts as empty. */
-    @SuppressWarnings("unchecked")
-    static Map<String, Object> object(Object value) {
-        return value == null ? Map.of() : (Map<String, Object>) value;
-    }
+  /** An absent object counts as empty. */
+  @SuppressWarnings("unchecked")
+  static Map<String, Object> object(Object value) {
+    return value == null ? Map.of() : (Map<String, Object>) value;
+  }
 }

@@ -17,55 +17,62 @@ import java.util.stream.Stream;
 
 /** Reads certificates and unencrypted private keys from PEM text (RFC 7468). */
 final class Pem {
-    private static final int INTEGER = 0x02, OCTET_STRING = 0x04, SEQUENCE = 0x30;
+  private static final int INTEGER = 0x02, OCTET_STRING = 0x04, SEQUENCE = 0x30;
 
-    private Pem() {}
+  private Pem() {}
 
-    static X509Certificate[] certificates(String pem) throws GeneralSecurityException {
-        var all = new ByteArrayOutputStream();
-        blocks(pem, "CERTIFICATE").forEach(all::writeBytes);
-        if (all.size() == 0) throw new KeyException("BEGIN CERTIFICATE is missing");
-        return CertificateFactory.getInstance("X.509")
-                .generateCertificates(new ByteArrayInputStream(all.toByteArray()))
-                .toArray(X509Certificate[]::new);
+  static X509Certificate[] certificates(String pem) throws GeneralSecurityException {
+    var all = new ByteArrayOutputStream();
+    blocks(pem, "CERTIFICATE").forEach(all::writeBytes);
+    if (all.size() == 0) throw new KeyException("BEGIN CERTIFICATE is missing");
+    return CertificateFactory.getInstance("X.509")
+        .generateCertificates(new ByteArrayInputStream(all.toByteArray()))
+        .toArray(X509Certificate[]::new);
+  }
+
+  /** Reads the private half of publicKey, in the format PKCS#8, PKCS#1 or SEC1. */
+  static PrivateKey privateKey(String pem, PublicKey publicKey) throws GeneralSecurityException {
+    if (pem.contains("BEGIN ENCRYPTED") || pem.contains("4,ENCRYPTED")) {
+      throw new KeyException("the key is encrypted; decrypt it with openssl pkey");
     }
-
-    /** Reads the private half of publicKey, in the format PKCS#8, PKCS#1 or SEC1. */
-    static PrivateKey privateKey(String pem, PublicKey publicKey) throws GeneralSecurityException {
-        if (pem.contains("BEGIN ENCRYPTED") || pem.contains("4,ENCRYPTED")) {
-            throw new KeyException("the key is encrypted; decrypt it with openssl pkey");
-        }
-        var pkcs8 = blocks(pem, "PRIVATE KEY").findFirst()
-                .or(() -> blocks(pem, "(?:RSA|EC) PRIVATE KEY").findFirst()
+    var pkcs8 =
+        blocks(pem, "PRIVATE KEY")
+            .findFirst()
+            .or(
+                () ->
+                    blocks(pem, "(?:RSA|EC) PRIVATE KEY")
+                        .findFirst()
                         .map(key -> toPkcs8(key, publicKey.getEncoded())))
-                .orElseThrow(() -> new KeyException("BEGIN PRIVATE KEY is missing"));
-        return KeyFactory.getInstance(publicKey.getAlgorithm())
-                .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
-    }
+            .orElseThrow(() -> new KeyException("BEGIN PRIVATE KEY is missing"));
+    return KeyFactory.getInstance(publicKey.getAlgorithm())
+        .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
+  }
 
-    /**
-     * The JDK reads only PKCS#8 (RFC 5208), which wraps the other formats with a version and an
-     * AlgorithmIdentifier. That is also the first element of the public key, and below 128 bytes.
-     */
-    private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
-        int start = 2 + (publicKey[1] < 0 ? publicKey[1] & 0x7f : 0);
-        var algorithm = Arrays.copyOfRange(publicKey, start, start + 2 + publicKey[start + 1]);
-        return der(SEQUENCE, der(INTEGER, new byte[1]), algorithm, der(OCTET_STRING, key));
-    }
+  /**
+   * The JDK reads only PKCS#8 (RFC 5208), which wraps the other formats with a version and an
+   * AlgorithmIdentifier. That is also the first element of the public key, and below 128 bytes.
+   */
+  private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
+    int start = 2 + (publicKey[1] < 0 ? publicKey[1] & 0x7f : 0);
+    var algorithm = Arrays.copyOfRange(publicKey, start, start + 2 + publicKey[start + 1]);
+    return der(SEQUENCE, der(INTEGER, new byte[1]), algorithm, der(OCTET_STRING, key));
+  }
 
-    private static byte[] der(int tag, byte[]... parts) {
-        int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
-        var out = new ByteArrayOutputStream();
-        out.write(tag);
-        if (length > 0x7f) out.write(length > 0xff ? 0x82 : 0x81);
-        if (length > 0xff) out.write(length >> 8);
-        out.write(length);
-        for (var part : parts) out.writeBytes(part);
-        return out.toByteArray();
-    }
+  private static byte[] der(int tag, byte[]... parts) {
+    int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
+    var out = new ByteArrayOutputStream();
+    out.write(tag);
+    if (length > 0x7f) out.write(length > 0xff ? 0x82 : 0x81);
+    if (length > 0xff) out.write(length >> 8);
+    out.write(length);
+    for (var part : parts) out.writeBytes(part);
+    return out.toByteArray();
+  }
 
-    private static Stream<byte[]> blocks(String pem, String label) {
-        return Pattern.compile("-BEGIN " + label + "-+([^-]+)").matcher(pem).results()
-                .map(block -> Base64.getMimeDecoder().decode(block.group(1)));
-    }
+  private static Stream<byte[]> blocks(String pem, String label) {
+    return Pattern.compile("-BEGIN " + label + "-+([^-]+)")
+        .matcher(pem)
+        .results()
+        .map(block -> Base64.getMimeDecoder().decode(block.group(1)));
+  }
 }

@@ -5,17 +5,17 @@ import java.util.Objects;
 
 /** A request has failed. */
 public final class RosterException extends IOException {
-    private static final long serialVersionUID = 1;
+  private static final long serialVersionUID = 1;
 
-    /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
-    public final int status;
+  /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
+  public final int status;
 
-    /** Roster's name for the error, such as "FENCED_INSTANCE_ID", or null. */
-    public final String error;
+  /** Roster's name for the error, such as "FENCED_INSTANCE_ID", or null. */
+  public final String error;
 
-    RosterException(Nodes.Response response) {
-        super(response.toString());
-        status = response.status();
-        error = Objects.toString(response.result().get("error"), null);
-    }
+  RosterException(Nodes.Response response) {
+    super(response.toString());
+    status = response.status();
+    error = Objects.toString(response.result().get("error"), null);
+  }
 }
