@@ -125,7 +125,7 @@ def test_the_full_run_resumes_on_the_same_code(run, tmp_path):
         status, lines = run(*arguments, "web", "churn", script=".ci/full")
         rows = [line.split()[:2] for line in lines if line]
         ran = [row[1] for row in rows if row[0] in ("ok", "FAILED") and row[1] in ("web", "churn")]
-        return status, ran, [row[1] for row in rows if row[0] in ("web", "churn", "tidy")]
+        return status, ran, [row[1] for row in rows if row[0] in ("web", "churn", "site")]
 
     with open(tmp_path / "tests/harness/builds.sh", "a") as builds:
         builds.write("pytest_slow() { [[ $2 != */web || -e .build/repaired ]]; }\n")

@@ -1,4 +1,4 @@
-// The first screen: the findings of the cluster and of all unhealthy groups, then the list of groups.
+// The first screen: the findings of the cluster and of unhealthy groups, then the list of groups.
 import { groupKey, groupLink, link, list } from './api.js';
 import {
   STATES,
