@@ -36,20 +36,30 @@ void cow_freeze(struct cow *cow)
     cow->current++;
 }
 
+/* Either list can be very long, so the shorter one is appended to the longer one. */
+static void move_held_to_garbage(struct cow *cow)
+{
+    struct cow_block_list shorter = cow->held;
+    if (cow->held.count > cow->garbage.count) {
+        shorter = cow->garbage;
+        cow->garbage = cow->held;
+    }
+    cow->held = (struct cow_block_list){0};
+
+    for (size_t i = 0; i < shorter.count; i++) {
+        push(&cow->garbage, shorter.blocks[i]);
+    }
+    free(shorter.blocks);
+}
+
 void cow_release(struct cow *cow, size_t max)
 {
     ensure(cow->freezes > 0);
-    if (--cow->freezes > 0) {
+    cow->freezes--;
+    if (cow->freezes > 0) {
         return;
     }
-    bool holds_more = cow->held.count > cow->garbage.count;
-    struct cow_block_list less = holds_more ? cow->garbage : cow->held;
-    cow->garbage = holds_more ? cow->held : cow->garbage;
-    cow->held = (struct cow_block_list){0};
-    for (size_t i = 0; i < less.count; i++) {
-        push(&cow->garbage, less.blocks[i]);
-    }
-    free(less.blocks);
+    move_held_to_garbage(cow);
     free_some(&cow->garbage, max);
 }
 
@@ -104,9 +114,15 @@ struct blob *blob_new(const struct cow *cow, struct span bytes)
     return blob;
 }
 
+static bool is_common(const struct blob *blob)
+{
+    /* The difference wraps around for an address below the array. */
+    return (uintptr_t)blob - (uintptr_t)common < sizeof common;
+}
+
 void blob_drop(struct cow *cow, struct blob *blob)
 {
-    if (blob != NULL && (uintptr_t)blob - (uintptr_t)common >= sizeof common) {
+    if (blob != NULL && !is_common(blob)) {
         cow_drop(cow, blob, blob->cow_epoch);
     }
 }

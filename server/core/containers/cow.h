@@ -62,14 +62,18 @@ struct blob *blob_new(const struct cow *cow, struct span bytes);
 void blob_drop(struct cow *cow, struct blob *blob);
 static inline struct span blob_span(const struct blob *blob)
 {
-    return blob == NULL ? SPAN_NULL : span_of(blob->bytes, blob->len);
+    if (blob == NULL) {
+        return SPAN_NULL;
+    }
+    return span_of(blob->bytes, blob->len);
 }
 /* The inverse of blob_span(). */
 static inline struct blob *blob_of(struct span span)
 {
-    return span_is_null(span)
-               ? NULL
-               : (struct blob *)(uintptr_t)(span.data - offsetof(struct blob, bytes));
+    if (span_is_null(span)) {
+        return NULL;
+    }
+    return (struct blob *)(uintptr_t)(span.data - offsetof(struct blob, bytes));
 }
 
 #endif

@@ -2,7 +2,10 @@
 
 #include "rpc/base/memory.h"
 
-/* Free slots form a linked list: each holds the previous free_head << 1 | 1. */
+/* Free slots form a linked list. Each holds the previous free_head, shifted left by one, and this
+ * bit, which the even address of an item never has. */
+enum { FREE_BIT = 1 };
+
 struct cow_array_page {
     uint32_t cow_epoch;
     uintptr_t items[COW_ARRAY_PAGE_ITEMS];
@@ -31,7 +34,12 @@ static uintptr_t *edit(struct cow *cow, struct cow_array *array, uint32_t slot)
 
 uint32_t cow_array_add(struct cow *cow, struct cow_array *array, const void *item)
 {
-    uint32_t slot = array->free_head != 0 ? array->free_head - 1 : array->used++;
+    uint32_t slot;
+    if (array->free_head != 0) {
+        slot = array->free_head - 1;
+    } else {
+        slot = array->used++;
+    }
     if (slot / COW_ARRAY_PAGE_ITEMS == (uint32_t)array->pages_count) {
         struct cow_array_page *page = memory_new(sizeof *page);
         page->cow_epoch = cow->current;
@@ -52,7 +60,7 @@ void cow_array_replace(struct cow *cow, struct cow_array *array, uint32_t slot, 
 
 void cow_array_remove(struct cow *cow, struct cow_array *array, uint32_t slot)
 {
-    *edit(cow, array, slot) = (uintptr_t)array->free_head << 1 | 1;
+    *edit(cow, array, slot) = (uintptr_t)array->free_head << 1 | FREE_BIT;
     array->free_head = slot + 1;
 }
 
@@ -70,7 +78,7 @@ size_t cow_array_list(const struct cow_array *array, const void **out)
     for (uint32_t slot = 0; slot < array->used; slot++) {
         uintptr_t item =
             array->pages[slot / COW_ARRAY_PAGE_ITEMS]->items[slot % COW_ARRAY_PAGE_ITEMS];
-        if ((item & 1) == 0) {
+        if ((item & FREE_BIT) == 0) {
             out[count++] = (const void *)item;
         }
     }

@@ -28,7 +28,10 @@ void deadline_init(struct deadline *deadline, deadline_fn *fire)
 
 static bool is_before(struct deadline_entry a, struct deadline_entry b)
 {
-    return a.ms != b.ms ? a.ms < b.ms : a.order < b.order;
+    if (a.ms != b.ms) {
+        return a.ms < b.ms;
+    }
+    return a.order < b.order;
 }
 
 static void put(struct deadlines *deadlines, size_t at, struct deadline_entry entry)
@@ -106,8 +109,13 @@ void deadline_set(struct deadlines *deadlines, struct deadline *deadline, int64_
     int64_t ms = at_ms - deadlines->shifted_ms;
     bool is_sooner = ms < deadline->unshifted_ms;
     deadline->unshifted_ms = ms;
-    if (deadline->heap_index == 0 ||
-        (is_sooner && ms < deadlines->heap[deadline->heap_index - 1].ms)) {
+    if (!deadline_is_set(deadline)) {
+        insert(deadlines, deadline);
+        return;
+    }
+
+    /* The heap's entry may be too early, which deadlines_run() corrects, but never too late. */
+    if (is_sooner && ms < deadlines->heap[deadline->heap_index - 1].ms) {
         insert(deadlines, deadline);
     }
 }

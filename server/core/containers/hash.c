@@ -21,7 +21,9 @@ static uint64_t load_rest(const uint8_t *at, size_t len)
     if (len >= 4) {
         return load_le32(at) | load_le32(at + len - 4) << 8 * (len - 4);
     }
-    return at[0] | (uint64_t)at[len / 2] << 8 * (len / 2) | (uint64_t)at[len - 1] << 8 * (len - 1);
+    size_t middle = len / 2;
+    size_t last = len - 1;
+    return at[0] | (uint64_t)at[middle] << (8 * middle) | (uint64_t)at[last] << (8 * last);
 }
 
 uint64_t hash_piece(uint64_t hash, struct span bytes)
@@ -31,11 +33,17 @@ uint64_t hash_piece(uint64_t hash, struct span bytes)
     for (; left >= 8; left -= 8, at += 8) {
         hash = hash_word(hash, load_le64(at));
     }
-    return left == 0 ? hash : hash_word(hash, load_rest(at, left));
+    if (left > 0) {
+        hash = hash_word(hash, load_rest(at, left));
+    }
+    return hash;
 }
 
 uint64_t hash_span(uint64_t hash, struct span bytes)
 {
-    return span_is_null(bytes) ? hash_word(hash, UINT64_MAX)
-                               : hash_piece(hash_word(hash, bytes.len), bytes);
+    if (span_is_null(bytes)) {
+        return hash_word(hash, UINT64_MAX);
+    }
+    hash = hash_word(hash, bytes.len);
+    return hash_piece(hash, bytes);
 }

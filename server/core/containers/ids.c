@@ -10,7 +10,10 @@ static int compare(const void *left, const void *right)
 {
     uint64_t a = *(const uint64_t *)left;
     uint64_t b = *(const uint64_t *)right;
-    return a < b ? -1 : a > b;
+    if (a == b) {
+        return 0;
+    }
+    return a < b ? -1 : 1;
 }
 
 static bool is_sorted(const uint64_t *ids, int32_t count)
@@ -39,8 +42,11 @@ static int32_t sort_dense(uint64_t *ids, int32_t count)
     }
     uint64_t *bits = memory_new_array(words, sizeof *bits);
     for (int32_t i = 0; i < count; i++) {
-        bits[(ids[i] - lowest) / 64] |= UINT64_C(1) << (ids[i] - lowest) % 64;
+        uint64_t bit = ids[i] - lowest;
+        bits[bit / 64] |= UINT64_C(1) << (bit % 64);
     }
+
+    /* Each round of the inner loop takes the lowest bit that is set. */
     int32_t kept = 0;
     for (uint64_t i = 0; i < words; i++) {
         for (uint64_t word = bits[i]; word != 0; word &= word - 1) {
@@ -85,7 +91,10 @@ static int32_t lower_bound(const uint64_t *ids, int32_t low, int32_t high, uint6
 
 bool ids_search_from(const uint64_t *ids, int32_t count, int32_t *cursor, uint64_t id)
 {
-    int32_t low = *cursor > 0 && ids[*cursor - 1] < id ? *cursor : 0;
+    bool is_cursor_usable = *cursor > 0 && ids[*cursor - 1] < id;
+    int32_t low = is_cursor_usable ? *cursor : 0;
+
+    /* An exponential search: its cost grows with the distance from the cursor, not with [count]. */
     int32_t high = low;
     for (int32_t step = 1; high < count && ids[high] < id; step *= 2) {
         low = high + 1;
@@ -97,11 +106,14 @@ bool ids_search_from(const uint64_t *ids, int32_t count, int32_t *cursor, uint64
 
 int32_t ids_find_next(const uint64_t *ids, int32_t count, int32_t from, uint64_t id)
 {
-    return ids_seek(ids, count, &from, id) ? from : -1;
+    int32_t cursor = from;
+    bool is_found = ids_seek(ids, count, &cursor, id);
+    return is_found ? cursor : -1;
 }
 
 int32_t ids_find(const uint64_t *ids, int32_t count, uint64_t id)
 {
     int32_t at = lower_bound(ids, 0, count, id);
-    return at < count && ids[at] == id ? at : -1;
+    bool is_found = at < count && ids[at] == id;
+    return is_found ? at : -1;
 }

@@ -19,7 +19,10 @@ uint64_t intern_hash(uint64_t hash, struct span bytes)
 
 void *intern_find(const struct cow *cow, uint64_t hash)
 {
-    return cow->recent == NULL ? NULL : *slot_of(cow->recent, hash);
+    if (cow->recent == NULL) {
+        return NULL;
+    }
+    return *slot_of(cow->recent, hash);
 }
 
 void intern_add(struct cow *cow, uint64_t hash, struct interned *interned)
@@ -43,7 +46,8 @@ void intern_retain(const struct interned *held)
 void intern_release(struct cow *cow, const struct interned *held)
 {
     struct interned *interned = (struct interned *)(uintptr_t)held;
-    if (--interned->refs > 0) {
+    interned->refs--;
+    if (interned->refs > 0) {
         return;
     }
     if (interned->slot != NULL) {
@@ -54,7 +58,10 @@ void intern_release(struct cow *cow, const struct interned *held)
 
 void intern_close(struct cow *cow)
 {
-    for (size_t i = 0; cow->recent != NULL && i < SLOTS; i++) {
+    if (cow->recent == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < SLOTS; i++) {
         if (cow->recent[i] != NULL) {
             cow->recent[i]->slot = NULL;
         }

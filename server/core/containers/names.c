@@ -27,7 +27,8 @@ struct span *names_sort(struct arena *arena, struct span *names, int32_t *count)
         return names;
     }
     size_t size = (size_t)*count * sizeof *names;
-    struct span *copy = memcpy(arena_alloc_raw(arena, size), names, size);
+    struct span *copy = arena_alloc_raw(arena, size);
+    memcpy(copy, names, size);
     struct span *sorted = sort_items(copy, (size_t)*count, sizeof *copy, is_before, arena, NULL);
     int32_t kept = 1;
     for (int32_t i = 1; i < *count; i++) {

@@ -19,6 +19,21 @@ static struct paged_page **slot_of(struct paged *paged, uint32_t number, int32_t
     return &paged->pages[number];
 }
 
+/* Each copy doubles the filled part, so a page takes few calls of memcpy(). */
+static void fill_blank(uint8_t *items, size_t bytes, struct paged_kind kind)
+{
+    if (bytes == 0) {
+        return;
+    }
+    memcpy(items, kind.blank, kind.size);
+    size_t filled = kind.size;
+    while (filled < bytes) {
+        size_t more = min(filled, bytes - filled);
+        memcpy(items + filled, items, more);
+        filled += more;
+    }
+}
+
 struct paged_page *paged_copy_page(struct cow *cow,
                                    struct paged *paged,
                                    struct paged_kind kind,
@@ -28,30 +43,29 @@ struct paged_page *paged_copy_page(struct cow *cow,
     ensure(index >= 0 && index < length);
     struct paged_page **slot = slot_of(paged, (uint32_t)index / PAGED_ITEMS, length);
     struct paged_page *old = *slot;
-    uint32_t count = (uint32_t)(length - index + index % PAGED_ITEMS);
-    count = min(count, PAGED_ITEMS);
+    int32_t page_start = index - index % PAGED_ITEMS;
+    uint32_t count = min((uint32_t)(length - page_start), PAGED_ITEMS);
     struct paged_page *page = memory_alloc(sizeof *page + count * kind.size);
     *page = (struct paged_page){.cow_epoch = cow->current, .count = count};
-    size_t filled = old == NULL ? 0 : old->count * kind.size;
+
+    size_t copied = 0;
     if (old != NULL) {
-        memcpy(page->items, old->items, filled);
+        copied = old->count * kind.size;
+        memcpy(page->items, old->items, copied);
         cow_drop(cow, old, old->cow_epoch);
     }
-    uint8_t *blanks = page->items + filled;
-    size_t bytes = count * kind.size - filled;
-    for (size_t done = 0, more; done < bytes; done += more) { /* fill by doubling */
-        more = done == 0 ? kind.size : min(done, bytes - done);
-        memcpy(blanks + done, done == 0 ? kind.blank : blanks, more);
-    }
-    return *slot = page;
+    fill_blank(page->items + copied, count * kind.size - copied, kind);
+    *slot = page;
+    return page;
 }
 
 int32_t paged_next(const struct paged *paged, int32_t index)
 {
-    for (; paged_page(paged, index) == NULL; index += PAGED_ITEMS - index % PAGED_ITEMS) {
+    while (paged_page(paged, index) == NULL) {
         if ((uint32_t)index / PAGED_ITEMS >= paged->pages_count) {
             return INT32_MAX;
         }
+        index += PAGED_ITEMS - index % PAGED_ITEMS; /* the start of the next page */
     }
     return index;
 }

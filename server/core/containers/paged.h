@@ -32,17 +32,28 @@ struct paged {
 static inline struct paged_page *paged_page(const struct paged *paged, int32_t index)
 {
     uint32_t number = (uint32_t)index / PAGED_ITEMS;
-    struct paged_page *page = number == 0                   ? paged->first
-                              : number < paged->pages_count ? paged->pages[number]
-                                                            : NULL;
-    return page != NULL && (uint32_t)index % PAGED_ITEMS < page->count ? page : NULL;
+    struct paged_page *page = NULL;
+    if (number == 0) {
+        page = paged->first;
+    } else if (number < paged->pages_count) {
+        page = paged->pages[number];
+    }
+
+    /* A page that was the last one when it was allocated may end before the item. */
+    if (page == NULL || (uint32_t)index % PAGED_ITEMS >= page->count) {
+        return NULL;
+    }
+    return page;
 }
 
 /* The result is valid until the next edit. */
 static inline const void *paged_at(const struct paged *paged, struct paged_kind kind, int32_t index)
 {
     const struct paged_page *page = paged_page(paged, index);
-    return page == NULL ? kind.blank : page->items + (uint32_t)index % PAGED_ITEMS * kind.size;
+    if (page == NULL) {
+        return kind.blank;
+    }
+    return page->items + (uint32_t)index % PAGED_ITEMS * kind.size;
 }
 
 /* The slow path of paged_edit(): allocates, extends or copies a page. */

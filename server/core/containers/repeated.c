@@ -6,8 +6,16 @@ static int compare(const struct repeated_key *a, const struct repeated_key *b, s
 {
     bool is_shared = a->text.data == b->text.data && a->text.len == b->text.len;
     yield_step(yield, is_shared ? 0 : a->text.len);
-    int order = is_shared ? 0 : span_compare(a->text, b->text);
-    return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
+    if (!is_shared) {
+        int order = span_compare(a->text, b->text);
+        if (order != 0) {
+            return order;
+        }
+    }
+    if (a->number == b->number) {
+        return 0;
+    }
+    return a->number < b->number ? -1 : 1;
 }
 
 static bool is_before(const void *a, const void *b, struct yield *yield)
@@ -24,6 +32,7 @@ const uint8_t *repeated_mark(struct arena *arena,
     if (count < 2) {
         return marks;
     }
+    /* The sort is stable, so equal keys end up adjacent and in their original order. */
     keys = sort_items(keys, (size_t)count, sizeof *keys, is_before, arena, yield);
     for (int32_t i = 1; i < count; i++) {
         const struct repeated_key *before = &keys[i - 1];
@@ -41,9 +50,12 @@ const uint8_t *repeated_names(struct arena *arena, const struct span *names, int
 {
     struct repeated_key *keys = arena_alloc(arena, (size_t)count * sizeof *keys);
     for (int32_t i = 0; i < count; i++) {
-        keys[i] = names[i].len <= REPEATED_NAME_BYTES
-                      ? (struct repeated_key){.text = names[i], .number = -1, .at = i}
-                      : (struct repeated_key){.text = SPAN_EMPTY, .number = i, .at = i};
+        if (names[i].len <= REPEATED_NAME_BYTES) {
+            keys[i] = (struct repeated_key){.text = names[i], .number = -1, .at = i};
+        } else {
+            /* Its index as the number makes the key unique. */
+            keys[i] = (struct repeated_key){.text = SPAN_EMPTY, .number = i, .at = i};
+        }
     }
     return repeated_mark(arena, keys, count, NULL);
 }

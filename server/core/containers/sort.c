@@ -10,18 +10,36 @@ struct sorting {
 };
 
 /* Merges two adjacent sorted sequences. The bounds are byte offsets. */
-static void merge(const struct sorting *s, size_t begin, size_t middle, size_t end)
+static void merge(const struct sorting *sorting, size_t begin, size_t middle, size_t end)
 {
+    const uint8_t *from = sorting->from;
     size_t left = begin;
     size_t right = middle;
-    for (size_t at = begin; at < end; at += s->size) {
-        bool is_right = left == middle ||
-                        (right < end && s->is_before(s->from + right, s->from + left, s->yield));
-        size_t *next = is_right ? &right : &left;
-        memcpy(s->to + at, s->from + *next, s->size);
-        *next += s->size;
-        yield_steps(s->yield, left == middle || right == end);
+    for (size_t at = begin; at < end; at += sorting->size) {
+        bool takes_right = left == middle;
+        if (left < middle && right < end) {
+            /* Of equal items the left one goes first, which makes the sort stable. */
+            takes_right = sorting->is_before(from + right, from + left, sorting->yield);
+        }
+        size_t *next = takes_right ? &right : &left;
+        memcpy(sorting->to + at, from + *next, sorting->size);
+        *next += sorting->size;
+
+        /* Comparisons count their own steps, but there are none once a side is used up. */
+        bool is_copying_rest = left == middle || right == end;
+        yield_steps(sorting->yield, is_copying_rest ? 1 : 0);
     }
+}
+
+static bool is_sorted(const struct sorting *sorting, size_t bytes)
+{
+    for (size_t at = sorting->size; at < bytes; at += sorting->size) {
+        const uint8_t *item = sorting->from + at;
+        if (sorting->is_before(item, item - sorting->size, sorting->yield)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void *sort_items(void *items,
@@ -31,23 +49,21 @@ void *sort_items(void *items,
                  struct arena *arena,
                  struct yield *yield)
 {
-    size_t all = count * size;
-    size_t ordered = size;
-    while (ordered < all &&
-           !is_before((uint8_t *)items + ordered, (uint8_t *)items + ordered - size, yield)) {
-        ordered += size;
-    }
-    if (ordered >= all) {
+    size_t bytes = count * size;
+    struct sorting sorting = {.from = items, .size = size, .is_before = is_before, .yield = yield};
+    if (is_sorted(&sorting, bytes)) {
         return items;
     }
-    struct sorting s = {items, arena_alloc_raw(arena, all), size, is_before, yield};
-    for (size_t width = size; width < all; width *= 2) {
-        for (size_t at = 0; at < all; at += 2 * width) {
-            merge(&s, at, min(at + width, all), min(at + 2 * width, all));
+
+    /* Bottom-up: each pass merges pairs of sorted runs into the other buffer. */
+    sorting.to = arena_alloc_raw(arena, bytes);
+    for (size_t width = size; width < bytes; width *= 2) {
+        for (size_t at = 0; at < bytes; at += 2 * width) {
+            merge(&sorting, at, min(at + width, bytes), min(at + 2 * width, bytes));
         }
-        uint8_t *merged = s.to;
-        s.to = s.from;
-        s.from = merged;
+        uint8_t *merged = sorting.to;
+        sorting.to = sorting.from;
+        sorting.from = merged;
     }
-    return s.from;
+    return sorting.from;
 }

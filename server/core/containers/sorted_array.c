@@ -7,6 +7,9 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 
+/* The array is compacted when its tombstones outnumber its items by more than this. */
+enum { SPARE_TOMBSTONES = 64 };
+
 void sorted_array_close(struct sorted_array *array)
 {
     free(array->entries);
@@ -18,11 +21,12 @@ void sorted_array_close(struct sorted_array *array)
 static size_t lower_bound(const struct sorted_array *array, uint64_t id)
 {
     size_t high = array->used;
-    uint64_t last = high == 0 ? 0 : array->entries[high - 1].id;
-    if (high == 0 || id > last) {
+    if (high == 0 || id > array->entries[high - 1].id) {
         return high;
     }
-    size_t low = last - id < high ? high - 1 - (size_t)(last - id) : 0;
+
+    uint64_t distance = array->entries[high - 1].id - id;
+    size_t low = distance < high ? high - 1 - (size_t)distance : 0;
     if (array->entries[low].id == id) {
         return low;
     }
@@ -37,11 +41,17 @@ static size_t lower_bound(const struct sorted_array *array, uint64_t id)
     return low;
 }
 
+/* Also true for a tombstone. */
+static bool has_id_at(const struct sorted_array *array, size_t at, uint64_t id)
+{
+    return at < array->used && array->entries[at].id == id;
+}
+
 void sorted_array_put(struct sorted_array *array, uint64_t id, void *item)
 {
     ensure(id > 0 && item != NULL);
     size_t at = lower_bound(array, id);
-    if (at < array->used && array->entries[at].id == id) {
+    if (has_id_at(array, at, id)) {
         ensure(array->entries[at].item == NULL);
         array->entries[at].item = item;
         array->count++;
@@ -61,9 +71,10 @@ void sorted_array_put(struct sorted_array *array, uint64_t id, void *item)
 static struct sorted_array_entry *find_entry(const struct sorted_array *array, uint64_t id)
 {
     size_t at = lower_bound(array, id);
-    bool is_found =
-        at < array->used && array->entries[at].id == id && array->entries[at].item != NULL;
-    return is_found ? &array->entries[at] : NULL;
+    if (!has_id_at(array, at, id) || array->entries[at].item == NULL) {
+        return NULL;
+    }
+    return &array->entries[at];
 }
 
 void sorted_array_remove(struct sorted_array *array, uint64_t id)
@@ -72,7 +83,9 @@ void sorted_array_remove(struct sorted_array *array, uint64_t id)
     ensure(entry != NULL);
     entry->item = NULL;
     array->count--;
-    if (array->used - array->count <= array->count + 64) {
+
+    size_t tombstones = array->used - array->count;
+    if (tombstones <= array->count + SPARE_TOMBSTONES) {
         return;
     }
     size_t kept = 0;
@@ -92,7 +105,7 @@ void *sorted_array_find(const struct sorted_array *array, uint64_t id)
 
 void *sorted_array_search_from(const struct sorted_array *array, uint64_t id, size_t *cursor)
 {
-    enum { NEAR = 32 };
+    enum { NEAR = 32 }; /* entries to scan before a binary search */
     size_t at = *cursor;
     size_t end = min(at + NEAR, array->used);
     while (at < end && array->entries[at].id < id) {
@@ -102,7 +115,7 @@ void *sorted_array_search_from(const struct sorted_array *array, uint64_t id, si
         at = lower_bound(array, id);
     }
     *cursor = at;
-    return at < array->used && array->entries[at].id == id ? array->entries[at].item : NULL;
+    return has_id_at(array, at, id) ? array->entries[at].item : NULL;
 }
 
 void sorted_array_replace(struct sorted_array *array, uint64_t id, void *item)

@@ -35,8 +35,10 @@ static inline void *sorted_array_find_from(const struct sorted_array *array,
                                            size_t *cursor)
 {
     /* If the ids are consecutive, their difference gives the index. */
-    size_t at = *cursor;
-    size_t guess = at < array->used ? at + (size_t)(id - array->entries[at].id) : at;
+    size_t guess = *cursor;
+    if (guess < array->used) {
+        guess += (size_t)(id - array->entries[guess].id);
+    }
     if (guess < array->used && array->entries[guess].id == id) {
         *cursor = guess;
         return array->entries[guess].item;

@@ -26,7 +26,8 @@ static int32_t lower_bound(const struct sparse *sparse, int32_t number)
 {
     int32_t from = 0;
     int32_t to = sparse->pages_count;
-    if (number > 0 && number <= to && sparse->pages[number - 1].number == number) {
+    bool is_in_range = number > 0 && number <= to;
+    if (is_in_range && sparse->pages[number - 1].number == number) {
         return number - 1;
     }
     while (from < to) {
@@ -43,8 +44,8 @@ static int32_t lower_bound(const struct sparse *sparse, int32_t number)
 static struct sparse_page *find_page(const struct sparse *sparse, int32_t number)
 {
     int32_t at = lower_bound(sparse, number);
-    return at < sparse->pages_count && sparse->pages[at].number == number ? &sparse->pages[at]
-                                                                          : NULL;
+    bool is_found = at < sparse->pages_count && sparse->pages[at].number == number;
+    return is_found ? &sparse->pages[at] : NULL;
 }
 
 static struct sparse_page *add_page(struct sparse *sparse, int32_t number)
@@ -52,7 +53,8 @@ static struct sparse_page *add_page(struct sparse *sparse, int32_t number)
     int32_t at = lower_bound(sparse, number);
     sparse->pages = memory_grow(sparse->pages, sparse->pages_count, sizeof *sparse->pages);
     struct sparse_page *page = &sparse->pages[at];
-    memmove(page + 1, page, (size_t)(sparse->pages_count++ - at) * sizeof *page);
+    memmove(page + 1, page, (size_t)(sparse->pages_count - at) * sizeof *page);
+    sparse->pages_count++;
     *page = (struct sparse_page){.number = number};
     return page;
 }
@@ -60,11 +62,15 @@ static struct sparse_page *add_page(struct sparse *sparse, int32_t number)
 const void *sparse_find(const struct sparse *sparse, size_t size, int32_t index)
 {
     if (index < SPARSE_PAGE) {
-        return index >= 0 && index < sparse->low_count ? sparse->low + (size_t)index * size : NULL;
+        bool is_allocated = index >= 0 && index < sparse->low_count;
+        return is_allocated ? sparse->low + (size_t)index * size : NULL;
     }
     const struct sparse_page *page = find_page(sparse, index / SPARSE_PAGE);
     int32_t at = index % SPARSE_PAGE;
-    return page != NULL && at < page->count ? page->items + (size_t)at * size : NULL;
+    if (page == NULL || at >= page->count) {
+        return NULL;
+    }
+    return page->items + (size_t)at * size;
 }
 
 /* Grows a page geometrically to include item [at], and returns that item. */
@@ -86,6 +92,8 @@ void *sparse_edit(struct sparse *sparse, size_t size, int32_t index)
         return grow_to(&sparse->low, &sparse->low_count, size, index);
     }
     struct sparse_page *page = find_page(sparse, index / SPARSE_PAGE);
-    page = page == NULL ? add_page(sparse, index / SPARSE_PAGE) : page;
+    if (page == NULL) {
+        page = add_page(sparse, index / SPARSE_PAGE);
+    }
     return grow_to(&page->items, &page->count, size, index % SPARSE_PAGE);
 }

@@ -62,7 +62,12 @@ void *table_find(const struct table *table, uint64_t hash, table_match_fn *match
             return entry->item;
         }
     }
-    return table->other == NULL ? NULL : table_find(&table->other->table, hash, match, key);
+
+    if (table->other == NULL) {
+        return NULL;
+    }
+    /* The item may not have been rehashed yet. */
+    return table_find(&table->other->table, hash, match, key);
 }
 
 static void erase_slot(struct table *table, size_t hole)
@@ -71,7 +76,9 @@ static void erase_slot(struct table *table, size_t hole)
     /* Backward shift deletion: move up the entries whose probe sequence crosses the hole. */
     for (size_t at = (hole + 1) & mask; table->entries[at].item != NULL; at = (at + 1) & mask) {
         size_t home = slot_of(table, table->entries[at].hash);
-        if (((at - home) & mask) >= ((at - hole) & mask)) {
+        size_t distance_from_home = (at - home) & mask;
+        size_t distance_from_hole = (at - hole) & mask;
+        if (distance_from_home >= distance_from_hole) {
             table->entries[hole] = table->entries[at];
             hole = at;
         }
@@ -102,17 +109,28 @@ static void grow(struct table *table)
         table->entries = memory_new(CAP_MIN * sizeof *table->entries);
         return;
     }
+
+    /* The zeroed array becomes the current one, and the full one waits to be rehashed. */
     clear_some(table, SIZE_MAX);
     struct table_entry *entries = table->other->table.entries;
-    *table->other = (struct table_rehash){{table->entries, table->count, table->cap, NULL}, 0};
+    *table->other = (struct table_rehash){
+        .table = {.entries = table->entries, .count = table->count, .cap = table->cap},
+    };
     table->entries = entries;
     table->cap *= 2;
+}
+
+/* The maximum load factor is 3/4. */
+static uint32_t max_count(const struct table *table)
+{
+    return table->cap / 4 * 3;
 }
 
 /* Whether zeroing must start now to finish before the table grows. */
 static bool is_nearly_full(const struct table *table)
 {
-    return table->cap >= CAP_LARGE && table->count + 2 * table->cap / CLEARS >= table->cap / 4 * 3;
+    uint32_t puts_to_clear = 2 * table->cap / CLEARS;
+    return table->cap >= CAP_LARGE && table->count + puts_to_clear >= max_count(table);
 }
 
 /* Stops only at a free slot, so that no probe sequence in the old array is cut. */
@@ -143,8 +161,7 @@ void table_rehash_step(struct table *table)
 void table_put(struct table *table, uint64_t hash, void *item)
 {
     ensure(item != NULL);
-    /* The maximum load factor is 3/4. */
-    if (table->count >= table->cap / 4 * 3) {
+    if (table->count >= max_count(table)) {
         grow(table);
     }
     if (is_moving(table)) {

@@ -16,23 +16,30 @@ void token_buckets_close(struct token_buckets *buckets)
 /* Returns the bucket with this key, or else the one to evict. */
 static struct bucket *slot_of(const struct token_buckets *buckets, uint64_t key)
 {
-    struct bucket *first =
-        &buckets->slots[key % (TOKEN_BUCKETS_SLOTS / TOKEN_BUCKETS_WAYS) * TOKEN_BUCKETS_WAYS];
-    struct bucket *min = first;
+    size_t set = key % (TOKEN_BUCKETS_SLOTS / TOKEN_BUCKETS_WAYS);
+    struct bucket *first = &buckets->slots[set * TOKEN_BUCKETS_WAYS];
+    struct bucket *smallest = first;
     for (struct bucket *bucket = first; bucket < first + TOKEN_BUCKETS_WAYS; bucket++) {
         if (bucket->key == key) {
             return bucket;
         }
-        min = bucket->debt_end_us < min->debt_end_us ? bucket : min;
+        if (bucket->debt_end_us < smallest->debt_end_us) {
+            smallest = bucket;
+        }
     }
-    return min;
+    return smallest;
 }
 
 int64_t token_buckets_debt_us(const struct token_buckets *buckets, uint64_t key, int64_t now_ms)
 {
-    const struct bucket *bucket = buckets->slots == NULL ? NULL : slot_of(buckets, key);
-    bool has_debt = bucket != NULL && bucket->key == key && bucket->debt_end_us > now_ms * 1000;
-    return has_debt ? bucket->debt_end_us - now_ms * 1000 : 0;
+    if (buckets->slots == NULL) {
+        return 0;
+    }
+    const struct bucket *bucket = slot_of(buckets, key);
+    if (bucket->key != key || bucket->debt_end_us <= now_ms * 1000) {
+        return 0;
+    }
+    return bucket->debt_end_us - now_ms * 1000;
 }
 
 void token_buckets_charge(struct token_buckets *buckets,
@@ -46,8 +53,9 @@ void token_buckets_charge(struct token_buckets *buckets,
     }
     double debt_us = (double)token_buckets_debt_us(buckets, key, now_ms) + cost_us;
     int64_t max_us = debt_max_ms * 1000;
-    *slot_of(buckets, key) = (struct bucket){
-        key, now_ms * 1000 + (debt_us < (double)max_us ? (int64_t)debt_us : max_us)};
+    /* Compared as doubles, because the debt may not fit an integer. */
+    int64_t capped_us = debt_us < (double)max_us ? (int64_t)debt_us : max_us;
+    *slot_of(buckets, key) = (struct bucket){.key = key, .debt_end_us = now_ms * 1000 + capped_us};
 }
 
 int64_t token_buckets_take(struct token_buckets *buckets,
