@@ -47,6 +47,8 @@ uint32_t cow_array_add(struct cow *cow, struct cow_array *array, const void *ite
             memory_grow(array->pages, array->pages_count, sizeof(struct cow_array_page *));
         array->pages[array->pages_count++] = page;
     }
+
+    /* A slot that was never used is zero, which leaves the free list empty. */
     uintptr_t *at = edit(cow, array, slot);
     array->free_head = (uint32_t)(*at >> 1);
     *at = (uintptr_t)item;

@@ -6,6 +6,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/ledger_prefix.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -108,9 +109,12 @@ bool group_routes_has_room(const struct state *state, struct span name, enum gro
 
 static uint64_t hash_of(const struct group_route *route)
 {
-    uint64_t hash = hash_word(hash_word(hash_begin(130), route->id), route->kind);
+    uint64_t hash = hash_begin(ROW_HASH_GROUP_ROUTE);
+    hash = hash_word(hash, route->id);
+    hash = hash_word(hash, route->kind);
     hash = hash_span(hash, route->name);
-    return hash_end(hash_span(hash, route->starts));
+    hash = hash_span(hash, route->starts);
+    return hash_end(hash);
 }
 
 static void account(struct state *state, const struct group_route *route, int sign)
@@ -159,7 +163,8 @@ void group_routes_put(struct state *state,
 void group_routes_drop(struct cow *cow, struct group_routes *routes)
 {
     uint64_t at = 0;
-    for (struct group_route *route; (route = sorted_array_next(&routes->rows, &at)) != NULL;) {
+    struct group_route *route;
+    while ((route = sorted_array_next(&routes->rows, &at)) != NULL) {
         cow_drop(cow, route, route->cow_epoch);
     }
     sorted_array_close(&routes->rows);
@@ -169,7 +174,8 @@ void group_routes_drop(struct cow *cow, struct group_routes *routes)
 void group_routes_check(const struct state *state, int64_t *size, uint64_t *hash)
 {
     uint64_t at = 0;
-    for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
+    const struct group_route *route;
+    while ((route = group_routes_next(state, &at)) != NULL) {
         ensure(route->id < state->next_id && find(state, route->name) == route);
         *size += state_size_of_text(route->name.len + route->starts.len);
         *hash += hash_of(route);

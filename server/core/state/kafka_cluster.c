@@ -6,6 +6,7 @@
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -102,7 +103,7 @@ static struct kafka_cluster *version_new(const struct record_kafka_cluster *fiel
     struct kafka_cluster *k = memory_new(sizeof *k + brokers + features + apis + body.len);
     uint8_t *out = (uint8_t *)(k + 1);
     k->body = span_of(memcpy(out + brokers + features + apis, body.data, body.len), body.len);
-    k->hash = hash_end(hash_span(hash_begin(120), k->body));
+    k->hash = hash_end(hash_span(hash_begin(ROW_HASH_KAFKA_CLUSTER), k->body));
     arena_init(&arena, SIZE_MAX);
     k->record = *(const struct record_kafka_cluster *)record_decode(RECORD_KAFKA_CLUSTER, 0,
                                                                     k->body, &arena);

@@ -7,6 +7,7 @@
 #include "rpc/base/reader.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 
 enum { REGISTRATION_VERSION = 0, PORT_MAX = 65535 };
@@ -179,7 +180,7 @@ bool node_serves(const struct node *node,
 
 uint64_t node_hash(const struct node *node)
 {
-    uint64_t hash = hash_begin(7);
+    uint64_t hash = hash_begin(ROW_HASH_NODE);
     hash = hash_word(hash, node->id);
     hash = hash_span(hash, node->registration);
     return hash_end(hash);

@@ -3,12 +3,13 @@
 
 #include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
 uint64_t staged_hash(const struct staged *staged)
 {
-    uint64_t hash = hash_begin(9);
+    uint64_t hash = hash_begin(ROW_HASH_STAGED_PART);
     hash = hash_word(hash, staged->id);
     hash = hash_word(hash, staged->group);
     hash = hash_span(hash, span_of(staged->body, staged->len));

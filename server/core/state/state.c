@@ -14,6 +14,7 @@
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/records/feature_level.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/security/user_edit.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
@@ -84,7 +85,8 @@ static void drop_rest(struct state *state, struct cow *cow)
     user_clear(state, cow);
     drop_topics(state, cow, SIZE_MAX);
     uint64_t at = 0;
-    for (struct node *node; (node = sorted_array_next(&state->nodes, &at)) != NULL;) {
+    struct node *node;
+    while ((node = sorted_array_next(&state->nodes, &at)) != NULL) {
         cow_drop(cow, node, node->cow_epoch);
     }
     for (struct staged *staged = state->staged, *next; staged != NULL; staged = next) {
@@ -186,7 +188,7 @@ void state_count_usage(struct state *state, uint64_t creator, struct usage usage
 void state_update_hash(struct state *state)
 {
     struct state_totals *totals = &state->totals;
-    uint64_t hash = hash_begin(8);
+    uint64_t hash = hash_begin(ROW_HASH_STATE);
     hash = hash_word(hash, state->rows_hash);
     hash = hash_word(hash, totals->index);
     hash = hash_word(hash, totals->term);

@@ -19,7 +19,8 @@ static void check_owner_epochs(const struct state *state, struct assigned_ranges
 static void check_groups(const struct state *state, struct state_totals *found, uint64_t *hash)
 {
     uint64_t at = 0;
-    for (struct group_slot *slot; (slot = sorted_array_next(&state->groups, &at)) != NULL;) {
+    struct group_slot *slot;
+    while ((slot = sorted_array_next(&state->groups, &at)) != NULL) {
         const struct group *group = slot->committed;
         group_check(group);
         for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
@@ -46,7 +47,8 @@ static void check_groups(const struct state *state, struct state_totals *found, 
 static void check_topics(const struct state *state, struct state_totals *found, uint64_t *hash)
 {
     uint64_t at = 0;
-    for (const struct topic *topic; (topic = sorted_array_next(&state->topics, &at)) != NULL;) {
+    const struct topic *topic;
+    while ((topic = sorted_array_next(&state->topics, &at)) != NULL) {
         ensure(topic->id == at - 1 && topic->id < state->next_id);
         ensure(topic->partitions_count >= 1);
         ensure(topic->hash == topic_hash(topic));
@@ -74,7 +76,8 @@ static void check_topics(const struct state *state, struct state_totals *found, 
 static void check_rest(const struct state *state, struct state_totals *found, uint64_t *hash)
 {
     uint64_t at = 0;
-    for (const struct node *node; (node = sorted_array_next(&state->nodes, &at)) != NULL;) {
+    const struct node *node;
+    while ((node = sorted_array_next(&state->nodes, &at)) != NULL) {
         ensure(node->id == at - 1);
         ensure(node->hash == node_hash(node));
         *hash += node->hash;
@@ -101,7 +104,8 @@ static void check_usage(const struct state *state)
 {
     struct usage_ledger found = {0};
     uint64_t at = 0;
-    for (struct group_slot *slot; (slot = sorted_array_next(&state->groups, &at)) != NULL;) {
+    struct group_slot *slot;
+    while ((slot = sorted_array_next(&state->groups, &at)) != NULL) {
         const struct group *group = slot->committed;
         struct usage usage = usage_of_group(group);
         usage.offsets = group->offsets.count;
@@ -109,7 +113,8 @@ static void check_usage(const struct state *state)
         usage_ledger_add(&found, group->creator, usage, 1);
     }
     at = 0;
-    for (const struct topic *topic; (topic = sorted_array_next(&state->topics, &at)) != NULL;) {
+    const struct topic *topic;
+    while ((topic = sorted_array_next(&state->topics, &at)) != NULL) {
         usage_ledger_add(&found, topic->creator, usage_of_topic(topic), 1);
     }
     ensure(usage_ledger_equal(&found, &state->usage));

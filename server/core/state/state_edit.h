@@ -14,6 +14,7 @@
 #include "server/core/state/group_routes.h"
 #include "server/core/state/offsets/offset_row.h"
 #include "server/core/state/records/record.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/security/acls.h"
 #include "server/core/state/security/quotas.h"
 #include "server/core/state/state.h"
@@ -214,7 +215,7 @@ static inline uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_
          * partition. */
         return 0;
     }
-    uint64_t hash = hash_begin(5);
+    uint64_t hash = hash_begin(ROW_HASH_HIGH_OFFSET);
     hash = hash_word(hash, topic);
     hash = hash_word(hash, (uint32_t)partition);
     hash = hash_word(hash, (uint64_t)offset);

@@ -8,13 +8,14 @@
 bool apply_consumer_can_raise(struct apply *apply,
                               const struct group *group,
                               int32_t epoch,
-                              bool changes_members)
+                              enum epoch_rule rule)
 {
     /* An epoch names one set of members (guarantee 2), and only a higher one makes a new target
      * due. The records of one proposal may share an epoch, since no client sees the state between
      * them. */
     bool is_new = epoch > group->generation || apply->bumped_group == group->id;
-    if (epoch < group->generation || (changes_members && !is_new)) {
+    bool is_reused = rule == EPOCH_MUST_RISE && !is_new;
+    if (epoch < group->generation || is_reused) {
         apply->result.error = KAFKA_ILLEGAL_GENERATION;
         return false;
     }
@@ -24,7 +25,7 @@ bool apply_consumer_can_raise(struct apply *apply,
 void apply_consumer_raise(struct apply *apply, struct group *group, int32_t epoch)
 {
     if (epoch > group->generation && group->members_count > 0) {
-        /* ignored if the record has already set a cause */
+        /* This has no effect if the record has already set a cause. */
         rebalance_tracker_cause(apply->state, group, CAUSE_TOPICS, NULL);
     }
     apply_consumer_set_epoch(apply, group, epoch);

@@ -103,8 +103,8 @@ static bool grant_ranges(struct grant *grant,
         list->at = memory_alloc((size_t)count * sizeof *list->at);
     }
     struct assigned_lists had = consumer_lists(grant->member);
-    grant->owned = had.of[0];
-    grant->revoking = had.of[1];
+    grant->owned = had.of[ASSIGNED_OWNED];
+    grant->revoking = had.of[ASSIGNED_REVOKING];
     for (int32_t i = 0; i < count; i++) {
         int32_t end = ranges[i].first + ranges[i].count;
         const struct assigned_range *same =

@@ -170,7 +170,7 @@ static struct group *edit_for_leaving(struct apply *apply,
         apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
         return NULL;
     }
-    if (!apply_consumer_can_raise(apply, slot->committed, epoch, true)) {
+    if (!apply_consumer_can_raise(apply, slot->committed, epoch, EPOCH_MUST_RISE)) {
         return NULL;
     }
     return state_edit_group(apply->state, slot);

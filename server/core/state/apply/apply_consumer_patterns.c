@@ -47,7 +47,7 @@ void apply_consumer_patterns(struct apply *apply, const void *body)
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
         return;
     }
-    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, false)) {
+    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
         return;
     }
     struct group *group = state_edit_group(state, slot);

@@ -113,7 +113,8 @@ void apply_consumer_imbalance(struct apply *apply, const void *body)
 {
     const struct record_consumer_imbalance *record = body;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot != NULL && apply_consumer_can_raise(apply, slot->committed, record->epoch, false)) {
+    if (slot != NULL &&
+        apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
         struct group *group = state_edit_group(apply->state, slot);
         const struct member *failing = group_member_by_id(group, record->failing_member);
         if (failing == NULL) {

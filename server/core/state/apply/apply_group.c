@@ -143,11 +143,13 @@ static bool is_revoking(struct state *state, const struct group *group, const st
         return false;
     }
     struct arena *arena = &state->arena;
-    struct range_set owned = consumer_assignment_read(state, group, member, true, arena);
+    struct range_set owned =
+        consumer_assignment_read(state, group, member, CLASSIC_LIST_OWNED, arena);
     if (owned.count == 0) {
         return false;
     }
-    struct range_set assigned = consumer_assignment_read(state, group, member, false, arena);
+    struct range_set assigned =
+        consumer_assignment_read(state, group, member, CLASSIC_LIST_ASSIGNED, arena);
     return range_set_minus(arena, &owned, &assigned).count > 0;
 }
 

@@ -57,8 +57,9 @@ void apply_group_policy(struct apply *apply, const void *body)
         return;
     }
     bool rebalances = group_policy_rebalances(slot->committed, changes);
-    if (rebalances && (apply_find_consumer(apply, record->group) == NULL ||
-                       !apply_consumer_can_raise(apply, slot->committed, record->epoch, true))) {
+    if (rebalances &&
+        (apply_find_consumer(apply, record->group) == NULL ||
+         !apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MUST_RISE))) {
         return;
     }
     apply->result.error = check(state, slot->committed, changes);

@@ -46,13 +46,15 @@ static void recheck_target(struct state *state, struct span name)
 void apply_offset_sync_forgotten(struct state *state)
 {
     uint64_t at = 0;
-    for (struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
+    struct group_slot *slot;
+    while ((slot = state_next_group(state, &at)) != NULL) {
         if (group_cutover_of(slot->committed)->stage != CUTOVER_NONE) {
             set_cutover(state, slot, (struct group_cutover){0});
         }
     }
     at = 0;
-    for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
+    const struct group_route *route;
+    while ((route = group_routes_next(state, &at)) != NULL) {
         if (route->kind == GROUP_ROUTE_LEAVING_ROSTER) {
             recheck_target(state, route->name);
         }
@@ -382,7 +384,8 @@ static bool mark_item(const struct item *item)
     /* The ledger outlives a deleted group and even this cluster, so the log index alone could
      * repeat an old series. The low bit keeps it from being 0, which means none. */
     if (value.series == 0) {
-        uint64_t hash = hash_word(hash_begin(totals->index), (uint64_t)totals->stamp_ms);
+        uint64_t hash = hash_begin(totals->index);
+        hash = hash_word(hash, (uint64_t)totals->stamp_ms);
         value.series = hash_end(hash) >> (64 - OFFSET_SERIES_BITS) | 1;
     }
     put(item, &value);

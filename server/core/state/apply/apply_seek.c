@@ -171,7 +171,8 @@ void apply_seek_ended(struct apply *apply, const void *body)
     const struct record_seek_ended *record = body;
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL || !apply_consumer_can_raise(apply, slot->committed, record->epoch, true)) {
+    if (slot == NULL ||
+        !apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MUST_RISE)) {
         return;
     }
     if (!group_seek_is_waiting(slot->committed)) {

@@ -89,7 +89,8 @@ void apply_shards_granted(struct apply *apply, const void *body)
     const struct record_shards_granted *record = body;
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL || !apply_consumer_can_raise(apply, slot->committed, record->epoch, false)) {
+    if (slot == NULL ||
+        !apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
         return;
     }
     const struct range *ranges = apply_consumer_ranges(apply, record->shards, record->shards_count);

@@ -126,7 +126,8 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
     arena_init(&arena, SIZE_MAX);
     for (int32_t i = 0; is_valid && i < group->members_count; i++) {
         const struct member *old = group->members[i];
-        struct range_set assigned = consumer_assignment_read(state, group, old, false, &arena);
+        struct range_set assigned =
+            consumer_assignment_read(state, group, old, CLASSIC_LIST_ASSIGNED, &arena);
         is_valid = convert_member(state, next, old, group,
                                   (struct ranges){assigned.ranges, assigned.count}, &arena);
         arena_reset(&arena, ARENA_RETAINED_BYTES);
@@ -135,7 +136,7 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
      * which it is assigned. */
     for (int32_t i = 0; is_valid && i < group->members_count; i++) {
         struct range_set owned =
-            consumer_assignment_read(state, group, group->members[i], true, &arena);
+            consumer_assignment_read(state, group, group->members[i], CLASSIC_LIST_OWNED, &arena);
         keep_revoked(state, next, next->members[i], (struct ranges){owned.ranges, owned.count},
                      &arena);
         arena_reset(&arena, ARENA_RETAINED_BYTES);

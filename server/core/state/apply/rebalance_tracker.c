@@ -198,8 +198,8 @@ void rebalance_tracker_generation(struct state *state,
 
 static struct range_set held(struct arena *arena, struct assigned_lists lists)
 {
-    struct range_set one = range_set_of_assigned(arena, lists.of[0]);
-    struct range_set other = range_set_of_assigned(arena, lists.of[1]);
+    struct range_set one = range_set_of_assigned(arena, lists.of[ASSIGNED_OWNED]);
+    struct range_set other = range_set_of_assigned(arena, lists.of[ASSIGNED_REVOKING]);
     return other.count == 0 ? one : one.count == 0 ? other : range_set_or(arena, &one, &other);
 }
 
@@ -246,8 +246,8 @@ void rebalance_tracker_step(struct state *state,
                             const struct consumer_step *step)
 {
     struct assigned_lists had = consumer_lists(member);
-    bool keeps_all = equal(had.of[0], step->owned, step->owned_count) &&
-                     equal(had.of[1], step->revoking, step->revoking_count);
+    bool keeps_all = equal(had.of[ASSIGNED_OWNED], step->owned, step->owned_count) &&
+                     equal(had.of[ASSIGNED_REVOKING], step->revoking, step->revoking_count);
     struct rebalance_edit *edit = keeps_all ? NULL : rebalance_edit_cached(state, group);
     if (edit != NULL) {
         track_step(edit, member, step);

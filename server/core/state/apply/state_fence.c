@@ -50,7 +50,8 @@ static void fence_group(struct state *state, struct group *group, int32_t increm
 static void forget_nodes(struct state *state)
 {
     uint64_t at = 0;
-    for (struct node *node; (node = sorted_array_next(&state->nodes, &at)) != NULL;) {
+    struct node *node;
+    while ((node = sorted_array_next(&state->nodes, &at)) != NULL) {
         state->rows_hash -= node->hash;
         cow_drop(&state->cow, node, node->cow_epoch);
     }
@@ -68,7 +69,8 @@ bool state_fence(struct state *state, int32_t restores)
     state_drop_staged(state, 0);
     forget_nodes(state);
     uint64_t at = 0;
-    for (struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
+    struct group_slot *slot;
+    while ((slot = state_next_group(state, &at)) != NULL) {
         if (slot->committed->generation > INT32_MAX - FENCE_GENERATIONS - increment) {
             return false;
         }

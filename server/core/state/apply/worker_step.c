@@ -79,8 +79,9 @@ void worker_step_apply(struct apply *apply,
         version = next_version(apply, member);
     }
 
-    struct assigned_ranges owned = is_away ? (struct assigned_ranges){0} : lists.of[0];
-    struct assigned_ranges revoking = is_away ? (struct assigned_ranges){0} : lists.of[1];
+    struct assigned_ranges owned = is_away ? (struct assigned_ranges){0} : lists.of[ASSIGNED_OWNED];
+    struct assigned_ranges revoking =
+        is_away ? (struct assigned_ranges){0} : lists.of[ASSIGNED_REVOKING];
     cut(arena, &owned, &step->released);
     cut(arena, &revoking, &step->released);
     revoking = merge(arena, revoking, cut(arena, &owned, &step->revoked));

@@ -93,20 +93,23 @@ static struct range_set find_ranges(const struct state *state,
 struct range_set consumer_assignment_read(const struct state *state,
                                           const struct group *group,
                                           const struct member *member,
-                                          bool is_owned,
+                                          enum classic_list list,
                                           struct arena *arena)
 {
-    struct consumer_protocol_subscription subscription;
-    struct consumer_protocol_assignment assignment;
-    if (is_owned && consumer_protocol_read_subscription(group_member_metadata(group, member), arena,
-                                                        &subscription)) {
+    if (list == CLASSIC_LIST_OWNED) {
+        struct span metadata = group_member_metadata(group, member);
+        struct consumer_protocol_subscription subscription;
+        if (!consumer_protocol_read_subscription(metadata, arena, &subscription)) {
+            return (struct range_set){0};
+        }
         return find_ranges(state, subscription.owned_partitions,
                            subscription.owned_partitions_count, arena);
     }
-    if (!is_owned &&
-        consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
-        return find_ranges(state, assignment.assigned_partitions,
-                           assignment.assigned_partitions_count, arena);
+
+    struct consumer_protocol_assignment assignment;
+    if (!consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
+        return (struct range_set){0};
     }
-    return (struct range_set){0};
+    return find_ranges(state, assignment.assigned_partitions, assignment.assigned_partitions_count,
+                       arena);
 }

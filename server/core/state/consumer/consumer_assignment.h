@@ -12,12 +12,17 @@ struct span consumer_assignment_write(const struct state *state,
                                       int16_t version,
                                       struct arena *arena);
 
-/* Decodes a classic member's assignment, or with [is_owned] the owned partitions of its
- * subscription. Omits partitions that do not exist. Malformed bytes yield an empty set. */
+enum classic_list {
+    CLASSIC_LIST_ASSIGNED, /* what the group leader has assigned to the member */
+    CLASSIC_LIST_OWNED,    /* what the member has reported as owned in its subscription */
+};
+
+/* Decodes the partitions of a classic member, omitting those that do not exist. Malformed bytes
+ * yield an empty set. */
 struct range_set consumer_assignment_read(const struct state *state,
                                           const struct group *group,
                                           const struct member *member,
-                                          bool is_owned,
+                                          enum classic_list list,
                                           struct arena *arena);
 
 #endif

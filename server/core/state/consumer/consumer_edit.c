@@ -45,7 +45,7 @@ static const struct current_assignment *new_current(const struct cow *cow,
         return NULL;
     }
     struct assigned_ranges none = {0};
-    struct assigned_ranges owned = revokes_all ? none : lists.of[0];
+    struct assigned_ranges owned = revokes_all ? none : lists.of[ASSIGNED_OWNED];
     struct current_assignment *current =
         memory_alloc(sizeof *current + (size_t)count * sizeof *current->ranges);
     *current = (struct current_assignment){
@@ -55,8 +55,8 @@ static const struct current_assignment *new_current(const struct cow *cow,
         .partitions = (int32_t)assigned_lists_partitions(lists),
     };
     assigned_ranges_merge(owned, none, current->ranges);
-    assigned_ranges_merge(revokes_all ? lists.of[0] : none, lists.of[1],
-                          current->ranges + owned.count);
+    assigned_ranges_merge(revokes_all ? lists.of[ASSIGNED_OWNED] : none,
+                          lists.of[ASSIGNED_REVOKING], current->ranges + owned.count);
     current->hash = consumer_current_hash(current);
     return current;
 }
@@ -99,10 +99,10 @@ static struct assigned_ranges difference(struct assigned_ranges ranges,
     int32_t count = 0;
     for (; ranges.count > 0; assigned_ranges_next(&ranges)) {
         const struct assigned_range *range = ranges.at;
-        if (!is_same_range(range,
-                           assigned_ranges_seek(&others.of[0], range->topic, range->first)) &&
-            !is_same_range(range,
-                           assigned_ranges_seek(&others.of[1], range->topic, range->first))) {
+        if (!is_same_range(range, assigned_ranges_seek(&others.of[ASSIGNED_OWNED], range->topic,
+                                                       range->first)) &&
+            !is_same_range(range, assigned_ranges_seek(&others.of[ASSIGNED_REVOKING], range->topic,
+                                                       range->first))) {
             rest[count++] = *range;
         }
     }

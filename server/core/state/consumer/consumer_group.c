@@ -26,12 +26,12 @@ int32_t consumer_count_ranges(const struct member *member)
 
 struct assigned_ranges consumer_owned(const struct member *member)
 {
-    return consumer_lists(member).of[0];
+    return consumer_lists(member).of[ASSIGNED_OWNED];
 }
 
 struct assigned_ranges consumer_revoking(const struct member *member)
 {
-    return consumer_lists(member).of[1];
+    return consumer_lists(member).of[ASSIGNED_REVOKING];
 }
 
 struct range_set consumer_held(const struct member *member, struct arena *arena)

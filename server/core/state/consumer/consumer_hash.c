@@ -1,9 +1,7 @@
 /* The hash of a consumer group. It is a sum of per-member hashes, so updates are incremental. */
 #include "server/core/containers/hash.h"
 #include "server/core/state/consumer/consumer_edit.h"
-
-/* The kinds of rows, for hash_begin(). */
-enum { HASH_STEP = 32, HASH_CURRENT, HASH_TARGET, HASH_TARGET_OF, HASH_GROUP };
+#include "server/core/state/row_hash.h"
 
 static inline uint64_t hash_held(uint64_t hash, const struct assigned_range *range)
 {
@@ -15,7 +13,7 @@ static inline uint64_t hash_held(uint64_t hash, const struct assigned_range *ran
 
 uint64_t consumer_current_hash(const struct current_assignment *current)
 {
-    uint64_t hash = hash_begin(HASH_CURRENT);
+    uint64_t hash = hash_begin(ROW_HASH_CURRENT_ASSIGNMENT);
     hash =
         hash_word(hash, (uint64_t)current->owned_count << 32 | (uint32_t)current->revoking_count);
     for (int32_t i = 0; i < current->owned_count + current->revoking_count; i++) {
@@ -32,7 +30,7 @@ static inline uint64_t hash_range(uint64_t hash, const struct range *range)
 
 uint64_t consumer_target_hash(const struct consumer_target *target)
 {
-    uint64_t hash = hash_begin(HASH_TARGET);
+    uint64_t hash = hash_begin(ROW_HASH_TARGET_ASSIGNMENT);
     hash = hash_word(hash, (uint64_t)(uint32_t)target->epoch << 32 | (uint32_t)target->count);
     for (int32_t i = 0; i < target->count + target->former_count; i++) {
         hash = hash_range(hash, &target->ranges[i]);
@@ -43,7 +41,7 @@ uint64_t consumer_target_hash(const struct consumer_target *target)
 uint64_t consumer_step_hash(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
-    uint64_t hash = hash_begin(HASH_STEP);
+    uint64_t hash = hash_begin(ROW_HASH_CONSUMER_STEP);
     hash = hash_word(hash, group->id);
     hash = hash_word(hash, member->id);
     hash = hash_word(
@@ -65,7 +63,7 @@ uint64_t consumer_member_target_hash(const struct group *group,
     if (target == NULL) {
         return 0;
     }
-    uint64_t hash = hash_begin(HASH_TARGET_OF);
+    uint64_t hash = hash_begin(ROW_HASH_MEMBER_TARGET);
     hash = hash_word(hash, group->id);
     hash = hash_word(hash, member->id);
     hash = hash_word(hash, target->hash);
@@ -75,7 +73,7 @@ uint64_t consumer_member_target_hash(const struct group *group,
 uint64_t consumer_group_hash(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
-    uint64_t hash = hash_begin(HASH_GROUP);
+    uint64_t hash = hash_begin(ROW_HASH_CONSUMER_GROUP);
     hash = hash_word(hash, group->id);
     hash = hash_word(hash, (uint64_t)(uint8_t)consumer->pending_cause << 32 |
                                (uint32_t)consumer->assignment_epoch);

@@ -5,12 +5,11 @@
 #include "server/core/containers/hash.h"
 #include "server/core/containers/ids.h"
 #include "server/core/state/consumer/consumer_edit.h"
-
-enum { HASH_PATTERN = 40 };
+#include "server/core/state/row_hash.h"
 
 uint64_t consumer_pattern_hash(const struct group *group, const struct consumer_pattern *pattern)
 {
-    uint64_t hash = hash_begin(HASH_PATTERN);
+    uint64_t hash = hash_begin(ROW_HASH_PATTERN);
     hash = hash_word(hash, group->id);
     hash = hash_span(hash, pattern->regex);
     hash = hash_word(hash, pattern->is_resolved);

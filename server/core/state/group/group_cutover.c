@@ -3,6 +3,7 @@
 #include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/restore_fence.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 
 uint64_t group_cutover_hash(uint64_t group, const struct group_cutover *cutover)
@@ -10,14 +11,16 @@ uint64_t group_cutover_hash(uint64_t group, const struct group_cutover *cutover)
     if (cutover->stage == CUTOVER_NONE) {
         return 0;
     }
-    uint64_t hash = hash_word(hash_begin(125), group);
+    uint64_t hash = hash_begin(ROW_HASH_CUTOVER);
+    hash = hash_word(hash, group);
     hash = hash_word(hash, (uint64_t)cutover->stage << 1 | cutover->transacts);
     hash = hash_word(hash, cutover->since);
     hash = hash_word(hash, cutover->changed);
     hash = hash_word(hash, cutover->erased);
     hash = hash_word(hash, cutover->mirrored);
     hash = cutover->reset == 0 ? hash : hash_word(hash, cutover->reset);
-    return hash_end(hash_word(hash, (uint64_t)cutover->mirrored_ms));
+    hash = hash_word(hash, (uint64_t)cutover->mirrored_ms);
+    return hash_end(hash);
 }
 
 bool group_cutover_is_restored(const struct group_cutover *cutover, uint64_t index)

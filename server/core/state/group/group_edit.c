@@ -6,10 +6,11 @@
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_edit.h"
+#include "server/core/state/row_hash.h"
 
 uint64_t pending_hash(const struct pending_member *pending, uint64_t group)
 {
-    uint64_t hash = hash_begin(3);
+    uint64_t hash = hash_begin(ROW_HASH_PENDING_MEMBER);
     hash = hash_word(hash, group);
     hash = hash_span(hash, pending->member_id);
     hash = hash_word(hash, (uint32_t)pending->session_timeout_ms);

@@ -2,6 +2,7 @@
 #include "rpc/base/memory.h"
 #include "server/core/limits.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -93,7 +94,8 @@ static struct group_policy *policy_new(const struct cow *cow,
     }
     struct group_policy *policy = memory_new(bytes);
     uint8_t *strings = (uint8_t *)(policy->rules + rules.count);
-    uint64_t hash = hash_word(hash_begin(53), group);
+    uint64_t hash = hash_begin(ROW_HASH_POLICY);
+    hash = hash_word(hash, group);
     for (int32_t i = 0; i < rules.count; i++) {
         struct policy_rule rule = rules.at[i];
         rule.text = memory_put(&strings, rule.text);
@@ -101,11 +103,13 @@ static struct group_policy *policy_new(const struct cow *cow,
         policy->rules[i] = rule;
         policy->size += state_size_of_rule(&rule);
         hash = hash_word(hash, (uint64_t)rule.kind << 32 | (uint32_t)rule.partition);
-        hash = hash_word(hash_word(hash, rule.subject), (uint64_t)rule.value);
+        hash = hash_word(hash, rule.subject);
+        hash = hash_word(hash, (uint64_t)rule.value);
         uint64_t flags =
             (uint64_t)rule.is_for_loss << 2 | (uint64_t)rule.is_for_seek << 1 | rule.is_retained;
         hash = hash_word(hash, flags << 32 | (uint32_t)rule.epoch);
-        hash = hash_span(hash_span(hash, rule.text), rule.user);
+        hash = hash_span(hash, rule.text);
+        hash = hash_span(hash, rule.user);
     }
     policy->count = rules.count;
     policy->cow_epoch = cow->current;

@@ -2,6 +2,7 @@
 
 #include "rpc/base/memory.h"
 #include "server/core/state/group/group_pause.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 #include "server/core/state/topic/lineage.h"
@@ -9,7 +10,7 @@
 
 uint64_t group_seek_hash_id(struct span id)
 {
-    return hash_end(hash_span(hash_begin(RECORD_SEEK_BEGUN), id));
+    return hash_end(hash_span(hash_begin(ROW_HASH_SEEK), id));
 }
 
 bool group_seek_has_id(const struct group *group, struct span id)
@@ -135,9 +136,12 @@ void group_seek_set(struct cow *cow, struct group *group, const struct seek_stat
     seek->state.id = memory_put(&strings, from->id);
     seek->state.shards = seek->shards;
     seek->state.earlier = seek->earlier;
-    uint64_t hash = hash_span(hash_word(hash_begin(RECORD_SEEK_BEGUN), group->id), from->id);
+    uint64_t hash = hash_begin(ROW_HASH_SEEK);
+    hash = hash_word(hash, group->id);
+    hash = hash_span(hash, from->id);
     hash = hash_word(hash, (uint64_t)from->status << 32 | (uint32_t)from->timeout_ms);
-    hash = hash_word(hash_word(hash, (uint64_t)from->began_ms), from->removes_owner);
+    hash = hash_word(hash, (uint64_t)from->began_ms);
+    hash = hash_word(hash, from->removes_owner);
     for (int32_t i = 0; i < from->earlier_count; i++) {
         seek->earlier[i] = from->earlier[i];
         hash = hash_word(hash, from->earlier[i]);
@@ -146,8 +150,10 @@ void group_seek_set(struct cow *cow, struct group *group, const struct seek_stat
         struct seek_shard shard = from->shards[i];
         shard.metadata = memory_put(&strings, shard.metadata);
         seek->shards[i] = shard;
-        hash = hash_word(hash_word(hash, shard.topic), (uint64_t)shard.partition);
-        hash = hash_word(hash_word(hash, (uint64_t)shard.offset), (uint64_t)shard.previous);
+        hash = hash_word(hash, shard.topic);
+        hash = hash_word(hash, (uint64_t)shard.partition);
+        hash = hash_word(hash, (uint64_t)shard.offset);
+        hash = hash_word(hash, (uint64_t)shard.previous);
         hash = hash_span(hash, shard.metadata);
     }
     seek->hash = hash_end(hash);

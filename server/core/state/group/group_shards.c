@@ -3,6 +3,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 
 const struct group_shards *group_shards_of(const struct group *group)
@@ -38,7 +39,7 @@ static uint64_t hash_set(uint64_t hash, const struct range_set *set)
 
 static uint64_t hash_of(uint64_t group, const struct group_shards *shards)
 {
-    uint64_t hash = hash_begin(11);
+    uint64_t hash = hash_begin(ROW_HASH_GROUP_SHARDS);
     hash = hash_word(hash, group);
     hash = hash_word(hash, shards->start);
     hash = hash_word(hash, shards->has_started_latest);

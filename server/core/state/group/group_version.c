@@ -4,11 +4,12 @@
 #include "server/core/containers/hash.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/row_hash.h"
 
 uint64_t group_hash(const struct group *group)
 {
     const struct group_ext *ext = group_ext(group);
-    uint64_t hash = hash_begin(4);
+    uint64_t hash = hash_begin(ROW_HASH_GROUP);
     hash = hash_word(hash, group->id);
     hash = hash_span(hash, group->name);
     hash = hash_word(hash, group->version);
@@ -21,7 +22,8 @@ uint64_t group_hash(const struct group *group)
                                (uint64_t)group->has_assignment << 1 | group->is_changed);
     hash = hash_word(hash, ext->leader);
     if (ext->began_empty_ms != 0 || ext->was_paused_for_loss) {
-        hash = hash_word(hash_word(hash, (uint64_t)ext->began_empty_ms), ext->was_paused_for_loss);
+        hash = hash_word(hash, (uint64_t)ext->began_empty_ms);
+        hash = hash_word(hash, ext->was_paused_for_loss);
     }
     uint64_t sum =
         hash_end(hash) + ext->members_hash + group_cutover_hash(group->id, group_cutover_of(group));

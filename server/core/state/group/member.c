@@ -5,6 +5,7 @@
 #include "server/core/containers/deadline.h"
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 
 struct member_state member_state_of(const struct member *member)
@@ -45,7 +46,7 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
 
 static uint64_t hash_head(const struct member *member, uint64_t group)
 {
-    uint64_t hash = hash_begin(2);
+    uint64_t hash = hash_begin(ROW_HASH_MEMBER);
     hash = hash_word(hash, group);
     hash = hash_word(hash, member->id);
     hash = hash_word(hash, member->place);

@@ -5,6 +5,7 @@
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 
 #define BODY(name_) HEAD(name_, 0, 0, 0)
@@ -79,7 +80,7 @@ bool rebalance_history_decode(struct span bytes, struct arena *arena, struct reb
 
 static uint64_t hash_of(uint64_t group, struct span bytes)
 {
-    return hash_end(hash_span(hash_word(hash_begin(90), group), bytes));
+    return hash_end(hash_span(hash_word(hash_begin(ROW_HASH_REBALANCE), group), bytes));
 }
 
 static struct row *add_row(struct state *state, uint64_t group, const struct rebalance *rebalance)
@@ -192,7 +193,8 @@ uint64_t rebalance_history_check(const struct state *state)
     uint64_t at = 0;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
+    const struct group_slot *slot;
+    while ((slot = state_next_group(state, &at)) != NULL) {
         const struct group *group = slot->committed;
         if (group_ext(group)->history != NULL) {
             count++;

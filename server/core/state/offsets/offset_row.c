@@ -1,6 +1,7 @@
 #include "server/core/state/offsets/offset_row.h"
 #include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
+#include "server/core/state/row_hash.h"
 
 /* The fields of a row that cannot be packed. Immutable, so versions of a group share it. */
 struct offset_ext {
@@ -121,12 +122,15 @@ void offset_row_drop(struct cow *cow, const struct offset_row *row)
 uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
 {
     uint64_t partition = (uint32_t)row->partition;
-    uint64_t hash = hash_word(hash_word(hash_begin(1), group), row->topic);
+    uint64_t hash = hash_begin(ROW_HASH_OFFSET);
+    hash = hash_word(hash, group);
+    hash = hash_word(hash, row->topic);
     hash = hash_word(hash, partition << 32 | (uint32_t)offset_row_leader_epoch(row));
     hash = hash_word(hash, (uint64_t)row->offset);
     hash = hash_word(hash, (uint64_t)offset_row_commit_ms(row));
     hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
     hash = hash_word(hash, offset_row_version(row));
     hash += offset_row_authority(row) + (offset_row_series(row) << 2);
-    return hash_end(hash_span(hash, offset_row_metadata(row)));
+    hash = hash_span(hash, offset_row_metadata(row));
+    return hash_end(hash);
 }

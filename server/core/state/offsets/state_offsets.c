@@ -15,7 +15,8 @@ struct offsets_sums state_sum_offsets(const struct group *group)
 {
     struct offsets_sums sums = {0};
     uint32_t at = 0;
-    for (const struct offset_row *row; (row = offsets_next(&group->offsets, &at)) != NULL;) {
+    const struct offset_row *row;
+    while ((row = offsets_next(&group->offsets, &at)) != NULL) {
         sums.hash += offset_row_hash(group->id, row);
         sums.size += state_size_of_row(row);
     }

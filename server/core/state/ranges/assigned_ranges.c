@@ -78,7 +78,8 @@ int64_t assigned_ranges_partitions(struct assigned_ranges ranges)
 
 int64_t assigned_lists_partitions(struct assigned_lists lists)
 {
-    return assigned_ranges_partitions(lists.of[0]) + assigned_ranges_partitions(lists.of[1]);
+    return assigned_ranges_partitions(lists.of[ASSIGNED_OWNED]) +
+           assigned_ranges_partitions(lists.of[ASSIGNED_REVOKING]);
 }
 
 int32_t assigned_ranges_epoch(struct assigned_ranges ranges)

@@ -23,9 +23,11 @@ struct assigned_ranges {
     int32_t count;
 };
 
-/* A member's owned ranges, of[0], and the ranges it must revoke, of[1]. */
+enum { ASSIGNED_OWNED, ASSIGNED_REVOKING, ASSIGNED_LISTS };
+
+/* A member's owned ranges, and the ranges that it must revoke. */
 struct assigned_lists {
-    struct assigned_ranges of[2];
+    struct assigned_ranges of[ASSIGNED_LISTS];
 };
 
 static inline struct range assigned_range_plain(const struct assigned_range *range)
@@ -41,7 +43,7 @@ static inline bool assigned_range_is_before(const struct assigned_range *a,
 
 static inline int32_t assigned_lists_count(struct assigned_lists lists)
 {
-    return lists.of[0].count + lists.of[1].count;
+    return lists.of[ASSIGNED_OWNED].count + lists.of[ASSIGNED_REVOKING].count;
 }
 
 /* ---- Cursors ---- */

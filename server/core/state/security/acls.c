@@ -4,6 +4,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -289,12 +290,13 @@ const struct acl *acls_find_deny(const struct acls *acls,
 
 static uint64_t hash_of(const struct acl *acl)
 {
-    uint64_t hash = hash_begin(RECORD_ACL);
+    uint64_t hash = hash_begin(ROW_HASH_ACL);
     hash = hash_word(hash, (uint64_t)(acl->resource << 24 | acl->pattern << 16 |
                                       acl->operation << 8 | acl->permission));
     hash = hash_span(hash, acl->name);
     hash = hash_span(hash, acl->principal);
-    return hash_end(hash_span(hash, acl->host));
+    hash = hash_span(hash, acl->host);
+    return hash_end(hash);
 }
 
 static void account(struct state *state, const struct acl *acl, int sign)

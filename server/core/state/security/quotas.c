@@ -5,6 +5,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -139,7 +140,9 @@ static size_t bytes_of(const struct quotas_row *row)
 
 static uint64_t hash_of(const struct quotas_row *row)
 {
-    uint64_t hash = hash_word(hash_word(hash_begin(110), row->id), (uint64_t)row->entity.types);
+    uint64_t hash = hash_begin(ROW_HASH_QUOTA);
+    hash = hash_word(hash, row->id);
+    hash = hash_word(hash, (uint64_t)row->entity.types);
     for (int type = 0; type < QUOTA_TYPES; type++) {
         hash = hash_span(hash, row->entity.names[type]);
     }
@@ -199,7 +202,8 @@ void quotas_put(struct state *state, const struct quotas_row *row)
 void quotas_drop(struct cow *cow, struct quotas *quotas)
 {
     uint64_t at = 0;
-    for (struct quotas_row *row; (row = sorted_array_next(&quotas->rows, &at)) != NULL;) {
+    struct quotas_row *row;
+    while ((row = sorted_array_next(&quotas->rows, &at)) != NULL) {
         cow_drop(cow, row, row->cow_epoch);
     }
     sorted_array_close(&quotas->rows);
@@ -210,7 +214,8 @@ void quotas_check(const struct state *state, int64_t *size, uint64_t *hash)
 {
     int32_t counts[QUOTA_KEYS] = {0};
     uint64_t at = 0;
-    for (const struct quotas_row *row; (row = quotas_next(state, &at)) != NULL;) {
+    const struct quotas_row *row;
+    while ((row = quotas_next(state, &at)) != NULL) {
         ensure(row->id == at - 1 && row->id < state->next_id);
         ensure(quotas_row_is_valid(row) && !quotas_row_is_empty(row));
         ensure(quotas_find(state, &row->entity) == row);

@@ -6,6 +6,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/security/user_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -95,7 +96,9 @@ uint64_t user_deletions(const struct state *state)
 
 static uint64_t hash_of(const struct user *user)
 {
-    uint64_t hash = hash_span(hash_word(hash_begin(100), user->id), user->name);
+    uint64_t hash = hash_begin(ROW_HASH_USER);
+    hash = hash_word(hash, user->id);
+    hash = hash_span(hash, user->name);
     for (int32_t i = 0; i < user->credentials_count; i++) {
         const struct record_credential *credential = &user->credentials[i];
         hash = hash_word(hash, (uint64_t)credential->rounds);
@@ -170,7 +173,8 @@ void user_remove(struct state *state, const struct user *user)
 void user_clear(struct state *state, struct cow *cow)
 {
     uint64_t at = 0;
-    for (struct user *user; (user = sorted_array_next(&state->users, &at)) != NULL;) {
+    struct user *user;
+    while ((user = sorted_array_next(&state->users, &at)) != NULL) {
         cow_drop(cow, user, user->cow_epoch);
     }
     sorted_array_close(&state->users);
@@ -181,7 +185,8 @@ uint64_t user_check(const struct state *state, int64_t *size)
 {
     uint64_t hash = 0;
     uint64_t at = 0;
-    for (const struct user *user; (user = user_next(state, &at)) != NULL;) {
+    const struct user *user;
+    while ((user = user_next(state, &at)) != NULL) {
         ensure(user->id == at - 1 && user->id < state->next_id && user->credentials_count > 0);
         ensure(user_find(state, user->name) == user);
         hash += hash_of(user);

@@ -21,11 +21,13 @@ void *state_freeze(struct state *state)
     frozen->topics = new_array(state->topics.count);
     frozen->groups = cow_array_view(&state->group_rows);
     uint64_t at = 0;
-    for (const struct node *node; (node = sorted_array_next(&state->nodes, &at)) != NULL;) {
+    const struct node *node;
+    while ((node = sorted_array_next(&state->nodes, &at)) != NULL) {
         frozen->nodes[frozen->nodes_count++] = node;
     }
     at = 0;
-    for (const struct user *user; (user = user_next(state, &at)) != NULL;) {
+    const struct user *user;
+    while ((user = user_next(state, &at)) != NULL) {
         frozen->users[frozen->users_count++] = user;
     }
     for (size_t i = 0; i < state->topics.used; i++) {

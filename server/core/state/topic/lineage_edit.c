@@ -2,6 +2,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/topic/lineage.h"
 
@@ -40,7 +41,7 @@ uint64_t lineage_hash(uint64_t topic, int32_t partition, const struct shard *sha
     if (is_plain(shard)) {
         return 0; /* default shards do not affect the hash */
     }
-    uint64_t hash = hash_begin(10);
+    uint64_t hash = hash_begin(ROW_HASH_SHARD);
     hash = hash_word(hash, topic);
     hash = hash_word(hash, (uint32_t)partition);
     hash = hash_word(hash, (uint64_t)shard->end);

@@ -5,6 +5,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/topic/topic.h"
 
 _Static_assert(LIMIT_SHARD_NAME_BYTES <= UINT8_MAX, "packed_label.len holds a name's length");
@@ -18,7 +19,7 @@ static size_t size_of(int32_t pages_count)
 /* Distinguishes the hash of a named topic without names from that of a numbered topic. */
 static uint64_t first_hash(const struct topic *topic)
 {
-    return hash_end(hash_word(hash_begin(80), topic->id));
+    return hash_end(hash_word(hash_begin(ROW_HASH_NAMED_TOPIC), topic->id));
 }
 
 static struct span text_of(const struct shard_label *label)
@@ -33,11 +34,13 @@ static uint64_t hash_of(const struct topic *topic,
     if (label->phase == SHARD_VACANT && label->from_ms == 0 && label->former_name.len == 0) {
         return 0; /* so new, unused numbers do not change the hash */
     }
-    uint64_t hash = hash_word(hash_begin(81), topic->id);
+    uint64_t hash = hash_begin(ROW_HASH_SHARD_LABEL);
+    hash = hash_word(hash, topic->id);
     hash = hash_word(hash, (uint64_t)partition << 8 | label->phase);
     hash = hash_word(hash, (uint32_t)label->weight);
     hash = hash_word(hash, (uint64_t)label->from_ms);
-    return hash_end(hash_span(hash, text_of(label)));
+    hash = hash_span(hash, text_of(label));
+    return hash_end(hash);
 }
 
 /* Adds a partition's label to the sums, or subtracts it ([sign] -1). */

@@ -4,6 +4,7 @@
 #include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_labels.h"
@@ -68,7 +69,7 @@ void topic_grow(const struct cow *cow, struct topic *topic, int32_t partitions_c
 
 uint64_t topic_head_hash(const struct topic *topic)
 {
-    uint64_t hash = hash_begin(topic->is_upstream ? 121 : 6);
+    uint64_t hash = hash_begin(topic->is_upstream ? ROW_HASH_KAFKA_TOPIC : ROW_HASH_TOPIC);
     hash = hash_word(hash, topic->id);
     hash = hash_span(hash, topic->name);
     hash = hash_span(hash, span_of(topic->uuid.bytes, sizeof topic->uuid.bytes));
