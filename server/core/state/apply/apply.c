@@ -42,11 +42,29 @@ const struct topic *apply_find_topic(struct apply *apply, uint64_t topic)
     return found;
 }
 
+bool apply_ids_are_free(const struct group *group,
+                        const struct member *old,
+                        struct span member_id,
+                        struct span instance_id)
+{
+    if (span_is_empty(member_id)) {
+        return false;
+    }
+    const struct member *by_member_id = group_find_member(group, member_id);
+    if (by_member_id != NULL && by_member_id != old) {
+        return false;
+    }
+    const struct member *by_instance_id = group_member_by_instance(group, instance_id);
+    return by_instance_id == NULL || by_instance_id == old;
+}
+
 void apply_empty(struct apply *apply, struct group *group, int32_t members_before)
 {
     if (members_before > 0) {
         group_edit_ext(group)->empty_since_ms = apply->state->totals.stamp_ms;
     }
+
+    /* A custom assignor's name is kept, so that even an Empty group shows that it needs one. */
     if (!group_has_custom_assignor(group)) {
         group_set_protocol_name(&apply->state->cow, group, SPAN_NULL);
     }

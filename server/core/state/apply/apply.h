@@ -11,11 +11,11 @@
 /* Context for the records of one proposal. */
 struct apply {
     struct state *state;
-    uint64_t created_group; /* what group id 0 refers to */
-    bool group_existed;     /* that group existed before this proposal */
-    uint64_t bumped_group;  /* the group whose epoch this proposal raised */
-    uint64_t last_member;   /* what member id 0 refers to in consumer_current */
-    uint64_t position;      /* the version for this proposal's workers; 0: none yet */
+    uint64_t created_group;  /* what group id 0 refers to */
+    bool group_existed;      /* that group existed before this proposal */
+    uint64_t bumped_group;   /* the group whose epoch this proposal raised */
+    uint64_t last_member;    /* what member id 0 refers to in consumer_current */
+    uint64_t worker_version; /* the version for this proposal's workers; 0: none yet */
     struct apply_result result;
     /* Set by the last part of a split proposal: its records, on the heap. Otherwise NULL. */
     uint8_t *reassembled;
@@ -55,6 +55,20 @@ const struct topic *apply_find_topic(struct apply *apply, uint64_t topic);
 
 /* Returns the fields of a new member, borrowed from the record. */
 struct member_state apply_member_state(const struct record_member *from, uint64_t id);
+
+/* The leader epoch to store with an offset; -1 (none) if the record's is out of range. */
+static inline int32_t apply_leader_epoch(const struct record_offset *from)
+{
+    bool is_valid = from->leader_epoch >= 0 && from->leader_epoch <= INT32_MAX;
+    return is_valid ? (int32_t)from->leader_epoch : -1;
+}
+
+/* Whether a member may have these ids: it needs a member id, and no member except [old] may have
+ * either id. [old] is the member that it replaces, or NULL. */
+bool apply_ids_are_free(const struct group *group,
+                        const struct member *old,
+                        struct span member_id,
+                        struct span instance_id);
 
 /* Moves a group to Empty after its last member was removed. */
 void apply_empty(struct apply *apply, struct group *group, int32_t members_before);

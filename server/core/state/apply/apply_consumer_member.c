@@ -11,14 +11,32 @@ static bool ids_are_valid(const struct group *group,
                           const struct member *old,
                           const struct record_consumer_member *record)
 {
-    const struct member *by_member_id = group_find_member(group, record->member_id);
-    const struct member *by_instance_id = group_member_by_instance(group, record->instance_id);
-    if (span_is_empty(record->member_id) || (by_member_id != NULL && by_member_id != old) ||
-        (by_instance_id != NULL && by_instance_id != old)) {
+    if (!apply_ids_are_free(group, old, record->member_id, record->instance_id)) {
         return false;
     }
-    return old == NULL || record->is_rejoin ||
-           (by_member_id == old && span_equal(old->instance_id, record->instance_id));
+    if (old == NULL || record->is_rejoin) {
+        return true;
+    }
+    /* Only a rejoin may change a member's ids. */
+    return span_equal(old->member_id, record->member_id) &&
+           span_equal(old->instance_id, record->instance_id);
+}
+
+static bool is_worker(const struct record_consumer_member *record)
+{
+    return record->capacity != 0; /* see STORED_CAPACITY_ZERO */
+}
+
+static struct consumer_worker worker_of(const struct record_consumer_member *record)
+{
+    return (struct consumer_worker){
+        .address = record->address,
+        .prepare_ms = record->prepare_ms,
+        .user = record->user,
+        .process = record->process,
+        .capacity = max(record->capacity, 0),
+        .starts_latest = record->starts_latest,
+    };
 }
 
 static struct consumer_subscription subscription_of(struct arena *arena,
@@ -56,59 +74,78 @@ static void replace(struct state *state,
                     struct member_state *fields,
                     bool is_rejoin)
 {
-    const struct policy_rule *drain = is_rejoin ? group_policy_drain(group, old) : NULL;
+    /* These read [old], which the replacement drops. */
+    const struct policy_rule *drain = group_policy_drain(group, old);
     bool is_same_client = span_equal(old->member_id, fields->member_id) && !old->consumer->is_away;
+
     consumer_replace_member(&state->cow, group, old, fields, is_rejoin);
-    if (drain != NULL) {
-        struct policy_rule moved = *drain;
-        moved.subject = fields->id;
-        struct policy_rules changes = {&moved, is_same_client ? 1 : 0};
-        group_policy_set(&state->cow, group,
-                         group_policy_merge(state, group, changes, &state->arena));
+    if (!is_rejoin || drain == NULL) {
+        return;
     }
+
+    /* The member has a new numeric id. The merge drops the old id's rule, even without changes. */
+    struct policy_rule moved = *drain;
+    moved.subject = fields->id;
+    struct policy_rules changes = {.at = &moved, .count = is_same_client ? 1 : 0};
+    struct policy_rules merged = group_policy_merge(state, group, changes, &state->arena);
+    group_policy_set(&state->cow, group, merged);
 }
 
+static bool starts_rebalance(const struct apply *apply, const struct group *group, int32_t epoch)
+{
+    if (epoch > group->generation) {
+        return true;
+    }
+    /* An earlier record of the proposal may have raised the epoch without starting a rebalance. */
+    return apply->bumped_group == group->id && epoch > group->consumer->assignment_epoch;
+}
+
+static void append(struct cow *cow, struct group *group, struct member_state *fields)
+{
+    int32_t count = group->members_count;
+    fields->place = count == 0 ? 0 : group->members[count - 1]->place + 1;
+    struct member *member = member_new(cow, group, fields);
+    consumer_add_member(cow, group, member);
+}
+
+/* Adds the record's member, or replaces [old] by it. */
 static void put(struct apply *apply,
                 struct group *group,
                 const struct member *old,
                 const struct record_consumer_member *record)
 {
     struct state *state = apply->state;
-    struct cow *cow = &state->cow;
     struct consumer_subscription subscription = subscription_of(&state->arena, record);
-    struct consumer_worker worker = {.address = record->address,
-                                     .prepare_ms = record->prepare_ms,
-                                     .user = record->user,
-                                     .process = record->process,
-                                     .capacity = max(record->capacity, 0),
-                                     .starts_latest = record->starts_latest};
+    struct consumer_worker worker = worker_of(record);
     struct consumer_member consumer = {.subscription = &subscription,
-                                       .worker = record->capacity != 0 ? &worker : NULL,
+                                       .worker = is_worker(record) ? &worker : NULL,
                                        .is_classic = record->is_classic};
     struct member_state fields = state_of(record);
     fields.consumer = &consumer;
+
     /* A rejoin gets a new numeric id even under the same member id. Commits of the old incarnation
      * that follow in the log then find no member: R13 (lost responses). */
-    fields.id = old == NULL || record->is_rejoin ? state->next_id++ : old->id;
+    if (old == NULL || record->is_rejoin) {
+        fields.id = state->next_id++;
+    } else {
+        fields.id = old->id;
+    }
     apply->result.id = fields.id;
     apply->last_member = fields.id;
-    /* An earlier record of the proposal may have raised the epoch without starting a rebalance. */
-    if (record->epoch > group->generation ||
-        (apply->bumped_group == group->id && record->epoch > group->consumer->assignment_epoch)) {
+
+    if (starts_rebalance(apply, group, record->epoch)) {
         rebalance_tracker_member(state, group, record->cause, &fields, record->reason);
     }
-    if (old != NULL && !span_equal(old->member_id, fields.member_id)) {
-        /* its partitions are released */
-        rebalance_tracker_step(state, group, old,
-                               &(struct consumer_step){.removed = consumer_lists(old)});
-    }
-    if (old != NULL) {
-        replace(state, group, old, &fields, record->is_rejoin);
+    if (old == NULL) {
+        append(&state->cow, group, &fields);
         return;
     }
-    int32_t count = group->members_count;
-    fields.place = count == 0 ? 0 : group->members[count - 1]->place + 1;
-    consumer_add_member(cow, group, member_new(cow, group, &fields));
+    if (!span_equal(old->member_id, fields.member_id)) {
+        /* A static member's successor does not inherit its partitions. */
+        struct consumer_step release = {.removed = consumer_lists(old)};
+        rebalance_tracker_step(state, group, old, &release);
+    }
+    replace(state, group, old, &fields, record->is_rejoin);
 }
 
 void apply_consumer_member(struct apply *apply, const void *body)
@@ -121,31 +158,35 @@ void apply_consumer_member(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
-    const struct member *old =
-        record->member == 0 ? NULL : group_member_by_id(slot->committed, record->member);
+
+    /* Member 0 is a new one. */
+    const struct member *old = group_member_by_id(slot->committed, record->member);
     if (record->member != 0 && old == NULL) {
         apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
         return;
     }
     int32_t count = slot->committed->members_count;
-    if (!ids_are_valid(slot->committed, old, record) ||
-        (count > 0 && slot->committed->members[count - 1]->place == UINT32_MAX)) {
+    bool is_out_of_places = count > 0 && slot->committed->members[count - 1]->place == UINT32_MAX;
+    if (!ids_are_valid(slot->committed, old, record) || is_out_of_places) {
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;
     }
-    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, old == NULL)) {
+    enum epoch_rule rule = old == NULL ? EPOCH_MUST_RISE : EPOCH_MAY_STAY;
+    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, rule)) {
         return;
     }
+
     struct group *group = state_edit_group(state, slot);
     group_edit_ext(group)->empty_since_ms = -1;
-    if (record->capacity != 0) {
+    if (is_worker(record)) {
+        /* The note is only made for the group's first worker, so it precedes the flag. */
         lost_offsets_note_start(state, group);
         group->had_workers = true;
     }
     put(apply, group, old, record);
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(state, group, count);
-    if (record->capacity != 0) {
+    if (is_worker(record)) {
         apply_start_joined(state, slot, record);
     }
 }
@@ -184,17 +225,19 @@ void apply_consumer_fenced(struct apply *apply, const void *body)
     if (group == NULL) {
         return;
     }
+
+    int8_t cause = record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause;
+    bool is_replaced = record->cause == CAUSE_JOIN; /* another worker has taken the name */
     for (int32_t i = 0; i < record->members_count; i++) {
         const struct member *old = group_member_by_id(group, record->members[i]);
         if (old == NULL) {
             continue;
         }
         struct member_state fields = member_state_of(old);
-        rebalance_tracker_cause(apply->state, group,
-                                record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause,
-                                &fields);
-        consumer_fence_member(&apply->state->cow, group, old, record->cause == CAUSE_JOIN);
+        rebalance_tracker_cause(apply->state, group, cause, &fields);
+        consumer_fence_member(&apply->state->cow, group, old, is_replaced);
     }
+
     /* A fenced member subscribes to nothing, yet keeps the group from being empty. Retention
      * restarts, or the offsets of its topics could expire at once as unsubscribed. */
     group_edit_ext(group)->retained_since_ms = apply->state->totals.stamp_ms;
@@ -211,13 +254,16 @@ void apply_consumer_removed(struct apply *apply, const void *body)
     if (group == NULL) {
         return;
     }
+
     int32_t before = group->members_count;
     rebalance_tracker_removal(state, group, record->cause, record->members, record->members_count);
     consumer_remove_members(&state->cow, group, record->members, record->members_count);
-    group_policy_prune(state, group);
+    group_policy_prune(state, group); /* a drain ends with its member */
     if (group->members_count == 0) {
         group_edit_ext(group)->empty_since_ms = state->totals.stamp_ms;
     }
+
+    /* The tracker has already decided whether this removal starts a rebalance. */
     apply_consumer_set_epoch(apply, group, record->epoch);
     rebalance_tracker_removed(state, group);
     state_update_group(state, group, before);

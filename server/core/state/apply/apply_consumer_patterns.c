@@ -13,6 +13,7 @@ static void resolve(struct apply *apply,
     if (pattern == NULL) {
         return;
     }
+
     size_t max_count = (size_t)pattern->topics_count + (size_t)record->topics_count;
     uint64_t *topics = arena_alloc_raw(&apply->state->arena, max_count * sizeof *topics);
     int32_t count = 0;
@@ -23,15 +24,17 @@ static void resolve(struct apply *apply,
     for (int32_t i = 0; i < record->topics_count; i++) {
         topics[count++] = record->topics[i];
     }
-    for (; record->to != 0 && at < pattern->topics_count; at++) {
+    bool is_last_range = record->to == 0; /* it has no upper bound */
+    for (; !is_last_range && at < pattern->topics_count; at++) {
         if (pattern->topics[at] >= record->to) {
             topics[count++] = pattern->topics[at];
         }
     }
+
     /* Only the last range advances the pattern's version. After a failover in between, the next
      * leader sees that the matches are incomplete. */
-    consumer_resolve(&apply->state->cow, group, record->regex,
-                     record->to == 0 ? topics_version : pattern->topics_version, topics, count);
+    uint64_t version = is_last_range ? topics_version : pattern->topics_version;
+    consumer_resolve(&apply->state->cow, group, record->regex, version, topics, count);
 }
 
 void apply_consumer_patterns(struct apply *apply, const void *body)
@@ -42,6 +45,8 @@ void apply_consumer_patterns(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
+    /* The matches were computed off the event loop, and the group may have changed meanwhile. */
     bool is_current = record->seen_epoch == slot->committed->generation;
     if (!is_current) {
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
@@ -50,6 +55,7 @@ void apply_consumer_patterns(struct apply *apply, const void *body)
     if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
         return;
     }
+
     struct group *group = state_edit_group(state, slot);
     for (int32_t i = 0; i < record->patterns_count; i++) {
         resolve(apply, group, &record->patterns[i], record->topics_version);

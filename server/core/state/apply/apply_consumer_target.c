@@ -1,6 +1,7 @@
 /* Applies a new target assignment: R14 (computed results). */
 #include <string.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
@@ -49,6 +50,7 @@ static void set_targets(struct apply *apply,
     }
 }
 
+/* Stores in each drain whether the target still needs its member: group_policy_retains(). */
 static void set_retained(struct state *state, struct group *group, const struct targets *targets)
 {
     struct policy_rules old = group_policy_all(group);
@@ -57,12 +59,14 @@ static void set_retained(struct state *state, struct group *group, const struct 
     for (int32_t i = 0; i < targets->count; i++) {
         const struct record_member_target *target = &targets->at[i];
         const struct policy_rule *drain =
-            group_policy_find(group, POLICY_DRAIN, target->member, -1);
+            group_policy_find(group, POLICY_DRAIN, target->member, POLICY_NO_PARTITION);
         if (drain == NULL || drain->is_retained == target->is_retained) {
             continue;
         }
         if (rules == NULL) {
-            rules = memcpy(arena_alloc_raw(&state->arena, size), old.at, size);
+            /* A policy is immutable, so the first change makes a copy. */
+            rules = arena_alloc_raw(&state->arena, size);
+            memcpy(rules, old.at, size);
         }
         rules[drain - old.at].is_retained = target->is_retained;
     }
@@ -84,6 +88,28 @@ static bool can_install(struct apply *apply, const struct group *group, int32_t 
     return epoch > group->consumer->assignment_epoch;
 }
 
+static void install(struct apply *apply,
+                    struct group *group,
+                    const struct record_consumer_target *record)
+{
+    /* All targets are checked before any is stored, since a failed record changes nothing. */
+    struct targets targets = {.at = record->targets, .count = record->targets_count};
+    if (!read_targets(apply, group, &targets)) {
+        return;
+    }
+
+    struct state *state = apply->state;
+    struct consumer_group *consumer = group->consumer;
+    set_targets(apply, group, record->epoch, &targets);
+    set_retained(state, group, &targets);
+    consumer_set_assignment_epoch(group, record->epoch);
+    consumer->pending_cause = record->pending_cause;
+    rebalance_tracker_progress(state, group);
+
+    group_set_text(&state->cow, &consumer->assignor, record->assignor);
+    consumer->topics_version = max(consumer->topics_version, record->topics_version);
+}
+
 void apply_consumer_target(struct apply *apply, const void *body)
 {
     const struct record_consumer_target *record = body;
@@ -93,18 +119,8 @@ void apply_consumer_target(struct apply *apply, const void *body)
         return;
     }
     struct group *group = state_edit_group(state, slot);
-    struct targets targets = {.at = record->targets, .count = record->targets_count};
-    if (can_install(apply, group, record->epoch) && read_targets(apply, group, &targets)) {
-        struct consumer_group *consumer = group->consumer;
-        set_targets(apply, group, record->epoch, &targets);
-        set_retained(state, group, &targets);
-        consumer_set_assignment_epoch(group, record->epoch);
-        consumer->pending_cause = record->pending_cause;
-        rebalance_tracker_progress(state, group);
-        group_set_text(&state->cow, &consumer->assignor, record->assignor);
-        if (record->topics_version > consumer->topics_version) {
-            consumer->topics_version = record->topics_version;
-        }
+    if (can_install(apply, group, record->epoch)) {
+        install(apply, group, record);
     }
     state_account_group(state, group, group->members_count);
 }
@@ -113,18 +129,22 @@ void apply_consumer_imbalance(struct apply *apply, const void *body)
 {
     const struct record_consumer_imbalance *record = body;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot != NULL &&
-        apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
-        struct group *group = state_edit_group(apply->state, slot);
-        const struct member *failing = group_member_by_id(group, record->failing_member);
-        if (failing == NULL) {
-            rebalance_tracker_cause(apply->state, group,
-                                    record->cause == CAUSE_NONE ? CAUSE_LOAD : record->cause, NULL);
-        } else {
-            struct member_state trigger = member_state_of(failing);
-            rebalance_tracker_cause(apply->state, group, CAUSE_FAILURE, &trigger);
-        }
-        apply_consumer_set_epoch(apply, group, record->epoch);
-        state_account_group(apply->state, group, group->members_count);
+    if (slot == NULL) {
+        return;
     }
+    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
+        return;
+    }
+
+    struct group *group = state_edit_group(apply->state, slot);
+    const struct member *failing = group_member_by_id(group, record->failing_member);
+    if (failing == NULL) {
+        int8_t cause = record->cause == CAUSE_NONE ? CAUSE_LOAD : record->cause;
+        rebalance_tracker_cause(apply->state, group, cause, NULL);
+    } else {
+        struct member_state trigger = member_state_of(failing);
+        rebalance_tracker_cause(apply->state, group, CAUSE_FAILURE, &trigger);
+    }
+    apply_consumer_set_epoch(apply, group, record->epoch);
+    state_account_group(apply->state, group, group->members_count);
 }

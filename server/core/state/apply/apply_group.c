@@ -51,18 +51,22 @@ void apply_pending_removed(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
-    apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
+
+    bool has_removed = false;
     for (int32_t i = 0; i < record->member_ids_count; i++) {
         if (group_pending(slot->committed, record->member_ids[i]) != NULL) {
             struct group *group = state_edit_group(state, slot);
             group_remove_pending(&state->cow, group, record->member_ids[i]);
-            apply->result.error = KAFKA_NONE;
+            has_removed = true;
         }
     }
-    if (apply->result.error == KAFKA_NONE) {
-        struct group *group = state_edit_group(state, slot);
-        state_update_group(state, group, group->members_count);
+    if (!has_removed) {
+        apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
+        return;
     }
+
+    struct group *group = state_edit_group(state, slot);
+    state_update_group(state, group, group->members_count);
 }
 
 void apply_members_removed(struct apply *apply, const void *body)
@@ -73,6 +77,7 @@ void apply_members_removed(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
     struct group *group = state_edit_group(state, slot);
     int32_t before = group->members_count;
     rebalance_tracker_removal(state, group, record->cause, record->members, record->members_count);
@@ -82,6 +87,7 @@ void apply_members_removed(struct apply *apply, const void *body)
         apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
         return;
     }
+
     if (group->members_count == 0) {
         apply_empty(apply, group, before);
     } else {
@@ -103,11 +109,16 @@ void apply_members_late(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
-    bool is_empty = slot->committed->members_count == 0;
-    if (is_empty || record->generation != slot->committed->generation) {
-        apply->result.error = is_empty ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_ILLEGAL_GENERATION;
+    if (slot->committed->members_count == 0) {
+        apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
         return;
     }
+    if (record->generation != slot->committed->generation) {
+        apply->result.error = KAFKA_ILLEGAL_GENERATION;
+        return;
+    }
+
+    /* The time is replicated, so that a failover does not restart the wait for these members. */
     struct cow *cow = &apply->state->cow;
     struct group *group = state_edit_group(apply->state, slot);
     for (int32_t i = 0; i < record->members_count; i++) {
@@ -115,9 +126,11 @@ void apply_members_late(struct apply *apply, const void *body)
         if (old != NULL) {
             struct member_state fields = member_state_of(old);
             fields.late_ms += (uint32_t)record->waited_ms;
-            group_replace_member(cow, group, old, member_new(cow, group, &fields));
+            struct member *member = member_new(cow, group, &fields);
+            group_replace_member(cow, group, old, member);
         }
     }
+
     /* If a JoinGroup began this rebalance, nothing else in the state shows it to the next
      * leader. */
     group->is_changed = true;
@@ -127,19 +140,20 @@ void apply_members_late(struct apply *apply, const void *body)
 /* Whether the member of [record] can replace [old]: no other member has its ids. */
 static bool can_replace(const struct group *group,
                         const struct member *old,
-                        const struct record_member *record)
+                        const struct record_member_replaced *record)
 {
-    const struct member *by_member_id = group_find_member(group, record->member_id);
-    const struct member *by_instance_id = group_member_by_instance(group, record->instance_id);
-    return !span_is_empty(record->member_id) && (by_member_id == NULL || by_member_id == old) &&
-           (by_instance_id == NULL || by_instance_id == old);
+    if (record->members_count != 1) {
+        return false;
+    }
+    const struct record_member *successor = &record->members[0];
+    return apply_ids_are_free(group, old, successor->member_id, successor->instance_id);
 }
 
 /* A cooperative member (KIP-429) that was assigned less than it owns must join again, since only
  * the next generation assigns the rest. Its replacement owns nothing, and would never do so. */
 static bool is_revoking(struct state *state, const struct group *group, const struct member *member)
 {
-    if (!span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
+    if (!group_has_consumer_protocol(group)) {
         return false;
     }
     struct arena *arena = &state->arena;
@@ -166,18 +180,21 @@ void apply_member_replaced(struct apply *apply, const void *body)
         apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
         return;
     }
-    if (record->members_count != 1 || !can_replace(slot->committed, old, &record->members[0])) {
+    if (!can_replace(slot->committed, old, record)) {
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;
     }
+
     struct group *group = state_edit_group(state, slot);
     /* The new numeric id fences the old instance's commits that follow in the log, although the
      * generation stays the same: R4 (checked commits). */
-    struct member_state fields = apply_member_state(&record->members[0], state->next_id++);
+    uint64_t id = state->next_id++;
+    struct member_state fields = apply_member_state(&record->members[0], id);
     fields.place = old->place;
     fields.assignment = member_assignment(old);
     group_remove_pending(&state->cow, group, fields.member_id);
     struct member *member = member_new(&state->cow, group, &fields);
+
     if (group_ext(group)->leader == old->id) {
         group_edit_ext(group)->leader = member->id;
     }
@@ -185,6 +202,8 @@ void apply_member_replaced(struct apply *apply, const void *body)
     if (!group->has_assignment || is_revoking(state, group, old)) {
         group->is_changed = true;
     }
+
+    /* This drops [old], so it comes after all that reads it. */
     group_replace_member(&state->cow, group, old, member);
     state_update_group(state, group, group->members_count);
     apply->result.id = member->id;
@@ -214,8 +233,8 @@ void apply_group_deleted(struct apply *apply, const void *body)
     /* A join or a commit may have entered the log since the deletion was decided: R5 (conditional
      * decisions). */
     bool has_members = group->members_count > 0 || group->pending_count > 0;
-    bool is_in_use =
-        has_members || (record->only_without_offsets && must_not_expire(apply->state, group));
+    bool is_kept = record->only_without_offsets && must_not_expire(apply->state, group);
+    bool is_in_use = has_members || is_kept;
     if (is_in_use) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
         return;

@@ -33,11 +33,12 @@ static void convert_members(struct state *state, const struct group *group, stru
         const struct member *member = group->members[i];
         struct member_state fields = member_state_of(member);
         /* The version of the member's own subscription is one that its client can parse. */
-        fields.assignment = consumer_assignment_write(
-            state, consumer_owned(member),
-            consumer_protocol_version(group_member_metadata(group, member)), &arena);
+        int16_t version = consumer_protocol_version(group_member_metadata(group, member));
+        fields.assignment =
+            consumer_assignment_write(state, consumer_owned(member), version, &arena);
         fields.consumer = NULL;
-        group_add_member(next, member_new(&state->cow, next, &fields));
+        struct member *classic = member_new(&state->cow, next, &fields);
+        group_add_member(next, classic);
         arena_reset(&arena, ARENA_RETAINED_BYTES);
     }
     arena_close(&arena);
@@ -52,11 +53,14 @@ static void downgrade(struct state *state,
     group_set_protocol_name(cow, group, count == 0 ? SPAN_NULL : record->protocol_name);
     struct group next = {.id = group->id};
     convert_members(state, group, &next);
+
+    /* A classic group does not track owners, so every partition loses its owner. */
     owners_change_notify_all(state, group);
     consumer_drop(cow, group);
     consumer_drop_version(cow, group->consumer, group->cow_epoch);
     group->consumer = NULL;
     group_adopt_members(cow, group, &next);
+
     const struct member *leader = group_find_member(group, record->leader);
     group->generation = record->generation;
     group_edit_ext(group)->leader = leader == NULL ? 0 : leader->id;
@@ -75,6 +79,7 @@ void apply_group_downgraded(struct apply *apply, const void *body)
     }
     apply->result.error = check(slot->committed, record);
     if (apply->result.error == KAFKA_NONE) {
-        downgrade(apply->state, state_edit_group(apply->state, slot), record);
+        struct group *group = state_edit_group(apply->state, slot);
+        downgrade(apply->state, group, record);
     }
 }

@@ -23,14 +23,20 @@ static int16_t check(const struct state *state,
     return KAFKA_NONE;
 }
 
+/* Enters [change] into the group's history as the cause of a rebalance. */
 static void track(struct state *state, struct group *group, const struct policy_rule *change)
 {
-    const struct member *member =
-        change->kind == POLICY_DRAIN ? group_member_by_id(group, change->subject) : NULL;
-    struct member_state trigger =
-        member == NULL ? (struct member_state){0} : member_state_of(member);
-    rebalance_tracker_cause(state, group, (int8_t)group_policy_cause(change),
-                            member == NULL ? NULL : &trigger);
+    int8_t cause = (int8_t)group_policy_cause(change);
+    const struct member *drained = NULL;
+    if (change->kind == POLICY_DRAIN) {
+        drained = group_member_by_id(group, change->subject);
+    }
+    if (drained == NULL) {
+        rebalance_tracker_cause(state, group, cause, NULL);
+        return;
+    }
+    struct member_state trigger = member_state_of(drained);
+    rebalance_tracker_cause(state, group, cause, &trigger);
 }
 
 /* While shards are paused or backing off, a new drain retains its member until the next target.
@@ -41,10 +47,43 @@ static bool is_retained(const struct group *group, const struct policy_rule *cha
     if (change->kind != POLICY_DRAIN) {
         return false;
     }
-    const struct policy_rule *old = group_policy_find(group, POLICY_DRAIN, change->subject, -1);
-    return old != NULL ? old->is_retained
-                       : group_policy_rules(group, POLICY_PAUSE).count > 0 ||
-                             group->consumer->pending_cause == CAUSE_BACKOFF;
+    const struct policy_rule *old =
+        group_policy_find(group, POLICY_DRAIN, change->subject, POLICY_NO_PARTITION);
+    if (old != NULL) {
+        return old->is_retained;
+    }
+    bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
+    return has_pauses || group->consumer->pending_cause == CAUSE_BACKOFF;
+}
+
+/* Whether this is a consumer group whose epoch can rise to the record's. If not, sets the error. */
+static bool can_rebalance(struct apply *apply, const struct record_group_policy *record)
+{
+    const struct group_slot *slot = apply_find_consumer(apply, record->group);
+    if (slot == NULL) {
+        return false;
+    }
+    return apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MUST_RISE);
+}
+
+/* Replaces the policy by [merged]. The record's [first] change tells what the record is for. */
+static void store(struct state *state,
+                  struct group *group,
+                  struct policy_rules merged,
+                  const struct policy_rule *first)
+{
+    group_policy_set(&state->cow, group, merged);
+    group_policy_prune(state, group); /* a resume may end the seek rules of an empty group */
+
+    /* Nobody commits to a paused shard, so its offset could otherwise expire at the resume. */
+    bool is_resume = first->kind == POLICY_PAUSE && first->is_removed;
+    if (is_resume) {
+        group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
+    }
+    /* A group is paused only once for this reason: R35 (lost offsets). */
+    if (first->is_for_loss) {
+        group_edit_ext(group)->was_paused_for_loss = true;
+    }
 }
 
 void apply_group_policy(struct apply *apply, const void *body)
@@ -56,16 +95,20 @@ void apply_group_policy(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
     bool rebalances = group_policy_rebalances(slot->committed, changes);
-    if (rebalances &&
-        (apply_find_consumer(apply, record->group) == NULL ||
-         !apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MUST_RISE))) {
-        return;
+    if (rebalances) {
+        if (!can_rebalance(apply, record)) {
+            return;
+        }
     }
     apply->result.error = check(state, slot->committed, changes);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
+
+    /* A rule's epoch tells later whether the target assignment reflects it. This also completes
+     * [changes], which borrows the record's rules. */
     for (int32_t i = 0; i < record->rules_count; i++) {
         record->rules[i].epoch = record->epoch;
         record->rules[i].is_retained = is_retained(slot->committed, &record->rules[i]);
@@ -75,16 +118,10 @@ void apply_group_policy(struct apply *apply, const void *body)
         apply->result.error = KAFKA_POLICY_VIOLATION;
         return;
     }
+
     struct group *group = state_edit_group(state, slot);
-    group_policy_set(&state->cow, group, merged);
-    group_policy_prune(state, group); /* a resume may end the seek rules of an empty group */
-    /* Nobody commits to a paused shard, so its offset could otherwise expire at the resume. */
-    if (changes.at->kind == POLICY_PAUSE && changes.at->is_removed) {
-        group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
-    }
-    if (changes.at->is_for_loss) {
-        group_edit_ext(group)->was_paused_for_loss = true;
-    }
+    store(state, group, merged, changes.at);
+
     /* Keeps the group's version, since a new one would discard a running subscription scan. */
     if (!rebalances) {
         state_account_group(state, group, group->members_count);

@@ -17,7 +17,8 @@ static void store_and_recheck(struct state *state,
                               struct group_shards shards)
 {
     if (slot->committed->consumer != NULL) {
-        state_edit_group(state, slot)->consumer->topics_version = 0;
+        struct group *group = state_edit_group(state, slot);
+        group->consumer->topics_version = 0;
     }
     apply_store_shards(state, slot, shards);
 }
@@ -94,6 +95,8 @@ static void store_offsets(struct state *state,
     if (start->offsets_count == 0 || !accepts_offsets(group, topic)) {
         return;
     }
+
+    /* Earlier records have started the partitions from this one on. */
     uint64_t fixed_from = (uint64_t)group_start_fixed_from(group, topic->id);
     struct record_topic_offsets stored = {.topic = topic->id};
     stored.offsets =
@@ -105,6 +108,7 @@ static void store_offsets(struct state *state,
             stored.offsets[stored.offsets_count++] = start->offsets[i];
         }
     }
+
     if (stored.offsets_count > 0) {
         note_start(state, slot);
         apply_put_start(state, slot, &stored);
@@ -123,6 +127,7 @@ void apply_topics_started(struct apply *apply, const void *body)
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;
     }
+
     struct group_shards shards = *group_shards_of(slot->committed);
     struct range_set started = range_set_new(&state->arena, record->topics_count);
     for (int32_t i = 0; i < record->topics_count; i++) {
@@ -137,6 +142,8 @@ void apply_topics_started(struct apply *apply, const void *body)
             shards.has_started_latest = true;
         }
     }
+
+    /* The partitions are marked last, because store_offsets() skips those that are started. */
     shards.started = range_set_or(&state->arena, &shards.started, &started);
     store_and_recheck(state, slot, shards);
 }
@@ -162,6 +169,7 @@ void apply_start_joined(struct state *state,
     if (group_start_for_worker(group, record->starts_latest) != GROUP_START_EARLIEST) {
         return;
     }
+
     struct arena *arena = &state->arena;
     struct range *ranges = arena_alloc_raw(arena, (size_t)record->topics_count * sizeof *ranges);
     int32_t count = 0;
@@ -176,6 +184,7 @@ void apply_start_joined(struct state *state,
     if (count == 0 || has_worker_at_latest(group)) {
         return;
     }
+
     struct range_set started = range_set_of_unsorted(arena, ranges, count);
     struct group_shards shards = *group_shards_of(group);
     shards.started = range_set_or(arena, &shards.started, &started);
@@ -203,6 +212,7 @@ void apply_start_forget_if_unused(struct state *state, struct group_slot *slot, 
     if (has_offset_in(group, topic) || group_subscribes(group, topic)) {
         return;
     }
+
     struct range whole = started_from(topic_id, 0);
     struct range_set forgotten = {.ranges = &whole, .count = 1};
     struct group_shards shards = *group_shards_of(group);

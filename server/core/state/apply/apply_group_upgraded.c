@@ -11,6 +11,8 @@
 static void upgrade(struct state *state, struct group *group, struct group *next)
 {
     struct cow *cow = &state->cow;
+
+    /* A consumer group has no pending ids, group leader or selected protocol. */
     while (group->pending_count > 0) {
         group_remove_pending(cow, group, group_ext(group)->pending[0].member_id);
     }
@@ -22,6 +24,7 @@ static void upgrade(struct state *state, struct group *group, struct group *next
     group_set_protocol_type(cow, group, SPAN_LITERAL("consumer"));
     group_set_protocol_name(cow, group, SPAN_NULL);
     group_adopt_members(cow, group, next);
+
     /* A client-side assignment may be based on stale topics. Leaving topics_version at 0 makes the
      * leader check it. */
     if (group->members_count == 0) {
@@ -43,8 +46,7 @@ static struct group_slot *find_classic(struct apply *apply, uint64_t group, int3
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS; /* a client may be joining the group */
     } else if (epoch < 1 || epoch < committed->generation) {
         apply->result.error = KAFKA_ILLEGAL_GENERATION;
-    } else if (committed->members_count > 0 &&
-               !span_equal(group_protocol_type(committed), SPAN_LITERAL("consumer"))) {
+    } else if (committed->members_count > 0 && !group_has_consumer_protocol(committed)) {
         apply->result.error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     return apply->result.error == KAFKA_NONE ? slot : NULL;
@@ -71,10 +73,12 @@ void apply_group_upgraded(struct apply *apply, const void *body)
     /* The conversion can fail at any member, and must then leave the group unchanged. */
     struct group next = {.id = slot->committed->id};
     consumer_begin(&state->cow, &next, record->epoch);
-    if (member_upgrade_all(state, slot->committed, &next)) {
-        upgrade(state, state_edit_group(state, slot), &next);
-    } else {
+    if (!member_upgrade_all(state, slot->committed, &next)) {
         apply->result.error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
         discard(&state->cow, &next);
+        return;
     }
+
+    struct group *group = state_edit_group(state, slot);
+    upgrade(state, group, &next);
 }

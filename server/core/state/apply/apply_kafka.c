@@ -24,7 +24,12 @@ void apply_kafka_topic(struct apply *apply, const void *body)
     const struct topic *topic = state_topic_by_uuid(apply->state, &record->uuid);
     if (apply->state->kafka == NULL) {
         apply->result.error = KAFKA_INCONSISTENT_CLUSTER_ID;
-    } else if (topic == NULL || !topic->is_upstream || !span_equal(topic->name, record->name)) {
+        return;
+    }
+
+    bool is_known = topic != NULL && topic->is_upstream && span_equal(topic->name, record->name);
+    if (!is_known) {
+        /* This fails if another topic has the name or the uuid. */
         struct record_topic_created created = {
             .name = record->name, .uuid = record->uuid, .partitions = record->partitions};
         apply_new_topic(apply, &created, NEW_TOPIC_UPSTREAM);
@@ -41,15 +46,18 @@ void apply_kafka_forgotten(struct apply *apply, const void *body)
         apply->result.error = KAFKA_INCONSISTENT_CLUSTER_ID;
         return;
     }
-    uint64_t at = 0;
+
     /* Apply cannot yield, so one record deletes a bounded number of topics. */
-    for (int left = LIMIT_KAFKA_BATCH; left > 0 && apply->state->totals.kafka_topics > 0;) {
+    int left = LIMIT_KAFKA_BATCH;
+    uint64_t at = 0;
+    while (left > 0 && apply->state->totals.kafka_topics > 0) {
         const struct topic *topic = state_next_topic(apply->state, &at);
         if (topic->is_upstream) {
             apply_topic_deleted(apply, &(struct record_topic_deleted){topic->id});
             left--;
         }
     }
+
     if (apply->state->totals.kafka_topics == 0) {
         kafka_cluster_set(apply->state, NULL);
         apply_offset_sync_forgotten(apply->state);

@@ -3,6 +3,8 @@
 #include "server/core/containers/hash.h"
 #include "server/core/state/apply/apply.h"
 
+/* Every commit of an imported group comes here, so only the cutover's term of the hash is computed
+ * again. */
 static void set_cutover(struct state *state, struct group_slot *slot, struct group_cutover cutover)
 {
     struct group *group = state_edit_group(state, slot);
@@ -20,6 +22,7 @@ static void notify_changed(struct state *state, const struct group_slot *slot)
     }
 }
 
+/* Stores [cutover] and makes a mirror write due, if the group has been imported. */
 static void set_changed(struct state *state, struct group_slot *slot, struct group_cutover cutover)
 {
     if (cutover.stage == CUTOVER_TAKEN) {
@@ -52,6 +55,7 @@ void apply_offset_sync_forgotten(struct state *state)
             set_cutover(state, slot, (struct group_cutover){0});
         }
     }
+
     at = 0;
     const struct group_route *route;
     while ((route = group_routes_next(state, &at)) != NULL) {
@@ -62,6 +66,7 @@ void apply_offset_sync_forgotten(struct state *state)
     }
 }
 
+/* Like apply_find_group(), but the group must have been imported. */
 static struct group_slot *find_taken(struct apply *apply, uint64_t group)
 {
     struct group_slot *slot = apply_find_group(apply, group, KAFKA_GROUP_ID_NOT_FOUND);
@@ -84,7 +89,8 @@ struct item {
     const struct offset_row *row; /* NULL: the group has none */
 };
 
-/* Visits the record's partitions that exist in Kafka's topics, until [visit] returns false. */
+/* Visits the record's partitions that exist in Kafka's topics. Stops and returns false as soon as
+ * [visit] does. The caller sets the state, the slot and, if needed, the record of [item]. */
 static bool each_item(struct item item,
                       const struct record_topic_offsets *topics,
                       int32_t count,
@@ -92,9 +98,11 @@ static bool each_item(struct item item,
 {
     for (int32_t i = 0; i < count; i++) {
         const struct topic *topic = state_topic_by_id(item.state, topics[i].topic);
+        if (topic == NULL || !topic->is_upstream) {
+            continue;
+        }
         item.topic = topics[i].topic;
-        for (int32_t k = 0; topic != NULL && topic->is_upstream && k < topics[i].offsets_count;
-             k++) {
+        for (int32_t k = 0; k < topics[i].offsets_count; k++) {
             item.from = &topics[i].offsets[k];
             if (item.from->partition >= (uint64_t)topic->partitions_count) {
                 continue;
@@ -112,25 +120,30 @@ static bool each_item(struct item item,
 /* Returns the row's value (offset -1 if there is no row) with the current time and version. */
 static struct offset_value renewed(const struct item *item, enum offset_authority authority)
 {
-    const struct offset_row *row = item->row;
-    return (struct offset_value){
-        .offset = row == NULL ? -1 : row->offset,
-        .leader_epoch = row == NULL ? -1 : offset_row_leader_epoch(row),
-        .metadata =
-            row == NULL ? SPAN_EMPTY : arena_copy(&item->state->arena, offset_row_metadata(row)),
+    struct offset_value value = {
+        .offset = -1,
+        .leader_epoch = -1,
+        .metadata = SPAN_EMPTY,
         .commit_ms = item->state->totals.stamp_ms,
         .expire_ms = -1,
-        .series = row == NULL ? 0 : offset_row_series(row),
         .version = item->state->totals.index,
         .authority = authority,
     };
+    const struct offset_row *row = item->row;
+    if (row != NULL) {
+        value.offset = row->offset;
+        value.leader_epoch = offset_row_leader_epoch(row);
+        value.series = offset_row_series(row);
+        /* Storing the value frees the row's metadata first, so it cannot be borrowed. */
+        value.metadata = arena_copy(&item->state->arena, offset_row_metadata(row));
+    }
+    return value;
 }
 
 static void take_offset(struct offset_value *value, const struct record_offset *from)
 {
-    int64_t epoch = from->leader_epoch;
     value->offset = from->offset;
-    value->leader_epoch = epoch < 0 || epoch > INT32_MAX ? -1 : (int32_t)epoch;
+    value->leader_epoch = apply_leader_epoch(from);
     value->metadata = from->metadata;
 }
 
@@ -142,7 +155,8 @@ static void put(const struct item *item, const struct offset_value *value)
 
 static void drop(const struct item *item)
 {
-    state_remove_offset(item->state, state_edit_group(item->state, item->slot), item->row);
+    struct group *group = state_edit_group(item->state, item->slot);
+    state_remove_offset(item->state, group, item->row);
 }
 
 /* ---- R32 (moves) ---- */
@@ -153,22 +167,31 @@ static enum group_route_kind stored_kind(const struct state *state,
                                          enum group_route_kind kind)
 {
     bool is_listed = group_routes_is_listed(state, name);
-    return kind == (is_listed ? GROUP_ROUTE_ROSTER : GROUP_ROUTE_KAFKA) ? GROUP_ROUTE_NONE : kind;
+    enum group_route_kind implied = is_listed ? GROUP_ROUTE_ROSTER : GROUP_ROUTE_KAFKA;
+    return kind == implied ? GROUP_ROUTE_NONE : kind;
 }
 
 static void release_to_kafka(struct apply *apply, const struct group *group, uint64_t index)
 {
+    const struct group_cutover *cutover = group_cutover_of(group);
+    bool is_in_use = group->members_count > 0 || group_routes_is_native(group);
     /* The move has verified Kafka's copy up to [index]. It knows nothing of a later import. */
-    if (group->members_count > 0 || group_routes_is_native(group) ||
-        group_cutover_of(group)->since > index) {
+    if (is_in_use || cutover->since > index) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
-    } else if (group_cutover_of(group)->stage == CUTOVER_TAKEN) {
-        bool has_settings =
-            group_start_setting(group) != GROUP_START_UNSET || group_ext(group)->policy != NULL;
-        bool has_grants = group_shards_of(group)->granted.count > 0;
-        bool deletes = !has_settings && !has_grants && group->pending_count == 0;
-        apply_group_released(apply, &(struct record_group_released){group->id, index, deletes});
+        return;
     }
+    if (cutover->stage != CUTOVER_TAKEN) {
+        return;
+    }
+
+    /* Kafka has only the offsets, so a group that has anything else is kept. */
+    bool has_settings =
+        group_start_setting(group) != GROUP_START_UNSET || group_ext(group)->policy != NULL;
+    bool has_grants = group_shards_of(group)->granted.count > 0;
+    bool is_kept = has_settings || has_grants || group->pending_count > 0;
+    struct record_group_released release = {
+        .group = group->id, .index = index, .deletes = !is_kept};
+    apply_group_released(apply, &release);
 }
 
 void apply_group_routed(struct apply *apply, const void *body)
@@ -180,24 +203,31 @@ void apply_group_routed(struct apply *apply, const void *body)
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;
     }
-    enum group_route_kind kind =
-        stored_kind(state, record->name, (enum group_route_kind)record->kind);
+    enum group_route_kind wanted = (enum group_route_kind)record->kind;
+    enum group_route_kind kind = stored_kind(state, record->name, wanted);
     if (!group_routes_has_room(state, record->name, kind)) {
         apply->result.error = KAFKA_POLICY_VIOLATION;
-    } else if (slot != NULL && group_routes_leads_to_kafka((enum group_route_kind)record->kind)) {
-        release_to_kafka(apply, slot->committed, record->index);
-    }
-    if (apply->result.error != KAFKA_NONE) {
         return;
     }
+
+    /* The release and the route are one step, so the group never has two coordinators. */
+    if (slot != NULL && group_routes_leads_to_kafka(wanted)) {
+        release_to_kafka(apply, slot->committed, record->index);
+        if (apply->result.error != KAFKA_NONE) {
+            return;
+        }
+    }
+
     bool was_leaving = group_routes_kind(state, record->name) == GROUP_ROUTE_LEAVING_ROSTER;
-    group_routes_put(state, state->next_id++, record->name, kind, record->starts);
+    uint64_t id = state->next_id++;
+    group_routes_put(state, id, record->name, kind, record->starts);
     if (was_leaving || kind == GROUP_ROUTE_LEAVING_ROSTER) {
         recheck_target(state, record->name);
     }
 }
 
-/* Keeps a group Roster's whatever stage an import leaves it in. An import completes a move. */
+/* Routes a group to Roster, whatever stage the import leaves it in. [takes]: this record completes
+ * the import, and with it any move. Returns an error code. */
 static int16_t route_import(struct state *state, struct span name, bool takes)
 {
     enum group_route_kind old = group_routes_kind(state, name);
@@ -208,8 +238,12 @@ static int16_t route_import(struct state *state, struct span name, bool takes)
     if (!group_routes_has_room(state, name, kind)) {
         return KAFKA_POLICY_VIOLATION;
     }
-    if (kind != old && (takes || old == GROUP_ROUTE_NONE)) {
-        group_routes_put(state, state->next_id++, name, kind, SPAN_EMPTY);
+
+    /* The route of a move must stay until the record that completes the import. */
+    bool may_replace = takes || old == GROUP_ROUTE_NONE;
+    if (kind != old && may_replace) {
+        uint64_t id = state->next_id++;
+        group_routes_put(state, id, name, kind, SPAN_EMPTY);
     }
     return KAFKA_NONE;
 }
@@ -233,9 +267,13 @@ static bool copy_item(const struct item *item)
 static bool merge_item(const struct item *item)
 {
     const struct group *group = item->slot->committed;
-    if (item->from->offset >= 0 &&
-        (group_cutover_is_restored(group_cutover_of(group), item->state->totals.index) ||
-         group_cutover_accepts(group, &item->state->totals, item->row, item->from->offset))) {
+    const struct state_totals *totals = &item->state->totals;
+    if (item->from->offset < 0) {
+        return true;
+    }
+
+    bool is_restored = group_cutover_is_restored(group_cutover_of(group), totals->index);
+    if (is_restored || group_cutover_accepts(group, totals, item->row, item->from->offset)) {
         struct offset_value value = renewed(item, AUTHORITY_ROSTER);
         value.version = group_cutover_of(group)->mirrored; /* Kafka has it already */
         value.series = 0; /* or an abort would restore the offset in the ledger */
@@ -251,8 +289,10 @@ static void merge(struct apply *apply, const struct record_offsets_copied *recor
     if (slot == NULL) {
         return;
     }
-    each_item((struct item){.state = apply->state, .slot = slot}, record->topics,
-              record->topics_count, merge_item);
+    struct item item = {.state = apply->state, .slot = slot};
+    each_item(item, record->topics, record->topics_count, merge_item);
+
+    /* With a new [since], the group no longer counts as restored or stale. */
     if (record->takes) {
         struct group_cutover cutover = *group_cutover_of(slot->committed);
         cutover.since = apply->state->totals.index;
@@ -267,6 +307,7 @@ void apply_offsets_copied(struct apply *apply, const void *body)
         merge(apply, record);
         return;
     }
+
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
     if (slot == NULL) {
@@ -281,12 +322,17 @@ void apply_offsets_copied(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
-    each_item((struct item){.state = state, .slot = slot}, record->topics, record->topics_count,
-              copy_item);
-    uint64_t index = state->totals.index;
-    struct group_cutover taken = {.stage = CUTOVER_TAKEN, .since = index, .mirrored = index};
-    set_cutover(state, slot,
-                record->takes ? taken : (struct group_cutover){.stage = CUTOVER_COPIED});
+
+    struct item item = {.state = state, .slot = slot};
+    each_item(item, record->topics, record->topics_count, copy_item);
+
+    struct group_cutover cutover = {.stage = CUTOVER_COPIED};
+    if (record->takes) {
+        cutover.stage = CUTOVER_TAKEN;
+        cutover.since = state->totals.index;
+        cutover.mirrored = state->totals.index; /* the copied offsets need not be written back */
+    }
+    set_cutover(state, slot, cutover);
 }
 
 void apply_group_released(struct apply *apply, const void *body)
@@ -297,10 +343,11 @@ void apply_group_released(struct apply *apply, const void *body)
         return;
     }
     const struct group *group = slot->committed;
-    /* A pending member id may survive a release, because its join triggers a new import. A commit
-     * after [index] is missing in Kafka, and the release would lose it. */
-    if (group->members_count > 0 || (group->pending_count > 0 && record->deletes) ||
-        group_cutover_of(group)->changed > record->index) {
+    /* A pending member id may survive a release, because its join triggers a new import. */
+    bool loses_pending_id = group->pending_count > 0 && record->deletes;
+    /* A commit after [index] is missing in Kafka. */
+    bool loses_commit = group_cutover_of(group)->changed > record->index;
+    if (group->members_count > 0 || loses_pending_id || loses_commit) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
     } else if (record->deletes) {
         state_remove_group(apply->state, slot);
@@ -311,13 +358,19 @@ void apply_group_released(struct apply *apply, const void *body)
 
 /* ---- R29 (mirror) ---- */
 
-/* A row with a pending transaction may be behind the real offset, so it cannot be compared. */
+/* Whether the entry is a member's ordinary progress. Anything else counts as a reset. */
 static bool advances_offset(const struct item *item)
 {
     const struct record_offsets *record = item->record;
     const struct offset_row *row = item->row;
-    return record->member != 0 && (row == NULL || (item->from->offset >= row->offset &&
-                                                   offset_row_authority(row) != AUTHORITY_PENDING));
+    if (record->member == 0) {
+        return false;
+    }
+    if (row == NULL) {
+        return true;
+    }
+    /* A row with a pending transaction may be behind the real offset, so it cannot be compared. */
+    return item->from->offset >= row->offset && offset_row_authority(row) != AUTHORITY_PENDING;
 }
 
 void apply_offset_sync_committed(struct state *state,
@@ -327,8 +380,8 @@ void apply_offset_sync_committed(struct state *state,
     struct group_cutover cutover = *group_cutover_of(slot->committed);
     /* The mirror normally preserves a higher offset in Kafka. After a deliberate rewind it must
      * not, or the rewind would be undone when the group is released. */
-    if (!each_item((struct item){.state = state, .slot = slot, .record = record}, record->topics,
-                   record->topics_count, advances_offset)) {
+    struct item item = {.state = state, .slot = slot, .record = record};
+    if (!each_item(item, record->topics, record->topics_count, advances_offset)) {
         cutover.reset = state->totals.index;
     }
     set_changed(state, slot, cutover);
@@ -373,8 +426,23 @@ static bool is_mirrored(const struct item *item)
 
 static bool is_of_series(const struct item *item)
 {
+    /* This record's offset field carries a series; 0: the commit was not written to Kafka yet. */
     uint64_t series = (uint64_t)item->from->offset;
-    return series == 0 || (item->row != NULL && offset_row_series(item->row) == series);
+    if (series == 0) {
+        return true;
+    }
+    return item->row != NULL && offset_row_series(item->row) == series;
+}
+
+/* False if a plain commit or a deletion has intervened since the gateway's check. */
+static bool can_mark(struct item item, const struct record_offsets_pending *record)
+{
+    /* Marking an unmirrored row would keep it from Kafka, where an abort falls back to it. */
+    if (!each_item(item, record->topics, record->topics_count, is_mirrored)) {
+        return false;
+    }
+    /* With another series, the outcome in the ledger would be ignored. */
+    return each_item(item, record->topics, record->topics_count, is_of_series);
 }
 
 static bool mark_item(const struct item *item)
@@ -400,6 +468,7 @@ void apply_offsets_pending(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
     struct record_offsets commit = {.member = record->member,
                                     .generation = record->generation,
                                     .topics = record->topics,
@@ -409,18 +478,17 @@ void apply_offsets_pending(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
-    /* A plain commit or a deletion has intervened since the gateway's check. Marking an unmirrored
-     * row would keep it from Kafka, where an abort falls back to it. With another series, the
-     * outcome in the ledger would be ignored. The gateway starts over. */
-    if (!each_item(item, record->topics, record->topics_count, is_mirrored) ||
-        !each_item(item, record->topics, record->topics_count, is_of_series)) {
-        apply->result.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
+    if (!can_mark(item, record)) {
+        apply->result.error = KAFKA_UNSTABLE_OFFSET_COMMIT; /* the gateway starts over */
         return;
     }
+
     each_item(item, record->topics, record->topics_count, mark_item);
     if (slot->committed->members_count == 0) {
         standalone_commits_add(&slot->standalone, state->totals.stamp_ms);
     }
+
+    /* The leader must now fetch the transaction's outcome from Kafka. */
     struct group_cutover cutover = *group_cutover_of(slot->committed);
     cutover.transacts = true;
     set_cutover(state, slot, cutover);
@@ -436,13 +504,16 @@ static bool resolve_item(const struct item *item)
     if (row == NULL || offset_row_authority(row) == AUTHORITY_ROSTER) {
         return true;
     }
+
     enum offset_authority authority = offset_row_authority(row);
     /* A row that was marked again after [index] may have a transaction that Kafka's response did
      * not cover, so it stays pending. */
     bool is_settled = record->is_stable && offset_row_version(row) <= record->index;
     struct offset_value value = renewed(item, is_settled ? AUTHORITY_KAFKA : authority);
     value.commit_ms = offset_row_commit_ms(row);
-    value.version = is_settled ? value.version : offset_row_version(row);
+    if (!is_settled) {
+        value.version = offset_row_version(row); /* a later response is compared with the mark */
+    }
     if (item->from->offset >= 0) {
         take_offset(&value, item->from);
     }
@@ -455,7 +526,7 @@ void apply_offsets_resolved(struct apply *apply, const void *body)
     const struct record_offsets_resolved *record = body;
     struct group_slot *slot = find_taken(apply, record->group);
     if (slot != NULL) {
-        each_item((struct item){.state = apply->state, .slot = slot, .record = record},
-                  record->topics, record->topics_count, resolve_item);
+        struct item item = {.state = apply->state, .slot = slot, .record = record};
+        each_item(item, record->topics, record->topics_count, resolve_item);
     }
 }

@@ -14,16 +14,15 @@ enum { RESERVED_MAX = 16 };
 
 typedef bool partition_test(const struct group *group, uint64_t topic, int32_t partition);
 
-/* Whether [test] returns [result] for any partition of the record. */
+/* Whether [test] is true for any partition of the record. */
 static bool has_partition(const struct group *group,
                           const struct record_offsets *record,
-                          partition_test *test,
-                          bool result)
+                          partition_test *test)
 {
     for (int32_t i = 0; i < record->topics_count; i++) {
         const struct record_topic_offsets *topic = &record->topics[i];
         for (int32_t k = 0; k < topic->offsets_count; k++) {
-            if (test(group, topic->topic, ranges_bounded(topic->offsets[k].partition)) == result) {
+            if (test(group, topic->topic, ranges_bounded(topic->offsets[k].partition))) {
                 return true;
             }
         }
@@ -40,11 +39,13 @@ static int16_t validate_consumer_commit(const struct state *state,
 {
     for (int32_t i = 0; i < record->topics_count; i++) {
         const struct record_topic_offsets *topic = &record->topics[i];
-        bool exists = state_topic_by_id(state, topic->topic) != NULL;
-        for (int32_t k = 0; exists && k < topic->offsets_count; k++) {
-            uint64_t partition = topic->offsets[k].partition;
-            if (!consumer_may_commit(group, member, record->generation, topic->topic,
-                                     partition > INT32_MAX ? -1 : (int32_t)partition)) {
+        if (state_topic_by_id(state, topic->topic) == NULL) {
+            continue;
+        }
+        for (int32_t k = 0; k < topic->offsets_count; k++) {
+            uint64_t number = topic->offsets[k].partition;
+            int32_t partition = number > INT32_MAX ? -1 : (int32_t)number;
+            if (!consumer_may_commit(group, member, record->generation, topic->topic, partition)) {
                 return member->consumer->is_classic ? KAFKA_ILLEGAL_GENERATION
                                                     : KAFKA_STALE_MEMBER_EPOCH;
             }
@@ -53,16 +54,21 @@ static int16_t validate_consumer_commit(const struct state *state,
     return KAFKA_NONE;
 }
 
+static bool may_have_owner(const struct group *group, uint64_t topic, int32_t partition)
+{
+    return !group_pause_is_released(group, topic, partition);
+}
+
 static int16_t validate_commit(const struct state *state,
                                const struct group *group,
                                const struct record_offsets *record)
 {
     /* A commit without a member must not race with an owner, whose next commit would undo it. */
     if (record->member == 0) {
-        bool is_in_use = group->members_count > 0 &&
-                         has_partition(group, record, group_pause_is_released, false);
+        bool is_in_use = group->members_count > 0 && has_partition(group, record, may_have_owner);
         return is_in_use ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE; /* R31 (seeks) */
     }
+
     const struct member *member = group_member_by_id(group, record->member);
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
@@ -78,14 +84,21 @@ int16_t apply_validate_transaction(const struct state *state,
                                    const struct record_offsets *record)
 {
     /* Producers that predate KIP-447 name no member even in an active group, and Kafka accepts
-     * that. Nor can single partitions be ignored as in without_foreign(), since Kafka commits all
-     * offsets of the transaction. */
-    int16_t error = record->member == 0 ? KAFKA_NONE : validate_commit(state, group, record);
-    if (error == KAFKA_NONE && group->consumer != NULL && group->members_count > 0 &&
-        has_partition(group, record, group_pause_blocks_commit, true)) {
+     * that. */
+    if (record->member != 0) {
+        int16_t error = validate_commit(state, group, record);
+        if (error != KAFKA_NONE) {
+            return error;
+        }
+    }
+
+    /* Single partitions cannot be ignored as in without_foreign(), since Kafka commits all offsets
+     * of the transaction. */
+    bool is_running = group->consumer != NULL && group->members_count > 0;
+    if (is_running && has_partition(group, record, group_pause_blocks_commit)) {
         return KAFKA_ILLEGAL_GENERATION;
     }
-    return error;
+    return KAFKA_NONE;
 }
 
 /* Raises the highest offset that any group has committed. Returns the topic, possibly copied. */
@@ -109,11 +122,12 @@ static const struct topic *raise_high(struct state *state,
 
 static int64_t expiry_of(int64_t commit_ms, int64_t retention_ms)
 {
-    int64_t expire_ms;
     if (retention_ms < 0) {
-        return -1;
+        return -1; /* the configured retention applies */
     }
-    return __builtin_add_overflow(commit_ms, retention_ms, &expire_ms) ? INT64_MAX : expire_ms;
+    int64_t expire_ms;
+    bool overflows = __builtin_add_overflow(commit_ms, retention_ms, &expire_ms);
+    return overflows ? INT64_MAX : expire_ms;
 }
 
 static void put_row(struct state *state,
@@ -122,10 +136,10 @@ static void put_row(struct state *state,
                     const struct record_offsets *record,
                     const struct record_offset *from)
 {
-    int64_t epoch = from->leader_epoch;
+    /* Only OffsetCommit v1 has a timestamp of its own. */
     int64_t commit_ms = from->commit_ms == -1 ? state->totals.stamp_ms : from->commit_ms;
     struct offset_value value = {
-        .leader_epoch = epoch < 0 || epoch > INT32_MAX ? -1 : (int32_t)epoch,
+        .leader_epoch = apply_leader_epoch(from),
         .offset = from->offset,
         .commit_ms = commit_ms,
         .expire_ms = expiry_of(commit_ms, record->retention_ms),
@@ -134,6 +148,7 @@ static void put_row(struct state *state,
     };
     struct offset_before old =
         state_put_offset(state, group, topic, (int32_t)from->partition, &value);
+
     if (old.was_there && state->events.offset_replaced != NULL) {
         struct overwrite overwrite = {
             .group = group,
@@ -158,7 +173,8 @@ static bool ignore_rewind(struct state *state,
                           const struct record_offsets *record,
                           const struct record_offset *from)
 {
-    if (record->member == 0 || record->rewind_policy != REWIND_IGNORE || topic->is_upstream) {
+    bool asks_to_ignore = record->member != 0 && record->rewind_policy == REWIND_IGNORE;
+    if (!asks_to_ignore || topic->is_upstream) {
         return false;
     }
     int32_t partition = (int32_t)from->partition;
@@ -166,6 +182,7 @@ static bool ignore_rewind(struct state *state,
     if (row == NULL || from->offset >= row->offset) {
         return false;
     }
+
     if (state->events.rewind_ignored != NULL) {
         struct overwrite overwrite = {
             .group = group,
@@ -180,7 +197,8 @@ static bool ignore_rewind(struct state *state,
     return true;
 }
 
-/* Returns the number of ignored rewinds. */
+/* Stores the offsets of one topic, skipping those whose topic or shard does not exist. Returns the
+ * number of ignored rewinds. */
 static uint32_t put_topic(struct state *state,
                           struct group_slot *slot,
                           const struct record_topic_offsets *offsets,
@@ -195,19 +213,23 @@ static uint32_t put_topic(struct state *state,
     uint32_t count = (uint32_t)offsets->offsets_count;
     uint32_t ignored = 0;
     offsets_reserve(&group->offsets, min(count, RESERVED_MAX));
+
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
         const struct record_offset *from = &offsets->offsets[i];
         if (from->partition >= partitions) {
             continue;
         }
-        if (topic->labels != NULL &&
-            !apply_named_commit(state, &topic, group, record->member, from)) {
-            continue;
+        if (topic->labels != NULL) {
+            bool is_accepted = apply_named_commit(state, &topic, group, record->member, from);
+            if (!is_accepted) {
+                continue; /* the shard has been deleted */
+            }
         }
         if (ignore_rewind(state, group, topic, record, from)) {
             ignored++;
             continue;
         }
+
         int32_t partition = (int32_t)from->partition;
         if (topic->lineage != NULL) {
             const struct offset_row *before = offsets_find(&group->offsets, topic->id, partition);
@@ -224,9 +246,11 @@ uint32_t apply_put_offsets(struct state *state,
                            struct group_slot *slot,
                            const struct record_offsets *record)
 {
+    /* This compares the commit with the stored offsets, so it comes first. */
     if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN && record->topics_count > 0) {
         apply_offset_sync_committed(state, slot, record);
     }
+
     uint32_t ignored = 0;
     for (int32_t i = 0; i < record->topics_count; i++) {
         ignored += put_topic(state, slot, &record->topics[i], record);
@@ -252,7 +276,8 @@ void apply_put_seek(struct state *state,
      * commit could be accepted then, and undo the seek (R31). */
     if (group_policy_rules(slot->committed, POLICY_PAUSE).count > 0) {
         for (int32_t i = 0; i < record->topics_count; i++) {
-            group_policy_note_seek(state, state_edit_group(state, slot), record->topics[i].topic);
+            struct group *group = state_edit_group(state, slot);
+            group_policy_note_seek(state, group, record->topics[i].topic);
         }
     }
 }
@@ -261,9 +286,10 @@ static const struct offset_row *find_row(const struct group_slot *slot,
                                          uint64_t topic,
                                          uint64_t partition)
 {
-    return partition > INT32_MAX
-               ? NULL
-               : offsets_find(&slot->committed->offsets, topic, (int32_t)partition);
+    if (partition > INT32_MAX) {
+        return NULL;
+    }
+    return offsets_find(&slot->committed->offsets, topic, (int32_t)partition);
 }
 
 static bool goes_back(const struct group_slot *slot, const struct record_offsets *record)
@@ -308,44 +334,60 @@ struct commit_filter {
 };
 
 /* Reads the subscriptions of all members at most once for a commit. */
-static bool is_subscribed(struct commit_filter *f, int32_t at)
+static bool is_subscribed(struct commit_filter *filter, int32_t at)
 {
-    if (f->is_subscribed == NULL) {
-        size_t count = (size_t)f->record->topics_count;
-        const struct topic **topics = arena_alloc(&f->state->arena, count * sizeof(struct topic *));
+    if (filter->is_subscribed == NULL) {
+        size_t count = (size_t)filter->record->topics_count;
+        const struct topic **topics =
+            arena_alloc(&filter->state->arena, count * sizeof(struct topic *));
         for (size_t i = 0; i < count; i++) {
-            topics[i] = state_topic_by_id(f->state, f->record->topics[i].topic);
+            topics[i] = state_topic_by_id(filter->state, filter->record->topics[i].topic);
         }
-        f->is_subscribed = arena_alloc(&f->state->arena, count * sizeof(bool));
-        group_subscribes_each(f->group, topics, f->record->topics_count, f->is_subscribed);
+        filter->is_subscribed = arena_alloc(&filter->state->arena, count * sizeof(bool));
+        group_subscribes_each(filter->group, topics, filter->record->topics_count,
+                              filter->is_subscribed);
     }
-    return f->is_subscribed[at];
+    return filter->is_subscribed[at];
 }
 
 /* Whether another member holds this partition of the record's topic [at], a pause or a seek
  * protects it, or it is between two owners and the target does not give it to the member that
  * commits. */
-static bool is_foreign(struct commit_filter *f, int32_t at, int32_t partition)
+static bool is_foreign(struct commit_filter *filter, int32_t at, int32_t partition)
 {
-    const struct topic *topic = state_topic_by_id(f->state, f->record->topics[at].topic);
-    if (topic == NULL || partition < 0 || partition >= topic->partitions_count) {
+    const struct topic *topic = state_topic_by_id(filter->state, filter->record->topics[at].topic);
+    bool exists = topic != NULL && partition >= 0 && partition < topic->partitions_count;
+    if (!exists) {
         return false;
     }
-    const struct member *owner = consumer_owner(f->group, topic->id, partition);
+    const struct member *owner = consumer_owner(filter->group, topic->id, partition);
     if (owner != NULL) {
-        return owner != f->member;
+        return owner != filter->member;
     }
-    if (group_pause_blocks_commit(f->group, topic->id, partition)) {
+    if (group_pause_blocks_commit(filter->group, topic->id, partition)) {
         return true;
     }
-    struct ranges target = consumer_target_of(f->member);
+
     /* No member holds it. During a rebalance it may be on its way to another member, which must
-     * start from the last owner's final commit. If no member is due to get it, the commit disturbs
-     * nobody and is stored, as in Kafka. */
-    return f->group->members_count > 1 && consumer_phase(f->group) != CONSUMER_RECONCILED &&
-           ranges_find(target.at, target.count, topic->id, partition) == NULL &&
-           !lineage_is_withheld(f->group, topic, partition) &&
-           (consumer_subscribes(f->group, f->member, topic) || is_subscribed(f, at));
+     * start from the last owner's final commit. */
+    bool is_rebalancing =
+        filter->group->members_count > 1 && consumer_phase(filter->group) != CONSUMER_RECONCILED;
+    if (!is_rebalancing) {
+        return false;
+    }
+    struct ranges target = consumer_target_of(filter->member);
+    if (ranges_find(target.at, target.count, topic->id, partition) != NULL) {
+        return false;
+    }
+
+    /* If no member is due to get it, the commit disturbs nobody and is stored, as in Kafka. */
+    if (lineage_is_withheld(filter->group, topic, partition)) {
+        return false;
+    }
+    if (consumer_subscribes(filter->group, filter->member, topic)) {
+        return true; /* saves reading the other members' subscriptions */
+    }
+    return is_subscribed(filter, at);
 }
 
 /* Many rebalance listeners commit every partition that their consumer has ever read, which Kafka
@@ -356,15 +398,20 @@ static struct record_offsets without_foreign(struct apply *apply,
                                              const struct record_offsets *record)
 {
     struct record_offsets own = *record;
-    if (group->consumer == NULL ||
-        (group->members_count < 2 && group_policy_all(group).count == 0)) {
+    if (group->consumer == NULL) {
+        return own;
+    }
+    /* Only another member, a pause or a seek can make a partition foreign. */
+    if (group->members_count < 2 && group_policy_all(group).count == 0) {
         return own;
     }
     const struct member *member = group_member_by_id(group, record->member);
     if (member == NULL || record->generation != member->consumer->epoch) {
         return own;
     }
-    struct commit_filter filter = {apply->state, group, member, record, NULL};
+
+    struct commit_filter filter = {
+        .state = apply->state, .group = group, .member = member, .record = record};
     struct arena *arena = &apply->state->arena;
     own.topics = arena_alloc(arena, (size_t)record->topics_count * sizeof *own.topics);
     own.topics_count = 0;
@@ -399,6 +446,35 @@ static void note_first_commit(struct state *state, struct group_slot *slot)
     state_account_group(state, group, group->members_count);
 }
 
+static void commit_as_member(struct apply *apply,
+                             struct group_slot *slot,
+                             const struct record_offsets *record)
+{
+    if (record->rewind_policy == REWIND_REJECT && goes_back(slot, record)) {
+        apply->result.error = KAFKA_POLICY_VIOLATION;
+        return;
+    }
+    note_first_commit(apply->state, slot);
+    apply->result.ignored += apply_put_offsets(apply->state, slot, record);
+}
+
+/* The commit of an admin tool, or of a consumer that assigns its partitions itself. */
+static void commit_without_member(struct apply *apply,
+                                  struct group_slot *slot,
+                                  const struct record_offsets *record)
+{
+    struct state *state = apply->state;
+    /* The clients of a classic group assign retired shards like any others. */
+    if (slot->committed->consumer != NULL && reopens_retired(state, record)) {
+        apply->result.error = KAFKA_OFFSET_OUT_OF_RANGE;
+        return;
+    }
+    apply_put_seek(state, slot, record);
+    if (slot->committed->members_count == 0) {
+        standalone_commits_add(&slot->standalone, state->totals.stamp_ms);
+    }
+}
+
 void apply_offsets(struct apply *apply, const void *body)
 {
     const struct record_offsets *record = body;
@@ -407,28 +483,18 @@ void apply_offsets(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
+    /* The filter comes first, since another member's partition would fail the whole commit. */
     struct record_offsets own = without_foreign(apply, slot->committed, record);
     apply->result.error = validate_commit(state, slot->committed, &own);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
-    if (own.member != 0 && own.rewind_policy == REWIND_REJECT && goes_back(slot, &own)) {
-        apply->result.error = KAFKA_POLICY_VIOLATION;
-        return;
-    }
+
     if (own.member != 0) {
-        note_first_commit(state, slot);
-        apply->result.ignored += apply_put_offsets(state, slot, &own);
-        return;
-    }
-    /* The clients of a classic group assign retired shards like any others. */
-    if (slot->committed->consumer != NULL && reopens_retired(state, &own)) {
-        apply->result.error = KAFKA_OFFSET_OUT_OF_RANGE;
-        return;
-    }
-    apply_put_seek(state, slot, &own);
-    if (slot->committed->members_count == 0) {
-        standalone_commits_add(&slot->standalone, state->totals.stamp_ms);
+        commit_as_member(apply, slot, &own);
+    } else {
+        commit_without_member(apply, slot, &own);
     }
 }
 
@@ -436,6 +502,8 @@ static void remove_row(struct state *state, struct group_slot *slot, const struc
 {
     uint64_t topic = found->topic;
     int32_t partition = found->partition;
+
+    /* This may copy the group, so the row is looked up again. */
     struct group *group = state_edit_group(state, slot);
     const struct offset_row *row = offsets_find(&group->offsets, topic, partition);
     apply_shard_offset_change(state, slot, topic, partition, row, -1);
@@ -487,6 +555,7 @@ void apply_offsets_expired(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
     /* Expiry was decided on earlier state. A member may have joined since, or an offset may have
      * been committed again: R5 (conditional decisions). */
     if (slot->committed->version != record->version) {

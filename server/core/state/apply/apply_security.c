@@ -14,20 +14,26 @@ static const struct record_credential *resulting_credential(const struct record_
             return &record->credentials[i];
         }
     }
-    return (record->removed >> mechanism & 1) != 0 ? NULL : user_credential(old, mechanism);
+    bool is_removed = (record->removed >> mechanism & 1) != 0;
+    if (is_removed) {
+        return NULL;
+    }
+    return user_credential(old, mechanism);
 }
 
 static int16_t check_user(const struct state *state,
                           const struct record_user *record,
                           const struct user *old)
 {
-    bool is_valid = user_name_is_legal(record->name);
-    for (int32_t i = 0; i < record->credentials_count; i++) {
-        is_valid = is_valid && user_credential_is_valid(&record->credentials[i]);
-    }
-    if (!is_valid) {
+    if (!user_name_is_legal(record->name)) {
         return KAFKA_INVALID_REQUEST;
     }
+    for (int32_t i = 0; i < record->credentials_count; i++) {
+        if (!user_credential_is_valid(&record->credentials[i])) {
+            return KAFKA_INVALID_REQUEST;
+        }
+    }
+
     if (old != NULL) {
         return record->must_be_new ? KAFKA_DUPLICATE_RESOURCE : KAFKA_NONE;
     }
@@ -46,13 +52,21 @@ void apply_user(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
-    struct user fields = {.id = old != NULL ? old->id : state->next_id++, .name = record->name};
+
+    struct user fields = {.name = record->name};
+    if (old != NULL) {
+        fields.id = old->id;
+    } else {
+        fields.id = state->next_id++;
+    }
     for (int8_t mechanism = 1; mechanism <= USER_MECHANISMS; mechanism++) {
         const struct record_credential *credential = resulting_credential(record, old, mechanism);
         if (credential != NULL) {
             fields.credentials[fields.credentials_count++] = *credential;
         }
     }
+
+    /* A user is deleted with its last credential. A new user has one: see check_user(). */
     if (fields.credentials_count > 0) {
         user_put(state, &fields);
     } else {
@@ -78,21 +92,35 @@ void apply_quota(struct apply *apply, const void *body)
 {
     const struct record_quota *record = body;
     struct state *state = apply->state;
+    if (record->values_count != QUOTA_KEYS) {
+        apply->result.error = KAFKA_INVALID_REQUEST;
+        return;
+    }
+
+    /* A negative value keeps that quota, and 0 removes it. */
     struct quotas_row row = {.entity = QUOTA_ENTITY_OF(record)};
     const struct quotas_row *old = quotas_find(state, &row.entity);
-    bool is_whole = record->values_count == QUOTA_KEYS;
-    for (int key = 0; key < QUOTA_KEYS && is_whole; key++) {
+    for (int key = 0; key < QUOTA_KEYS; key++) {
         double kept = old == NULL ? 0 : old->values[key];
         row.values[key] = record->values[key] < 0 ? kept : record->values[key];
     }
-    if (!is_whole || !quotas_row_is_valid(&row)) {
+    if (!quotas_row_is_valid(&row)) {
         apply->result.error = KAFKA_INVALID_REQUEST;
-    } else if (old == NULL && quotas_row_is_empty(&row)) {
         return;
-    } else if (old == NULL && quotas_count(state) >= LIMIT_QUOTAS) {
-        apply->result.error = KAFKA_POLICY_VIOLATION;
-    } else {
-        row.id = old == NULL ? state->next_id++ : old->id;
-        quotas_put(state, &row);
     }
+
+    if (old != NULL) {
+        row.id = old->id;
+        quotas_put(state, &row);
+        return;
+    }
+    if (quotas_row_is_empty(&row)) {
+        return; /* an entity without quotas has no row */
+    }
+    if (quotas_count(state) >= LIMIT_QUOTAS) {
+        apply->result.error = KAFKA_POLICY_VIOLATION;
+        return;
+    }
+    row.id = state->next_id++;
+    quotas_put(state, &row);
 }

@@ -1,6 +1,7 @@
 /* Records seek_begun and seek_ended: state/group/group_seek.h. */
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply_consumer.h"
@@ -35,6 +36,19 @@ static bool has_had_members(const struct group *group)
     return group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
 }
 
+/* Saves in [shard] the offset and metadata that the seek replaces, so that it can be undone. */
+static void save_previous(const struct group *group, struct seek_shard *shard, struct arena *arena)
+{
+    const struct offset_row *row = offsets_find(&group->offsets, shard->topic, shard->partition);
+    if (row == NULL) {
+        shard->previous = -1;
+        shard->metadata = SPAN_EMPTY;
+        return;
+    }
+    shard->previous = row->offset;
+    shard->metadata = arena_copy(arena, offset_row_metadata(row));
+}
+
 /* Commits the seek's offsets, and stores it as done with those that it has replaced. */
 static void complete(struct apply *apply, struct group_slot *slot, const struct seek_state *from)
 {
@@ -45,6 +59,7 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
     struct record_offset *offsets = arena_alloc(arena, count * sizeof *offsets);
     struct record_offsets commit = {.group = group->id, .generation = -1, .retention_ms = -1};
     commit.topics = arena_alloc(arena, count * sizeof *commit.topics);
+
     for (size_t i = 0; i < count; i++) {
         struct seek_shard *shard = &seek.shards[i];
         const struct topic *topic = group_seek_topic(apply->state, shard);
@@ -56,16 +71,21 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
         if (!topic->is_upstream && !has_had_members(group)) {
             commit.retention_ms = OFFSET_RETENTION_MAX_MS;
         }
-        offsets[i] = (struct record_offset){(uint64_t)shard->partition, shard->offset,
-                                            .leader_epoch = -1, .commit_ms = -1, shard->metadata};
+        offsets[i] = (struct record_offset){
+            .partition = (uint64_t)shard->partition,
+            .offset = shard->offset,
+            .leader_epoch = -1,
+            .commit_ms = -1,
+            .metadata = shard->metadata,
+        };
         commit.topics[commit.topics_count++] = (struct record_topic_offsets){
             .topic = topic->id, .offsets = &offsets[i], .offsets_count = 1};
-        const struct offset_row *row = offsets_find(&group->offsets, topic->id, shard->partition);
-        shard->previous = row == NULL ? -1 : row->offset;
-        shard->metadata = row == NULL ? SPAN_EMPTY : arena_copy(arena, offset_row_metadata(row));
+        save_previous(group, shard, arena);
     }
+
     apply_put_seek(apply->state, slot, &commit);
-    lost_offsets_note_seek(state_edit_group(apply->state, slot));
+    struct group *edited = state_edit_group(apply->state, slot);
+    lost_offsets_note_seek(edited);
     seek.status = SEEK_DONE;
     apply_store_seek(apply->state, slot, &seek);
 }
@@ -107,7 +127,11 @@ static void remove_pauses(struct apply *apply, const struct group *group, int32_
         const struct policy_rule *pause = &pauses.at[i];
         if (pause->is_for_seek) {
             resume.rules[resume.rules_count++] = (struct policy_rule){
-                POLICY_PAUSE, pause->subject, pause->partition, .is_removed = true};
+                .kind = POLICY_PAUSE,
+                .subject = pause->subject,
+                .partition = pause->partition,
+                .is_removed = true,
+            };
         }
     }
     if (resume.rules_count > 0) {
@@ -115,14 +139,38 @@ static void remove_pauses(struct apply *apply, const struct group *group, int32_
     }
 }
 
-/* [old] is the seek that it follows, or NULL. */
+/* Keeps the ids of recent seeks, newest first, so that their retries are recognized. [old] is the
+ * seek that this one follows, or NULL. */
 static void inherit_ids(struct arena *arena, struct seek_state *seek, const struct seek_state *old)
 {
     seek->earlier = arena_alloc_raw(arena, LIMIT_SEEK_EARLIER_IDS * sizeof *seek->earlier);
-    for (int32_t i = 0; old != NULL && i <= old->earlier_count && i < LIMIT_SEEK_EARLIER_IDS; i++) {
-        seek->earlier[seek->earlier_count++] =
-            i == 0 ? group_seek_hash_id(old->id) : old->earlier[i - 1];
+    if (old == NULL) {
+        return;
     }
+    seek->earlier_count = min(old->earlier_count + 1, LIMIT_SEEK_EARLIER_IDS);
+    seek->earlier[0] = group_seek_hash_id(old->id);
+    for (int32_t i = 1; i < seek->earlier_count; i++) {
+        seek->earlier[i] = old->earlier[i - 1];
+    }
+}
+
+static int16_t check(const struct state *state,
+                     const struct group *group,
+                     const struct seek_state *seek)
+{
+    if (!group_seek_is_valid(seek)) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    /* A retry was decided while the first record was in flight. It would overwrite the saved
+     * previous offsets. */
+    if (group_seek_has_id(group, seek->id)) {
+        return KAFKA_DUPLICATE_RESOURCE;
+    }
+    /* The shard was retired after the leader's check: R5 (conditional decisions). */
+    if (group_seek_rewinds_retired(state, seek)) {
+        return KAFKA_OFFSET_OUT_OF_RANGE;
+    }
+    return KAFKA_NONE;
 }
 
 void apply_seek_begun(struct apply *apply, const void *body)
@@ -135,35 +183,41 @@ void apply_seek_begun(struct apply *apply, const void *body)
                               .removes_owner = record->removes_owner,
                               .shards = record->shards,
                               .shards_count = record->shards_count};
+
+    /* A seek with an epoch pauses its shards and waits for their release, which only a consumer
+     * group supports. Record seek_ended completes it. */
     bool waits = record->epoch != 0;
-    struct group_slot *slot =
-        waits ? apply_find_consumer(apply, record->group)
-              : apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    struct group_slot *slot;
+    if (waits) {
+        slot = apply_find_consumer(apply, record->group);
+    } else {
+        slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    }
     if (slot == NULL) {
         return;
     }
+
     const struct group *group = slot->committed;
     inherit_ids(&state->arena, &seek, group_seek_of(group));
-    if (!group_seek_is_valid(&seek)) {
-        apply->result.error = KAFKA_INVALID_REQUEST;
-    } else if (group_seek_has_id(group, seek.id)) {
-        /* A retry was decided while the first record was in flight. It would destroy the undo. */
-        apply->result.error = KAFKA_DUPLICATE_RESOURCE;
-    } else if (group_seek_rewinds_retired(state, &seek)) {
-        /* The shard was retired after the leader's check: R5 (conditional decisions). */
-        apply->result.error = KAFKA_OFFSET_OUT_OF_RANGE;
-    } else if (waits) {
+    apply->result.error = check(state, group, &seek);
+    if (apply->result.error != KAFKA_NONE) {
+        return;
+    }
+
+    if (waits) {
         add_pauses(apply, group, record);
         if (apply->result.error == KAFKA_NONE) {
             apply_store_seek(state, slot, &seek);
         }
-    } else if (group_seek_is_waiting(group) ||
-               group_seek_progress(state, group, &seek) != SEEK_DONE) {
-        /* The leader saw no owner, but that may have changed before this record: R31 (seeks). */
-        apply->result.error = KAFKA_NON_EMPTY_GROUP;
-    } else {
-        complete(apply, slot, &seek);
+        return;
     }
+
+    /* The leader saw no owner, but that may have changed before this record: R31 (seeks). */
+    if (group_seek_is_waiting(group) || group_seek_progress(state, group, &seek) != SEEK_DONE) {
+        apply->result.error = KAFKA_NON_EMPTY_GROUP;
+        return;
+    }
+    complete(apply, slot, &seek);
 }
 
 void apply_seek_ended(struct apply *apply, const void *body)
@@ -171,17 +225,22 @@ void apply_seek_ended(struct apply *apply, const void *body)
     const struct record_seek_ended *record = body;
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL ||
-        !apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MUST_RISE)) {
+    if (slot == NULL) {
+        return;
+    }
+    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MUST_RISE)) {
         return;
     }
     if (!group_seek_is_waiting(slot->committed)) {
         apply->result.error = KAFKA_RESOURCE_NOT_FOUND;
         return;
     }
+
     struct seek_state seek = *group_seek_of(slot->committed);
-    enum seek_status progress =
-        record->cancels ? SEEK_CANCELLED : group_seek_progress(state, slot->committed, &seek);
+    enum seek_status progress = SEEK_CANCELLED;
+    if (!record->cancels) {
+        progress = group_seek_progress(state, slot->committed, &seek);
+    }
     /* After a long outage or a restore, nobody expects the offsets to change any more. */
     bool is_late = state->totals.stamp_ms > seek.began_ms + seek.timeout_ms;
     if (progress == SEEK_DONE && !is_late) {
@@ -190,6 +249,7 @@ void apply_seek_ended(struct apply *apply, const void *body)
         seek.status = progress == SEEK_CANCELLED ? SEEK_CANCELLED : SEEK_EXPIRED;
         apply_store_seek(state, slot, &seek);
     }
+
     /* In the same record as the offsets, so no owner can start before they are stored, and no
      * failover can leave the shards paused. */
     remove_pauses(apply, slot->committed, record->epoch);

@@ -10,8 +10,8 @@
 /* The time of the batch, clamped so that adding LIMIT_SHARD_REST_MS cannot overflow. */
 static int64_t now_of(const struct state *state)
 {
-    int64_t stamp_ms = state->totals.stamp_ms;
-    return stamp_ms < 0 ? 0 : min(stamp_ms, INT64_MAX / 2);
+    int64_t stamp_ms = max(state->totals.stamp_ms, 0);
+    return min(stamp_ms, INT64_MAX / 2);
 }
 
 static void set_label(struct state *state,
@@ -20,7 +20,9 @@ static void set_label(struct state *state,
                       struct shard_label label)
 {
     struct shard_counts before = shard_names_counts(topic);
-    state_rehash_topic(state, topic, shard_labels_set(&state->cow, topic, partition, &label));
+    uint64_t hash_change = shard_labels_set(&state->cow, topic, partition, &label);
+    state_rehash_topic(state, topic, hash_change);
+
     struct shard_counts after = shard_names_counts(topic);
     struct usage more = {.stored_size = after.name_bytes - before.name_bytes};
     state_count_usage(state, topic->creator, more, 1);
@@ -29,16 +31,19 @@ static void set_label(struct state *state,
 
 static void give_name(struct state *state, struct topic *topic, int32_t partition, struct span name)
 {
+    /* Names and former names share one index, so a deleted parent must give this one up first. */
     int32_t former = shard_names_find_former(topic, name);
     if (former >= 0) {
         struct shard_label vacant = shard_names_label(topic, former);
         vacant.former_name = SPAN_EMPTY;
         set_label(state, topic, former, vacant);
     }
+
     struct shard_label label = {.phase = SHARD_LIVE, .name = name, .from_ms = now_of(state)};
     set_label(state, topic, partition, label);
 }
 
+/* Returns the writable topic. If it is gone or numbered, sets the error and returns NULL. */
 static struct topic *edit_named(struct apply *apply, uint64_t id)
 {
     const struct topic *topic = state_topic_by_id(apply->state, id);
@@ -56,39 +61,71 @@ static bool is_new(const struct topic *topic, struct span name)
     return shard_names_find(topic, name) < 0 && shard_names_is_legal(name);
 }
 
-/* Finds or creates the record's topic, and adds partitions if too few are reusable. */
-static struct topic *prepare(struct apply *apply, const struct record_shards_named *record)
+static struct topic *create_topic(struct apply *apply, const struct record_shards_named *record)
 {
-    const struct topic *topic = state_topic(apply->state, record->topic);
-    int32_t count = 0;
-    if (topic != NULL && topic->labels == NULL) {
-        apply->result.error = KAFKA_TOPIC_ALREADY_EXISTS;
-        return NULL;
-    }
-    for (int32_t i = 0; i < record->names_count; i++) {
-        if (topic == NULL || shard_names_find(topic, record->names[i]) < 0) {
-            count++;
-        }
-    }
-    if (topic == NULL && !uuid_is_zero(record->uuid)) {
-        struct record_topic_created created = {record->topic, record->uuid, count > 0 ? count : 1,
-                                               record->creator};
-        return apply_new_topic(apply, &created, NEW_TOPIC_NAMED);
-    }
-    int32_t missing =
-        topic == NULL ? 0 : shard_names_partitions_needed(topic, count, now_of(apply->state));
-    /* The leader has checked its limits only for [growth] new partitions, and another record may
-     * since have taken the reusable ones that it counted on. */
-    if (topic == NULL || missing > record->growth ||
-        missing > LIMIT_PARTITIONS - topic->partitions_count) {
+    /* A record without a uuid is meant for an existing topic, which has been deleted since. */
+    if (uuid_is_zero(record->uuid)) {
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
         return NULL;
     }
+    struct record_topic_created created = {
+        .name = record->topic,
+        .uuid = record->uuid,
+        .partitions = max(record->names_count, 1),
+        .creator = record->creator,
+    };
+    return apply_new_topic(apply, &created, NEW_TOPIC_NAMED);
+}
+
+static int32_t count_unknown_names(const struct topic *topic,
+                                   const struct record_shards_named *record)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < record->names_count; i++) {
+        if (shard_names_find(topic, record->names[i]) < 0) {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Finds or creates the record's topic, and adds partitions if too few are reusable. Returns the
+ * writable topic, or sets the error and returns NULL. */
+static struct topic *prepare(struct apply *apply, const struct record_shards_named *record)
+{
+    const struct topic *topic = state_topic(apply->state, record->topic);
+    if (topic == NULL) {
+        return create_topic(apply, record);
+    }
+    if (topic->labels == NULL) {
+        apply->result.error = KAFKA_TOPIC_ALREADY_EXISTS;
+        return NULL;
+    }
+
+    int32_t count = count_unknown_names(topic, record);
+    int32_t missing = shard_names_partitions_needed(topic, count, now_of(apply->state));
+    /* The leader has checked its limits only for [growth] new partitions, and another record may
+     * since have taken the reusable ones that it counted on. */
+    if (missing > record->growth || missing > LIMIT_PARTITIONS - topic->partitions_count) {
+        apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
+        return NULL;
+    }
+
     struct topic *edited = state_edit_topic(apply->state, topic);
     if (missing > 0) {
         state_grow_topic(apply->state, edited, edited->partitions_count + missing);
     }
     return edited;
+}
+
+static void set_weight(struct state *state, struct topic *topic, struct span name, int32_t weight)
+{
+    int32_t partition = shard_names_find(topic, name);
+    if (partition >= 0 && shard_names_phase(topic, partition) == SHARD_LIVE) {
+        struct shard_label label = shard_names_label(topic, partition);
+        label.weight = weight;
+        set_label(state, topic, partition, label);
+    }
 }
 
 void apply_shards_named(struct apply *apply, const void *body)
@@ -100,22 +137,20 @@ void apply_shards_named(struct apply *apply, const void *body)
         return;
     }
     struct topic *topic = prepare(apply, record);
-    int32_t reusable = 0;
-    apply->result.id = 0;
+    apply->result.id = 0; /* counts the new shards, even if the topic was created too */
     if (topic == NULL) {
         return;
     }
+
+    int32_t reusable = 0;
     for (int32_t i = 0; i < record->names_count; i++) {
         if (is_new(topic, record->names[i])) {
             reusable = shard_names_next_reusable(topic, reusable, now_of(state));
             give_name(state, topic, reusable, record->names[i]);
             apply->result.id++;
         }
-        int32_t partition = record->weight < 0 ? -1 : shard_names_find(topic, record->names[i]);
-        if (partition >= 0 && shard_names_phase(topic, partition) == SHARD_LIVE) {
-            struct shard_label label = shard_names_label(topic, partition);
-            label.weight = record->weight;
-            set_label(state, topic, partition, label);
+        if (record->weight >= 0) {
+            set_weight(state, topic, record->names[i], record->weight);
         }
     }
     state_touch_names(state, topic->id);
@@ -129,17 +164,28 @@ void apply_shards_resharded(struct apply *apply, const void *body)
         return;
     }
     for (int32_t i = 0; i < record->children_count; i++) {
-        if (!is_new(topic, record->children[i]) ||
-            (i > 0 && span_equal(record->children[0], record->children[i]))) {
+        /* Comparing with the first is enough, since apply_seal() allows at most two children. */
+        bool is_repeated = i > 0 && span_equal(record->children[0], record->children[i]);
+        if (!is_new(topic, record->children[i]) || is_repeated) {
             apply->result.error = KAFKA_TOPIC_ALREADY_EXISTS;
             return;
         }
     }
-    struct record_shards_sealed sealed = {record->topic, record->shards, record->shards_count,
-                                          record->children_count};
+
+    struct record_shards_sealed sealed = {
+        .topic = record->topic,
+        .shards = record->shards,
+        .shards_count = record->shards_count,
+        .children = record->children_count,
+    };
     topic = apply_seal(apply, topic, &sealed);
-    for (int32_t i = 0; topic != NULL && i < record->children_count; i++) {
-        give_name(apply->state, topic, (int32_t)apply->result.id + i, record->children[i]);
+    if (topic == NULL) {
+        return;
+    }
+
+    int32_t first_child = (int32_t)apply->result.id;
+    for (int32_t i = 0; i < record->children_count; i++) {
+        give_name(apply->state, topic, first_child + i, record->children[i]);
     }
 }
 
@@ -149,7 +195,12 @@ void apply_shards_deleted(struct apply *apply, const void *body)
 {
     const struct record_shards_deleted *record = body;
     struct topic *topic = edit_named(apply, record->topic);
-    for (int32_t i = 0; topic != NULL && i < record->names_count; i++) {
+    if (topic == NULL) {
+        return;
+    }
+
+    /* Members may still hold these shards. Records shards_cleared and shards_freed do the rest. */
+    for (int32_t i = 0; i < record->names_count; i++) {
         int32_t partition = shard_names_find(topic, record->names[i]);
         if (partition >= 0 && shard_names_phase(topic, partition) == SHARD_LIVE) {
             struct shard_label label = shard_names_label(topic, partition);
@@ -171,10 +222,14 @@ void apply_shards_cleared(struct apply *apply, const void *body)
 {
     const struct record_shards_cleared *record = body;
     struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
-    const struct topic *topic = slot == NULL ? NULL : edit_named(apply, record->topic);
+    if (slot == NULL) {
+        return;
+    }
+    const struct topic *topic = edit_named(apply, record->topic);
     if (topic == NULL) {
         return;
     }
+
     struct group *group = state_edit_group(apply->state, slot);
     for (int32_t i = 0; i < record->partitions_count; i++) {
         if (!is_ending(topic, record->partitions[i])) {
@@ -186,6 +241,9 @@ void apply_shards_cleared(struct apply *apply, const void *body)
             state_remove_offset(apply->state, group, row);
         }
     }
+
+    /* The next shard with this partition number must not inherit a pause, a pin or a seek either.
+     */
     if (group_policy_prune(apply->state, group)) {
         state_account_group(apply->state, group, group->members_count);
     }
@@ -194,33 +252,45 @@ void apply_shards_cleared(struct apply *apply, const void *body)
     }
 }
 
+static void free_shard(struct state *state, struct topic *topic, int32_t partition)
+{
+    /* Kafka clients commit by partition number. If it were reused at once, a late commit for the
+     * deleted shard would become the new shard's offset: R26 (names). */
+    struct shard_label label = {
+        .phase = SHARD_VACANT,
+        .name = SPAN_EMPTY,
+        .from_ms = now_of(state) + LIMIT_SHARD_REST_MS,
+        .former_name = SPAN_EMPTY,
+    };
+    /* A parent's name is remembered, so that `rosterctl apply` does not create it again. */
+    if (lineage_shard(topic, partition)->children_count > 0) {
+        label.former_name = shard_names_label(topic, partition).name;
+    }
+    bool is_reusable = apply_shard_forgotten(state, topic, partition);
+    if (!is_reusable) {
+        label.from_ms = INT64_MAX;
+        state_touch_topics(state); /* its children are no longer blocked */
+    }
+    set_label(state, topic, partition, label);
+
+    int64_t *high = topic_edit_high(&state->cow, topic, partition);
+    state_rehash_topic(state, topic, -topic_high_hash(topic->id, partition, *high));
+    *high = 0;
+}
+
 void apply_shards_freed(struct apply *apply, const void *body)
 {
     const struct record_shards_freed *record = body;
     struct state *state = apply->state;
     struct topic *topic = edit_named(apply, record->topic);
-    for (int32_t i = 0; topic != NULL && i < record->partitions_count; i++) {
-        if (!is_ending(topic, record->partitions[i])) {
-            continue;
+    if (topic == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < record->partitions_count; i++) {
+        if (is_ending(topic, record->partitions[i])) {
+            free_shard(state, topic, (int32_t)record->partitions[i]);
+            apply->result.id++;
         }
-        int32_t partition = (int32_t)record->partitions[i];
-        /* Kafka clients commit by partition number. If it were reused at once, a late commit for
-         * the deleted shard would become the new shard's offset: R26 (names). */
-        struct shard_label label = {.name = SPAN_EMPTY,
-                                    .from_ms = now_of(state) + LIMIT_SHARD_REST_MS,
-                                    .former_name = SPAN_EMPTY};
-        if (lineage_shard(topic, partition)->children_count > 0) {
-            label.former_name = shard_names_label(topic, partition).name;
-        }
-        if (!apply_shard_forgotten(state, topic, partition)) {
-            label.from_ms = INT64_MAX;
-            state_touch_topics(state); /* its children are no longer blocked */
-        }
-        set_label(state, topic, partition, label);
-        int64_t *high = topic_edit_high(&state->cow, topic, partition);
-        state_rehash_topic(state, topic, -topic_high_hash(topic->id, partition, *high));
-        *high = 0;
-        apply->result.id++;
     }
 }
 
@@ -234,16 +304,19 @@ bool apply_named_commit(struct state *state,
 {
     int32_t partition = (int32_t)offset->partition;
     struct shard_label label = shard_names_label(*topic, partition);
+
     /* The owner may checkpoint until it has released the shard. Any other commit could add an
      * offset after the group's have been cleared, which the next shard would inherit. */
     if (label.phase == SHARD_ENDING && group->consumer != NULL) {
         const struct member *holder = consumer_owner(group, (*topic)->id, partition);
         return holder != NULL && holder->id == member;
     }
+
     /* A classic consumer keeps a deleted shard and goes on committing its offset, so each commit
      * restarts the reuse delay. Offset 0 is exempt: the consumer never worked on that partition. */
     int64_t reusable_ms = now_of(state) + LIMIT_SHARD_REST_MS;
-    if (label.phase == SHARD_VACANT && offset->offset > 0 && label.from_ms < reusable_ms) {
+    bool is_late_commit = label.phase == SHARD_VACANT && offset->offset > 0;
+    if (is_late_commit && label.from_ms < reusable_ms) {
         struct topic *edited = state_edit_topic(state, *topic);
         label.from_ms = reusable_ms;
         set_label(state, edited, partition, label);

@@ -16,20 +16,28 @@ static struct topic *edit_topic(struct state *state, const struct topic *topic)
     return edited;
 }
 
+/* Adds the shard to the counts of sealed and ended shards, or subtracts it ([sign] -1). */
+static void count_shard(struct state *state,
+                        struct topic *topic,
+                        const struct shard *shard,
+                        int sign)
+{
+    if (shard->state == SHARD_SEALED) {
+        topic->lineage->sealed_count += sign;
+    }
+    if (shard->state != SHARD_ACTIVE) {
+        topic->lineage->ended_count += sign;
+        state->totals.ended += (uint64_t)sign;
+    }
+}
+
 static void set_shard(struct state *state, struct topic *topic, int32_t partition, struct shard to)
 {
     struct shard *shard = lineage_edit(&state->cow, topic, partition);
     uint64_t change =
         lineage_hash(topic->id, partition, &to) - lineage_hash(topic->id, partition, shard);
-    if (to.state == SHARD_SEALED) {
-        topic->lineage->sealed_count++;
-    }
-    if (shard->state == SHARD_SEALED) {
-        topic->lineage->sealed_count--;
-    }
-    int ended = (to.state != SHARD_ACTIVE) - (shard->state != SHARD_ACTIVE);
-    topic->lineage->ended_count += ended;
-    state->totals.ended += (uint64_t)(int64_t)ended;
+    count_shard(state, topic, shard, -1);
+    count_shard(state, topic, &to, 1);
     state_rehash_topic(state, topic, change);
     *shard = to;
 }
@@ -45,8 +53,10 @@ static void shards_changed(struct state *state, struct group_slot *slot)
 
 static bool is_active(const struct topic *topic, uint64_t partition)
 {
-    return partition < (uint64_t)topic->partitions_count &&
-           shard_names_phase(topic, (int32_t)partition) == SHARD_LIVE &&
+    if (partition >= (uint64_t)topic->partitions_count) {
+        return false;
+    }
+    return shard_names_phase(topic, (int32_t)partition) == SHARD_LIVE &&
            lineage_shard(topic, (int32_t)partition)->state == SHARD_ACTIVE;
 }
 
@@ -55,19 +65,20 @@ static bool can_seal(const struct topic *topic, const struct record_shards_seale
 {
     for (int32_t i = 0; i < record->shards_count; i++) {
         const struct record_shard_end *shard = &record->shards[i];
-        if (!is_active(topic, shard->partition) || shard->end < 0 ||
-            (i > 0 && shard->partition <= record->shards[i - 1].partition)) {
+        bool ascends = i == 0 || shard->partition > record->shards[i - 1].partition;
+        bool has_end = shard->end >= 0;
+        if (!is_active(topic, shard->partition) || !has_end || !ascends) {
             return false;
         }
     }
     return record->shards_count > 0;
 }
 
-/* A split has one parent and two children, a merge two and one. */
 static bool can_have_children(const struct record_shards_sealed *record)
 {
-    return record->children == 0 || (record->children == 2 && record->shards_count == 1) ||
-           (record->children == 1 && record->shards_count == 2);
+    bool is_split = record->shards_count == 1 && record->children == 2;
+    bool is_merge = record->shards_count == 2 && record->children == 1;
+    return record->children == 0 || is_split || is_merge;
 }
 
 static void add_children(struct state *state,
@@ -79,11 +90,13 @@ static void add_children(struct state *state,
     for (int32_t i = 0; i < record->shards_count; i++) {
         parents[i] = (int32_t)record->shards[i].partition;
     }
+
     state_grow_topic(state, topic, first + record->children);
-    for (int32_t i = 0; i < record->children; i++) {
-        lineage_add_child(&state->cow, topic, first + i, parents, record->shards_count);
-        state_rehash_topic(state, topic,
-                           lineage_hash(topic->id, first + i, lineage_shard(topic, first + i)));
+    for (int32_t child = first; child < first + record->children; child++) {
+        lineage_add_child(&state->cow, topic, child, parents, record->shards_count);
+        /* Without parents its hash was 0, so there is nothing to subtract. */
+        uint64_t hash = lineage_hash(topic->id, child, lineage_shard(topic, child));
+        state_rehash_topic(state, topic, hash);
     }
 }
 
@@ -100,7 +113,8 @@ struct topic *apply_seal(struct apply *apply,
         apply->result.error = KAFKA_INVALID_PARTITIONS;
         return NULL;
     }
-    apply->result.id = (uint64_t)topic->partitions_count;
+
+    apply->result.id = (uint64_t)topic->partitions_count; /* the number of the first child */
     struct topic *edited = edit_topic(state, topic);
     for (int32_t i = 0; i < record->shards_count; i++) {
         int32_t partition = (int32_t)record->shards[i].partition;
@@ -115,6 +129,7 @@ struct topic *apply_seal(struct apply *apply,
             set_shard(state, edited, partition, shard);
         }
     }
+
     if (record->children > 0) {
         add_children(state, edited, record);
     }
@@ -126,12 +141,15 @@ void apply_shards_sealed(struct apply *apply, const void *body)
 {
     const struct record_shards_sealed *record = body;
     const struct topic *topic = apply_find_topic(apply, record->topic);
-    /* The children of named shards need names, which only shards_resharded has. */
-    if (topic != NULL && topic->labels != NULL && record->children != 0) {
-        apply->result.error = KAFKA_INVALID_REQUEST;
-    } else if (topic != NULL) {
-        apply_seal(apply, topic, record);
+    if (topic == NULL) {
+        return;
     }
+    /* The children of named shards need names, which only shards_resharded has. */
+    if (topic->labels != NULL && record->children != 0) {
+        apply->result.error = KAFKA_INVALID_REQUEST;
+        return;
+    }
+    apply_seal(apply, topic, record);
 }
 
 /* ---- End offsets ---- */
@@ -144,12 +162,15 @@ void apply_ends_reported(struct apply *apply, const void *body)
     if (topic == NULL) {
         return;
     }
+
+    /* All ends are checked before any is stored, since a failed record changes nothing. */
     for (int32_t i = 0; i < record->shards_count; i++) {
         if (!is_active(topic, record->shards[i].partition) || record->shards[i].end < 0) {
             apply->result.error = KAFKA_INVALID_REQUEST;
             return;
         }
     }
+
     struct topic *edited = edit_topic(state, topic);
     for (int32_t i = 0; i < record->shards_count; i++) {
         int32_t partition = (int32_t)record->shards[i].partition;
@@ -164,7 +185,10 @@ bool apply_shard_forgotten(struct state *state, struct topic *topic, int32_t par
     struct shard shard = *lineage_shard(topic, partition);
     bool is_alone = shard.parents[0] < 0 && shard.children_count == 0;
     if (topic->lineage != NULL) {
-        shard.state = is_alone ? SHARD_ACTIVE : shard.state;
+        if (is_alone) {
+            shard.state = SHARD_ACTIVE; /* for the next shard with this number */
+        }
+        /* A sealed shard becomes empty, and so counts as consumed although its offsets are gone. */
         shard.end = shard.state == SHARD_ACTIVE ? -1 : 0;
         shard.version = 0;
         set_shard(state, topic, partition, shard);
@@ -215,17 +239,24 @@ void apply_shard_offset_change(struct state *state,
         return;
     }
     struct shard shard = *lineage_shard(topic, partition);
+    if (shard.state != SHARD_SEALED) {
+        return;
+    }
+
     bool was_past = before != NULL && before->offset >= shard.end;
     bool is_past = offset >= shard.end;
     /* Adding or removing an offset always counts, since it changes whether the group holds the
      * shard. */
     bool is_moved = before != NULL && offset >= 0;
-    if (shard.state != SHARD_SEALED || (is_moved && was_past == is_past)) {
+    if (is_moved && was_past == is_past) {
         return;
     }
+
+    /* The group may need the shard again. A new version cancels a retirement in flight. */
     if (!is_past) {
         shard.version = state->totals.index;
-        set_shard(state, edit_topic(state, topic), partition, shard);
+        struct topic *edited = edit_topic(state, topic);
+        set_shard(state, edited, partition, shard);
     }
     shards_changed(state, slot);
 }

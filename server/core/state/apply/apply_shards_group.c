@@ -1,4 +1,5 @@
 /* Stores a group's shard state (state/group/group_shards.h), and applies record shards_granted. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/ranges/range_set.h"
@@ -25,8 +26,12 @@ static struct range_set prune_granted(struct state *state, const struct range_se
     for (int32_t i = 0; i < granted->count; i++) {
         struct range range = granted->ranges[i];
         const struct topic *topic = state_topic_in_order(state, range.topic, &place);
-        for (int32_t p = range.first; topic != NULL && p < range.first + range.count; p++) {
-            if (p < topic->partitions_count && has_unretired_parent(topic, p)) {
+        if (topic == NULL) {
+            continue;
+        }
+        int32_t end = min(ranges_end_of(range), topic->partitions_count);
+        for (int32_t p = range.first; p < end; p++) {
+            if (has_unretired_parent(topic, p)) {
                 range_set_push(&kept, &state->arena, (struct range){range.topic, p, 1});
             }
         }
@@ -67,15 +72,18 @@ static void add_ready(struct range_set *set,
                       struct ranges children)
 {
     uint64_t *ready = lineage_new_bits(topic, arena);
-    int32_t count = topic->partitions_count;
-    for (const struct range *range = children.at; range < children.at + children.count; range++) {
-        for (int32_t p = range->first; p < range->first + range->count && p < count; p++) {
+    for (int32_t i = 0; i < children.count; i++) {
+        int32_t end = min(ranges_end_of(children.at[i]), topic->partitions_count);
+        for (int32_t p = children.at[i].first; p < end; p++) {
             lineage_mark(ready, p);
         }
     }
     lineage_keep_ready(group, topic, ready);
-    for (const struct range *range = children.at; range < children.at + children.count; range++) {
-        for (int32_t p = range->first; p < range->first + range->count && p < count; p++) {
+
+    /* The bitmap may now include ancestors too, but only the record's shards are granted. */
+    for (int32_t i = 0; i < children.count; i++) {
+        int32_t end = min(ranges_end_of(children.at[i]), topic->partitions_count);
+        for (int32_t p = children.at[i].first; p < end; p++) {
             bool is_ready = lineage_has(ready, p);
             if (is_ready) {
                 range_set_push(set, arena, (struct range){topic->id, p, 1});
@@ -89,14 +97,18 @@ void apply_shards_granted(struct apply *apply, const void *body)
     const struct record_shards_granted *record = body;
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL ||
-        !apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
+    if (slot == NULL) {
+        return;
+    }
+    if (!apply_consumer_can_raise(apply, slot->committed, record->epoch, EPOCH_MAY_STAY)) {
         return;
     }
     const struct range *ranges = apply_consumer_ranges(apply, record->shards, record->shards_count);
     if (ranges == NULL) {
         return;
     }
+
+    /* Each round takes all ranges of one topic. */
     struct range_set ready = {0};
     for (int32_t at = 0; at < record->shards_count;) {
         struct ranges children = {ranges + at, record->shards_count - at};
@@ -111,6 +123,7 @@ void apply_shards_granted(struct apply *apply, const void *body)
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
         return;
     }
+
     struct group *group = state_edit_group(state, slot);
     apply_consumer_raise(apply, group, record->epoch);
     struct group_shards shards = *group_shards_of(group);

@@ -4,16 +4,20 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply.h"
 
+/* Concatenates the group's parts. state_apply() then applies the records in them. */
 static void join_parts(struct apply *apply, uint64_t group)
 {
     const struct staged *first = apply->state->staged;
     size_t len = 0;
     for (const struct staged *staged = first; staged != NULL; staged = staged->next) {
-        len += staged->group == group ? staged->len : 0;
+        if (staged->group == group) {
+            len += staged->len;
+        }
     }
     if (len == 0) {
         return;
     }
+
     apply->reassembled = memory_alloc(len);
     apply->reassembled_len = len;
     uint8_t *at = apply->reassembled;
@@ -32,14 +36,17 @@ void apply_part(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+
     uint64_t group = slot->committed->id;
     if (record->is_first) {
         state_drop_staged(state, group);
     }
-    state_stage(state, state->next_id++, group, record->bytes);
+    uint64_t id = state->next_id++;
+    state_stage(state, id, group, record->bytes);
     if (!record->is_last) {
         return;
     }
+
     join_parts(apply, group);
     state_drop_staged(state, group);
 }

@@ -9,35 +9,50 @@ static bool can_have(int32_t partitions)
     return partitions >= 1 && partitions <= LIMIT_PARTITIONS;
 }
 
+static int16_t check_new_topic(const struct state *state, const struct record_topic_created *record)
+{
+    if (!topic_name_is_legal(record->name)) {
+        return KAFKA_INVALID_TOPIC_EXCEPTION;
+    }
+    if (!can_have(record->partitions)) {
+        return KAFKA_INVALID_PARTITIONS;
+    }
+    if (uuid_is_zero(record->uuid)) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    if (state_topic(state, record->name) != NULL ||
+        state_topic_by_uuid(state, &record->uuid) != NULL) {
+        return KAFKA_TOPIC_ALREADY_EXISTS;
+    }
+    return KAFKA_NONE;
+}
+
 struct topic *apply_new_topic(struct apply *apply,
                               const struct record_topic_created *record,
                               enum new_topic kind)
 {
     struct state *state = apply->state;
-    if (!topic_name_is_legal(record->name)) {
-        apply->result.error = KAFKA_INVALID_TOPIC_EXCEPTION;
-    } else if (!can_have(record->partitions)) {
-        apply->result.error = KAFKA_INVALID_PARTITIONS;
-    } else if (uuid_is_zero(record->uuid)) {
-        apply->result.error = KAFKA_INVALID_REQUEST;
-    } else if (state_topic(state, record->name) != NULL ||
-               state_topic_by_uuid(state, &record->uuid) != NULL) {
-        apply->result.error = KAFKA_TOPIC_ALREADY_EXISTS;
-    } else {
-        struct topic *topic = topic_new(&state->cow, state->next_id++, record->name, &record->uuid,
-                                        record->partitions);
-        topic->creator = record->creator;
-        topic->version = state->totals.index;
-        topic->is_upstream = kind == NEW_TOPIC_UPSTREAM;
-        if (kind == NEW_TOPIC_NAMED) {
-            shard_labels_grow(&state->cow, topic);
-        }
-        state_add_topic(state, topic);
-        state_touch_topics(state);
-        apply->result.id = topic->id;
-        return topic;
+    int16_t error = check_new_topic(state, record);
+    if (error != KAFKA_NONE) {
+        apply->result.error = error;
+        return NULL;
     }
-    return NULL;
+
+    uint64_t id = state->next_id++;
+    struct topic *topic =
+        topic_new(&state->cow, id, record->name, &record->uuid, record->partitions);
+    topic->creator = record->creator;
+    topic->version = state->totals.index;
+    topic->is_upstream = kind == NEW_TOPIC_UPSTREAM;
+    if (kind == NEW_TOPIC_NAMED) {
+        shard_labels_grow(&state->cow, topic);
+    }
+
+    /* This computes the topic's hash and size, so the topic must be complete. */
+    state_add_topic(state, topic);
+    state_touch_topics(state);
+    apply->result.id = topic->id;
+    return topic;
 }
 
 void apply_topic_created(struct apply *apply, const void *body)
@@ -76,11 +91,16 @@ void apply_topic_deleted(struct apply *apply, const void *body)
 void apply_node(struct apply *apply, const void *body)
 {
     const struct record_node *record = body;
-    if (record->registration.len == 0 && state_node(apply->state, record->node) != NULL) {
+    bool is_removal = record->registration.len == 0;
+    if (is_removal && state_node(apply->state, record->node) != NULL) {
         state_remove_node(apply->state, record->node);
         return;
     }
-    struct node *node = record->node == 0 ? NULL : node_new(record->node, record->registration);
+
+    struct node *node = NULL;
+    if (record->node != 0) {
+        node = node_new(record->node, record->registration);
+    }
     if (node == NULL) {
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;

@@ -6,6 +6,21 @@
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/topic/lineage.h"
 
+/* A report without metadata keeps that of [row], which may be NULL. */
+static struct span metadata_of(const struct record_worker_offset *reported,
+                               const struct offset_row *row,
+                               struct arena *arena)
+{
+    if (!span_is_null(reported->metadata)) {
+        return reported->metadata;
+    }
+    if (row == NULL) {
+        return SPAN_EMPTY;
+    }
+    /* Storing the offset frees the row's metadata first, so it cannot be borrowed. */
+    return arena_copy(arena, offset_row_metadata(row));
+}
+
 /* Heartbeats may be delayed or reordered: R25 (unordered heartbeats). The owner epoch excludes one
  * from an earlier ownership of the same worker, and the comparison of offsets an older one from
  * this ownership. */
@@ -21,19 +36,16 @@ static void store(struct state *state,
     }
     const struct assigned_range *range = consumer_assigned_range(group, reported->topic, partition);
     const struct offset_row *row = offsets_find(&group->offsets, reported->topic, partition);
-    if (range->owner_epoch != reported->owner_epoch ||
-        (row != NULL && reported->offset < row->offset)) {
+    bool goes_back = row != NULL && reported->offset < row->offset;
+    if (range->owner_epoch != reported->owner_epoch || goes_back) {
         return;
     }
+
     struct record_offset offset = {.partition = reported->partition,
                                    .offset = reported->offset,
                                    .leader_epoch = -1,
                                    .commit_ms = -1,
-                                   .metadata = reported->metadata};
-    if (span_is_null(offset.metadata)) {
-        offset.metadata =
-            row == NULL ? SPAN_EMPTY : arena_copy(&state->arena, offset_row_metadata(row));
-    }
+                                   .metadata = metadata_of(reported, row, &state->arena)};
     struct record_topic_offsets topic = {
         .topic = reported->topic, .offsets = &offset, .offsets_count = 1};
     struct record_offsets commit = {
@@ -41,11 +53,27 @@ static void store(struct state *state,
     apply_put_offsets(state, slot, &commit);
 }
 
+/* Sets the error if the ranges are not sorted. The result must not be used then. */
 static struct range_set read_set(struct apply *apply,
                                  const struct record_range *ranges,
                                  int32_t count)
 {
-    return (struct range_set){apply_consumer_ranges(apply, ranges, count), count, count};
+    struct range *read = apply_consumer_ranges(apply, ranges, count);
+    return (struct range_set){.ranges = read, .count = count, .cap = count};
+}
+
+/* [topic] is NULL if it has been deleted. */
+static bool is_available(const struct group *group,
+                         const struct topic *topic,
+                         int32_t partition,
+                         struct consumer_owners_cursor *place)
+{
+    if (topic == NULL || partition >= topic->partitions_count) {
+        return false;
+    }
+    struct consumer_owners_interval owner =
+        consumer_owners_from(group->consumer->owners, topic->id, partition, place);
+    return owner.member == 0 && !lineage_is_withheld(group, topic, partition);
 }
 
 /* Skips shards that became unavailable after the proposal, so the heartbeat still succeeds. */
@@ -57,9 +85,7 @@ static void gain(struct state *state,
 {
     const struct topic *topic = state_topic_by_id(state, range->topic);
     for (int32_t p = range->first; p < range->first + range->count; p++) {
-        if (topic != NULL && p < topic->partitions_count &&
-            consumer_owners_from(group->consumer->owners, range->topic, p, place).member == 0 &&
-            !lineage_is_withheld(group, topic, p)) {
+        if (is_available(group, topic, p, place)) {
             range_set_push(&step->gained, &state->arena, (struct range){range->topic, p, 1});
         } else {
             step->lacks_some = true;
@@ -75,26 +101,30 @@ void apply_worker_heartbeat(struct apply *apply, const void *body)
         return;
     }
     const struct member *member = group_member_by_id(slot->committed, record->member);
-    struct range_set wanted = read_set(apply, record->gained, record->gained_count);
-    struct worker_step step = {
-        .released = read_set(apply, record->released, record->released_count),
-        .revoked = read_set(apply, record->revoked, record->revoked_count),
-        .lacks_some = record->lacks_some,
-        .back_ms = record->back_ms,
-    };
     if (member == NULL || !consumer_is_worker(member)) {
         apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
+        return;
     }
+
+    struct range_set wanted = read_set(apply, record->gained, record->gained_count);
+    struct worker_step step = {.lacks_some = record->lacks_some, .back_ms = record->back_ms};
+    step.released = read_set(apply, record->released, record->released_count);
+    step.revoked = read_set(apply, record->revoked, record->revoked_count);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
+
     /* Offsets precede the releases, or a shard's final offset would be ignored as a non-owner's. */
     for (int32_t i = 0; i < record->offsets_count; i++) {
         store(apply->state, slot, member, &record->offsets[i]);
     }
-    struct consumer_owners_cursor place = {0};
-    for (int32_t i = 0; i < wanted.count && !consumer_is_fenced(member); i++) {
-        gain(apply->state, slot->committed, &wanted.ranges[i], &place, &step);
+
+    /* A fenced worker may still save offsets and release shards, but it gains none. */
+    if (wanted.count > 0 && !consumer_is_fenced(member)) {
+        struct consumer_owners_cursor place = {0};
+        for (int32_t i = 0; i < wanted.count; i++) {
+            gain(apply->state, slot->committed, &wanted.ranges[i], &place, &step);
+        }
     }
     if (record->is_step) {
         worker_step_apply(apply, slot, member, &step);

@@ -21,22 +21,24 @@ static struct assigned_ranges find_free(const struct state *state,
     struct range_set kept = range_set_new(arena, named.count);
     struct consumer_owners_cursor place = {0};
     for (int32_t i = 0; i < named.count; i++) {
-        struct range at = named.at[i];
-        for (int32_t end = at.first + at.count; at.first < end; at.first += at.count) {
+        uint64_t topic = named.at[i].topic;
+        int32_t at = named.at[i].first;
+        int32_t end = ranges_end_of(named.at[i]);
+        while (at < end) {
             struct consumer_owners_interval owner =
-                consumer_owners_from(consumer->owners, at.topic, at.first, &place);
-            at.count = min(owner.end, end) - at.first;
+                consumer_owners_from(consumer->owners, topic, at, &place);
+            int32_t part_end = min(owner.end, end);
             if (owner.member == 0) {
-                range_set_push(&kept, arena, at);
+                range_set_push(&kept, arena, (struct range){topic, at, part_end - at});
             }
+            at = part_end;
         }
     }
+
+    uint64_t owner_epoch = owner_epoch_next(&state->totals);
     struct assigned_range *held = arena_alloc_raw(arena, (size_t)kept.count * sizeof *held);
     for (int32_t i = 0; i < kept.count; i++) {
-        const struct range *range = &kept.ranges[i];
-        held[i] =
-            (struct assigned_range){range->topic, range->first, range->count,
-                                    consumer->assignment_epoch, owner_epoch_next(&state->totals)};
+        held[i] = assigned_range_of(kept.ranges[i], consumer->assignment_epoch, owner_epoch);
     }
     return (struct assigned_ranges){.at = held, .count = kept.count};
 }
@@ -47,9 +49,40 @@ static struct ranges targets_of(const struct assigned_range *held,
 {
     struct range *ranges = arena_alloc(arena, (size_t)count * sizeof *ranges);
     for (int32_t i = 0; i < count; i++) {
-        ranges[i] = (struct range){held[i].topic, held[i].first, held[i].count};
+        ranges[i] = assigned_range_plain(&held[i]);
     }
     return (struct ranges){ranges, count};
+}
+
+static bool can_convert_assignment(const struct group *group,
+                                   const struct member *member,
+                                   struct arena *arena)
+{
+    struct consumer_protocol_assignment assignment;
+    if (!consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
+        return false;
+    }
+    /* A custom assignor may depend on its user data, which the server's assignors cannot produce.
+     */
+    return assignment.user_data.len == 0 || !group_has_custom_assignor(group);
+}
+
+/* The member owns the free part of [assigned]. That is also its target, so it starts reconciled. */
+static void keep_assigned(struct state *state,
+                          struct group *next,
+                          const struct member *member,
+                          struct ranges assigned,
+                          struct arena *arena)
+{
+    int32_t epoch = next->consumer->assignment_epoch;
+    struct assigned_ranges held = find_free(state, next, assigned, arena);
+    struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
+    consumer_step_compare(&step, member, arena);
+    consumer_step_member(&state->cow, next, member, &step);
+
+    struct ranges target = targets_of(held.at, held.count, arena);
+    struct ranges no_former = {0};
+    consumer_set_target(&state->cow, next, member, epoch, target, no_former);
 }
 
 /* Returns false if the member's subscription or assignment cannot be converted. */
@@ -62,16 +95,14 @@ static bool convert_member(struct state *state,
 {
     struct cow *cow = &state->cow;
     struct consumer_protocol_subscription subscription;
-    struct consumer_protocol_assignment assignment;
-    /* A custom assignor may depend on its user data, which the server's assignors cannot
-     * produce. */
-    if (!consumer_protocol_read_subscription(group_member_metadata(group, old), arena,
-                                             &subscription) ||
-        !consumer_protocol_read_assignment(member_assignment(old), arena, &assignment) ||
-        (assignment.user_data.len > 0 && group_has_custom_assignor(group))) {
+    struct span metadata = group_member_metadata(group, old);
+    if (!consumer_protocol_read_subscription(metadata, arena, &subscription)) {
         return false;
     }
-    int32_t epoch = next->consumer->assignment_epoch;
+    if (!can_convert_assignment(group, old, arena)) {
+        return false;
+    }
+
     struct consumer_subscription wanted = {
         .rack_id = span_is_empty(subscription.rack_id) ? SPAN_NULL : subscription.rack_id,
         .topics_count = subscription.topics_count,
@@ -82,15 +113,10 @@ static bool convert_member(struct state *state,
     fields.late_ms = 0;
     fields.assignment = SPAN_NULL;
     fields.consumer = &consumer;
+
     struct member *member = member_new(cow, next, &fields);
     consumer_add_member(cow, next, member);
-    struct assigned_ranges held = find_free(state, next, assigned, arena);
-    struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
-    consumer_step_compare(&step, member, arena);
-    consumer_step_member(cow, next, member, &step);
-    struct ranges target = targets_of(held.at, held.count, arena);
-    consumer_set_target(cow, next, member, epoch, (struct ranges){target.at, target.count},
-                        (struct ranges){0});
+    keep_assigned(state, next, member, assigned, arena);
     return true;
 }
 
@@ -132,6 +158,7 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
                                   (struct ranges){assigned.ranges, assigned.count}, &arena);
         arena_reset(&arena, ARENA_RETAINED_BYTES);
     }
+
     /* A second pass, so that a member's outdated report cannot take a partition from the member to
      * which it is assigned. */
     for (int32_t i = 0; is_valid && i < group->members_count; i++) {
@@ -142,6 +169,8 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
         arena_reset(&arena, ARENA_RETAINED_BYTES);
     }
     arena_close(&arena);
+
+    /* All partitions have got this owner epoch, so later grants must be above it. */
     if (is_valid && group->members_count > 0) {
         state->totals.owner_epoch = owner_epoch_next(&state->totals);
     }

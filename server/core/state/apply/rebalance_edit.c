@@ -20,7 +20,10 @@ void rebalance_edit_open(struct rebalance_edit *edit, struct state *state, struc
     init(edit, state, group);
     struct span bytes =
         rebalance_history_encoded(group, rebalance_history_count(group) - 1, &edit->arena);
-    ensure(rebalance_history_decode(bytes, &edit->arena, rebalance));
+    bool is_decoded = rebalance_history_decode(bytes, &edit->arena, rebalance);
+    ensure(is_decoded);
+
+    /* The decoded array has no room for further moves. */
     for (int32_t i = 0; i < rebalance->moves_count; i++) {
         edit->moves[i] = rebalance->moves[i];
     }
@@ -29,9 +32,18 @@ void rebalance_edit_open(struct rebalance_edit *edit, struct state *state, struc
 
 bool rebalance_edit_resume(struct rebalance_edit *edit, struct state *state, struct group *group)
 {
-    bool is_running = rebalance_history_progress(group) < PROGRESS_DONE;
-    (is_running ? rebalance_edit_open : init)(edit, state, group);
-    return is_running;
+    if (rebalance_history_progress(group) >= PROGRESS_DONE) {
+        init(edit, state, group);
+        return false;
+    }
+    rebalance_edit_open(edit, state, group);
+    return true;
+}
+
+/* Whether the partitions have left their old owner, and have no new one yet. */
+static bool is_open(const struct rebalance_move *move)
+{
+    return span_is_null(move->to);
 }
 
 /* Ends the current rebalance and carries its unfinished moves over to [next]. */
@@ -41,23 +53,36 @@ static void supersede(struct rebalance_edit *edit, struct rebalance *next)
     struct rebalance_move finished[REBALANCE_HISTORY_MOVES];
     int32_t count = 0;
     for (int32_t i = 0; i < last->moves_count; i++) {
-        if (span_is_null(edit->moves[i].to) && !next->is_classic) {
+        if (is_open(&edit->moves[i]) && !next->is_classic) {
             edit->moves[next->moves_count++] = edit->moves[i];
         } else {
             finished[count++] = edit->moves[i];
         }
     }
     next->has_more = last->has_more && next->moves_count > 0;
+
+    /* No assignment was made in between, so the next rebalance starts from the same ones. */
     if (last->is_classic && next->is_classic) {
         next->is_opaque = last->is_opaque;
         next->before = last->before;
         next->before_count = last->before_count;
     }
+
     rebalance_edit_advance(edit, PROGRESS_OVERTAKEN);
     struct rebalance ended = *last;
     ended.moves = finished;
     ended.moves_count = count;
     rebalance_history_put(edit->state, edit->group, &ended);
+}
+
+/* Whether a change with [cause] becomes part of the [running] rebalance. */
+static bool is_part_of(const struct rebalance *running, int8_t cause, bool is_classic)
+{
+    /* A change of the policy is not merged into a rebalance with another cause. */
+    if (rebalance_edit_is_policy(cause) && cause != running->cause) {
+        return false;
+    }
+    return running->progress == PROGRESS_BEGUN && running->is_classic == is_classic;
 }
 
 bool rebalance_edit_begin(struct rebalance_edit *edit,
@@ -68,18 +93,21 @@ bool rebalance_edit_begin(struct rebalance_edit *edit,
     struct rebalance next;
     codec_set_defaults(rebalance_schema(), &next);
     next.is_classic = group->consumer == NULL;
-    next.is_opaque = next.is_classic && group->members_count > 0 && !group->has_assignment;
-    if (rebalance_edit_resume(edit, state, group)) {
-        const struct rebalance *last = &edit->rebalance;
-        /* A change of the policy is not merged into a rebalance with another cause. */
-        bool is_own = rebalance_edit_is_policy(cause) && cause != last->cause;
-        if (!is_own && last->progress == PROGRESS_BEGUN && last->is_classic == next.is_classic) {
+    /* Without the members' old assignments, it is unknown what a classic rebalance moves. */
+    bool lacks_assignments = group->members_count > 0 && !group->has_assignment;
+    next.is_opaque = next.is_classic && lacks_assignments;
+
+    bool is_running = rebalance_edit_resume(edit, state, group);
+    if (is_running) {
+        if (is_part_of(&edit->rebalance, cause, next.is_classic)) {
             return false;
         }
         supersede(edit, &next);
     }
+
     next.id = state->next_id++;
-    next.epoch = group->generation + (group->generation < INT32_MAX);
+    /* This is the expected epoch. rebalance_edit_advance() sets the real one. */
+    next.epoch = group->generation < INT32_MAX ? group->generation + 1 : INT32_MAX;
     next.cause = (uint8_t)cause < CAUSES ? cause : CAUSE_NONE;
     next.members_before = group->members_count;
     next.began_ms = state->totals.stamp_ms;
@@ -112,7 +140,7 @@ void rebalance_edit_advance(struct rebalance_edit *edit, enum rebalance_progress
         rebalance->planned_ms = edit->state->totals.stamp_ms;
     } else {
         rebalance->ended_ms = edit->state->totals.stamp_ms;
-        rebalance->before_count = 0;
+        rebalance->before_count = 0; /* the old assignments are no longer needed */
     }
 }
 
@@ -150,13 +178,13 @@ void rebalance_edit_flush(struct state *state)
 /* Truncates in the middle, because member ids differ in their suffix. */
 struct span rebalance_edit_text(struct rebalance_edit *edit, struct span text)
 {
-    enum { HALF = REBALANCE_HISTORY_TEXT_BYTES / 2 };
+    enum { HALF = REBALANCE_HISTORY_TEXT_BYTES / 2, DOTS = 3 };
     if (text.len <= REBALANCE_HISTORY_TEXT_BYTES) {
         return arena_copy(&edit->arena, text);
     }
     uint8_t *cut = arena_alloc_raw(&edit->arena, REBALANCE_HISTORY_TEXT_BYTES);
-    memcpy(cut, text.data, HALF - 3);
-    memset(cut + HALF - 3, '.', 3);
+    memcpy(cut, text.data, HALF - DOTS);
+    memset(cut + HALF - DOTS, '.', DOTS);
     memcpy(cut + HALF, text.data + text.len - HALF, HALF);
     return span_of(cut, REBALANCE_HISTORY_TEXT_BYTES);
 }
@@ -170,7 +198,8 @@ struct span rebalance_edit_name(struct rebalance_edit *edit, const struct member
 static struct span shard_name(struct rebalance_edit *edit, uint64_t id, int32_t partition)
 {
     const struct topic *topic = state_topic_by_id(edit->state, id);
-    if (topic == NULL || topic->labels == NULL || partition >= topic->partitions_count) {
+    bool is_named = topic != NULL && topic->labels != NULL;
+    if (!is_named || partition >= topic->partitions_count) {
         return SPAN_NULL;
     }
     return rebalance_edit_text(edit, shard_names_label(topic, partition).name);
@@ -190,9 +219,14 @@ void rebalance_edit_set_awaited(struct rebalance_edit *edit,
 
 static bool continues(const struct rebalance_move *last, const struct rebalance_move *move)
 {
-    return span_is_null(move->name) && last->topic == move->topic &&
-           last->first + last->count == move->first && span_equal(last->from, move->from) &&
-           span_equal(last->to, move->to);
+    if (!span_is_null(move->name)) {
+        return false; /* a move has only one shard name */
+    }
+    bool is_adjacent = last->topic == move->topic && last->first + last->count == move->first;
+    if (!is_adjacent) {
+        return false;
+    }
+    return span_equal(last->from, move->from) && span_equal(last->to, move->to);
 }
 
 static void add_move(struct rebalance_edit *edit, struct rebalance_move move)
@@ -221,15 +255,19 @@ void rebalance_edit_move(struct rebalance_edit *edit,
     }
 }
 
-/* Returns the first open move (one without a new owner) that overlaps [range], or NULL. */
+/* Returns the open move with the lowest partitions among those that overlap [range], or NULL. */
 static struct rebalance_move *find_open(struct rebalance_edit *edit, struct range range)
 {
     struct rebalance_move *found = NULL;
     for (int32_t i = 0; i < edit->rebalance.moves_count; i++) {
         struct rebalance_move *move = &edit->moves[i];
-        if (span_is_null(move->to) && move->topic == range.topic &&
-            move->first < range.first + range.count && range.first < move->first + move->count &&
-            (found == NULL || move->first < found->first)) {
+        if (!is_open(move) || move->topic != range.topic) {
+            continue;
+        }
+        bool overlaps =
+            move->first < ranges_end_of(range) && range.first < move->first + move->count;
+        bool is_lowest = found == NULL || move->first < found->first;
+        if (overlaps && is_lowest) {
             found = move;
         }
     }
@@ -249,30 +287,56 @@ static void list_part(struct rebalance_edit *edit,
     }
 }
 
+static void remove_move(struct rebalance_edit *edit, struct rebalance_move *move)
+{
+    edit->rebalance.moves_count--;
+    size_t following = (size_t)(&edit->moves[edit->rebalance.moves_count] - move);
+    memmove(move, move + 1, following * sizeof *move);
+}
+
+/* Gives the partitions [first, end) of an open move to member [to]. The others stay open. */
+static void complete_part(struct rebalance_edit *edit,
+                          struct rebalance_move *move,
+                          int32_t first,
+                          int32_t end,
+                          struct span to)
+{
+    struct rebalance_move open = *move;
+    remove_move(edit, move);
+
+    if (span_equal(open.from, to)) {
+        /* They have returned to their previous owner, which is no move. */
+        edit->rebalance.moved -= (uint64_t)(end - first);
+    } else {
+        struct rebalance_move done = open;
+        done.to = to;
+        list_part(edit, done, first, end);
+    }
+    list_part(edit, open, open.first, first);
+    list_part(edit, open, end, open.first + open.count);
+}
+
+/* Completes the open moves within [range] in ascending order. The partitions between them are
+ * listed without a previous owner. */
 static void assign_range(struct rebalance_edit *edit, struct range range, struct span to)
 {
-    struct rebalance *rebalance = &edit->rebalance;
-    int32_t end = range.first + range.count;
-    rebalance->moved += (uint64_t)range.count;
-    for (struct rebalance_move *at; range.count > 0 && (at = find_open(edit, range)) != NULL;) {
-        struct rebalance_move open = *at;
-        struct rebalance_move done = open;
-        int32_t low = max(open.first, range.first);
-        int32_t high = min(open.first + open.count, end);
-        memmove(at, at + 1, (size_t)(&edit->moves[--rebalance->moves_count] - at) * sizeof *at);
-        done.to = to;
-        if (span_equal(open.from, to)) {
-            rebalance->moved -= (uint64_t)(high - low); /* returned to the previous owner */
-        } else {
-            list_part(edit, done, low, high);
+    edit->rebalance.moved += (uint64_t)range.count;
+
+    struct range rest = range;
+    while (rest.count > 0) {
+        struct rebalance_move *open = find_open(edit, rest);
+        if (open == NULL) {
+            break;
         }
-        list_part(edit, open, open.first, low);
-        list_part(edit, open, high, open.first + open.count);
-        rebalance_edit_move(edit, (struct range){range.topic, range.first, low - range.first},
-                            SPAN_NULL, to);
-        range = (struct range){range.topic, high, end - high};
+        int32_t first = max(open->first, rest.first);
+        int32_t end = min(open->first + open->count, ranges_end_of(range));
+        complete_part(edit, open, first, end, to);
+
+        struct range skipped = {range.topic, rest.first, first - rest.first};
+        rebalance_edit_move(edit, skipped, SPAN_NULL, to);
+        rest = (struct range){range.topic, end, ranges_end_of(range) - end};
     }
-    rebalance_edit_move(edit, range, SPAN_NULL, to);
+    rebalance_edit_move(edit, rest, SPAN_NULL, to);
 }
 
 /* The partitions that are between two owners. */
@@ -282,7 +346,7 @@ static struct range_set list_open(struct rebalance_edit *edit)
     int32_t count = 0;
     for (int32_t i = 0; i < edit->rebalance.moves_count; i++) {
         const struct rebalance_move *move = &edit->moves[i];
-        if (span_is_null(move->to)) {
+        if (is_open(move)) {
             ranges[count++] =
                 (struct range){move->topic, (int32_t)move->first, (int32_t)move->count};
         }
@@ -290,19 +354,28 @@ static struct range_set list_open(struct rebalance_edit *edit)
     return range_set_of_unsorted(&edit->state->arena, ranges, count);
 }
 
-/* Once the list is full, ranges that complete no open move are only counted. */
+/* For a full list of moves: ranges that complete no open move are only counted. That saves a search
+ * of the list for each of them. */
+static void assign_unlisted(struct rebalance_edit *edit, struct ranges ranges, struct span to)
+{
+    struct range_set open = list_open(edit);
+    for (int32_t i = 0; i < ranges.count; i++) {
+        bool completes_move = range_set_seek(&open, ranges.at[i]);
+        if (completes_move) {
+            assign_range(edit, ranges.at[i], to);
+        } else {
+            edit->rebalance.moved += (uint64_t)ranges.at[i].count;
+        }
+    }
+}
+
 void rebalance_edit_assign(struct rebalance_edit *edit, struct range_set set, struct span to)
 {
-    int32_t i = 0;
-    while (i < set.count && (i < REBALANCE_HISTORY_MOVES || !edit->rebalance.has_more)) {
-        assign_range(edit, set.ranges[i++], to);
-    }
-    struct range_set open = i < set.count ? list_open(edit) : (struct range_set){0};
-    for (; i < set.count; i++) {
-        if (open.count > 0 && range_set_seek(&open, set.ranges[i])) {
-            assign_range(edit, set.ranges[i], to);
-        } else {
-            edit->rebalance.moved += (uint64_t)set.ranges[i].count;
+    for (int32_t i = 0; i < set.count; i++) {
+        if (i >= REBALANCE_HISTORY_MOVES && edit->rebalance.has_more) {
+            assign_unlisted(edit, (struct ranges){set.ranges + i, set.count - i}, to);
+            return;
         }
+        assign_range(edit, set.ranges[i], to);
     }
 }

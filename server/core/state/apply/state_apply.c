@@ -75,15 +75,34 @@ static void begin(struct state *state, uint64_t index, uint64_t term, int64_t st
     if (term > state->totals.term) {
         state_drop_staged(state, 0);
     }
+
     /* The first batch after a bootstrap or a restore. A base from its timestamp keeps owner epochs
      * above those that an earlier cluster has left in external stores: R15 (owner epochs). */
     if (fence_batches(state->totals.index) == 0) {
         state->totals.epoch_base = owner_epoch_base(stamp_ms, state->totals.epoch_base);
         state->totals.owner_epoch = state->totals.epoch_base;
     }
+
     state->totals.index = index;
     state->totals.term = term;
     state->totals.stamp_ms = stamp_ms;
+    state->topics_version_before = state->totals.topics_version;
+}
+
+/* The state had [offsets_before] offsets before the proposal. */
+static void finish(struct state *state, uint64_t offsets_before)
+{
+    /* Freeing one offset of a deleted group for each new one bounds the memory, even if the
+     * background sweep falls behind. */
+    if (state->totals.offsets > offsets_before) {
+        state_sweep_offsets(state, &state->cow, (uint32_t)(state->totals.offsets - offsets_before));
+    }
+    table_rehash_step(&state->groups_by_name);
+
+    /* The flush can take the history over its limit, and both steps change hashed rows. */
+    rebalance_edit_flush(state);
+    rebalance_history_trim(state);
+    state_update_hash(state);
 }
 
 int state_apply(struct state *state,
@@ -101,14 +120,18 @@ int state_apply(struct state *state,
     uint64_t offsets_before = state->totals.offsets;
     int count = 0;
     int result;
+
     begin(state, index, term, stamp_ms);
-    state->topics_version_before = state->totals.topics_version;
     while ((result = record_read(&reader, &state->arena, &record)) > 0) {
         apply.result = (struct apply_result){.error = KAFKA_NONE};
         ensure(appliers[record.type] != NULL);
         appliers[record.type](&apply, record.body);
         arena_reset(&state->arena, ARENA_RETAINED_BYTES);
-        if (apply.reassembled != NULL) { /* a part is the only record of its proposal */
+
+        /* After the last part of a split proposal, continue with the reassembled records, whose
+         * results replace its own. A part is the only record of its proposal, so none is skipped.
+         */
+        if (apply.reassembled != NULL) {
             free(reassembled);
             reassembled = apply.reassembled;
             apply.reassembled = NULL;
@@ -122,12 +145,7 @@ int state_apply(struct state *state,
     }
     arena_reset(&state->arena, ARENA_RETAINED_BYTES);
     free(reassembled);
-    if (state->totals.offsets > offsets_before) { /* bounds memory if ticks fall behind */
-        state_sweep_offsets(state, &state->cow, (uint32_t)(state->totals.offsets - offsets_before));
-    }
-    table_rehash_step(&state->groups_by_name);
-    rebalance_edit_flush(state);
-    rebalance_history_trim(state);
-    state_update_hash(state);
+
+    finish(state, offsets_before);
     return result < 0 ? -1 : count;
 }

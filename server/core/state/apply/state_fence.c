@@ -16,7 +16,8 @@ static void empty_consumer(struct state *state, struct group *group)
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         if (consumer_is_worker(member) && member->consumer->current != NULL) {
-            consumer_fence_member(&state->cow, group, member, false);
+            const bool is_replaced = false;
+            consumer_fence_member(&state->cow, group, member, is_replaced);
         } else {
             ids[count++] = member->id;
         }
@@ -37,8 +38,8 @@ static void fence_group(struct state *state, struct group *group, int32_t increm
         group_clear_members(&state->cow, group);
     }
     while (group->pending_count > 0) {
-        group_remove_pending(&state->cow, group,
-                             group_ext(group)->pending[group->pending_count - 1].member_id);
+        const struct pending_member *last = &group_ext(group)->pending[group->pending_count - 1];
+        group_remove_pending(&state->cow, group, last->member_id);
     }
     if (group->members_count == 0) {
         apply_empty(&(struct apply){.state = state}, group, before);
@@ -62,19 +63,24 @@ bool state_fence(struct state *state, int32_t restores)
 {
     int32_t increment = (restores - fence_restores(state->totals.index)) * FENCE_GENERATIONS;
     ensure(increment > 0 && restores <= FENCE_RESTORES_MAX);
+
+    /* The new cluster's first batch chooses a base above this one. It depends on the old index. */
     state->totals.epoch_base = owner_epoch_next(&state->totals);
     state->totals.index = (uint64_t)restores << FENCE_INDEX_BITS;
     /* The new cluster has a new Raft log, whose terms start again. */
     state->totals.term = 0;
     state_drop_staged(state, 0);
     forget_nodes(state);
+
     uint64_t at = 0;
     struct group_slot *slot;
     while ((slot = state_next_group(state, &at)) != NULL) {
+        /* The new cluster needs room for generations of its own. */
         if (slot->committed->generation > INT32_MAX - FENCE_GENERATIONS - increment) {
             return false;
         }
-        fence_group(state, state_edit_group(state, slot), increment);
+        struct group *group = state_edit_group(state, slot);
+        fence_group(state, group, increment);
     }
     state_update_hash(state);
     return true;

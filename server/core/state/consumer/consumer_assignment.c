@@ -34,6 +34,9 @@ struct span consumer_assignment_write(const struct state *state,
     codec_set_defaults(consumer_protocol_assignment_schema(), &assignment);
     assignment.assigned_partitions =
         arena_alloc_raw(arena, (size_t)owned.count * sizeof *assignment.assigned_partitions);
+
+    /* Each round writes one topic. The entry of a deleted topic is not counted, and so is reused.
+     */
     size_t cursor = 0;
     for (int32_t i = 0; i < owned.count;) {
         const struct topic *topic = state_topic_in_order(state, owned.at[i].topic, &cursor);
@@ -46,11 +49,20 @@ struct span consumer_assignment_write(const struct state *state,
             assignment.assigned_partitions_count++;
         }
     }
+
     struct buf bytes = BUF_EMPTY;
     consumer_protocol_write_assignment(&bytes, version, &assignment);
     struct span copy = arena_copy(arena, buf_span(&bytes));
     buf_close(&bytes);
     return copy;
+}
+
+static bool exists(const struct topic *topic, int32_t partition)
+{
+    if (partition < 0 || partition >= topic->partitions_count) {
+        return false;
+    }
+    return topic->labels == NULL || shard_names_phase(topic, partition) == SHARD_LIVE;
 }
 
 /* Adds the listed partitions that exist, coalescing consecutive ones. */
@@ -62,8 +74,7 @@ static void add_ranges(struct range_set *ranges,
     struct range range = {.topic = topic->id};
     for (int32_t i = 0; i < named->partitions_count; i++) {
         int32_t partition = named->partitions[i];
-        if (partition < 0 || partition >= topic->partitions_count ||
-            (topic->labels != NULL && shard_names_phase(topic, partition) != SHARD_LIVE)) {
+        if (!exists(topic, partition)) {
             continue;
         }
         if (partition != range.first + range.count) {
@@ -87,7 +98,10 @@ static struct range_set find_ranges(const struct state *state,
             add_ranges(&ranges, topic, &all[i], arena);
         }
     }
-    return ranges.count < 2 ? ranges : range_set_of_unsorted(arena, ranges.ranges, ranges.count);
+    if (ranges.count < 2) {
+        return ranges;
+    }
+    return range_set_of_unsorted(arena, ranges.ranges, ranges.count);
 }
 
 struct range_set consumer_assignment_read(const struct state *state,

@@ -4,6 +4,7 @@
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/state_size.h"
 
+/* The derived data of struct consumer_group, as recomputed from the members. */
 struct found {
     struct consumer_sizes sizes;
     uint64_t steps_hash;
@@ -64,9 +65,12 @@ static void check_step(const struct group *group, const struct member *member)
 
 static void check_target(const struct consumer_target *target)
 {
-    ensure(target == NULL || ranges_are_ordered(target->ranges, target->count));
-    ensure(target == NULL || target->hash == consumer_target_hash(target));
-    ensure(target == NULL || target->epoch > 0);
+    if (target == NULL) {
+        return;
+    }
+    ensure(ranges_are_ordered(target->ranges, target->count));
+    ensure(target->hash == consumer_target_hash(target));
+    ensure(target->epoch > 0);
 }
 
 static void check_member(const struct group *group,
@@ -81,6 +85,7 @@ static void check_member(const struct group *group,
     const struct consumer_target *target = consumer->target;
     uint64_t part = consumer_member_target_hash(group, member, target);
     ensure(target == NULL || target->epoch <= group->consumer->assignment_epoch);
+
     found->steps_hash += consumer_step_hash(group, member);
     found->targets_hash += part;
     found->sizes.held += state_size_of_current(consumer->current);
@@ -125,7 +130,8 @@ void consumer_check(const struct group *group)
     ensure(consumer->assignment_epoch >= 1 && consumer->assignment_epoch <= group->generation);
     ensure(!group->has_assignment && !group->is_changed && group_ext(group)->leader == 0);
     ensure(group->pending_count == 0 && span_is_null(group_protocol_name(group)));
-    ensure(span_equal(group_protocol_type(group), SPAN_LITERAL("consumer")));
+    ensure(group_has_consumer_protocol(group));
+
     int64_t held = 0;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
@@ -134,6 +140,7 @@ void consumer_check(const struct group *group)
                                            member->consumer->subscription));
         held += assigned_lists_partitions(consumer_lists(member));
     }
+
     ensure(held == consumer_owners_count(consumer->owners));
     ensure(found.steps_hash == consumer->steps_hash);
     ensure(found.targets_hash == consumer->targets_hash);

@@ -35,28 +35,55 @@ static void account(struct group *group, const struct member *member, int32_t si
 
 /* ---- Current assignments ---- */
 
-/* Copies the lists; with [revokes_all] both become the revoking list. NULL: they are empty. */
-static const struct current_assignment *new_current(const struct cow *cow,
-                                                    struct assigned_lists lists,
-                                                    bool revokes_all)
+/* Returns an assignment with room for [lists], to be filled in and hashed. NULL: they are empty. */
+static struct current_assignment *allocate_current(const struct cow *cow,
+                                                   struct assigned_lists lists,
+                                                   int32_t owned_count)
 {
     int32_t count = assigned_lists_count(lists);
     if (count == 0) {
         return NULL;
     }
-    struct assigned_ranges none = {0};
-    struct assigned_ranges owned = revokes_all ? none : lists.of[ASSIGNED_OWNED];
     struct current_assignment *current =
         memory_alloc(sizeof *current + (size_t)count * sizeof *current->ranges);
     *current = (struct current_assignment){
-        .owned_count = owned.count,
-        .revoking_count = count - owned.count,
+        .owned_count = owned_count,
+        .revoking_count = count - owned_count,
         .cow_epoch = cow->current,
         .partitions = (int32_t)assigned_lists_partitions(lists),
     };
-    assigned_ranges_merge(owned, none, current->ranges);
-    assigned_ranges_merge(revokes_all ? lists.of[ASSIGNED_OWNED] : none,
-                          lists.of[ASSIGNED_REVOKING], current->ranges + owned.count);
+    return current;
+}
+
+/* Copies the lists. NULL: they are empty. */
+static const struct current_assignment *new_current(const struct cow *cow,
+                                                    struct assigned_lists lists)
+{
+    struct assigned_ranges owned = lists.of[ASSIGNED_OWNED];
+    struct assigned_ranges revoking = lists.of[ASSIGNED_REVOKING];
+    struct current_assignment *current = allocate_current(cow, lists, owned.count);
+    if (current == NULL) {
+        return NULL;
+    }
+    for (int32_t i = 0; i < owned.count; i++) {
+        current->ranges[i] = owned.at[i];
+    }
+    for (int32_t i = 0; i < revoking.count; i++) {
+        current->ranges[owned.count + i] = revoking.at[i];
+    }
+    current->hash = consumer_current_hash(current);
+    return current;
+}
+
+/* The same, but the partitions of both lists become revoking. */
+static const struct current_assignment *new_revoking(const struct cow *cow,
+                                                     struct assigned_lists lists)
+{
+    struct current_assignment *current = allocate_current(cow, lists, 0);
+    if (current == NULL) {
+        return NULL;
+    }
+    assigned_ranges_merge(lists.of[ASSIGNED_OWNED], lists.of[ASSIGNED_REVOKING], current->ranges);
     current->hash = consumer_current_hash(current);
     return current;
 }
@@ -74,17 +101,32 @@ static void move_owners(struct group *group,
                         uint64_t from,
                         uint64_t to)
 {
-    for (int list = 0; list < 2 && from != to; list++) {
+    if (from == to) {
+        return;
+    }
+    for (int list = 0; list < ASSIGNED_LISTS; list++) {
         for (int32_t i = 0; i < lists.of[list].count; i++) {
             consumer_owners_move(group->consumer->owners, &lists.of[list].at[i], from, to);
         }
     }
 }
 
-static bool is_same_range(const struct assigned_range *range, const struct assigned_range *other)
+/* Whether either list has the same partitions as one range with the same owner epoch. For ascending
+ * lookups: it advances [lists]. */
+static bool seek_same(struct assigned_lists *lists, const struct assigned_range *range)
 {
-    return other != NULL && other->first == range->first && other->count == range->count &&
-           other->owner_epoch == range->owner_epoch;
+    for (int list = 0; list < ASSIGNED_LISTS; list++) {
+        const struct assigned_range *other =
+            assigned_ranges_seek(&lists->of[list], range->topic, range->first);
+        if (other == NULL) {
+            continue;
+        }
+        bool has_same_partitions = other->first == range->first && other->count == range->count;
+        if (has_same_partitions && other->owner_epoch == range->owner_epoch) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The ranges that do not occur identically in [others]. */
@@ -99,10 +141,7 @@ static struct assigned_ranges difference(struct assigned_ranges ranges,
     int32_t count = 0;
     for (; ranges.count > 0; assigned_ranges_next(&ranges)) {
         const struct assigned_range *range = ranges.at;
-        if (!is_same_range(range, assigned_ranges_seek(&others.of[ASSIGNED_OWNED], range->topic,
-                                                       range->first)) &&
-            !is_same_range(range, assigned_ranges_seek(&others.of[ASSIGNED_REVOKING], range->topic,
-                                                       range->first))) {
+        if (!seek_same(&others, range)) {
             rest[count++] = *range;
         }
     }
@@ -121,7 +160,7 @@ void consumer_step_compare(struct consumer_step *step,
 {
     struct assigned_lists had = consumer_lists(member);
     struct assigned_lists has = lists_of(step);
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < ASSIGNED_LISTS; i++) {
         step->removed.of[i] = difference(had.of[i], has, arena);
         step->added.of[i] = difference(has.of[i], had, arena);
     }
@@ -154,12 +193,25 @@ static struct member *edit_member(struct cow *cow, struct group *group, const st
     return copy;
 }
 
+/* Counts the member as a user of its regex, and of its combination of a regex and names. */
+static void retain_subscription(struct cow *cow, struct group *group, const struct member *member)
+{
+    const struct consumer_subscription *subscription = member->consumer->subscription;
+    consumer_retain_pattern(cow, group, subscription->regex);
+    mixed_subscriptions_retain(&group->consumer->mixed_subscriptions, subscription);
+}
+
+static void release_subscription(struct cow *cow, struct group *group, const struct member *member)
+{
+    const struct consumer_subscription *subscription = member->consumer->subscription;
+    consumer_release_pattern(cow, group, subscription->regex);
+    mixed_subscriptions_release(&group->consumer->mixed_subscriptions, subscription);
+}
+
 void consumer_add_member(struct cow *cow, struct group *group, struct member *member)
 {
     group_add_member(group, member);
-    mixed_subscriptions_retain(&group->consumer->mixed_subscriptions,
-                               member->consumer->subscription);
-    consumer_retain_pattern(cow, group, member->consumer->subscription->regex);
+    retain_subscription(cow, group, member);
     ensure(member->consumer->current == NULL);
     account(group, member, 1);
 }
@@ -180,29 +232,36 @@ void consumer_replace_member(struct cow *cow,
                              const struct member_state *fields,
                              bool is_rejoin)
 {
-    struct consumer_member next = *fields->consumer;
-    struct member_state whole = *fields;
     const struct current_assignment *held = old->consumer->current;
     bool is_same = span_equal(fields->member_id, old->member_id);
-    if (is_rejoin || !is_same || !span_equal(fields->instance_id, old->instance_id)) {
+    bool keeps_ids = is_same && span_equal(fields->instance_id, old->instance_id);
+    if (is_rejoin || !keeps_ids) {
+        /* To an observer, all its partitions change their owner. */
         owners_change_record(group, consumer_lists(old), (struct assigned_lists){0});
     }
     account(group, old, -1);
+
+    struct consumer_member next = *fields->consumer;
+    next.target = old->consumer->target;
     if (!is_rejoin) {
         keep_step(&next, old->consumer);
     } else if (is_same) {
-        next.current = new_current(cow, consumer_lists(old), true);
+        /* The join may be a delayed duplicate from a client that still uses the partitions, so they
+         * must not become free yet: R13 (lost responses). */
+        next.current = new_revoking(cow, consumer_lists(old));
     }
-    move_owners(group, consumer_lists(old), old->id, next.current == NULL ? 0 : fields->id);
-    next.target = old->consumer->target;
+    uint64_t next_owner = next.current == NULL ? 0 : fields->id;
+    move_owners(group, consumer_lists(old), old->id, next_owner);
+
+    struct member_state whole = *fields;
     whole.consumer = &next;
     whole.place = old->place;
     struct member *member = member_new(cow, group, &whole);
-    consumer_retain_pattern(cow, group, member->consumer->subscription->regex);
-    consumer_release_pattern(cow, group, old->consumer->subscription->regex);
-    mixed_subscriptions_retain(&group->consumer->mixed_subscriptions,
-                               member->consumer->subscription);
-    mixed_subscriptions_release(&group->consumer->mixed_subscriptions, old->consumer->subscription);
+
+    /* In the other order, an unchanged regex could lose its last user, and with it its matches. */
+    retain_subscription(cow, group, member);
+    release_subscription(cow, group, old);
+
     group_replace_member(cow, group, old, member);
     account(group, member, 1);
     if (is_rejoin) {
@@ -219,12 +278,17 @@ void consumer_fence_member(struct cow *cow,
     fields.instance_id = SPAN_NULL;
     fields.protocols_count = 0;
     struct consumer_worker worker = *consumer_worker_of(old);
-    worker.is_replaced |= is_replaced;
+    if (is_replaced) {
+        worker.is_replaced = true;
+    }
     static const struct consumer_subscription nothing;
     fields.consumer = &(struct consumer_member){.subscription = &nothing,
                                                 .worker = consumer_is_worker(old) ? &worker : NULL,
                                                 .state = CONSUMER_FENCED};
-    consumer_replace_member(cow, group, old, &fields, true);
+
+    /* A rejoin under the same member id resets the epoch, and makes all partitions revoking. */
+    const bool is_rejoin = true;
+    consumer_replace_member(cow, group, old, &fields, is_rejoin);
 }
 
 int32_t consumer_remove_members(struct cow *cow,
@@ -235,6 +299,8 @@ int32_t consumer_remove_members(struct cow *cow,
     if (count == 0) {
         return 0;
     }
+
+    /* Sorting removes duplicates, which would be subtracted and dropped twice. */
     uint64_t *sorted = memory_copy(ids, (size_t)count * sizeof *sorted);
     count = ids_sort(sorted, count);
     for (int32_t i = 0; i < count; i++) {
@@ -245,11 +311,10 @@ int32_t consumer_remove_members(struct cow *cow,
         owners_change_record(group, consumer_lists(member), (struct assigned_lists){0});
         account(group, member, -1);
         move_owners(group, consumer_lists(member), member->id, 0);
-        consumer_release_pattern(cow, group, member->consumer->subscription->regex);
-        mixed_subscriptions_release(&group->consumer->mixed_subscriptions,
-                                    member->consumer->subscription);
+        release_subscription(cow, group, member);
         drop_parts(cow, member);
     }
+
     int32_t removed = group_remove_members(cow, group, sorted, count);
     free(sorted);
     return removed;
@@ -263,22 +328,28 @@ void consumer_step_member(struct cow *cow,
     struct member *edited = edit_member(cow, group, member);
     const struct current_assignment *old = edited->consumer->current;
     account(group, edited, -1);
+
     edited->consumer->epoch = step->epoch;
     edited->consumer->previous_epoch = step->previous_epoch;
     edited->consumer->state = step->state;
     edited->consumer->is_away = step->is_away;
     struct consumer_worker *worker = edited->consumer->worker;
     if (worker != NULL) {
-        worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
+        if (worker->first_version == 0) {
+            worker->first_version = step->version;
+        }
         worker->version = step->version;
         worker->back_ms = step->back_ms;
     }
-    edited->consumer->current = new_current(cow, lists_of(step), false);
+    edited->consumer->current = new_current(cow, lists_of(step));
+
+    /* Removals come first, since an added range may overlap a removed one. */
     owners_change_record(group, step->removed, step->added);
     move_owners(group, step->removed, edited->id, 0);
     move_owners(group, step->added, 0, edited->id);
+
     account(group, edited, 1);
-    drop_current(cow, old);
+    drop_current(cow, old); /* last, since the step's lists may borrow from it */
 }
 
 /* ---- Targets ---- */
@@ -300,10 +371,14 @@ void consumer_set_target(struct cow *cow,
         .partitions = (uint32_t)ranges_partitions(ranges.at, ranges.count),
         .former_count = former.count,
     };
-    for (int32_t i = 0; i < count; i++) {
-        target->ranges[i] = i < ranges.count ? ranges.at[i] : former.at[i - ranges.count];
+    for (int32_t i = 0; i < ranges.count; i++) {
+        target->ranges[i] = ranges.at[i];
+    }
+    for (int32_t i = 0; i < former.count; i++) {
+        target->ranges[ranges.count + i] = former.at[i];
     }
     target->hash = consumer_target_hash(target);
+
     struct member *edited = edit_member(cow, group, member);
     account(group, edited, -1);
     drop_target(cow, edited->consumer->target);
@@ -352,11 +427,13 @@ void consumer_drop_version(struct cow *cow, struct consumer_group *consumer, uin
 
 void consumer_drop(struct cow *cow, const struct group *group)
 {
+    /* Freeing the assignments of a large group at once would stall the event loop. */
     cow->is_deferring = group->members_count > LIMIT_SCAN_BATCH;
     for (int32_t i = 0; i < group->members_count; i++) {
         drop_parts(cow, group->members[i]);
     }
     cow->is_deferring = false;
+
     const struct consumer_group *consumer = group->consumer;
     consumer_drop_patterns(cow, consumer);
     blob_drop(cow, blob_of(consumer->assignor));

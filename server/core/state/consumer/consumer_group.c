@@ -44,23 +44,28 @@ struct range_set consumer_held(const struct member *member, struct arena *arena)
 struct ranges consumer_target_of(const struct member *member)
 {
     const struct consumer_target *target = member->consumer->target;
-    return target == NULL ? (struct ranges){NULL, 0}
-                          : (struct ranges){target->ranges, target->count};
+    if (target == NULL) {
+        return (struct ranges){0};
+    }
+    return (struct ranges){target->ranges, target->count};
 }
 
 struct ranges consumer_former_of(const struct member *member)
 {
     const struct consumer_target *target = member->consumer->target;
-    return target == NULL ? (struct ranges){NULL, 0}
-                          : (struct ranges){target->ranges + target->count, target->former_count};
+    if (target == NULL) {
+        return (struct ranges){0};
+    }
+    return (struct ranges){target->ranges + target->count, target->former_count};
 }
 
 int64_t consumer_partitions_of(const struct member *member)
 {
     const struct consumer_target *target = member->consumer->target;
     const struct current_assignment *current = member->consumer->current;
-    return (int64_t)(target == NULL ? 0 : target->partitions) +
-           (current == NULL ? 0 : current->partitions);
+    int64_t in_target = target == NULL ? 0 : target->partitions;
+    int64_t held = current == NULL ? 0 : current->partitions;
+    return in_target + held;
 }
 
 bool consumer_is_fenced(const struct member *member)
@@ -76,7 +81,10 @@ bool consumer_is_reconciled(const struct group *group, const struct member *memb
         const struct consumer_target *target = member->consumer->target;
         epoch = target == NULL ? 1 : target->epoch;
     }
-    return consumer->epoch >= epoch && consumer->state == CONSUMER_STABLE && !consumer->is_away;
+    if (consumer->epoch < epoch) {
+        return false;
+    }
+    return consumer->state == CONSUMER_STABLE && !consumer->is_away;
 }
 
 bool consumer_is_worker(const struct member *member)
@@ -101,8 +109,11 @@ bool consumer_subscribes_by_name(const struct member *member, struct span name)
         if (order == 0) {
             return true;
         }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
+        if (order < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     return false;
 }
@@ -115,17 +126,20 @@ bool consumer_subscribes(const struct group *group,
     if (consumer_subscribes_by_name(member, topic->name)) {
         return true;
     }
-    const struct consumer_pattern *pattern =
-        span_is_null(consumer->subscription->regex)
-            ? NULL
-            : consumer_pattern(group, consumer->subscription->regex);
+    if (span_is_null(consumer->subscription->regex)) {
+        return false;
+    }
+    const struct consumer_pattern *pattern = consumer_pattern(group, consumer->subscription->regex);
     return pattern != NULL && ids_find(pattern->topics, pattern->topics_count, topic->id) >= 0;
 }
 
 const struct member *consumer_owner(const struct group *group, uint64_t topic, int32_t partition)
 {
     uint64_t id = consumer_owners_find(group->consumer->owners, topic, partition);
-    return id == 0 ? NULL : group_member_by_id(group, id);
+    if (id == 0) {
+        return NULL;
+    }
+    return group_member_by_id(group, id);
 }
 
 const struct assigned_range *consumer_assigned_range(const struct group *group,
@@ -139,7 +153,10 @@ const struct assigned_range *consumer_assigned_range(const struct group *group,
     struct assigned_ranges owned = consumer_owned(member);
     struct assigned_ranges revoking = consumer_revoking(member);
     const struct assigned_range *range = assigned_ranges_find(owned, topic, partition);
-    return range != NULL ? range : assigned_ranges_find(revoking, topic, partition);
+    if (range != NULL) {
+        return range;
+    }
+    return assigned_ranges_find(revoking, topic, partition);
 }
 
 struct range_set consumer_subscribed(const struct state *state,
@@ -150,7 +167,7 @@ struct range_set consumer_subscribed(const struct state *state,
 {
     struct range_set set = range_set_new(arena, ranges.count);
     size_t cursor = 0;
-    int32_t end = 0;
+    int32_t end = 0; /* of the current topic's partitions; 0 if none of them is wanted */
     for (int32_t i = 0; i < ranges.count; i++) {
         struct range range = ranges.at[i];
         if (i == 0 || ranges.at[i - 1].topic != range.topic) {
@@ -158,7 +175,9 @@ struct range_set consumer_subscribed(const struct state *state,
             bool is_subscribed = topic != NULL && consumer_subscribes(group, member, topic);
             end = is_subscribed ? topic->partitions_count : 0;
         }
-        range.count = range.first + range.count > end ? end - range.first : range.count;
+        if (ranges_end_of(range) > end) {
+            range.count = end - range.first; /* if nothing is left, the range is ignored */
+        }
         range_set_push(&set, arena, range);
     }
     return set;
@@ -187,7 +206,12 @@ bool consumer_may_commit(const struct group *group,
     if (epoch == member->consumer->epoch) {
         return owner == 0 || owner == member->id;
     }
-    const struct assigned_range *range =
-        owner == member->id ? consumer_assigned_range(group, topic, partition) : NULL;
-    return epoch < member->consumer->epoch && range != NULL && range->epoch <= epoch;
+    if (epoch > member->consumer->epoch || owner != member->id) {
+        return false;
+    }
+
+    /* The member's epoch may have risen while the commit was in flight. That is harmless if no
+     * other member has had the partition since. */
+    const struct assigned_range *range = consumer_assigned_range(group, topic, partition);
+    return range != NULL && range->epoch <= epoch;
 }

@@ -8,7 +8,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 
-enum { LEAF_RANGES = 32 };
+enum { LEAF_RANGES = 32, FIRST_LEAF_CAP = 2 };
 
 struct owned {
     struct range range;
@@ -62,12 +62,6 @@ void consumer_owners_free(struct consumer_owners *owners)
 
 /* ---- Searches ---- */
 
-static inline bool ends_before(const struct range *range, uint64_t topic, int32_t partition)
-{
-    return range->topic < topic ||
-           (range->topic == topic && range->first + range->count <= partition);
-}
-
 /* Whether the partition sorts after the leaf. Always false for the last leaf. */
 static inline bool is_after(const struct consumer_owners *owners,
                             uint64_t topic,
@@ -75,7 +69,7 @@ static inline bool is_after(const struct consumer_owners *owners,
                             int32_t leaf)
 {
     return leaf < owners->leaves_count - 1 &&
-           ends_before(&leaf_at(owners, leaf)->last, topic, partition);
+           ranges_ends_before(leaf_at(owners, leaf)->last, topic, partition);
 }
 
 /* Exponential search from [low] for the leaf to which the partition belongs. */
@@ -88,7 +82,7 @@ static int32_t seek_leaf(const struct consumer_owners *owners,
     int32_t high = low;
     for (int32_t stride = 1; is_after(owners, topic, partition, high); stride *= 2) {
         low = high + 1;
-        high = stride < last - high ? high + stride : last;
+        high += min(stride, last - high);
     }
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
@@ -101,6 +95,24 @@ static int32_t seek_leaf(const struct consumer_owners *owners,
     return low;
 }
 
+/* The index of the leaf's first range that does not end before the partition. The search starts at
+ * [hint], unless that is too far. */
+static inline int32_t seek_in_leaf(const struct leaf *leaf,
+                                   uint64_t topic,
+                                   int32_t partition,
+                                   int32_t hint)
+{
+    int32_t at = 0;
+    bool is_in_leaf = hint > 0 && hint <= leaf->count;
+    if (is_in_leaf && ranges_ends_before(leaf->ranges[hint - 1].range, topic, partition)) {
+        at = hint;
+    }
+    while (at < leaf->count && ranges_ends_before(leaf->ranges[at].range, topic, partition)) {
+        at++;
+    }
+    return at;
+}
+
 /* Returns the first range that does not end before the partition. If there is none, returns NULL
  * with [cursor] at the end of the last leaf. */
 static inline struct owned *seek(const struct consumer_owners *owners,
@@ -109,24 +121,20 @@ static inline struct owned *seek(const struct consumer_owners *owners,
                                  struct consumer_owners_cursor *cursor)
 {
     if (owners->leaves_count == 0) {
-        cursor->leaf = cursor->at = 0;
+        *cursor = (struct consumer_owners_cursor){0};
         return NULL;
     }
+
     if (is_after(owners, topic, partition, cursor->leaf)) {
         cursor->leaf = seek_leaf(owners, topic, partition, cursor->leaf + 1);
         cursor->at = 0;
     } else if (cursor->leaf > 0 && !is_after(owners, topic, partition, cursor->leaf - 1)) {
+        /* The cursor is past the partition, or its leaf no longer exists. */
         cursor->leaf = seek_leaf(owners, topic, partition, 0);
     }
+
     const struct leaf *leaf = leaf_at(owners, cursor->leaf);
-    int32_t at = cursor->at;
-    if (at > leaf->count ||
-        (at > 0 && !ends_before(&leaf->ranges[at - 1].range, topic, partition))) {
-        at = 0;
-    }
-    while (at < leaf->count && ends_before(&leaf->ranges[at].range, topic, partition)) {
-        at++;
-    }
+    int32_t at = seek_in_leaf(leaf, topic, partition, cursor->at);
     cursor->at = at;
     return at < leaf->count ? &leaf->ranges[at] : NULL;
 }
@@ -150,8 +158,11 @@ uint64_t consumer_owners_find(const struct consumer_owners *owners,
                               uint64_t topic,
                               int32_t partition)
 {
+    if (owners == NULL) {
+        return 0;
+    }
     struct consumer_owners_cursor cursor = {0};
-    return owners == NULL ? 0 : consumer_owners_from(owners, topic, partition, &cursor).member;
+    return consumer_owners_from(owners, topic, partition, &cursor).member;
 }
 
 bool consumer_owners_is_unowned(const struct consumer_owners *owners, struct range range)
@@ -159,7 +170,8 @@ bool consumer_owners_is_unowned(const struct consumer_owners *owners, struct ran
     struct consumer_owners_cursor cursor = {0};
     struct consumer_owners_interval interval =
         consumer_owners_from(owners, range.topic, range.first, &cursor);
-    return range.count == 0 || (interval.member == 0 && interval.end >= range.first + range.count);
+    bool is_in_free_interval = interval.member == 0 && interval.end >= ranges_end_of(range);
+    return range.count == 0 || is_in_free_interval;
 }
 
 int64_t consumer_owners_count(const struct consumer_owners *owners)
@@ -174,9 +186,10 @@ uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
     uint64_t *topics = arena_alloc_raw(arena, (size_t)owners->ranges_count * sizeof *topics);
     struct consumer_owners_cursor cursor = {0};
     *count = 0;
-    for (const struct owned *next = seek(owners, 0, 0, &cursor); next != NULL;
-         next = seek(owners, next->range.topic, INT32_MAX, &cursor)) {
+    const struct owned *next = seek(owners, 0, 0, &cursor);
+    while (next != NULL) {
         topics[(*count)++] = next->range.topic;
+        next = seek(owners, next->range.topic, INT32_MAX, &cursor); /* skips the whole topic */
     }
     return topics;
 }
@@ -194,7 +207,12 @@ static void move_gap(struct consumer_owners *owners, int32_t to)
     int32_t from = owners->gap;
     struct leaf *low = owners->leaves + min(to, from);
     struct leaf *high = low + owners->gap_count;
-    memmove(to < from ? high : low, to < from ? low : high, (size_t)abs(to - from) * sizeof *low);
+    size_t bytes = (size_t)abs(to - from) * sizeof *low;
+    if (to < from) {
+        memmove(high, low, bytes);
+    } else {
+        memmove(low, high, bytes);
+    }
     owners->gap = to;
 }
 
@@ -202,16 +220,18 @@ static void move_gap(struct consumer_owners *owners, int32_t to)
 static struct leaf *add_leaf(struct consumer_owners *owners, int32_t at)
 {
     if (owners->gap_count == 0) {
+        /* An empty gap can move without copying, so it moves to where the array grows. */
         owners->gap = owners->leaves_count;
         owners->gap_count = owners->leaves_count + 1;
         size_t cap = (size_t)(owners->leaves_count + owners->gap_count);
         owners->leaves = memory_resize(owners->leaves, cap * sizeof *owners->leaves);
     }
+
     move_gap(owners, at);
     struct leaf *leaf = &owners->leaves[owners->gap++];
     owners->gap_count--;
     owners->leaves_count++;
-    *leaf = (struct leaf){.cap = at == 0 ? 2 : LEAF_RANGES};
+    *leaf = (struct leaf){.cap = at == 0 ? FIRST_LEAF_CAP : LEAF_RANGES};
     leaf->ranges = memory_alloc((size_t)leaf->cap * sizeof *leaf->ranges);
     return leaf;
 }
@@ -242,30 +262,40 @@ static void move_tail(struct leaf *from, int32_t at, struct leaf *to)
     update_last(to);
 }
 
-/* Grows or splits the leaf at [cursor], and adjusts the cursor. Insertions mostly ascend, so
- * appending to a full leaf starts a new one instead of halving it. */
+/* Splits the full leaf at [cursor], and adjusts the cursor. Insertions mostly ascend, so appending
+ * starts a new leaf instead of halving this one. */
+static void split_leaf(struct consumer_owners *owners, struct consumer_owners_cursor *cursor)
+{
+    bool is_append = cursor->at == LEAF_RANGES;
+    int32_t kept = is_append ? LEAF_RANGES : LEAF_RANGES / 2;
+    struct leaf *added = add_leaf(owners, cursor->leaf + 1);
+    move_tail(leaf_at(owners, cursor->leaf), kept, added);
+    if (cursor->at >= kept) {
+        cursor->leaf++;
+        cursor->at -= kept;
+    }
+}
+
+/* Makes room for a range at [cursor], which may move. Returns the cursor's leaf. */
 static struct leaf *reserve_slot(struct consumer_owners *owners,
                                  struct consumer_owners_cursor *cursor)
 {
-    struct leaf *leaf =
-        owners->leaves_count == 0 ? add_leaf(owners, 0) : leaf_at(owners, cursor->leaf);
+    if (owners->leaves_count == 0) {
+        return add_leaf(owners, 0);
+    }
+    struct leaf *leaf = leaf_at(owners, cursor->leaf);
     if (leaf->count == LEAF_RANGES) {
-        int32_t kept = cursor->at == LEAF_RANGES ? LEAF_RANGES : LEAF_RANGES / 2;
-        leaf = add_leaf(owners, cursor->leaf + 1);
-        struct leaf *full = leaf_at(owners, cursor->leaf);
-        move_tail(full, kept, leaf);
-        if (cursor->at < kept) {
-            return full;
-        }
-        cursor->leaf++;
-        cursor->at -= kept;
-    } else if (leaf->count == leaf->cap) {
+        split_leaf(owners, cursor);
+        return leaf_at(owners, cursor->leaf);
+    }
+    if (leaf->count == leaf->cap) {
         leaf->cap *= 2;
         leaf->ranges = memory_resize(leaf->ranges, (size_t)leaf->cap * sizeof *leaf->ranges);
     }
     return leaf;
 }
 
+/* Inserts a range at the [moved] cursor. */
 static void insert(struct consumer_owners *owners, struct owned owned)
 {
     struct leaf *leaf = reserve_slot(owners, &owners->moved);
@@ -306,9 +336,13 @@ static void erase(struct consumer_owners *owners)
     memmove(gone, gone + 1, (size_t)(leaf->count - owners->moved.at) * sizeof *gone);
     owners->ranges_count--;
     update_last(leaf);
+
     if (leaf->count == 0) {
         remove_leaf(owners, number);
-    } else if (!merge(owners, number)) {
+        return;
+    }
+    bool is_merged = merge(owners, number);
+    if (!is_merged) {
         merge(owners, number - 1);
     }
 }
@@ -319,15 +353,16 @@ void consumer_owners_move(struct consumer_owners *owners,
                           uint64_t to)
 {
     struct owned *next = seek(owners, range->topic, range->first, &owners->moved);
+    bool is_same_topic = next != NULL && next->range.topic == range->topic;
     if (from == 0) {
-        ensure(next == NULL || next->range.topic != range->topic ||
-               next->range.first >= range->first + range->count);
+        ensure(!is_same_topic || next->range.first >= range->first + range->count);
         insert(owners, (struct owned){assigned_range_plain(range), to});
         owners->held += range->count;
         return;
     }
-    ensure(next != NULL && next->range.topic == range->topic && next->range.first == range->first &&
-           next->range.count == range->count);
+
+    ensure(is_same_topic);
+    ensure(next->range.first == range->first && next->range.count == range->count);
     ensure(next->member == from);
     next->member = to;
     if (to == 0) {

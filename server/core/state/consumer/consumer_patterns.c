@@ -24,10 +24,11 @@ uint64_t consumer_pattern_hash(const struct group *group, const struct consumer_
 /* The topic ids are stored in a blob, whose 8-byte header keeps them aligned. */
 static struct blob *blob_of_topics(const struct consumer_pattern *pattern)
 {
-    return pattern->topics == NULL
-               ? NULL
-               : blob_of(span_of(pattern->topics,
-                                 (size_t)pattern->topics_count * sizeof *pattern->topics));
+    if (pattern->topics == NULL) {
+        return NULL;
+    }
+    return blob_of(
+        span_of(pattern->topics, (size_t)pattern->topics_count * sizeof *pattern->topics));
 }
 
 /* The index or insertion point of [regex]. */
@@ -71,6 +72,7 @@ void consumer_retain_pattern(struct cow *cow, struct group *group, struct span r
         found->users++;
         return;
     }
+
     int32_t at = lower_bound(consumer, regex);
     int32_t behind = consumer->patterns_count - at;
     consumer->patterns =
@@ -93,9 +95,11 @@ void consumer_release_pattern(struct cow *cow, struct group *group, struct span 
     }
     struct consumer_pattern *found = find(group, regex);
     ensure(found != NULL && found->users > 0);
-    if (--found->users > 0) {
+    found->users--;
+    if (found->users > 0) {
         return;
     }
+
     consumer->patterns_hash -= consumer_pattern_hash(group, found);
     blob_drop(cow, blob_of(found->regex));
     blob_drop(cow, blob_of_topics(found));
@@ -116,11 +120,14 @@ void consumer_resolve(struct cow *cow,
     int32_t kept = ids_sort(topics, count);
     group->consumer->patterns_hash -= consumer_pattern_hash(group, pattern);
     blob_drop(cow, blob_of_topics(pattern));
-    struct blob *blob =
-        kept == 0 ? NULL : blob_new(cow, span_of(topics, (size_t)kept * sizeof *topics));
+
     pattern->is_resolved = true;
     pattern->topics_version = topics_version;
-    pattern->topics = blob == NULL ? NULL : (const uint64_t *)(const void *)blob->bytes;
+    pattern->topics = NULL;
+    if (kept > 0) {
+        struct blob *blob = blob_new(cow, span_of(topics, (size_t)kept * sizeof *topics));
+        pattern->topics = (const uint64_t *)(const void *)blob->bytes;
+    }
     pattern->topics_count = kept;
     group->consumer->patterns_hash += consumer_pattern_hash(group, pattern);
 }

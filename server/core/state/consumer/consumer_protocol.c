@@ -14,9 +14,11 @@ static bool decode(const struct kafka_schema *schema,
                    void *out,
                    struct yield *yield)
 {
+    if (version < 0) {
+        return false;
+    }
     int known = min(version, LAST_VERSION);
-    return known >= 0 &&
-           codec_decode_yielding(schema, known, &reader, arena, out, yield) == CODEC_OK;
+    return codec_decode_yielding(schema, known, &reader, arena, out, yield) == CODEC_OK;
 }
 
 bool consumer_protocol_read_subscription(struct span bytes,
@@ -35,16 +37,24 @@ bool consumer_protocol_read_subscription_yielding(
     const struct kafka_schema *schema = consumer_protocol_subscription_schema();
     struct reader reader = reader_of(bytes);
     int16_t version = (int16_t)reader_be16(&reader);
-    return !reader_is_failed(&reader) && version >= 0 &&
-           (decode(schema, version, reader, arena, subscription, yield) ||
-            decode(schema, 0, reader, arena, subscription, yield));
+    if (reader_is_failed(&reader) || version < 0) {
+        return false;
+    }
+    if (decode(schema, version, reader, arena, subscription, yield)) {
+        return true;
+    }
+    /* Some clients omit the fields of the version that they announce. */
+    return decode(schema, 0, reader, arena, subscription, yield);
 }
 
 int16_t consumer_protocol_version(struct span bytes)
 {
     struct reader reader = reader_of(bytes);
     int16_t version = (int16_t)reader_be16(&reader);
-    return reader_is_failed(&reader) || version < 0 ? 0 : version;
+    if (reader_is_failed(&reader) || version < 0) {
+        return 0;
+    }
+    return version;
 }
 
 bool consumer_protocol_read_assignment(struct span bytes,
@@ -58,7 +68,10 @@ bool consumer_protocol_read_assignment(struct span bytes,
         return true;
     }
     int16_t version = (int16_t)reader_be16(&reader);
-    return !reader_is_failed(&reader) && decode(schema, version, reader, arena, assignment, NULL);
+    if (reader_is_failed(&reader)) {
+        return false;
+    }
+    return decode(schema, version, reader, arena, assignment, NULL);
 }
 
 void consumer_protocol_write_assignment(struct buf *out,

@@ -13,7 +13,8 @@ static uint64_t hash_of(const struct consumer_subscription *wanted)
     hash = intern_hash(hash, wanted->rack_id);
     hash = intern_hash(hash, wanted->regex);
     hash = intern_hash(hash, wanted->server_assignor);
-    for (int32_t i = 0; i < wanted->topics_count; i += 1 + wanted->topics_count / HASHED_NAMES) {
+    int32_t stride = 1 + wanted->topics_count / HASHED_NAMES;
+    for (int32_t i = 0; i < wanted->topics_count; i += stride) {
         hash = intern_hash(hash, wanted->topics[i]);
     }
     return hash;
@@ -21,13 +22,19 @@ static uint64_t hash_of(const struct consumer_subscription *wanted)
 
 static bool are_equal(const struct consumer_subscription *a, const struct consumer_subscription *b)
 {
-    bool is_same = a->topics_count == b->topics_count && span_equal(a->rack_id, b->rack_id) &&
-                   span_equal(a->regex, b->regex) &&
-                   span_equal(a->server_assignor, b->server_assignor);
-    for (int32_t i = 0; is_same && i < a->topics_count; i++) {
-        is_same = span_equal(a->topics[i], b->topics[i]);
+    if (!span_equal(a->rack_id, b->rack_id) ||
+        !span_equal(a->server_assignor, b->server_assignor)) {
+        return false;
     }
-    return is_same;
+    if (!span_equal(a->regex, b->regex) || a->topics_count != b->topics_count) {
+        return false;
+    }
+    for (int32_t i = 0; i < a->topics_count; i++) {
+        if (!span_equal(a->topics[i], b->topics[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static struct consumer_subscription *copy_of(const struct consumer_subscription *from)
@@ -37,6 +44,8 @@ static struct consumer_subscription *copy_of(const struct consumer_subscription 
         bytes += sizeof *from->topics + from->topics[i].len;
     }
     ensure(bytes <= UINT32_MAX);
+
+    /* One allocation holds the struct, the array of names, and then all strings. */
     struct consumer_subscription *copy = memory_alloc(sizeof *copy + bytes);
     copy->bytes = (uint32_t)bytes;
     copy->topics = (struct span *)(void *)(copy + 1);

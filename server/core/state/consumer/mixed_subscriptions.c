@@ -79,7 +79,8 @@ void mixed_subscriptions_release(struct mixed_subscriptions *mixed_subscriptions
     }
     struct mixed_subscription *found = find(mixed_subscriptions, subscription);
     ensure(found != NULL);
-    if (--found->users == 0) {
+    found->users--;
+    if (found->users == 0) {
         buf_close(&found->key);
         *found = mixed_subscriptions->at[--mixed_subscriptions->count];
     }

@@ -13,9 +13,12 @@ uint64_t owner_epoch_base(int64_t stamp_ms, uint64_t restored)
     const uint64_t ms_max = (UINT64_C(1) << TIME_BITS) - 1;
     uint64_t ms = stamp_ms > origin_ms ? (uint64_t)(stamp_ms - origin_ms) : 0;
     uint64_t base = min(ms, ms_max) << COUNT_BITS;
+    if (restored == 0 || base > restored) {
+        return base;
+    }
     /* If the backup is ahead of the clock, one of the clusters had the wrong time. Jump past the
      * epochs that the old cluster issued after the backup. */
-    return restored == 0 || base > restored ? base : restored + (UINT64_C(1) << JUMP_BITS);
+    return restored + (UINT64_C(1) << JUMP_BITS);
 }
 
 uint64_t owner_epoch_of_batch(const struct state_totals *totals)

@@ -38,13 +38,18 @@ int32_t group_position(const struct group *group, const struct member *member)
 bool group_has_custom_assignor(const struct group *group)
 {
     struct span name = group_protocol_name(group);
-    return !span_is_null(name) && !consumer_protocol_is_builtin(name) &&
-           span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
+    if (span_is_null(name) || consumer_protocol_is_builtin(name)) {
+        return false;
+    }
+    return group_has_consumer_protocol(group);
 }
 
 bool group_member_supports(const struct member *member, struct span protocol_name)
 {
-    for (int32_t i = 0; !span_is_null(protocol_name) && i < member->protocols->count; i++) {
+    if (span_is_null(protocol_name)) {
+        return false;
+    }
+    for (int32_t i = 0; i < member->protocols->count; i++) {
         if (span_compare(member->protocols->at[i].name, protocol_name) == 0) {
             return true;
         }
@@ -64,7 +69,7 @@ struct span group_member_metadata(const struct group *group, const struct member
 
 static void check_members(const struct group *group)
 {
-    bool has_leader = group_ext(group)->leader == 0;
+    bool is_leader_valid = group_ext(group)->leader == 0;
     uint64_t members_hash = 0;
     size_t bytes = group->name.len;
     for (int32_t i = 0; i < group->members_count; i++) {
@@ -79,10 +84,13 @@ static void check_members(const struct group *group)
                group_member_by_instance(group, member->instance_id) == member);
         ensure(group_pending(group, member->member_id) == NULL);
         ensure(member_hash(member) == member_compute_hash(member, group->id));
-        has_leader = has_leader || member->id == group_ext(group)->leader;
+        if (member->id == group_ext(group)->leader) {
+            is_leader_valid = true;
+        }
         members_hash += member_hash(member);
         bytes += member_bytes(member);
     }
+
     for (int32_t i = 0; i < group->pending_count; i++) {
         const struct pending_member *pending = &group_ext(group)->pending[i];
         ensure(!span_is_empty(pending->member_id));
@@ -90,7 +98,8 @@ static void check_members(const struct group *group)
         members_hash += pending_hash(pending, group->id);
         bytes += pending->member_id.len;
     }
-    ensure(has_leader);
+
+    ensure(is_leader_valid);
     ensure(members_hash == group_ext(group)->members_hash);
     ensure(bytes == group->bytes);
 }
@@ -101,6 +110,7 @@ void group_check(const struct group *group)
     ensure(group->generation >= 0);
     ensure(!span_is_null(group_protocol_type(group)));
     check_members(group);
+
     if (group->members_count == 0) {
         ensure(!group->has_assignment && !group->is_changed && group_ext(group)->leader == 0);
         ensure(span_is_null(group_protocol_name(group)) || group_has_custom_assignor(group));
@@ -112,6 +122,7 @@ void group_check(const struct group *group)
     if (group->consumer != NULL) {
         consumer_check(group);
     }
+
     group_shards_check(group);
     ensure(group_policy_are_valid(group_policy_all(group)));
     ensure(group->hash == group_hash(group));

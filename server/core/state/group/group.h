@@ -87,7 +87,7 @@ struct group {
     uint32_t bytes; /* members, pending ids and names, for group.max.metadata.bytes */
 };
 
-/* The results of these four accessors are valid until the next apply. */
+/* The results of these accessors are valid until the next apply. */
 static inline const struct group_ext *group_ext(const struct group *group)
 {
     static const struct group_ext none = {.empty_since_ms = -1};
@@ -105,6 +105,12 @@ static inline struct span group_protocol_type(const struct group *group)
 static inline struct span group_protocol_name(const struct group *group)
 {
     return blob_span(group_ext(group)->protocol_name);
+}
+
+/* False for other users of the group protocol, such as Kafka Connect, whose metadata is opaque. */
+static inline bool group_has_consumer_protocol(const struct group *group)
+{
+    return span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
 }
 
 static inline const struct group_cutover *group_cutover_of(const struct group *group)

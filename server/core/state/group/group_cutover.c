@@ -18,7 +18,9 @@ uint64_t group_cutover_hash(uint64_t group, const struct group_cutover *cutover)
     hash = hash_word(hash, cutover->changed);
     hash = hash_word(hash, cutover->erased);
     hash = hash_word(hash, cutover->mirrored);
-    hash = cutover->reset == 0 ? hash : hash_word(hash, cutover->reset);
+    if (cutover->reset != 0) {
+        hash = hash_word(hash, cutover->reset);
+    }
     hash = hash_word(hash, (uint64_t)cutover->mirrored_ms);
     return hash_end(hash);
 }
@@ -32,8 +34,8 @@ bool group_cutover_is_restored(const struct group_cutover *cutover, uint64_t ind
 bool group_cutover_is_stale(const struct group *group, const struct state_totals *totals)
 {
     const struct group_cutover *cutover = group_cutover_of(group);
-    return cutover->stage == CUTOVER_TAKEN && cutover->since < totals->outage &&
-           !group_cutover_is_restored(cutover, totals->index);
+    bool predates_outage = cutover->stage == CUTOVER_TAKEN && cutover->since < totals->outage;
+    return predates_outage && !group_cutover_is_restored(cutover, totals->index);
 }
 
 bool group_cutover_accepts(const struct group *group,
@@ -46,8 +48,15 @@ bool group_cutover_accepts(const struct group *group,
         group_cutover_needs_mirror(group, row)) {
         return false;
     }
-    return row == NULL || (group_cutover_is_stale(group, totals) && offset > row->offset &&
-                           offset_row_authority(row) != AUTHORITY_PENDING);
+    if (row == NULL) {
+        return true;
+    }
+
+    /* An existing offset yields only to progress that clients made in Kafka during an outage. */
+    if (!group_cutover_is_stale(group, totals)) {
+        return false;
+    }
+    return offset > row->offset && offset_row_authority(row) != AUTHORITY_PENDING;
 }
 
 bool group_cutover_needs_mirror(const struct group *group, const struct offset_row *row)

@@ -100,11 +100,12 @@ int32_t group_remove_members(struct cow *cow,
             positions[found++] = group_position(group, member);
         }
     }
+
     int32_t first_gap = group->members_count;
     int32_t before = group->members_count;
     for (int32_t i = 0; i < found; i++) {
         struct member **place = &group->members[positions[i]];
-        if (*place != NULL) {
+        if (*place != NULL) { /* an id may be listed twice */
             unlink_member(cow, group, *place);
             *place = NULL;
             first_gap = min(first_gap, positions[i]);
@@ -117,12 +118,14 @@ int32_t group_remove_members(struct cow *cow,
 
 void group_clear_members(struct cow *cow, struct group *group)
 {
+    /* Freeing the members of a large group at once would stall the event loop. */
     cow->is_deferring = group->members_count > LIMIT_SCAN_BATCH;
     for (int32_t i = 0; i < group->members_count; i++) {
         count_member(group, group->members[i], -1);
         member_drop(cow, group->members[i]);
     }
     cow->is_deferring = false;
+
     group_index_clear_members(group);
     group->members_count = 0;
 }
@@ -165,6 +168,7 @@ bool group_remove_pending(struct cow *cow, struct group *group, struct span memb
     if (found == NULL) {
         return false;
     }
+
     struct group_ext *ext = group->ext;
     int32_t at = (int32_t)(found - ext->pending);
     int32_t last = group->pending_count - 1;
@@ -172,7 +176,9 @@ bool group_remove_pending(struct cow *cow, struct group *group, struct span memb
     group->bytes -= (uint32_t)found->member_id.len;
     group_index_remove_pending(group, at);
     blob_drop(cow, blob_of(found->member_id));
+
     if (at != last) {
+        /* The index stores positions, so the entry that moves is indexed again. */
         group_index_remove_pending(group, last);
         ext->pending[at] = ext->pending[last];
         group->pending_count--;

@@ -38,11 +38,11 @@ static void put_pending(struct group *group, int32_t at)
               index_to_item(at));
 }
 
-/* Builds the index if the group has just become large. Returns whether it did. */
-static bool build_if_large(struct group *group)
+/* Indexes all members and pending ids of a group without an index, if it has become large. */
+static void build_if_large(struct group *group)
 {
-    if (group->index != NULL || group->members_count + group->pending_count <= GROUP_SEARCHED_MAX) {
-        return false;
+    if (group->members_count + group->pending_count <= GROUP_SEARCHED_MAX) {
+        return;
     }
     group->index = memory_new(sizeof *group->index);
     for (int32_t i = 0; i < group->members_count; i++) {
@@ -51,12 +51,13 @@ static bool build_if_large(struct group *group)
     for (int32_t i = 0; i < group->pending_count; i++) {
         put_pending(group, i);
     }
-    return true;
 }
 
 void group_index_add_member(struct group *group, struct member *member)
 {
-    if (!build_if_large(group) && group->index != NULL) {
+    if (group->index == NULL) {
+        build_if_large(group);
+    } else {
         put_member(group->index, member);
     }
 }
@@ -88,7 +89,10 @@ void group_index_adopt(struct group *group, struct group *from)
     group_index_free(group);
     group->index = from->index;
     from->index = NULL;
-    if (!build_if_large(group) && group->index != NULL) {
+    if (group->index == NULL) {
+        build_if_large(group);
+    } else {
+        /* The adopted index has only the members. */
         for (int32_t i = 0; i < group->pending_count; i++) {
             put_pending(group, i);
         }
@@ -97,7 +101,9 @@ void group_index_adopt(struct group *group, struct group *from)
 
 void group_index_add_pending(struct group *group, int32_t at)
 {
-    if (!build_if_large(group) && group->index != NULL) {
+    if (group->index == NULL) {
+        build_if_large(group);
+    } else {
         put_pending(group, at);
     }
 }

@@ -28,6 +28,9 @@ enum policy_kind {
     POLICY_KINDS
 };
 
+/* The subject 0 and the partition -1 of the table above. */
+enum { POLICY_ALL_TOPICS = 0, POLICY_NO_PARTITION = -1 };
+
 enum group_setting {
 #define SETTING(id_, ...) GROUP_SETTING_##id_,
 #include "server/core/state/group/group_settings.def"
@@ -113,6 +116,9 @@ void group_policy_paused(const struct group *group,
                          const struct topic *topic,
                          struct range_set *set,
                          struct arena *arena);
+
+/* Whether a POLICY_SEEK rule covers the topic. */
+bool group_policy_has_seek(const struct group *group, uint64_t topic);
 
 /* NULL: the member is not draining. */
 const struct policy_rule *group_policy_drain(const struct group *group,

@@ -16,28 +16,41 @@ uint64_t group_seek_hash_id(struct span id)
 bool group_seek_has_id(const struct group *group, struct span id)
 {
     const struct seek_state *seek = group_seek_of(group);
+    if (seek == NULL) {
+        return false;
+    }
     uint64_t hash = group_seek_hash_id(id);
-    for (int32_t i = 0; seek != NULL && i < seek->earlier_count; i++) {
+    for (int32_t i = 0; i < seek->earlier_count; i++) {
         if (seek->earlier[i] == hash) {
             return true;
         }
     }
-    return seek != NULL && span_equal(seek->id, id);
+    return span_equal(seek->id, id);
 }
 
 bool group_seek_is_valid(const struct seek_state *seek)
 {
     for (int32_t i = 0; i < seek->shards_count; i++) {
         const struct seek_shard *shard = &seek->shards[i];
-        if (shard->partition < 0 || shard->offset < 0 || shard->offset >= OFFSET_UNBOUNDED) {
+        bool has_valid_offset = shard->offset >= 0 && shard->offset < OFFSET_UNBOUNDED;
+        if (shard->partition < 0 || !has_valid_offset) {
             return false;
         }
     }
-    return seek->shards_count > 0 && seek->shards_count <= LIMIT_SEEK_SHARDS &&
-           seek->earlier_count <= LIMIT_SEEK_EARLIER_IDS && seek->id.len <= LIMIT_SEEK_ID_BYTES &&
-           seek->status >= 0 && seek->status < SEEK_STATUSES && seek->timeout_ms >= 0 &&
-           seek->timeout_ms <= LIMIT_SEEK_MS && seek->began_ms >= 0 &&
-           seek->began_ms <= INT64_MAX - LIMIT_SEEK_MS;
+    if (seek->shards_count <= 0 || seek->shards_count > LIMIT_SEEK_SHARDS) {
+        return false;
+    }
+    if (seek->id.len > LIMIT_SEEK_ID_BYTES || seek->earlier_count > LIMIT_SEEK_EARLIER_IDS) {
+        return false;
+    }
+    if (seek->status < 0 || seek->status >= SEEK_STATUSES) {
+        return false;
+    }
+
+    /* The deadline is the sum of these two, and must not overflow. */
+    bool has_valid_timeout = seek->timeout_ms >= 0 && seek->timeout_ms <= LIMIT_SEEK_MS;
+    bool has_valid_start = seek->began_ms >= 0 && seek->began_ms <= INT64_MAX - LIMIT_SEEK_MS;
+    return has_valid_timeout && has_valid_start;
 }
 
 int64_t group_seek_size(const struct seek_state *seek)
@@ -69,7 +82,8 @@ static bool is_live(const struct topic *topic, const struct seek_shard *shard)
 const struct topic *group_seek_topic(const struct state *state, const struct seek_shard *shard)
 {
     const struct topic *topic = state_topic_by_id(state, shard->topic);
-    return topic != NULL && is_live(topic, shard) ? topic : NULL;
+    bool exists = topic != NULL && is_live(topic, shard);
+    return exists ? topic : NULL;
 }
 
 bool group_seek_names_deleted(const struct group *group, const struct topic *topic)
@@ -102,13 +116,19 @@ enum seek_status group_seek_progress(const struct state *state,
     if (group_seek_rewinds_retired(state, seek)) {
         return SEEK_CANCELLED;
     }
+    if (group->members_count == 0) {
+        return SEEK_DONE;
+    }
+
     enum seek_status status = SEEK_DONE;
-    for (int32_t i = 0; i < seek->shards_count && group->members_count > 0; i++) {
+    for (int32_t i = 0; i < seek->shards_count; i++) {
         const struct seek_shard *shard = &seek->shards[i];
         if (group_seek_topic(state, shard) == NULL ||
             group_pause_is_released(group, shard->topic, shard->partition)) {
             continue;
         }
+
+        /* Without a pause, the owner will not release the shard. */
         if (group_policy_pause(group, shard->topic, shard->partition) == NULL) {
             return SEEK_CANCELLED;
         }
@@ -124,6 +144,28 @@ void group_seek_drop(struct cow *cow, struct group_seek *seek)
     }
 }
 
+static uint64_t hash_of(uint64_t group, const struct seek_state *seek)
+{
+    uint64_t hash = hash_begin(ROW_HASH_SEEK);
+    hash = hash_word(hash, group);
+    hash = hash_span(hash, seek->id);
+    hash = hash_word(hash, (uint64_t)seek->status << 32 | (uint32_t)seek->timeout_ms);
+    hash = hash_word(hash, (uint64_t)seek->began_ms);
+    hash = hash_word(hash, seek->removes_owner);
+    for (int32_t i = 0; i < seek->earlier_count; i++) {
+        hash = hash_word(hash, seek->earlier[i]);
+    }
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct seek_shard *shard = &seek->shards[i];
+        hash = hash_word(hash, shard->topic);
+        hash = hash_word(hash, (uint64_t)shard->partition);
+        hash = hash_word(hash, (uint64_t)shard->offset);
+        hash = hash_word(hash, (uint64_t)shard->previous);
+        hash = hash_span(hash, shard->metadata);
+    }
+    return hash_end(hash);
+}
+
 void group_seek_set(struct cow *cow, struct group *group, const struct seek_state *from)
 {
     _Static_assert(sizeof(struct group_seek) <= STATE_SIZE_SEEK &&
@@ -136,27 +178,16 @@ void group_seek_set(struct cow *cow, struct group *group, const struct seek_stat
     seek->state.id = memory_put(&strings, from->id);
     seek->state.shards = seek->shards;
     seek->state.earlier = seek->earlier;
-    uint64_t hash = hash_begin(ROW_HASH_SEEK);
-    hash = hash_word(hash, group->id);
-    hash = hash_span(hash, from->id);
-    hash = hash_word(hash, (uint64_t)from->status << 32 | (uint32_t)from->timeout_ms);
-    hash = hash_word(hash, (uint64_t)from->began_ms);
-    hash = hash_word(hash, from->removes_owner);
     for (int32_t i = 0; i < from->earlier_count; i++) {
         seek->earlier[i] = from->earlier[i];
-        hash = hash_word(hash, from->earlier[i]);
     }
     for (int32_t i = 0; i < from->shards_count; i++) {
-        struct seek_shard shard = from->shards[i];
-        shard.metadata = memory_put(&strings, shard.metadata);
-        seek->shards[i] = shard;
-        hash = hash_word(hash, shard.topic);
-        hash = hash_word(hash, (uint64_t)shard.partition);
-        hash = hash_word(hash, (uint64_t)shard.offset);
-        hash = hash_word(hash, (uint64_t)shard.previous);
-        hash = hash_span(hash, shard.metadata);
+        seek->shards[i] = from->shards[i];
+        seek->shards[i].metadata = memory_put(&strings, from->shards[i].metadata);
     }
-    seek->hash = hash_end(hash);
+    seek->hash = hash_of(group->id, from);
+
+    /* The old seek is dropped last, since [from] may borrow from it. */
     group_seek_drop(cow, group_ext(group)->seek);
     group_edit_ext(group)->seek = seek;
 }

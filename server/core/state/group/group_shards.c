@@ -53,8 +53,9 @@ static struct range_set copy_set(struct range_set set, struct range **to)
 {
     struct range_set copy = {*to, set.count, set.count};
     for (int32_t i = 0; i < set.count; i++) {
-        *(*to)++ = set.ranges[i];
+        copy.ranges[i] = set.ranges[i];
     }
+    *to += set.count;
     return copy;
 }
 
@@ -62,7 +63,8 @@ void group_shards_set(struct cow *cow, struct group *group, struct group_shards 
 {
     struct group_shards *old = group_ext(group)->shards;
     size_t count = (size_t)group_shards_ranges(&next);
-    if (next.start != GROUP_START_UNSET || next.has_started_latest || count > 0) {
+    bool has_start = next.start != GROUP_START_UNSET || next.has_started_latest;
+    if (has_start || count > 0) {
         struct group_shards *copy = memory_alloc(sizeof *copy + count * sizeof(struct range));
         struct range *to = (void *)(copy + 1);
         next.granted = copy_set(next.granted, &to);
@@ -74,7 +76,7 @@ void group_shards_set(struct cow *cow, struct group *group, struct group_shards 
     } else if (old != NULL) {
         group_edit_ext(group)->shards = NULL;
     }
-    group_shards_drop(cow, old);
+    group_shards_drop(cow, old); /* last, since [next] may borrow from it */
 }
 
 void group_shards_drop(struct cow *cow, struct group_shards *shards)

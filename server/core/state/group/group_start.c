@@ -30,6 +30,7 @@ enum group_start group_start_for_worker(const struct group *group, bool worker_s
 
 int32_t group_start_fixed_from(const struct group *group, uint64_t topic)
 {
+    /* A topic's range always includes the highest possible partition. */
     const struct range_set *started = &group_shards_of(group)->started;
     const struct range *range =
         ranges_find(started->ranges, started->count, topic, LIMIT_PARTITIONS - 1);
@@ -48,7 +49,10 @@ bool group_start_keeps_group(const struct state *state, const struct group *grou
     for (int32_t i = 0; i < shards->started.count; i++) {
         const struct topic *topic =
             state_topic_in_order(state, shards->started.ranges[i].topic, &place);
-        if (topic != NULL && (shards->has_started_latest || topic->lineage != NULL)) {
+        if (topic == NULL) {
+            continue;
+        }
+        if (shards->has_started_latest || topic->lineage != NULL) {
             return true;
         }
     }

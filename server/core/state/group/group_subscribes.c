@@ -13,57 +13,68 @@ typedef void name_fn(void *ctx, struct span name);
  * then assume that it includes every topic. */
 static bool read_names(struct span metadata, name_fn *take, void *ctx)
 {
-    struct reader r = reader_of(metadata);
-    bool is_version = (int16_t)reader_be16(&r) >= 0;
-    int32_t count = (int32_t)reader_be32(&r);
-    for (int32_t i = 0; i < count && !reader_is_failed(&r); i++) {
-        uint16_t len = reader_be16(&r);
-        const uint8_t *name = reader_take(&r, len);
+    struct reader reader = reader_of(metadata);
+    int16_t version = (int16_t)reader_be16(&reader);
+    int32_t count = (int32_t)reader_be32(&reader);
+    for (int32_t i = 0; i < count && !reader_is_failed(&reader); i++) {
+        uint16_t len = reader_be16(&reader);
+        const uint8_t *name = reader_take(&reader, len);
         if (name != NULL) {
             take(ctx, span_of(name, len));
         }
     }
-    int32_t user_data_len = (int32_t)reader_be32(&r);
+    int32_t user_data_len = (int32_t)reader_be32(&reader);
     if (user_data_len > 0) {
-        reader_take(&r, (size_t)user_data_len);
+        reader_take(&reader, (size_t)user_data_len);
     }
-    return is_version && count >= 0 && user_data_len >= -1 && !reader_is_failed(&r);
-}
 
-static bool has_consumers(const struct group *group)
-{
-    return span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
+    if (reader_is_failed(&reader) || version < 0) {
+        return false;
+    }
+    return count >= 0 && user_data_len >= -1; /* only the user data may be null */
 }
 
 /* ---- One topic ---- */
 
+struct name_search {
+    struct span wanted;
+    bool is_found;
+};
+
 static void match_name(void *ctx, struct span name)
 {
-    struct span *wanted = ctx;
-    *wanted = span_equal(*wanted, name) ? SPAN_NULL : *wanted;
+    struct name_search *search = ctx;
+    if (span_equal(search->wanted, name)) {
+        search->is_found = true;
+    }
 }
 
 static bool may_subscribe(struct span metadata, struct span topic)
 {
-    return !read_names(metadata, match_name, &topic) || span_is_null(topic);
+    struct name_search search = {.wanted = topic};
+    bool is_well_formed = read_names(metadata, match_name, &search);
+    return !is_well_formed || search.is_found;
 }
 
 bool group_member_subscribes(const struct group *group,
                              const struct member *member,
                              const struct topic *topic)
 {
-    if (!has_consumers(group)) {
+    if (!group_has_consumer_protocol(group)) {
         return false;
     }
-    return group->consumer != NULL
-               ? consumer_subscribes(group, member, topic)
-               : may_subscribe(group_member_metadata(group, member), topic->name);
+    if (group->consumer != NULL) {
+        return consumer_subscribes(group, member, topic);
+    }
+    return may_subscribe(group_member_metadata(group, member), topic->name);
 }
 
 bool group_subscribes(const struct group *group, const struct topic *topic)
 {
-    int32_t count = has_consumers(group) ? group->members_count : 0;
-    for (int32_t i = 0; i < count; i++) {
+    if (!group_has_consumer_protocol(group)) {
+        return false;
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
         if (group_member_subscribes(group, group->members[i], topic)) {
             return true;
         }
@@ -91,6 +102,7 @@ static void match_topic(void *unmatched, struct span name)
     }
 }
 
+/* Removes from [unmatched] the topics that a member subscribes to by name. */
 static void match_subscribed(const struct group *group, struct table *unmatched)
 {
     struct span before = SPAN_NULL;
@@ -102,16 +114,19 @@ static void match_subscribed(const struct group *group, struct table *unmatched)
             }
             continue;
         }
+
         struct span metadata = group_member_metadata(group, group->members[i]);
-        if ((i == 0 || !span_equal(metadata, before)) &&
-            !read_names(metadata, match_topic, unmatched)) {
-            table_close(unmatched);
+        if (i > 0 && span_equal(metadata, before)) {
+            continue; /* the same bytes cannot match anything new */
+        }
+        if (!read_names(metadata, match_topic, unmatched)) {
+            table_close(unmatched); /* a malformed subscription matches all topics */
         }
         before = metadata;
     }
 }
 
-static bool is_matched(const struct group *group, const struct topic *topic)
+static bool matches_regex(const struct group *group, const struct topic *topic)
 {
     for (int32_t i = 0; group->consumer != NULL && i < group->consumer->patterns_count; i++) {
         const struct consumer_pattern *pattern = &group->consumer->patterns[i];
@@ -133,12 +148,16 @@ void group_subscribes_each(const struct group *group,
             table_put(&unmatched, key_hash(topics[i]->name), (void *)(uintptr_t)topics[i]);
         }
     }
-    if (has_consumers(group)) {
+    if (group_has_consumer_protocol(group)) {
         match_subscribed(group, &unmatched);
     }
     for (int32_t i = 0; i < count; i++) {
-        results[i] = topics[i] != NULL &&
-                     (find(&unmatched, topics[i]->name) == NULL || is_matched(group, topics[i]));
+        if (topics[i] == NULL) {
+            results[i] = false;
+            continue;
+        }
+        bool is_named = find(&unmatched, topics[i]->name) == NULL;
+        results[i] = is_named || matches_regex(group, topics[i]);
     }
     table_close(&unmatched);
 }

@@ -25,12 +25,24 @@ uint64_t group_hash(const struct group *group)
         hash = hash_word(hash, (uint64_t)ext->began_empty_ms);
         hash = hash_word(hash, ext->was_paused_for_loss);
     }
+
+    /* The large parts maintain their own hashes, so the cost does not depend on the group's size.
+     */
     uint64_t sum =
         hash_end(hash) + ext->members_hash + group_cutover_hash(group->id, group_cutover_of(group));
-    sum += ext->shards == NULL ? 0 : ext->shards->hash;
-    sum += ext->policy == NULL ? 0 : ext->policy->hash;
-    sum += ext->seek == NULL ? 0 : ext->seek->hash;
-    return group->consumer == NULL ? sum : sum + consumer_group_hash(group);
+    if (ext->shards != NULL) {
+        sum += ext->shards->hash;
+    }
+    if (ext->policy != NULL) {
+        sum += ext->policy->hash;
+    }
+    if (ext->seek != NULL) {
+        sum += ext->seek->hash;
+    }
+    if (group->consumer != NULL) {
+        sum += consumer_group_hash(group);
+    }
+    return sum;
 }
 
 struct group *group_new(struct cow *cow, uint64_t id, struct span name)
@@ -47,7 +59,9 @@ static struct group_ext *copy_ext(const struct group_ext *ext, int32_t pending_c
 {
     struct group_ext *copy = memory_copy(ext, sizeof *ext);
     copy->pending = memory_copy_array(ext->pending, pending_count, sizeof *ext->pending);
-    copy->cutover = ext->cutover == NULL ? NULL : memory_copy(ext->cutover, sizeof *ext->cutover);
+    if (ext->cutover != NULL) {
+        copy->cutover = memory_copy(ext->cutover, sizeof *ext->cutover);
+    }
     return copy;
 }
 
@@ -58,8 +72,12 @@ struct group *group_copy(struct cow *cow, const struct group *group)
     copy->members =
         memory_copy_array(group->members, group->members_count, sizeof(struct member *));
     copy->offsets = offsets_copy(cow, &group->offsets, group->cow_epoch);
-    copy->consumer = group->consumer == NULL ? NULL : consumer_copy(group->consumer);
-    copy->ext = group->ext == NULL ? NULL : copy_ext(group->ext, group->pending_count);
+    if (group->consumer != NULL) {
+        copy->consumer = consumer_copy(group->consumer);
+    }
+    if (group->ext != NULL) {
+        copy->ext = copy_ext(group->ext, group->pending_count);
+    }
     copy->is_copy = true;
     copy->cow_epoch = cow->current;
     return copy;

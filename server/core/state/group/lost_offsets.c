@@ -23,8 +23,10 @@ bool lost_offsets_need_pause(const struct state *state, const struct group *grou
 
 const struct policy_rule *lost_offsets_pause(const struct group *group)
 {
-    const struct policy_rule *pause = group_policy_pause(group, 0, -1);
-    return pause != NULL && pause->is_for_loss ? pause : NULL;
+    const struct policy_rule *pause =
+        group_policy_pause(group, POLICY_ALL_TOPICS, POLICY_NO_PARTITION);
+    bool is_for_loss = pause != NULL && pause->is_for_loss;
+    return is_for_loss ? pause : NULL;
 }
 
 void lost_offsets_note_start(const struct state *state, struct group *group)

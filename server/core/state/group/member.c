@@ -20,6 +20,25 @@ struct member_state member_state_of(const struct member *member)
 
 /* ---- Hashes ---- */
 
+static uint64_t hash_worker(uint64_t hash, const struct consumer_worker *worker)
+{
+    hash = hash_word(hash, (uint64_t)worker->capacity << 1 | worker->starts_latest);
+    hash = hash_span(hash, worker->address);
+    if (!span_is_null(worker->user)) {
+        hash = hash_span(hash, worker->user);
+    }
+    if (!span_is_null(worker->process)) {
+        hash = hash_span(hash, worker->process);
+    }
+    if (worker->prepare_ms != 0) {
+        hash = hash_word(hash, (uint64_t)worker->prepare_ms);
+    }
+    if (worker->is_replaced) {
+        hash = hash_word(hash, 1);
+    }
+    return hash;
+}
+
 /* Hashes the subscription. Epochs and assignments are hashed in consumer_hash.c. */
 static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consumer)
 {
@@ -34,12 +53,7 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
         hash = hash_span(hash, subscription->topics[i]);
     }
     if (worker != NULL) {
-        hash = hash_word(hash, (uint64_t)worker->capacity << 1 | worker->starts_latest);
-        hash = hash_span(hash, worker->address);
-        hash = span_is_null(worker->user) ? hash : hash_span(hash, worker->user);
-        hash = span_is_null(worker->process) ? hash : hash_span(hash, worker->process);
-        hash = worker->prepare_ms == 0 ? hash : hash_word(hash, (uint64_t)worker->prepare_ms);
-        hash = worker->is_replaced ? hash_word(hash, 1) : hash;
+        hash = hash_worker(hash, worker);
     }
     return hash;
 }
@@ -69,7 +83,10 @@ static uint64_t hash_head(const struct member *member, uint64_t group)
 static uint64_t hash_rest(uint64_t head, const struct member *member, struct span assignment)
 {
     uint64_t hash = hash_span(head, assignment);
-    return hash_end(member->consumer == NULL ? hash : hash_consumer(hash, member->consumer));
+    if (member->consumer != NULL) {
+        hash = hash_consumer(hash, member->consumer);
+    }
+    return hash_end(hash);
 }
 
 /* A classic member without an assignment stores the intermediate hash, so that its protocols are
@@ -81,8 +98,10 @@ static bool awaits_assignment(const struct member *member)
 
 uint64_t member_hash(const struct member *member)
 {
-    return awaits_assignment(member) ? hash_rest(member->hashed, member, SPAN_NULL)
-                                     : member->hashed;
+    if (awaits_assignment(member)) {
+        return hash_rest(member->hashed, member, SPAN_NULL);
+    }
+    return member->hashed;
 }
 
 uint64_t member_compute_hash(const struct member *member, uint64_t group)
@@ -101,8 +120,8 @@ static size_t worker_texts_len(const struct consumer_member *consumer)
 /* The bytes of the member's allocation that [consumer] needs. */
 static size_t consumer_size(const struct consumer_member *consumer)
 {
-    return sizeof *consumer + (consumer->worker == NULL ? 0 : sizeof *consumer->worker) +
-           worker_texts_len(consumer);
+    size_t worker_size = consumer->worker == NULL ? 0 : sizeof *consumer->worker;
+    return sizeof *consumer + worker_size + worker_texts_len(consumer);
 }
 
 /* Copies [from] to [at]. */
@@ -169,7 +188,10 @@ static const struct member_protocols *put_protocols(uint8_t **at, const struct m
     return protocols;
 }
 
-/* Takes ownership of the reference to [subscription], which is NULL in a classic group. */
+/* Takes ownership of the reference to [subscription], which is NULL in a classic group.
+ *
+ * One allocation holds, in this order: the member; in a consumer group, its consumer and worker
+ * state; its protocols with their keys and strings; its ids and host. */
 static struct member *allocate(struct cow *cow,
                                const struct member_state *from,
                                const struct consumer_subscription *subscription)
@@ -178,20 +200,19 @@ static struct member *allocate(struct cow *cow,
     const struct consumer_member *consumer = from->consumer;
     size_t data = from->member_id.len + from->instance_id.len + from->client_id.len +
                   from->client_host.len + protocols_bytes(from);
-    size_t bytes = MEMBER_BYTES + data;
+    size_t bytes = MEMBER_BYTES + data; /* what limits count, not what is allocated */
     size_t consumer_part = 0;
     if (consumer != NULL) {
         bytes += MEMBER_CONSUMER_BYTES + subscription->bytes + worker_texts_len(consumer);
         consumer_part = (consumer_size(consumer) + ALIGN - 1) / ALIGN * ALIGN;
     }
     ensure(bytes + from->assignment.len <= UINT32_MAX);
+
     size_t keys = (size_t)from->protocols_count * sizeof(uint64_t);
     struct member *member = memory_resize(
         NULL, sizeof *member + consumer_part + sizeof(struct member_protocols) + keys + data);
-    uint8_t *at = (uint8_t *)(member + 1);
     *member = (struct member){
         .id = from->id,
-        .consumer = consumer == NULL ? NULL : put_consumer(at, consumer, subscription),
         .assigned = new_assignment(cow, from->assignment),
         .session_timeout_ms = from->session_timeout_ms,
         .rebalance_timeout_ms = from->rebalance_timeout_ms,
@@ -201,7 +222,12 @@ static struct member *allocate(struct cow *cow,
         .bytes = (uint32_t)bytes,
         .cow_epoch = cow->current,
     };
-    at += consumer_part;
+
+    uint8_t *at = (uint8_t *)(member + 1);
+    if (consumer != NULL) {
+        member->consumer = put_consumer(at, consumer, subscription);
+        at += consumer_part;
+    }
     member->protocols = put_protocols(&at, from);
     member->member_id = memory_put(&at, from->member_id);
     member->instance_id = memory_put(&at, from->instance_id);
@@ -214,21 +240,26 @@ struct member *member_new(struct cow *cow,
                           const struct group *group,
                           const struct member_state *from)
 {
-    const struct consumer_subscription *subscription =
-        from->consumer == NULL ? NULL
-                               : consumer_subscription_intern(cow, from->consumer->subscription);
+    const struct consumer_subscription *subscription = NULL;
+    if (from->consumer != NULL) {
+        subscription = consumer_subscription_intern(cow, from->consumer->subscription);
+    }
+
     struct member *member = allocate(cow, from, subscription);
-    member->hashed = awaits_assignment(member) ? hash_head(member, group->id)
-                                               : member_compute_hash(member, group->id);
+    if (awaits_assignment(member)) {
+        member->hashed = hash_head(member, group->id);
+    } else {
+        member->hashed = member_compute_hash(member, group->id);
+    }
     return member;
 }
 
 struct member *member_clone(struct cow *cow, const struct member *member)
 {
     struct member_state fields = member_state_of(member);
-    const struct consumer_subscription *subscription =
-        member->consumer == NULL ? NULL : member->consumer->subscription;
-    if (subscription != NULL) {
+    const struct consumer_subscription *subscription = NULL;
+    if (member->consumer != NULL) {
+        subscription = member->consumer->subscription;
         intern_retain(&subscription->interned);
     }
     struct member *copy = allocate(cow, &fields, subscription);

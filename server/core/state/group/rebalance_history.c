@@ -55,9 +55,10 @@ struct span rebalance_history_encoded(const struct group *group, int32_t at, str
 enum rebalance_progress rebalance_history_progress(const struct group *group)
 {
     int32_t count = rebalance_history_count(group);
-    return count == 0
-               ? PROGRESS_DONE
-               : (enum rebalance_progress)group_ext(group)->history->rows[count - 1]->progress;
+    if (count == 0) {
+        return PROGRESS_DONE;
+    }
+    return (enum rebalance_progress)group_ext(group)->history->rows[count - 1]->progress;
 }
 
 bool rebalance_history_decode(struct span bytes, struct arena *arena, struct rebalance *rebalance)
@@ -68,19 +69,26 @@ bool rebalance_history_decode(struct span bytes, struct arena *arena, struct reb
     }
     for (int32_t i = 0; i < rebalance->moves_count; i++) {
         const struct rebalance_move *move = &rebalance->moves[i];
-        if (move->first < 0 || move->count < 1 || move->count > LIMIT_PARTITIONS - move->first) {
+        if (move->first < 0 || move->count < 1) {
+            return false;
+        }
+        if (move->count > LIMIT_PARTITIONS - move->first) {
             return false;
         }
     }
-    return rebalance->moves_count <= REBALANCE_HISTORY_MOVES &&
-           (uint8_t)rebalance->cause < CAUSES && (uint8_t)rebalance->progress < PROGRESSES;
+    bool has_known_enums =
+        (uint8_t)rebalance->cause < CAUSES && (uint8_t)rebalance->progress < PROGRESSES;
+    return has_known_enums && rebalance->moves_count <= REBALANCE_HISTORY_MOVES;
 }
 
 /* ---- Rows ---- */
 
 static uint64_t hash_of(uint64_t group, struct span bytes)
 {
-    return hash_end(hash_span(hash_word(hash_begin(ROW_HASH_REBALANCE), group), bytes));
+    uint64_t hash = hash_begin(ROW_HASH_REBALANCE);
+    hash = hash_word(hash, group);
+    hash = hash_span(hash, bytes);
+    return hash_end(hash);
 }
 
 static struct row *add_row(struct state *state, uint64_t group, const struct rebalance *rebalance)
@@ -95,6 +103,7 @@ static struct row *add_row(struct state *state, uint64_t group, const struct reb
     row->progress = rebalance->progress;
     memcpy(row->bytes, bytes.data, bytes.len);
     buf_close(&bytes);
+
     state->rows_hash += row->hash;
     state->totals.rebalance_history_bytes += REBALANCE_HISTORY_ROW_BYTES + row->len;
     return row;
@@ -133,16 +142,23 @@ static void renew(struct state *state,
                   int32_t end,
                   struct row *more)
 {
-    int32_t count = end - first + (more != NULL);
+    int32_t kept = end - first;
+    int32_t count = more == NULL ? kept : kept + 1;
     struct rebalance_history *next = NULL;
     if (count > 0) {
         next = memory_new(sizeof *next + (size_t)count * sizeof(struct row *));
         next->group = group->id;
         next->cow_epoch = state->cow.current;
         next->count = count;
-        for (int32_t i = 0; i < count; i++) {
-            next->rows[i] = first + i < end ? group_ext(group)->history->rows[first + i] : more;
+        for (int32_t i = 0; i < kept; i++) {
+            next->rows[i] = group_ext(group)->history->rows[first + i];
         }
+        if (more != NULL) {
+            next->rows[kept] = more;
+        }
+
+        /* The timer heap serves as a priority queue, with ids for times. Ids ascend, so its first
+         * entry is the group with the oldest rebalance. */
         deadline_init(&next->age, evict_oldest);
         deadline_set(&state->histories, &next->age, (int64_t)(next->rows[0]->id % INT64_MAX));
     }
@@ -168,14 +184,18 @@ bool rebalance_history_put(struct state *state,
     if (end > 0 && rebalance->id == group_ext(group)->history->rows[end - 1]->id) {
         end--;
     }
-    renew(state, group, end == REBALANCE_HISTORY_ENTRIES, end,
-          add_row(state, group->id, rebalance));
+
+    bool is_full = end == REBALANCE_HISTORY_ENTRIES;
+    int32_t first = is_full ? 1 : 0;
+    struct row *row = add_row(state, group->id, rebalance);
+    renew(state, group, first, end, row);
     return true;
 }
 
 void rebalance_history_trim(struct state *state)
 {
     while (state->totals.rebalance_history_bytes > REBALANCE_HISTORY_BYTES) {
+        /* This calls evict_oldest() for the first entry of the heap. */
         deadlines_run(&state->histories, state, deadlines_next(&state->histories), 1);
     }
 }

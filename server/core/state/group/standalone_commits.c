@@ -1,5 +1,6 @@
 #include "server/core/state/group/standalone_commits.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 
 /* One commit may be an admin tool's reset, so only a repetition counts. The tasks of a job commit
@@ -13,13 +14,16 @@ void standalone_commits_add(struct standalone_commits *commits, int64_t now_ms)
     } else if (commits->interval_s > 2 * gap_s) {
         commits->interval_s -= gap_s;
     } else {
-        commits->interval_s = gap_s > 0 ? gap_s : 1;
+        commits->interval_s = max(gap_s, 1u);
     }
     commits->last_s = now_s;
 }
 
 int64_t standalone_commits_left_s(const struct standalone_commits *commits, int64_t now_ms)
 {
+    if (commits->interval_s == 0) {
+        return 0;
+    }
     int64_t end_s = commits->last_s + 2 * (int64_t)commits->interval_s + LIMIT_STANDALONE_GRACE_S;
-    return commits->interval_s == 0 || end_s < now_ms / 1000 ? 0 : end_s - now_ms / 1000;
+    return max(end_s - now_ms / 1000, 0);
 }

@@ -24,8 +24,8 @@ const struct assigned_range *assigned_ranges_take(struct assigned_ranges *ranges
 {
     assigned_ranges_skip(ranges, range.topic, range.first);
     const struct assigned_range *next = ranges->at;
-    if (ranges->count == 0 || next->topic != range.topic ||
-        next->first >= range.first + range.count) {
+    bool has_topic = ranges->count > 0 && next->topic == range.topic;
+    if (!has_topic || next->first >= ranges_end_of(range)) {
         return NULL;
     }
     assigned_ranges_next(ranges);
@@ -34,7 +34,8 @@ const struct assigned_range *assigned_ranges_take(struct assigned_ranges *ranges
 
 bool assigned_ranges_are_ordered(struct assigned_ranges ranges)
 {
-    for (struct range last = {0}; ranges.count > 0; assigned_ranges_next(&ranges)) {
+    struct range last = {0};
+    for (; ranges.count > 0; assigned_ranges_next(&ranges)) {
         if (!ranges_may_follow(last, assigned_range_plain(ranges.at))) {
             return false;
         }
@@ -48,14 +49,18 @@ const struct assigned_range *assigned_ranges_find(struct assigned_ranges ranges,
                                                   int32_t partition)
 {
     assigned_ranges_skip(&ranges, topic, partition);
-    bool has = ranges.count > 0 && ranges.at->topic == topic && ranges.at->first <= partition;
-    return has ? ranges.at : NULL;
+    if (ranges.count == 0 || ranges.at->topic != topic) {
+        return NULL;
+    }
+    return ranges.at->first <= partition ? ranges.at : NULL;
 }
 
 bool assigned_ranges_cover(struct assigned_ranges held, struct ranges ranges)
 {
     for (int32_t i = 0; i < ranges.count; i++) {
-        for (int32_t at = ranges.at[i].first; at < ranges.at[i].first + ranges.at[i].count;) {
+        /* Adjacent held ranges with different epochs may cover this one together. */
+        int32_t at = ranges.at[i].first;
+        while (at < ranges_end_of(ranges.at[i])) {
             const struct assigned_range *range =
                 assigned_ranges_seek(&held, ranges.at[i].topic, at);
             if (range == NULL) {
@@ -95,8 +100,13 @@ void assigned_ranges_merge(struct assigned_ranges a,
                            struct assigned_ranges b,
                            struct assigned_range *to)
 {
-    for (int32_t i = 0, k = 0; i < a.count || k < b.count;) {
-        bool is_a = k == b.count || (i < a.count && assigned_range_is_before(&a.at[i], &b.at[k]));
-        *to++ = is_a ? a.at[i++] : b.at[k++];
+    while (a.count > 0 || b.count > 0) {
+        bool takes_a = b.count == 0;
+        if (a.count > 0 && b.count > 0) {
+            takes_a = assigned_range_is_before(a.at, b.at);
+        }
+        struct assigned_ranges *from = takes_a ? &a : &b;
+        *to++ = *from->at;
+        assigned_ranges_next(from);
     }
 }

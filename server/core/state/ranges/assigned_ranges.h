@@ -30,6 +30,13 @@ struct assigned_lists {
     struct assigned_ranges of[ASSIGNED_LISTS];
 };
 
+static inline struct assigned_range assigned_range_of(struct range range,
+                                                      int32_t epoch,
+                                                      uint64_t owner_epoch)
+{
+    return (struct assigned_range){range.topic, range.first, range.count, epoch, owner_epoch};
+}
+
 static inline struct range assigned_range_plain(const struct assigned_range *range)
 {
     return (struct range){range->topic, range->first, range->count};
@@ -38,7 +45,10 @@ static inline struct range assigned_range_plain(const struct assigned_range *ran
 static inline bool assigned_range_is_before(const struct assigned_range *a,
                                             const struct assigned_range *b)
 {
-    return a->topic != b->topic ? a->topic < b->topic : a->first < b->first;
+    if (a->topic != b->topic) {
+        return a->topic < b->topic;
+    }
+    return a->first < b->first;
 }
 
 static inline int32_t assigned_lists_count(struct assigned_lists lists)
@@ -52,7 +62,10 @@ static inline int32_t assigned_lists_count(struct assigned_lists lists)
 static inline struct assigned_ranges assigned_ranges_from(struct assigned_ranges ranges,
                                                           int32_t count)
 {
-    return count == 0 ? ranges : (struct assigned_ranges){ranges.at + count, ranges.count - count};
+    if (count == 0) {
+        return ranges; /* an empty list may be NULL, to which even 0 must not be added */
+    }
+    return (struct assigned_ranges){ranges.at + count, ranges.count - count};
 }
 
 static inline void assigned_ranges_next(struct assigned_ranges *ranges)
@@ -72,10 +85,12 @@ static inline const struct assigned_range *assigned_ranges_seek(struct assigned_
                                                                 uint64_t topic,
                                                                 int32_t partition)
 {
-    for (; ranges->count > 0 && ranges->at->topic <= topic; ranges->at++, ranges->count--) {
-        if (ranges->at->topic == topic && partition < ranges->at->first + ranges->at->count) {
-            return ranges->at->first <= partition ? ranges->at : NULL;
+    while (ranges->count > 0 && ranges->at->topic <= topic) {
+        const struct assigned_range *range = ranges->at;
+        if (range->topic == topic && partition < range->first + range->count) {
+            return range->first <= partition ? range : NULL;
         }
+        assigned_ranges_next(ranges);
     }
     return NULL;
 }

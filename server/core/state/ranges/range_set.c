@@ -15,13 +15,19 @@ static int compare(const struct range *a, const struct range *b)
     if (a->topic != b->topic) {
         return a->topic < b->topic ? -1 : 1;
     }
-    return a->first < b->first ? -1 : a->first > b->first;
+    if (a->first != b->first) {
+        return a->first < b->first ? -1 : 1;
+    }
+    return 0;
 }
 
 struct range_set range_set_new(struct arena *arena, int32_t cap)
 {
-    struct range *ranges = cap == 0 ? NULL : arena_alloc_raw(arena, (size_t)cap * sizeof *ranges);
-    return (struct range_set){.ranges = ranges, .cap = cap};
+    struct range_set set = {.cap = cap};
+    if (cap != 0) {
+        set.ranges = arena_alloc_raw(arena, (size_t)cap * sizeof *set.ranges);
+    }
+    return set;
 }
 
 static void grow(struct range_set *set, struct arena *arena)
@@ -34,13 +40,23 @@ static void grow(struct range_set *set, struct arena *arena)
     set->ranges = grown;
 }
 
+/* The set's last range if that is of [topic], otherwise NULL. */
+static inline struct range *last_of_topic(const struct range_set *set, uint64_t topic)
+{
+    if (set->count == 0) {
+        return NULL;
+    }
+    struct range *last = &set->ranges[set->count - 1];
+    return last->topic == topic ? last : NULL;
+}
+
 static inline void push(struct range_set *set, struct arena *arena, struct range range)
 {
-    struct range *last = set->count > 0 ? &set->ranges[set->count - 1] : NULL;
     if (range.count <= 0) {
         return;
     }
-    if (last != NULL && last->topic == range.topic && end_of(last) == range.first) {
+    struct range *last = last_of_topic(set, range.topic);
+    if (last != NULL && end_of(last) == range.first) {
         last->count += range.count;
         return;
     }
@@ -59,8 +75,8 @@ void range_set_push(struct range_set *set, struct arena *arena, struct range ran
  * set's last range. */
 static inline void push_rest(struct range_set *set, struct arena *arena, struct range range)
 {
-    const struct range *last = set->count > 0 ? &set->ranges[set->count - 1] : NULL;
-    if (last != NULL && last->topic == range.topic && end_of(last) > range.first) {
+    const struct range *last = last_of_topic(set, range.topic);
+    if (last != NULL && end_of(last) > range.first) {
         int32_t end = end_of(&range);
         range.first = end_of(last);
         range.count = end - range.first;
@@ -96,9 +112,11 @@ struct range_set range_set_of_unsorted(struct arena *arena, struct range *ranges
 /* The index of the first range of [set], from [at] on, that does not end before [range]. */
 static int32_t seek(const struct range_set *set, int32_t at, const struct range *range)
 {
-    return at == set->count ? at
-                            : at + ranges_before((struct ranges){set->ranges + at, set->count - at},
-                                                 range->topic, range->first);
+    if (at == set->count) {
+        return at;
+    }
+    struct ranges rest = {set->ranges + at, set->count - at};
+    return at + ranges_before(rest, range->topic, range->first);
 }
 
 /* The overlap of [range] and the range at index [at]. Its count is not positive if there is none.
@@ -119,10 +137,14 @@ struct range_set range_set_and(struct arena *arena,
                                const struct range_set *b)
 {
     struct range_set set = range_set_new(arena, min(a->count, b->count));
-    for (int32_t i = 0, at = 0; i < a->count && at < b->count; i++) {
+    int32_t at = 0;
+    for (int32_t i = 0; i < a->count && at < b->count; i++) {
         at = seek(b, at, &a->ranges[i]);
-        struct range common;
-        for (int32_t k = at; (common = overlap(b, k, &a->ranges[i])).count > 0; k++) {
+        for (int32_t k = at; k < b->count; k++) {
+            struct range common = overlap(b, k, &a->ranges[i]);
+            if (common.count <= 0) {
+                break;
+            }
             push(&set, arena, common);
         }
     }
@@ -136,20 +158,24 @@ struct range_set range_set_minus(struct arena *arena,
     struct range_set set = range_set_new(arena, a->count);
     int32_t at = 0;
     for (int32_t i = 0; i < a->count; i++) {
-        struct range left = a->ranges[i];
-        int32_t end = end_of(&left);
-        while (at < b->count &&
-               (b->ranges[at].topic < left.topic ||
-                (b->ranges[at].topic == left.topic && end_of(&b->ranges[at]) <= left.first))) {
+        uint64_t topic = a->ranges[i].topic;
+        int32_t first = a->ranges[i].first;
+        int32_t end = end_of(&a->ranges[i]);
+        while (at < b->count && ranges_ends_before(b->ranges[at], topic, first)) {
             at++;
         }
-        for (int32_t k = at;
-             k < b->count && b->ranges[k].topic == left.topic && b->ranges[k].first < end; k++) {
-            push(&set, arena,
-                 (struct range){left.topic, left.first, b->ranges[k].first - left.first});
-            left.first = end_of(&b->ranges[k]);
+
+        /* Keep what lies before each removed range, and after the last. push() ignores empty parts.
+         * [at] stays, since a removed range may also overlap the next range of [a]. */
+        for (int32_t k = at; k < b->count; k++) {
+            const struct range *removed = &b->ranges[k];
+            if (removed->topic != topic || removed->first >= end) {
+                break;
+            }
+            push(&set, arena, (struct range){topic, first, removed->first - first});
+            first = end_of(removed);
         }
-        push(&set, arena, (struct range){left.topic, left.first, end - left.first});
+        push(&set, arena, (struct range){topic, first, end - first});
     }
     return set;
 }
@@ -162,16 +188,25 @@ struct range_set range_set_or(struct arena *arena,
     int32_t at_a = 0;
     int32_t at_b = 0;
     while (at_a < a->count || at_b < b->count) {
-        bool is_a = at_b == b->count ||
-                    (at_a < a->count && compare(&a->ranges[at_a], &b->ranges[at_b]) <= 0);
-        push_rest(&set, arena, is_a ? a->ranges[at_a++] : b->ranges[at_b++]);
+        bool takes_a = at_b == b->count;
+        if (at_a < a->count && at_b < b->count) {
+            takes_a = compare(&a->ranges[at_a], &b->ranges[at_b]) <= 0;
+        }
+        struct range next;
+        if (takes_a) {
+            next = a->ranges[at_a++];
+        } else {
+            next = b->ranges[at_b++];
+        }
+        push_rest(&set, arena, next);
     }
     return set;
 }
 
 bool range_set_is_disjoint(const struct range_set *a, const struct range_set *b)
 {
-    for (int32_t i = 0, at = 0; i < a->count && at < b->count; i++) {
+    int32_t at = 0;
+    for (int32_t i = 0; i < a->count && at < b->count; i++) {
         at = seek(b, at, &a->ranges[i]);
         if (overlap(b, at, &a->ranges[i]).count > 0) {
             return false;
@@ -182,10 +217,12 @@ bool range_set_is_disjoint(const struct range_set *a, const struct range_set *b)
 
 bool range_set_seek(struct range_set *set, struct range range)
 {
-    for (; set->count > 0 && set->ranges->topic <= range.topic; set->ranges++, set->count--) {
+    while (set->count > 0 && set->ranges->topic <= range.topic) {
         if (set->ranges->topic == range.topic && range.first < end_of(set->ranges)) {
             return set->ranges->first < end_of(&range);
         }
+        set->ranges++;
+        set->count--;
     }
     return false;
 }
@@ -193,10 +230,14 @@ bool range_set_seek(struct range_set *set, struct range range)
 bool range_set_is_subset(const struct range_set *a, const struct range_set *b)
 {
     int64_t found = 0;
-    for (int32_t i = 0, at = 0; i < a->count; i++) {
+    int32_t at = 0;
+    for (int32_t i = 0; i < a->count; i++) {
         at = seek(b, at, &a->ranges[i]);
-        struct range common;
-        for (int32_t k = at; (common = overlap(b, k, &a->ranges[i])).count > 0; k++) {
+        for (int32_t k = at; k < b->count; k++) {
+            struct range common = overlap(b, k, &a->ranges[i]);
+            if (common.count <= 0) {
+                break;
+            }
             found += common.count;
         }
     }

@@ -11,8 +11,11 @@ static struct range range_at(const void *ranges, size_t size, int32_t i)
 
 static bool is_valid(struct range range)
 {
-    return range.topic != 0 && range.first >= 0 && range.count >= 1 &&
-           range.count <= LIMIT_PARTITIONS && range.first <= LIMIT_PARTITIONS - range.count;
+    bool has_valid_count = range.count >= 1 && range.count <= LIMIT_PARTITIONS;
+    if (range.topic == 0 || !has_valid_count) {
+        return false;
+    }
+    return range.first >= 0 && range.first <= LIMIT_PARTITIONS - range.count;
 }
 
 bool ranges_may_follow(struct range last, struct range range)
@@ -22,31 +25,33 @@ bool ranges_may_follow(struct range last, struct range range)
 
 bool ranges_are_ordered(const struct range *ranges, int32_t count)
 {
+    struct range last = {0};
     for (int32_t i = 0; i < count; i++) {
-        if (!ranges_may_follow(i == 0 ? (struct range){0} : ranges[i - 1], ranges[i])) {
+        if (!ranges_may_follow(last, ranges[i])) {
             return false;
         }
+        last = ranges[i];
     }
     return true;
 }
 
-/* Exponential search. */
+/* An exponential search: the step doubles until it goes too far, and is then halved. */
 int32_t ranges_before_in(const void *ranges, size_t size, int32_t count, uint64_t topic, int32_t at)
 {
-    int32_t n = 0;
+    int32_t before = 0;
     int32_t step = 1;
-    while (step <= count - n &&
-           ranges_ends_before(range_at(ranges, size, n + step - 1), topic, at)) {
-        n += step;
+    while (step <= count - before &&
+           ranges_ends_before(range_at(ranges, size, before + step - 1), topic, at)) {
+        before += step;
         step *= 2;
     }
-    while ((step /= 2) > 0) {
-        if (step <= count - n &&
-            ranges_ends_before(range_at(ranges, size, n + step - 1), topic, at)) {
-            n += step;
+    for (step /= 2; step > 0; step /= 2) {
+        if (step <= count - before &&
+            ranges_ends_before(range_at(ranges, size, before + step - 1), topic, at)) {
+            before += step;
         }
     }
-    return n;
+    return before;
 }
 
 int32_t ranges_before(struct ranges ranges, uint64_t topic, int32_t partition)
@@ -60,8 +65,10 @@ const struct range *ranges_find(const struct range *ranges,
                                 int32_t partition)
 {
     int32_t at = ranges_before((struct ranges){ranges, count}, topic, partition);
-    return at < count && ranges[at].topic == topic && ranges[at].first <= partition ? &ranges[at]
-                                                                                    : NULL;
+    if (at >= count || ranges[at].topic != topic) {
+        return NULL;
+    }
+    return ranges[at].first <= partition ? &ranges[at] : NULL;
 }
 
 int64_t ranges_partitions(const struct range *ranges, int32_t count)

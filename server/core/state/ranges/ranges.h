@@ -24,9 +24,18 @@ struct ranges {
     int32_t count;
 };
 
+/* The partition after the range's last one. */
+static inline int32_t ranges_end_of(struct range range)
+{
+    return range.first + range.count;
+}
+
 static inline bool ranges_ends_before(struct range range, uint64_t topic, int32_t partition)
 {
-    return range.topic != topic ? range.topic < topic : range.first + range.count <= partition;
+    if (range.topic != topic) {
+        return range.topic < topic;
+    }
+    return ranges_end_of(range) <= partition;
 }
 
 /* Whether [range] may follow [last] in an ordered list. Pass a zeroed [last] for the first

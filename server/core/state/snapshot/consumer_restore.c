@@ -196,7 +196,7 @@ bool consumer_restore_finish(const struct group *group)
             return false;
         }
     }
-    return span_equal(group_protocol_type(group), SPAN_LITERAL("consumer")) &&
-           span_is_null(group_protocol_name(group)) && !group->has_assignment &&
-           !group->is_changed && group_ext(group)->leader == 0 && group->pending_count == 0;
+    return group_has_consumer_protocol(group) && span_is_null(group_protocol_name(group)) &&
+           !group->has_assignment && !group->is_changed && group_ext(group)->leader == 0 &&
+           group->pending_count == 0;
 }

@@ -106,8 +106,9 @@ enum lineage_hold lineage_hold_of(const struct group *group,
         return LINEAGE_PAST;
     }
     /* A pause of the whole group says nothing about the topics that it uses. */
-    bool is_named_by_pause = group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
-                             group_policy_find(group, POLICY_PAUSE, topic->id, -1) != NULL;
+    bool is_named_by_pause =
+        group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
+        group_policy_find(group, POLICY_PAUSE, topic->id, POLICY_NO_PARTITION) != NULL;
     if (is_named_by_pause || is_expected(group, topic, partition)) {
         return LINEAGE_HELD;
     }
