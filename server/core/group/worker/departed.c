@@ -25,9 +25,12 @@ void departed_add(struct coordinator *c, struct span group_id, struct span membe
 
 bool departed_has(const struct coordinator *c, struct span group_id, struct span member_id)
 {
+    if (c->departed == NULL) {
+        return false;
+    }
     uint64_t key = key_of(group_id, member_id);
-    const struct departed *found = c->departed == NULL ? NULL : &c->departed[key % LIMIT_DEPARTED];
-    return found != NULL && found->key == key && c->now_ms < found->until_ms;
+    const struct departed *found = &c->departed[key % LIMIT_DEPARTED];
+    return found->key == key && c->now_ms < found->until_ms;
 }
 
 bool departed_by_restore(const struct coordinator *c, const struct member *member)

@@ -5,14 +5,19 @@
 
 struct shard_id shard_id_read(const struct state *state, struct span text)
 {
-    const uint8_t *slash = text.len == 0 ? NULL : memchr(text.data, '/', text.len);
+    if (text.len == 0) {
+        return (struct shard_id){0};
+    }
+    const uint8_t *slash = memchr(text.data, '/', text.len);
     if (slash == NULL) {
         return (struct shard_id){0};
     }
     size_t len = (size_t)(slash - text.data);
     const struct topic *topic = state_topic(state, span_of(text.data, len));
-    int32_t partition =
-        topic == NULL ? -1 : shard_names_find(topic, span_of(slash + 1, text.len - len - 1));
+    if (topic == NULL) {
+        return (struct shard_id){NULL, -1};
+    }
+    int32_t partition = shard_names_find(topic, span_of(slash + 1, text.len - len - 1));
     return (struct shard_id){partition < 0 ? NULL : topic, partition};
 }
 
@@ -35,10 +40,20 @@ const struct assigned_range *shard_id_held(struct shard_id id,
                                            const struct member *member,
                                            int64_t owner_epoch)
 {
-    struct assigned_lists lists = consumer_lists(member);
-    const struct assigned_range *range = NULL;
-    for (int i = 1; i >= 0 && range == NULL && id.topic != NULL; i--) {
-        range = assigned_ranges_find(lists.of[i], id.topic->id, id.partition);
+    if (id.topic == NULL) {
+        return NULL;
     }
-    return range != NULL && range->owner_epoch == (uint64_t)owner_epoch ? range : NULL;
+
+    /* A worker holds a revoked shard until it releases it. */
+    struct assigned_lists lists = consumer_lists(member);
+    struct assigned_ranges owned = lists.of[0];
+    struct assigned_ranges revoking = lists.of[1];
+    const struct assigned_range *range = assigned_ranges_find(revoking, id.topic->id, id.partition);
+    if (range == NULL) {
+        range = assigned_ranges_find(owned, id.topic->id, id.partition);
+    }
+    if (range == NULL || range->owner_epoch != (uint64_t)owner_epoch) {
+        return NULL;
+    }
+    return range;
 }

@@ -15,12 +15,12 @@ static struct request_error check_bounds(const struct worker_heartbeat *hb,
                                          const struct bound *bounds,
                                          size_t count)
 {
-    for (const struct bound *b = bounds; b < bounds + count; b++) {
-        if (b->value < b->min || b->value > b->max) {
+    for (const struct bound *bound = bounds; bound < bounds + count; bound++) {
+        if (bound->value < bound->min || bound->value > bound->max) {
             return response_format_error(hb->req, KAFKA_INVALID_REQUEST,
                                          "%s is %" PRId64 ", and must be from %" PRId64
                                          " to %" PRId64 ".",
-                                         b->what, b->value, b->min, b->max);
+                                         bound->what, bound->value, bound->min, bound->max);
         }
     }
     return REQUEST_ERROR_NONE;
@@ -58,6 +58,7 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
         }
         has_one = has_one || state_topic(hb->c->state, request->topics[i]) != NULL;
     }
+
     if (has_one) {
         return REQUEST_ERROR_NONE;
     }
@@ -79,6 +80,7 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
                                      "(group.max.session.timeout.ms).",
                                      limits->worker_session_min_ms, limits->session_timeout_max_ms);
     }
+
     const struct bound bounds[] = {
         {"The number of topics", request->topics_count, 1, LIMIT_WORKER_TOPICS},
         {"The length of the address", (int64_t)request->address.len, 0, LIMIT_ADDRESS_BYTES},
@@ -92,14 +94,20 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
         {"prepare_ms", request->prepare_ms, 0, LIMIT_PREPARE_MS},
     };
     struct request_error failure = check_bounds(hb, bounds, sizeof bounds / sizeof bounds[0]);
-    return failure.error != KAFKA_NONE ? failure : check_topics(hb);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    return check_topics(hb);
 }
 
 static bool ranges_are_denied(const struct worker_heartbeat *hb, struct assigned_ranges ranges)
 {
     for (; ranges.count > 0; assigned_ranges_next_topic(&ranges)) {
         const struct topic *topic = state_topic_by_id(hb->c->state, ranges.at->topic);
-        if (topic != NULL && authorize_rejects(hb->c, hb->req, ACL_READ, ACL_TOPIC, topic->name)) {
+        if (topic == NULL) {
+            continue;
+        }
+        if (authorize_rejects(hb->c, hb->req, ACL_READ, ACL_TOPIC, topic->name)) {
             return true;
         }
     }
@@ -111,23 +119,33 @@ bool worker_check_denies(struct worker_heartbeat *hb, const struct member *membe
     if (hb->is_permitted || access_is_super(&hb->c->access, hb->req->principal)) {
         return false;
     }
+    /* An existing worker is checked for its stored topics, whatever the request names. Otherwise a
+     * heartbeat with another worker's id would need no permission on that worker's shards. */
+    const struct span *topics = hb->request->topics;
+    int32_t count = hb->request->topics_count;
     bool is_worker = member != NULL && consumer_is_worker(member);
-    const struct span *topics =
-        is_worker ? member->consumer->subscription->topics : hb->request->topics;
-    int32_t count =
-        is_worker ? member->consumer->subscription->topics_count : hb->request->topics_count;
+    if (is_worker) {
+        topics = member->consumer->subscription->topics;
+        count = member->consumer->subscription->topics_count;
+    }
+
     /* A join with more topics fails validation. */
     for (int32_t i = 0; i < count && i < LIMIT_WORKER_TOPICS; i++) {
         if (authorize_rejects(hb->c, hb->req, ACL_READ, ACL_TOPIC, topics[i])) {
             return true;
         }
     }
+
     /* A worker that is leaving has no topics any more, but may still have shards. */
-    if (is_worker && count == 0 &&
-        (ranges_are_denied(hb, consumer_owned(member)) ||
-         ranges_are_denied(hb, consumer_revoking(member)))) {
-        return true;
+    if (is_worker && count == 0) {
+        if (ranges_are_denied(hb, consumer_owned(member))) {
+            return true;
+        }
+        if (ranges_are_denied(hb, consumer_revoking(member))) {
+            return true;
+        }
     }
+
     /* A join is authorized again once its member exists. Another join with this id may have created
      * it, with other topics. */
     hb->is_permitted = is_worker;
@@ -153,19 +171,26 @@ bool worker_is_same_process(const struct worker_heartbeat *hb, const struct memb
            span_equal(hb->request->process, consumer_worker_of(member)->process);
 }
 
-/* Once the worker is removed, only the name in its heartbeat shows that it was replaced. */
+/* Whether another worker has taken the name of this one. */
 static bool is_replaced(const struct worker_heartbeat *hb)
 {
     const struct group_slot *slot = state_group(hb->c->state, hb->request->group_id);
     if (slot == NULL || slot->committed->consumer == NULL) {
         return false;
     }
+
     const struct member *member = group_find_member(slot->committed, hb->request->member_id);
+    if (member != NULL && consumer_worker_of(member)->is_replaced) {
+        return true;
+    }
+
+    /* Once the worker is removed, only the name in its heartbeat shows that it was replaced. */
     const struct member *holder =
         group_member_by_instance(slot->committed, hb->long_poll.requester.instance_id);
-    return (member != NULL && consumer_worker_of(member)->is_replaced) ||
-           (holder != NULL && holder != member && !holder->consumer->is_away &&
-            !worker_is_same_process(hb, holder));
+    if (holder == NULL || holder == member) {
+        return false;
+    }
+    return !holder->consumer->is_away && !worker_is_same_process(hb, holder);
 }
 
 void worker_respond_unknown_member(const struct worker_heartbeat *hb, const char *why)

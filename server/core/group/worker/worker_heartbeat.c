@@ -27,6 +27,7 @@ void *worker_heartbeat_error(struct request *req, int16_t error)
     return failure(req, error, SPAN_NULL);
 }
 
+/* Creates the context in the handler's first run, and finds it again in later ones. */
 static struct worker_heartbeat *context_of(struct coordinator *c, struct request *req)
 {
     if (req->heartbeat.long_poll != NULL) {
@@ -59,6 +60,7 @@ static void update_release_timeout(struct coordinator *c,
     if (worker->awaited_version == member->consumer->worker->version) {
         return;
     }
+
     struct arena *arena = &c->effects.arena;
     struct assigned_ranges revoking = consumer_revoking(member);
     struct range_set asked = range_set_of_assigned(arena, revoking);
@@ -66,10 +68,12 @@ static void update_release_timeout(struct coordinator *c,
     if (revoking.count == 0) {
         deadline_clear(&c->deadlines, &session->consumer->revoke_due);
     } else if (left.count == 0) {
+        /* A response lists only so many shards to release, and the worker knows of no others. */
         left = asked;
         left.count = min(left.count, LIMIT_HEARTBEAT_SHARDS);
         consumer_session_set_revoke_deadline(c, session, c->now_ms + member->rebalance_timeout_ms);
     }
+
     free(worker->awaited.ranges);
     worker->awaited.ranges = memory_copy_array(left.ranges, left.count, sizeof *left.ranges);
     worker->awaited.count = left.count;
@@ -87,12 +91,17 @@ static int32_t limit_reports(const struct worker_heartbeat *hb, int32_t count)
 
 static void report_stalls(const struct worker_heartbeat *hb)
 {
-    for (int32_t i = 0, count = limit_reports(hb, hb->request->stalled_count); i < count; i++) {
+    int32_t count = limit_reports(hb, hb->request->stalled_count);
+    for (int32_t i = 0; i < count; i++) {
         const struct worker_stall *item = &hb->request->stalled[i];
         struct shard_id id = shard_id_read(hb->c->state, item->shard);
         if (shard_id_held(id, hb->member, item->owner_epoch) != NULL) {
-            struct stall_report report = {(uint64_t)item->owner_epoch, hb->req->sequence,
-                                          hb->received_ms - item->silent_ms, item->location};
+            struct stall_report report = {
+                .owner_epoch = (uint64_t)item->owner_epoch,
+                .request = hb->req->sequence,
+                .since_ms = hb->received_ms - item->silent_ms,
+                .location = item->location,
+            };
             failures_report_stall(hb->c, hb->runtime, id.topic->id, id.partition, &report);
         }
     }
@@ -103,33 +112,44 @@ static void report_stalls(const struct worker_heartbeat *hb)
 static void report_lags(const struct worker_heartbeat *hb)
 {
     uint64_t version = (uint64_t)hb->request->version;
-    for (int32_t i = 0, count = limit_reports(hb, hb->request->lag_count); i < count; i++) {
+    int32_t count = limit_reports(hb, hb->request->lag_count);
+    for (int32_t i = 0; i < count; i++) {
         const struct worker_lag *item = &hb->request->lag[i];
         struct shard_id id = shard_id_read(hb->c->state, item->shard);
+        if (id.topic == NULL) {
+            continue;
+        }
         const struct assigned_range *range =
-            id.topic == NULL
-                ? NULL
-                : assigned_ranges_find(consumer_owned(hb->member), id.topic->id, id.partition);
-        if (range != NULL && (version == 0 || version >= range->owner_epoch)) {
-            loads_set_lag(&hb->runtime->consumer->balance.loads, id.topic, id.partition,
-                          (struct shard_lag){range->owner_epoch, hb->c->now_ms, item->lag});
+            assigned_ranges_find(consumer_owned(hb->member), id.topic->id, id.partition);
+        if (range == NULL) {
+            continue;
+        }
+
+        if (version == 0 || version >= range->owner_epoch) {
+            struct shard_lag lag = {
+                .owner_epoch = range->owner_epoch,
+                .reported_ms = hb->c->now_ms,
+                .offsets = item->lag,
+            };
+            loads_set_lag(&hb->runtime->consumer->balance.loads, id.topic, id.partition, lag);
         }
     }
 }
 
-/* A heartbeat renews the session only once, because the lease counts from its sending. A newer
- * heartbeat ends the long poll of an older one. */
 static void renew_session(struct worker_heartbeat *hb)
 {
     struct consumer_session *consumer = hb->session->consumer;
     if (consumer->worker == NULL) {
         consumer->worker = memory_new(sizeof *consumer->worker);
     }
+
     /* A fenced worker's session must run out, since that frees its shards if it never stops: R24
      * (worker leases). */
     if (consumer_is_fenced(hb->member)) {
         return;
     }
+
+    /* A heartbeat renews the session only once, because the lease counts from its sending. */
     if (hb->renewed == 0) {
         hb->renewed = hb->member->id;
         consumer_session_touch(hb->c, hb->session, hb->member);
@@ -138,6 +158,8 @@ static void renew_session(struct worker_heartbeat *hb)
         report_stalls(hb); /* the previous ones end when last_request changes */
         report_lags(hb);
     }
+
+    /* Only the worker's newest heartbeat may long-poll, and it ends the wait of an older one. */
     if (hb->req->sequence < consumer->progress.last_request) {
         hb->req->heartbeat.skips_long_poll = true;
     } else {
@@ -158,10 +180,12 @@ static void report_loads(const struct worker_heartbeat *hb)
     for (int32_t i = 0; i < hb->request->load_count; i++) {
         const struct worker_load *item = &hb->request->load[i];
         struct shard_id id = shard_id_read(hb->c->state, item->shard);
-        if (id.topic != NULL && item->load >= 0 &&
-            consumer_owner(hb->group, id.topic->id, id.partition) == hb->member) {
-            balance_report_load(hb->c, hb->runtime, id.topic, id.partition,
-                                (double)item->load / 1000);
+        if (id.topic == NULL || item->load < 0) {
+            continue;
+        }
+        if (consumer_owner(hb->group, id.topic->id, id.partition) == hb->member) {
+            double load = (double)item->load / 1000; /* the request has thousandths */
+            balance_report_load(hb->c, hb->runtime, id.topic, id.partition, load);
         }
     }
 }
@@ -173,21 +197,27 @@ static void report_failures(const struct worker_heartbeat *hb)
         const struct worker_failure *item = &hb->request->failures[i];
         struct shard_id id = shard_id_read(hb->c->state, item->shard);
         if (shard_id_held(id, hb->member, item->owner_epoch) != NULL) {
-            struct failure_report report = {id.topic->id, id.partition, (uint64_t)item->owner_epoch,
-                                            item->count, item->error};
+            struct failure_report report = {
+                .topic = id.topic->id,
+                .partition = id.partition,
+                .owner_epoch = (uint64_t)item->owner_epoch,
+                .count = item->count,
+                .error = item->error,
+            };
             failures_report(hb->c, hb->runtime, &report);
         }
     }
 }
 
 /* Proposes the heartbeat's changes, or makes it wait for the next batch. Returns false if nothing
- * must be written before the response. Only a step needs the group's batch. One that only revokes
- * or grants shards can be left for later, unless it is the worker's first. */
+ * must be written before the response. The changes are offsets, and a *step*: the
+ * shards that the worker releases, is asked to release, or gains. Only a step needs the batch. */
 static bool propose_changes(struct worker_heartbeat *hb)
 {
     struct record_worker_heartbeat record = {.group = hb->group->id, .member = hb->member->id};
     hb->is_step_deferred = false;
-    if (hb->is_reported && hb->has_written && has_update(hb)) {
+    bool is_stored = hb->is_reported && hb->has_written;
+    if (is_stored && has_update(hb)) {
         return false; /* deliver one change before making the next */
     }
     if (!hb->is_reported) {
@@ -196,20 +226,25 @@ static bool propose_changes(struct worker_heartbeat *hb)
         report_failures(hb);
         worker_prepare_report(hb);
     }
+
     worker_reconcile(hb, &record);
     bool is_blocked = !batch_is_open(hb->runtime) || batch_has_session(hb->runtime, hb->session);
-    /* A response confirms the heartbeat's releases, so those cannot wait. Other steps can, and then
-     * a busy group does not delay the renewal of the lease. */
+    /* A response confirms the heartbeat's releases, so those cannot wait, nor can a worker's first
+     * step. Other steps can, and then a busy group does not delay the renewal of the lease. */
     bool can_defer = record.released_count == 0 && hb->member->consumer->worker->version != 0;
-    bool takes_step = record.is_step && !(is_blocked && can_defer);
-    if (!takes_step && record.offsets_count == 0) {
-        hb->is_reported = true;
-        hb->is_step_deferred = record.is_step;
-        return false;
+    bool defers_step = is_blocked && can_defer;
+    if (!record.is_step || defers_step) {
+        if (record.offsets_count == 0) {
+            hb->is_reported = true;
+            hb->is_step_deferred = record.is_step;
+            return false;
+        }
+        if (worker_offsets_propose(hb, &record)) {
+            return true;
+        }
+        /* The offsets exceed one log entry. They go into the batch, which can be split. */
     }
-    if (!takes_step && worker_offsets_propose(hb, &record)) {
-        return true;
-    }
+
     if (is_blocked) {
         pending_write_wait(hb->c, hb->runtime, hb->req);
     } else if (batch_add(hb->c, hb->runtime, hb->req, hb->session, RECORD_WORKER_HEARTBEAT,
@@ -225,30 +260,46 @@ static bool propose_changes(struct worker_heartbeat *hb)
 /* The first response should have shards, so it waits for a target that includes the worker. */
 static bool awaits_target(const struct worker_heartbeat *hb)
 {
-    return hb->group->consumer->assignment_epoch < hb->req->join.epoch &&
-           !hb->req->heartbeat.skips_long_poll && hb->c->now_ms < worker_poll_deadline_ms(hb);
+    if (hb->group->consumer->assignment_epoch >= hb->req->join.epoch) {
+        return false;
+    }
+    return !hb->req->heartbeat.skips_long_poll && hb->c->now_ms < worker_poll_deadline_ms(hb);
 }
 
 /* At LIMIT_DRAINS, a later heartbeat starts the drain. */
 static bool starts_drain(const struct worker_heartbeat *hb)
 {
-    return hb->request->draining && !hb->has_proposed_drain && !consumer_is_fenced(hb->member) &&
-           group_policy_drain(hb->group, hb->member) == NULL &&
-           group_policy_rules(hb->group, POLICY_DRAIN).count < LIMIT_DRAINS;
+    if (!hb->request->draining || hb->has_proposed_drain) {
+        return false;
+    }
+    if (consumer_is_fenced(hb->member) || group_policy_drain(hb->group, hb->member) != NULL) {
+        return false;
+    }
+    return group_policy_rules(hb->group, POLICY_DRAIN).count < LIMIT_DRAINS;
 }
 
 static void decide(struct worker_heartbeat *hb)
 {
     renew_session(hb);
+    /* Each of these delays or rejects the request. The handler's next run then gets further. */
     if (hb->request->leaving && hb->member->consumer->subscription->topics_count > 0) {
         worker_join_unsubscribe(hb);
-    } else if (starts_drain(hb)) {
-        worker_join_drain(hb);
-    } else if (awaits_target(hb)) {
-        long_poll_begin(hb->c, hb->session, &hb->long_poll, worker_poll_deadline_ms(hb));
-    } else if (propose_changes(hb)) {
         return;
-    } else if (consumer_is_fenced(hb->member)) {
+    }
+    if (starts_drain(hb)) {
+        worker_join_drain(hb);
+        return;
+    }
+    if (awaits_target(hb)) {
+        long_poll_begin(hb->c, hb->session, &hb->long_poll, worker_poll_deadline_ms(hb));
+        return;
+    }
+
+    if (propose_changes(hb)) {
+        return;
+    }
+
+    if (consumer_is_fenced(hb->member)) {
         /* Only after propose_changes(): a fenced worker still holds its shards, and may store its
          * final offsets and release them. */
         worker_respond_unknown_member(
@@ -263,14 +314,33 @@ static void decide(struct worker_heartbeat *hb)
 static void fence_if_topic_deleted(const struct worker_heartbeat *hb)
 {
     struct coordinator *c = hb->c;
-    if (hb->session->removal == CAUSE_NONE && !consumer_is_fenced(hb->member) &&
-        deleted_topic_of_group(c->state, hb->runtime) != DELETED_TOPIC_NONE &&
-        deleted_topic_of_worker(c->state, hb->member) != DELETED_TOPIC_NONE) {
+    if (hb->session->removal != CAUSE_NONE || consumer_is_fenced(hb->member)) {
+        return;
+    }
+    /* The group's result is cached, so a routine heartbeat does not look at the worker's topics. */
+    if (deleted_topic_of_group(c->state, hb->runtime) == DELETED_TOPIC_NONE) {
+        return;
+    }
+    if (deleted_topic_of_worker(c->state, hb->member) != DELETED_TOPIC_NONE) {
         effects_log(&c->effects, EFFECT_INFO, "topic_deleted_under_worker group=%s member=%s",
                     effect_text(&c->effects, hb->group->name),
                     effect_text(&c->effects, hb->member->member_id));
         session_schedule_removal(c, hb->session, CAUSE_TOPICS);
     }
+}
+
+/* Whether [member], which has the heartbeat's member id, can be its sender. */
+static bool is_running_worker(const struct worker_heartbeat *hb, const struct member *member)
+{
+    if (!consumer_is_worker(member) || member->consumer->is_away) {
+        return false;
+    }
+    if (departed_by_restore(hb->c, member)) {
+        return false;
+    }
+    /* The member may have been removed and added again while the heartbeat waited. A response would
+     * then grant a lease on a session that this heartbeat has not renewed. */
+    return hb->renewed == 0 || hb->renewed == member->id;
 }
 
 void worker_heartbeat_handle(struct coordinator *c, struct request *req)
@@ -281,20 +351,24 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
         worker_respond_error(hb, invalid);
         return;
     }
+
     struct group_slot *slot = state_group(c->state, hb->request->group_id);
-    const struct member *member =
-        slot == NULL ? NULL : group_find_member(slot->committed, hb->request->member_id);
-    if (worker_check_denies(hb, member) || authorize_rejects_other_user(c, req, member)) {
+    const struct member *member = NULL;
+    if (slot != NULL) {
+        member = group_find_member(slot->committed, hb->request->member_id);
+    }
+    if (worker_check_denies(hb, member)) {
+        return;
+    }
+    if (authorize_rejects_other_user(c, req, member)) {
         return;
     }
     if (member == NULL) {
         worker_join(hb, slot);
         return;
     }
-    /* The member may have been removed and added again while the heartbeat waited. A response would
-     * then grant a lease on a session that this heartbeat has not renewed. */
-    if (!consumer_is_worker(member) || member->consumer->is_away ||
-        departed_by_restore(c, member) || (hb->renewed != 0 && hb->renewed != member->id)) {
+
+    if (!is_running_worker(hb, member)) {
         worker_respond_unknown_member(hb, "No running worker has this id.");
         return;
     }

@@ -11,25 +11,33 @@
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/group/group_policy.h"
 
+static struct span null_if_empty(struct span text)
+{
+    return span_is_empty(text) ? SPAN_NULL : text;
+}
+
 static struct record_consumer_member record_of(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
+    /* In the record, a capacity of 0 would mean that the member is no worker. */
+    int32_t capacity = request->capacity == 0 ? STORED_CAPACITY_ZERO : request->capacity;
+    struct span user = principal_is_user(hb->req->principal) ? hb->req->principal->name : SPAN_NULL;
     return (struct record_consumer_member){
         .group = hb->runtime->slot->committed->id,
         .cause = CAUSE_JOIN,
         .member_id = request->member_id,
         .instance_id = hb->long_poll.requester.instance_id,
-        .rack_id = span_is_empty(request->rack) ? SPAN_NULL : request->rack,
+        .rack_id = null_if_empty(request->rack),
         .client_id = hb->req->client_id,
         .client_host = hb->req->client_host,
         .session_timeout_ms = request->session_ms,
         .rebalance_timeout_ms = request->release_ms,
         .topics = request->topics,
         .topics_count = request->topics_count,
-        .capacity = request->capacity == 0 ? STORED_CAPACITY_ZERO : request->capacity,
-        .address = span_is_empty(request->address) ? SPAN_NULL : request->address,
-        .process = span_is_empty(request->process) ? SPAN_NULL : request->process,
-        .user = principal_is_user(hb->req->principal) ? hb->req->principal->name : SPAN_NULL,
+        .capacity = capacity,
+        .address = null_if_empty(request->address),
+        .process = null_if_empty(request->process),
+        .user = user,
         .starts_latest = request->starts_latest,
         .prepare_ms = request->prepare_ms,
     };
@@ -45,6 +53,7 @@ static void fence_holder(const struct worker_heartbeat *hb,
     if (rebalance_limiter_delays(c, hb->runtime, NULL, hb->req)) {
         return;
     }
+
     c->counters.members_fenced++;
     effects_log(
         effects, EFFECT_WARN,
@@ -80,6 +89,24 @@ static void reject_rejoin(const struct worker_heartbeat *hb, const struct member
                                   "until its session has expired."));
 }
 
+/* The worker continues the member that has left its shards reserved for this name. */
+static void take_reservation(const struct worker_heartbeat *hb,
+                             struct member_session *session,
+                             const struct member *holder,
+                             struct record_consumer_member *record)
+{
+    if (consumer_member_is_too_large(hb->c, hb->runtime, hb->req, holder, record)) {
+        return;
+    }
+    record->member = holder->id;
+    record->is_rejoin = true;
+    if (batch_add_join(hb->c, hb->runtime, hb->req, session, record, /*bumps_epoch=*/true)) {
+        hb->c->counters.static_replacements++;
+        hb->req->done |= STEP_JOINED;
+    }
+}
+
+/* Handles a join with a name that [holder] has. Delays or rejects the request. */
 static void take_name(const struct worker_heartbeat *hb,
                       const struct member *holder,
                       struct record_consumer_member *record)
@@ -96,19 +123,14 @@ static void take_name(const struct worker_heartbeat *hb,
                              response_format_error(req, KAFKA_UNRELEASED_INSTANCE_ID,
                                                    "A member of another user has or reserves this "
                                                    "name. Remove it, or choose another name."));
-    } else if (!holder->consumer->is_away && hb->request->rejoin) {
+    } else if (holder->consumer->is_away) {
+        take_reservation(hb, session, holder, record);
+    } else if (hb->request->rejoin) {
         /* A restart may take the name from a running holder, but an automatic rejoin may not.
          * Otherwise two workers with one name would keep replacing each other. */
         reject_rejoin(hb, holder);
-    } else if (!holder->consumer->is_away) {
+    } else {
         fence_holder(hb, session, holder);
-    } else if (!consumer_member_is_too_large(c, hb->runtime, req, holder, record)) {
-        record->member = holder->id;
-        record->is_rejoin = true;
-        if (batch_add_join(c, hb->runtime, req, session, record, true)) {
-            c->counters.static_replacements++;
-            req->done |= STEP_JOINED;
-        }
     }
 }
 
@@ -127,34 +149,48 @@ static void warn_of_missing_topic(const struct worker_heartbeat *hb)
     }
 }
 
-void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
+/* Only a worker's first heartbeat joins. Any other comes from a member that was removed, whose
+ * worker must first stop its work, or is a delayed duplicate: R25 (unordered heartbeats). */
+static bool may_join(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
-    /* Only a worker's first heartbeat joins. Any other comes from a member that was removed, whose
-     * worker must first stop its work, or is a delayed duplicate: R25 (unordered heartbeats). */
-    if (request->version != 0 || request->leaving || hb->renewed != 0 ||
-        (hb->req->done & STEP_JOINED) != 0 ||
-        departed_has(hb->c, request->group_id, request->member_id)) {
+    bool is_first = request->version == 0 && !request->leaving;
+    bool had_member = hb->renewed != 0 || (hb->req->done & STEP_JOINED) != 0;
+    if (!is_first || had_member) {
+        return false;
+    }
+    return !departed_has(hb->c, request->group_id, request->member_id);
+}
+
+void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
+{
+    if (!may_join(hb)) {
         worker_respond_unknown_member(hb,
                                       "Unknown member: it has left, or its session has expired.");
         return;
     }
+
     struct request_error failure = worker_check_join(hb);
     if (failure.error != KAFKA_NONE) {
         worker_respond_error(hb, failure);
         return;
     }
+
     struct span name = hb->long_poll.requester.instance_id;
-    const struct member *holder =
-        slot == NULL ? NULL : group_member_by_instance(slot->committed, name);
+    const struct member *holder = NULL;
+    if (slot != NULL) {
+        holder = group_member_by_instance(slot->committed, name);
+    }
     if (holder != NULL && slot->committed->consumer == NULL) {
         reject_name(hb); /* a needless upgrade would cost the classic group a rebalance */
         return;
     }
     if (slot == NULL || slot->committed->consumer == NULL) {
+        /* The handler runs again once the group is created or upgraded. */
         upgrade_for(hb->c, slot, hb->req);
         return;
     }
+
     hb->runtime = runtime_of(hb->c, slot);
     if (worker_lost_offsets_delays(hb)) {
         return;

@@ -28,6 +28,7 @@ static void report_leave(struct coordinator *c,
     if (request->cause == CAUSE_NONE) {
         return;
     }
+
     const struct member *member = session_member(session);
     struct effects *effects = &c->effects;
     if (request->cause == CAUSE_CRASH) {
@@ -36,6 +37,7 @@ static void report_leave(struct coordinator *c,
     if (request->cause == CAUSE_WATCHDOG) {
         c->counters.workers_killed++;
     }
+
     effects_log(effects, EFFECT_WARN, "worker_died group=%s member=%s process=%s cause=%s",
                 effect_text(effects, request->group_id), effect_text(effects, member->member_id),
                 effect_text(effects, member->consumer->worker->process),
@@ -53,6 +55,7 @@ static void leave_temporarily(struct coordinator *c,
         pending_write_wait(c, session->runtime, req);
         return;
     }
+
     struct record_worker_heartbeat record = {
         .group = session->runtime->slot->committed->id,
         .member = member->id,
@@ -60,7 +63,7 @@ static void leave_temporarily(struct coordinator *c,
         .back_ms = request->back_ms,
     };
     if (batch_add(c, session->runtime, req, session, RECORD_WORKER_HEARTBEAT, &record)) {
-        report_leave(c, session, request, true);
+        report_leave(c, session, request, /*comes_back=*/true);
         consumer_session_ended(c, session, (enum rebalance_cause)request->cause);
     }
 }
@@ -71,20 +74,37 @@ static void leave(struct coordinator *c,
                   struct request *req)
 {
     const struct worker_leave_request *request = req->body;
-    if (request->back_ms > 0 && !span_is_null(member->instance_id) &&
-        member->consumer->subscription->topics_count > 0) {
+    /* A successor finds the reservation by name. A worker that has unsubscribed has no target left.
+     */
+    bool can_reserve =
+        !span_is_null(member->instance_id) && member->consumer->subscription->topics_count > 0;
+    if (request->back_ms > 0 && can_reserve) {
         leave_temporarily(c, session, member, req);
         return;
     }
     if (request->is_expiry) {
         session_expire(c, session);
     } else {
-        report_leave(c, session, request, false);
-        session_schedule_removal(
-            c, session,
-            request->cause == CAUSE_NONE ? CAUSE_LEAVE : (enum rebalance_cause)request->cause);
+        report_leave(c, session, request, /*comes_back=*/false);
+        enum rebalance_cause cause = (enum rebalance_cause)request->cause;
+        session_schedule_removal(c, session, cause == CAUSE_NONE ? CAUSE_LEAVE : cause);
     }
     pending_write_wait(c, session->runtime, req);
+}
+
+/* Whether the request has nothing left to change. [member] may be NULL. */
+static bool has_left(const struct coordinator *c,
+                     const struct worker_leave_request *request,
+                     const struct member *member)
+{
+    if (member == NULL || !consumer_is_worker(member)) {
+        return true;
+    }
+    if (departed_by_restore(c, member)) {
+        return true;
+    }
+    /* A leave without back_ms also ends a reservation. */
+    return member->consumer->is_away && request->back_ms > 0;
 }
 
 void worker_leave_handle(struct coordinator *c, struct request *req)
@@ -98,22 +118,29 @@ void worker_leave_handle(struct coordinator *c, struct request *req)
         response_send(c, req, response);
         return;
     }
+
     struct group_slot *slot = state_group(c->state, request->group_id);
-    const struct member *member =
-        slot == NULL ? NULL : group_find_member(slot->committed, request->member_id);
-    if (!request->is_expiry && authorize_rejects_other_user(c, req, member)) {
-        return;
+    const struct member *member = NULL;
+    if (slot != NULL) {
+        member = group_find_member(slot->committed, request->member_id);
     }
+    if (!request->is_expiry) {
+        if (authorize_rejects_other_user(c, req, member)) {
+            return;
+        }
+    }
+
     /* Even for an unknown member, since the leave may have overtaken the first heartbeat. */
     departed_add(c, request->group_id, request->member_id);
-    bool is_done = member == NULL || !consumer_is_worker(member) ||
-                   departed_by_restore(c, member) ||
-                   (member->consumer->is_away && request->back_ms > 0);
-    /* A deposed leader may not know a member that still exists, and must not confirm its
-     * removal. */
-    if (is_done && !read_barrier_delays(c, req)) {
-        respond_ok(c, req);
-    } else if (!is_done && !runtime_waits_for_removal(c, slot, member, req)) {
+    if (has_left(c, request, member)) {
+        /* A deposed leader may not know a member that still exists, and must not confirm its
+         * removal. */
+        if (!read_barrier_delays(c, req)) {
+            respond_ok(c, req);
+        }
+        return;
+    }
+    if (!runtime_waits_for_removal(c, slot, member, req)) {
         leave(c, session_of(slot->runtime, member), member, req);
     }
 }

@@ -17,6 +17,29 @@ struct collector {
     int64_t new_rows;
 };
 
+/* Reserves what the offset adds to the state's size. Returns false if that exceeds a quota. */
+static bool reserve_growth(struct worker_heartbeat *hb,
+                           const struct offset_row *row,
+                           struct span metadata)
+{
+    int64_t growth = state_size_of_offset(metadata);
+    if (row != NULL) {
+        growth -= state_size_of_row(row);
+    }
+    if (growth <= 0) {
+        return true;
+    }
+
+    enum state_quota_use use = row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA;
+    if (!hb->is_full[use]) {
+        struct request_error failure =
+            state_quota_reserve_offset(hb->c, hb->req, use, hb->group->name, growth);
+        hb->is_full[use] = failure.error != KAFKA_NONE;
+    }
+    return !hb->is_full[use];
+}
+
+/* [row] is the stored offset, or NULL. Returns the reason for a rejection, or NULL. */
 static const char *reserve_quota(struct collector *collector,
                                  const struct offset_row *row,
                                  struct span metadata)
@@ -31,16 +54,11 @@ static const char *reserve_quota(struct collector *collector,
         c->counters.limit_offsets++;
         return "The cluster has reached coordinator.max.offsets.";
     }
-    int64_t more = state_size_of_offset(metadata) - (row == NULL ? 0 : state_size_of_row(row));
-    enum state_quota_use use = row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA;
-    struct worker_heartbeat *hb = collector->hb;
-    if (more > 0 &&
-        (hb->is_full[use] ||
-         state_quota_reserve_offset(c, hb->req, use, hb->group->name, more).error != KAFKA_NONE)) {
-        hb->is_full[use] = true;
+    if (!reserve_growth(collector->hb, row, metadata)) {
         return "The state quota of the cluster or of this client is exceeded. The leader's log "
                "names the limit.";
     }
+
     if (row == NULL) {
         collector->new_rows++;
     }
@@ -60,6 +78,18 @@ static bool has_record_in_flight(const struct worker_heartbeat *hb)
            hb->session->consumer->worker->offsets_proposal > hb->c->applied;
 }
 
+/* Whether writing the offset would change nothing. [row] may be NULL. */
+static bool is_stored(const struct worker_heartbeat *hb,
+                      const struct offset_row *row,
+                      const struct record_worker_offset *progress)
+{
+    if (row == NULL || row->offset != progress->offset) {
+        return false;
+    }
+    return !has_record_in_flight(hb) &&
+           span_compare(offset_row_metadata(row), progress->metadata) == 0;
+}
+
 /* Adds an offset to the record, unless it is already stored. A NULL offset means that the shard is
  * finished. Returns the reason for a rejection, or NULL. */
 static const char *add(struct collector *collector,
@@ -70,10 +100,12 @@ static const char *add(struct collector *collector,
     struct shard_id id = shard_id_read(hb->c->state, shard.shard);
     const struct assigned_range *range = shard_id_held(id, hb->member, shard.owner_epoch);
     if (range == NULL) {
-        return is_visible(hb, id.topic)
-                   ? "The member does not hold the shard under this owner epoch."
-                   : "Shard not found.";
+        if (!is_visible(hb, id.topic)) {
+            return "Shard not found.";
+        }
+        return "The member does not hold the shard under this owner epoch.";
     }
+
     hb->writable_count++;
     const struct offset_row *row = offsets_find(&hb->group->offsets, range->topic, id.partition);
     struct record_worker_offset progress = {.topic = range->topic,
@@ -89,6 +121,7 @@ static const char *add(struct collector *collector,
         }
         progress.offset = committed->end;
     } else {
+        /* A delayed heartbeat must not rewind the shard: R25 (unordered heartbeats). */
         struct worker_offset stored = offset_metadata_decode(row);
         if (entry->offset < stored.offset) {
             return "The offset is below the stored one.";
@@ -96,11 +129,11 @@ static const char *add(struct collector *collector,
         progress.offset = entry->offset;
         progress.metadata = offset_metadata_encode(hb->scratch, entry);
         /* Workers repeat their offsets, and an idle one should cost no log entry. */
-        if (row != NULL && row->offset == progress.offset && !has_record_in_flight(hb) &&
-            span_compare(offset_row_metadata(row), progress.metadata) == 0) {
+        if (is_stored(hb, row, &progress)) {
             return NULL;
         }
     }
+
     const char *why = reserve_quota(collector, row, progress.metadata);
     if (why == NULL) {
         collector->record->offsets[collector->record->offsets_count++] = progress;
@@ -111,9 +144,10 @@ static const char *add(struct collector *collector,
 /* Indexes the request's offsets, followed by its finished shards. */
 static struct worker_shard shard_at(const struct worker_heartbeat_request *request, int32_t i)
 {
-    return i < request->offsets_count
-               ? (struct worker_shard){request->offsets[i].shard, request->offsets[i].owner_epoch}
-               : request->finished[i - request->offsets_count];
+    if (i < request->offsets_count) {
+        return (struct worker_shard){request->offsets[i].shard, request->offsets[i].owner_epoch};
+    }
+    return request->finished[i - request->offsets_count];
 }
 
 void worker_offsets_collect(struct worker_heartbeat *hb, struct record_worker_heartbeat *record)
@@ -157,6 +191,20 @@ static int32_t count_writable(const struct worker_heartbeat *hb, const struct me
     return count;
 }
 
+/* Whether the worker still holds all shards whose offsets were collected. */
+static bool holds_same_shards(const struct worker_heartbeat *hb)
+{
+    const struct group_slot *slot = state_group(hb->c->state, hb->request->group_id);
+    if (slot == NULL) {
+        return false;
+    }
+    const struct member *member = group_find_member(slot->committed, hb->request->member_id);
+    if (member == NULL || !consumer_is_worker(member)) {
+        return false;
+    }
+    return count_writable(hb, member) == hb->writable_count;
+}
+
 /* Apply skips an offset if a release was ahead of it in the log. The offsets are then
  * collected again, so that the response rejects it. */
 static void on_applied(struct coordinator *c,
@@ -170,22 +218,21 @@ static void on_applied(struct coordinator *c,
         return;
     }
     struct worker_heartbeat *hb = proposal->data;
-    const struct group_slot *slot = state_group(c->state, hb->request->group_id);
-    const struct member *member =
-        slot == NULL ? NULL : group_find_member(slot->committed, hb->request->member_id);
-    hb->is_reported = member != NULL && consumer_is_worker(member) &&
-                      count_writable(hb, member) == hb->writable_count;
+    hb->is_reported = holds_same_shards(hb);
     ready_decide_again(c, proposal->req);
 }
 
-/* A heartbeat that waits for its offsets takes no step, so it must not linger if it has one, or if
- * the group's pending write may bring one. A finished shard's children wait for it, and a fenced
- * worker does not long-poll. */
+/* Whether the offsets may wait in the log's queue, to share an entry with other writes. */
 static bool may_linger(const struct worker_heartbeat *hb,
                        const struct record_worker_heartbeat *record)
 {
-    return !record->is_step && hb->runtime->pending_writes == 0 &&
-           hb->request->finished_count == 0 && !consumer_is_fenced(hb->member);
+    /* A heartbeat that waits for its offsets takes no step. It may have one already, or the group's
+     * pending write may bring one. */
+    if (record->is_step || hb->runtime->pending_writes != 0) {
+        return false;
+    }
+    /* A finished shard's children wait for its offset, and a fenced worker does not long-poll. */
+    return hb->request->finished_count == 0 && !consumer_is_fenced(hb->member);
 }
 
 bool worker_offsets_propose(struct worker_heartbeat *hb,
@@ -195,6 +242,7 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
         respond_timed_out(hb->c, hb->req);
         return true;
     }
+
     struct record_worker_heartbeat offsets = {.group = record->group,
                                               .member = record->member,
                                               .offsets = record->offsets,
@@ -205,6 +253,7 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
         buf_close(&records);
         return false;
     }
+
     hb->has_written = true;
     int32_t linger_ms = may_linger(hb, record) ? worker_poll_linger_ms(hb) : 0;
     struct proposal *proposal =

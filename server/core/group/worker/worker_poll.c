@@ -7,6 +7,8 @@
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/read_barrier.h"
 
+/* A leaky bucket limits a worker's idle heartbeats. It holds one second, and each adds this much.
+ */
 enum { SECOND_MS = 1000, IDLE_HEARTBEAT_MS = SECOND_MS / LIMIT_IDLE_HEARTBEATS };
 /* A wakeup costs about as much as a heartbeat. So when many requests wait, idle heartbeats are
  * completed together at multiples of COALESCE_MS. It is short, because such a burst delays other
@@ -24,6 +26,7 @@ int64_t worker_poll_deadline_ms(const struct worker_heartbeat *hb)
     return is_coalesced ? due_ms - due_ms % COALESCE_MS : due_ms;
 }
 
+/* When a response with this assignment [version] is due, if the lease allows waiting that long. */
 static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
 {
     const struct worker_session *worker = hb->session->consumer->worker;
@@ -31,15 +34,13 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
     if (hb->req->heartbeat.skips_long_poll || is_newly_drained) {
         return hb->received_ms;
     }
-    /* This version was sent before, so either the response was lost or the worker ignores it. An
-     * immediate response would let the latter spin. */
-    if (version != (uint64_t)hb->request->version && !hb->has_written &&
-        version == worker->sent_version) {
-        return hb->received_ms + LIMIT_RETELL_MS;
-    }
     if (version != (uint64_t)hb->request->version) {
-        return hb->received_ms;
+        /* If this version was sent before, either the response was lost or the worker ignores it.
+         * An immediate response would let the latter spin. */
+        bool is_repeated = version == worker->sent_version && !hb->has_written;
+        return is_repeated ? hb->received_ms + LIMIT_RETELL_MS : hb->received_ms;
     }
+
     int64_t wait_ms = hb->request->wait_ms < 0 ? LIMIT_HOLD_MS : hb->request->wait_ms;
     /* The worker's next heartbeat carries its release or readiness, so a long poll would delay the
      * handover. */
@@ -47,10 +48,13 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
         placement_incoming(hb->runtime, hb->member).count > 0) {
         wait_ms = min(wait_ms, max(worker->revoke_poll_ms, LIMIT_ASK_FIRST_MS));
     }
+
     int64_t due_ms = hb->received_ms + wait_ms;
-    /* Limits the rate of idle heartbeats, whatever wait_ms asks for. */
-    return hb->has_written ? due_ms
-                           : max(due_ms, worker->drained_ms + IDLE_HEARTBEAT_MS - SECOND_MS);
+    if (hb->has_written) {
+        return due_ms;
+    }
+    /* Whatever wait_ms asks for, an idle heartbeat waits until it fits into the leaky bucket. */
+    return max(due_ms, worker->drained_ms + IDLE_HEARTBEAT_MS - SECOND_MS);
 }
 
 /* The other half of the long poll is left for the commit. Unless that takes longer, the response
@@ -71,14 +75,35 @@ static bool needs_read_barrier(const struct worker_heartbeat *hb, bool is_change
     return is_changed || hb->c->now_ms < hb->received_ms + consumer_session_stale_leader_ms(hb->c);
 }
 
+/* Stores what due_of() needs to pace the worker's next heartbeat. */
+static void remember_response(const struct worker_heartbeat *hb, uint64_t version)
+{
+    struct worker_session *worker = hb->session->consumer->worker;
+    int64_t now_ms = hb->c->now_ms;
+    bool is_idle = version == (uint64_t)hb->request->version && !hb->has_written;
+    if (is_idle) {
+        int64_t empty_ms = max(worker->drained_ms, now_ms) + IDLE_HEARTBEAT_MS;
+        worker->drained_ms = min(empty_ms, now_ms + SECOND_MS);
+    }
+
+    /* The polls of a handover start short, and back off while the assignment stays the same. */
+    if (version != worker->sent_version) {
+        worker->revoke_poll_ms = LIMIT_ASK_FIRST_MS;
+    } else {
+        worker->revoke_poll_ms = (int32_t)min(2 * worker->revoke_poll_ms, LIMIT_ASK_LONGEST_MS);
+    }
+    worker->sent_version = version;
+    worker->sent_drained = hb->response->drained;
+}
+
 void worker_poll(struct worker_heartbeat *hb)
 {
     struct coordinator *c = hb->c;
-    struct worker_session *worker = hb->session->consumer->worker;
     if (hb->req->gone) {
         response_send_error(c, hb->req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
+
     struct assignment_update update = worker_respond_update(hb);
     uint64_t version = update.version;
     bool is_changed = version != (uint64_t)hb->request->version;
@@ -87,6 +112,7 @@ void worker_poll(struct worker_heartbeat *hb)
         /* Otherwise a worker that never long-polls would take no step in a busy group. */
         due_ms = max(due_ms, hb->received_ms + LIMIT_STEP_WAIT_MS);
     }
+
     due_ms = min(due_ms, worker_poll_deadline_ms(hb));
     if (c->now_ms < due_ms) {
         long_poll_begin(c, hb->session, &hb->long_poll, due_ms);
@@ -95,18 +121,14 @@ void worker_poll(struct worker_heartbeat *hb)
         }
         return;
     }
-    if (needs_read_barrier(hb, is_changed) && read_barrier_delays(c, hb->req)) {
-        hb->req->heartbeat.skips_long_poll = true;
-        return;
+    if (needs_read_barrier(hb, is_changed)) {
+        if (read_barrier_delays(c, hb->req)) {
+            hb->req->heartbeat.skips_long_poll = true;
+            return;
+        }
     }
-    if (!is_changed && !hb->has_written) {
-        worker->drained_ms =
-            min(max(worker->drained_ms, c->now_ms) + IDLE_HEARTBEAT_MS, c->now_ms + SECOND_MS);
-    }
-    worker->revoke_poll_ms = version != worker->sent_version
-                                 ? LIMIT_ASK_FIRST_MS
-                                 : (int32_t)min(2 * worker->revoke_poll_ms, LIMIT_ASK_LONGEST_MS);
-    worker->sent_version = version;
-    worker->sent_drained = hb->response->drained = placement_is_drained(hb->group, hb->member);
+
+    hb->response->drained = placement_is_drained(hb->group, hb->member);
+    remember_response(hb, version);
     worker_response(hb, update);
 }

@@ -18,13 +18,14 @@ void worker_prepare_report(const struct worker_heartbeat *hb)
             shards[count++] = (struct range){id.topic->id, id.partition, 1};
         }
     }
+
     if (count == 0) {
         known->count = 0;
         return;
     }
     struct range_set ready = range_set_of_unsorted(hb->scratch, shards, count);
     if (!range_set_is_subset(&ready, known)) {
-        target_request(hb->c, hb->runtime, CAUSE_WARMUP);
+        target_request(hb->c, hb->runtime, CAUSE_WARMUP); /* a deferred move can be made now */
     }
     if (known->ranges == NULL) {
         known->ranges = memory_new(sizeof shards);
@@ -33,6 +34,7 @@ void worker_prepare_report(const struct worker_heartbeat *hb)
     known->count = ready.count;
 }
 
+/* Appends the assignable shards of [set] to the [count] in [ids]. Returns the new count. */
 static int32_t list(const struct worker_heartbeat *hb,
                     struct range_set set,
                     struct shard_id *ids,
@@ -41,8 +43,11 @@ static int32_t list(const struct worker_heartbeat *hb,
     for (int32_t i = 0; i < set.count && count < LIMIT_PREPARE_SHARDS; i++) {
         struct range range = set.ranges[i];
         const struct topic *topic = state_topic_by_id(hb->c->state, range.topic);
-        for (int32_t p = range.first;
-             topic != NULL && p < range.first + range.count && count < LIMIT_PREPARE_SHARDS; p++) {
+        if (topic == NULL) {
+            continue;
+        }
+        int32_t end = range.first + range.count;
+        for (int32_t p = range.first; p < end && count < LIMIT_PREPARE_SHARDS; p++) {
             if (!lineage_is_withheld(hb->group, topic, p)) {
                 ids[count++] = (struct shard_id){topic, p};
             }

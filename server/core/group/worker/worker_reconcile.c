@@ -25,6 +25,7 @@ static struct range_set released_of(const struct worker_heartbeat *hb)
     return range_set_of_unsorted(hb->scratch, ranges, count);
 }
 
+/* Returns up to [max] of the [lacking] shards that no member holds. */
 static struct range_set take_free(const struct worker_heartbeat *hb,
                                   const struct range_set *lacking,
                                   int64_t max)
@@ -33,14 +34,17 @@ static struct range_set take_free(const struct worker_heartbeat *hb,
     struct range_set taken = {0};
     const struct consumer_owners *owners = hb->group->consumer->owners;
     struct consumer_owners_cursor place = {0};
-    for (int32_t i = 0; i < lacking->count && lacking->ranges[i].topic < lost && max > 0; i++) {
+    for (int32_t i = 0; i < lacking->count && max > 0; i++) {
         const struct range *range = &lacking->ranges[i];
+        if (range->topic >= lost) {
+            break; /* it may have the name of a deleted topic on which a worker still has a lease */
+        }
         const struct topic *topic = state_topic_by_id(hb->c->state, range->topic);
         for (int32_t p = range->first; p < range->first + range->count && max > 0; p++) {
             struct consumer_owners_interval held =
                 consumer_owners_from(owners, range->topic, p, &place);
             if (held.member != 0) {
-                p = held.end - 1;
+                p = held.end - 1; /* skips the adjacent shards of that owner */
             } else if (!lineage_is_withheld(hb->group, topic, p)) {
                 range_set_push(&taken, hb->scratch, (struct range){range->topic, p, 1});
                 max--;
@@ -53,8 +57,8 @@ static struct range_set take_free(const struct worker_heartbeat *hb,
 static void warn_if_cut(const struct worker_heartbeat *hb, int64_t wanted)
 {
     struct effects *effects = &hb->c->effects;
-    if (hb->request->delta || wanted <= LIMIT_HEARTBEAT_SHARDS ||
-        hb->session->consumer->worker->is_warned) {
+    bool is_cut = !hb->request->delta && wanted > LIMIT_HEARTBEAT_SHARDS;
+    if (!is_cut || hb->session->consumer->worker->is_warned) {
         return;
     }
     hb->session->consumer->worker->is_warned = true;
@@ -69,9 +73,9 @@ static void warn_if_cut(const struct worker_heartbeat *hb, int64_t wanted)
 static int64_t room_of(const struct worker_heartbeat *hb, const struct range_set *target)
 {
     const struct current_assignment *held = hb->member->consumer->current;
-    int64_t max = placement_max_shards(hb->group);
-    int64_t wanted = range_set_partitions(target);
-    return max(wanted, max) - (held == NULL ? 0 : held->partitions);
+    int64_t held_count = held == NULL ? 0 : held->partitions;
+    int64_t limit = max(range_set_partitions(target), placement_max_shards(hb->group));
+    return limit - held_count;
 }
 
 static void take_step(const struct worker_heartbeat *hb,
@@ -87,19 +91,25 @@ static void take_step(const struct worker_heartbeat *hb,
     struct range_set owned = range_set_minus(arena, &before, &released);
     struct range_set revoked = range_set_minus(arena, &owned, &target);
     struct range_set lacking = range_set_minus(arena, &target, &owned);
-    int64_t kept = range_set_partitions(&owned) - range_set_partitions(&revoked);
-    /* The shards gained in one step share a version, and so must fit into one response. */
-    int64_t fits = LIMIT_HEARTBEAT_SHARDS - (hb->request->delta ? 0 : kept);
+    /* The shards gained in one step share a version, and so must fit into one response. Unless that
+     * is a delta, it also lists the shards that the worker keeps. */
+    int64_t fits = LIMIT_HEARTBEAT_SHARDS;
+    if (!hb->request->delta) {
+        fits -= range_set_partitions(&owned) - range_set_partitions(&revoked);
+    }
+
     int64_t room = room_of(hb, &target) + range_set_partitions(&released);
     struct range_set gained = take_free(hb, &lacking, min(room, fits));
     warn_if_cut(hb, range_set_partitions(&target));
 
     record->lacks_some = range_set_partitions(&gained) < range_set_partitions(&lacking);
-    bool settles = !record->lacks_some && revoking.count == 0;
     /* A worker that only waits for other members' releases writes nothing per heartbeat. It needs a
      * record when shards move, when it reaches its target, and when it first falls behind. */
-    record->is_step = released.count + revoked.count + gained.count > 0 || settles ||
-                      member->consumer->state == CONSUMER_STABLE;
+    bool moves_shards = released.count + revoked.count + gained.count > 0;
+    bool settles = !record->lacks_some && revoking.count == 0;
+    bool was_stable = member->consumer->state == CONSUMER_STABLE;
+    record->is_step = moves_shards || settles || was_stable;
+
     record->released = ranges_write(arena, released.ranges, released.count);
     record->released_count = released.count;
     record->revoked = ranges_write(arena, revoked.ranges, revoked.count);

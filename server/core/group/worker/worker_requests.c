@@ -6,13 +6,20 @@
 
 const struct api *worker_requests_find(int key)
 {
-    static const struct api hb = {.name = "WorkerHeartbeat",
-                                  .key = WORKER_REQUEST_WorkerHeartbeat,
-                                  .request = worker_heartbeat_request_schema,
-                                  .response = worker_heartbeat_response_schema};
+    static const struct api heartbeat = {.name = "WorkerHeartbeat",
+                                         .key = WORKER_REQUEST_WorkerHeartbeat,
+                                         .request = worker_heartbeat_request_schema,
+                                         .response = worker_heartbeat_response_schema};
     static const struct api leave = {.name = "WorkerLeave",
                                      .key = WORKER_REQUEST_WorkerLeave,
                                      .request = worker_leave_request_schema,
                                      .response = worker_leave_response_schema};
-    return key == hb.key ? &hb : key == leave.key ? &leave : NULL;
+    switch (key) {
+        case WORKER_REQUEST_WorkerHeartbeat:
+            return &heartbeat;
+        case WORKER_REQUEST_WorkerLeave:
+            return &leave;
+        default:
+            return NULL;
+    }
 }

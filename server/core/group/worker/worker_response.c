@@ -8,7 +8,10 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 
-enum { SHARDS_AT_ONCE = 16, RANGES = 1024 };
+enum {
+    SHARDS_AT_ONCE = 16, /* a response with more is built in a task that can yield */
+    BUCKETS_MAX = 1024,  /* for narrow() */
+};
 
 /* The base version of the delta; 0: a full response. A version before first_version belongs to an
  * earlier member with the same id. */
@@ -16,8 +19,11 @@ static uint64_t since_of(const struct worker_heartbeat *hb)
 {
     const struct consumer_worker *worker = hb->member->consumer->worker;
     uint64_t known = (uint64_t)hb->request->version;
-    return hb->request->delta && known >= worker->first_version && known <= worker->version ? known
-                                                                                            : 0;
+    bool is_own_version = known >= worker->first_version && known <= worker->version;
+    if (!hb->request->delta || !is_own_version) {
+        return 0;
+    }
+    return known;
 }
 
 /* Divides the versions in (update->version, *last] into buckets, and advances [update] over the
@@ -25,21 +31,24 @@ static uint64_t since_of(const struct worker_heartbeat *hb)
 static void narrow(struct assigned_ranges owned, struct assignment_update *update, uint64_t *last)
 {
     uint64_t first = update->version + 1;
-    int shift = 0;
-    while ((*last - first) >> shift >= RANGES) {
+    int shift = 0; /* a bucket has 2^shift versions */
+    while (((*last - first) >> shift) >= BUCKETS_MAX) {
         shift++;
     }
-    size_t ranges = (size_t)((*last - first) >> shift) + 1;
-    int32_t counts[RANGES];
-    memset(counts, 0, ranges * sizeof *counts);
+    size_t buckets = (size_t)((*last - first) >> shift) + 1;
+
+    int32_t counts[BUCKETS_MAX]; /* of the shards that were gained at a bucket's versions */
+    memset(counts, 0, buckets * sizeof *counts);
     for (int32_t i = 0; i < owned.count; i++) {
         uint64_t owner_epoch = owned.at[i].owner_epoch;
         if (owner_epoch >= first && owner_epoch <= *last) {
             counts[(owner_epoch - first) >> shift] += owned.at[i].count;
         }
     }
-    for (size_t i = 0; i < ranges; i++) {
-        uint64_t end = i + 1 == ranges ? *last : first + ((i + 1) << shift) - 1;
+
+    for (size_t i = 0; i < buckets; i++) {
+        bool is_last = i + 1 == buckets;
+        uint64_t end = is_last ? *last : first + ((i + 1) << shift) - 1;
         if (update->shards + counts[i] > LIMIT_HEARTBEAT_SHARDS) {
             *last = end - 1;
             return;
@@ -61,6 +70,7 @@ struct assignment_update worker_respond_update(const struct worker_heartbeat *hb
     if (update.version < worker->first_version) {
         update.version = worker->first_version - 1; /* it has gained nothing before */
     }
+    /* The shards are not sorted by version. Each pass narrows the search to one bucket instead. */
     while (update.version < last) {
         narrow(consumer_owned(hb->member), &update, &last);
     }
@@ -75,11 +85,16 @@ static uint64_t assignment_hash_of(const struct member *member)
 }
 
 /* Looks the worker up again. Returns false if its assignment has changed. */
-static bool is_current(struct worker_heartbeat *hb)
+static bool refresh(struct worker_heartbeat *hb)
 {
     const struct group_slot *slot = state_group(hb->c->state, hb->request->group_id);
-    hb->group = slot == NULL ? NULL : slot->committed;
-    hb->member = slot == NULL ? NULL : group_member_by_id(slot->committed, hb->renewed);
+    if (slot == NULL) {
+        hb->group = NULL;
+        hb->member = NULL;
+        return false;
+    }
+    hb->group = slot->committed;
+    hb->member = group_member_by_id(slot->committed, hb->renewed);
     return hb->member != NULL && assignment_hash_of(hb->member) == hb->assignment_hash;
 }
 
@@ -117,27 +132,38 @@ static bool add_range(struct worker_heartbeat *hb, struct assigned_range range, 
 {
     for (int32_t p = range.first; p < range.first + range.count; p++) {
         struct shard_id id = {state_topic_by_id(hb->c->state, range.topic), p};
-        if (id.topic == NULL ||
-            (yield_step(hb->req->yield, add(hb, id, (int64_t)range.owner_epoch)) &&
-             !is_current(hb))) {
+        if (id.topic == NULL) {
             return false;
+        }
+
+        size_t bytes = add(hb, id, (int64_t)range.owner_epoch);
+        bool has_yielded = yield_step(hb->req->yield, bytes);
+        if (has_yielded) {
+            if (!refresh(hb)) {
+                return false;
+            }
         }
     }
     return true;
 }
 
+/* Returns the complete response, or a retriable error if the assignment changes meanwhile. */
 static const void *make_lists(struct coordinator *c, struct request *req)
 {
     struct worker_heartbeat *hb =
         container_of(req->heartbeat.long_poll, struct worker_heartbeat, long_poll);
     struct worker_heartbeat_response *response = hb->response;
-    bool is_valid = is_current(hb);
+    bool is_valid = refresh(hb);
     (void)c;
-    response->shards_count = response->release_count = 0; /* the task may be restarted */
+
+    /* The task may be restarted. */
+    response->shards_count = 0;
+    response->release_count = 0;
     response->shards =
         arena_alloc_raw(req->arena, (size_t)hb->shards_count * sizeof *response->shards);
     response->release =
         arena_alloc_raw(req->arena, (size_t)hb->release_count * sizeof *response->release);
+    /* The member is read again for each range, because it may be reallocated during a yield. */
     for (int32_t i = 0; is_valid && response->shards_count < hb->shards_count; i++) {
         struct assigned_range range = consumer_owned(hb->member).at[i];
         if (range.owner_epoch > (uint64_t)response->since &&
@@ -145,16 +171,30 @@ static const void *make_lists(struct coordinator *c, struct request *req)
             is_valid = add_range(hb, range, add_owned);
         }
     }
+
     for (int32_t i = 0; is_valid && response->release_count < hb->release_count; i++) {
         struct assigned_range range = consumer_revoking(hb->member).at[i];
         int32_t left = hb->release_count - response->release_count;
         range.count = min(range.count, left);
         is_valid = add_range(hb, range, add_release);
     }
-    return is_valid ? response : req->handler->error(req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    if (!is_valid) {
+        return req->handler->error(req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
+    return response;
 }
 
 /* ---- The response ---- */
+
+/* Empty if the shard has no owner, or that has no address. */
+static struct span copy_owner_address(const struct worker_heartbeat *hb, struct shard_id id)
+{
+    const struct member *owner = consumer_owner(hb->group, id.topic->id, id.partition);
+    if (owner == NULL || consumer_worker_of(owner)->address.len == 0) {
+        return SPAN_EMPTY;
+    }
+    return arena_copy(hb->req->arena, consumer_worker_of(owner)->address);
+}
 
 static void add_prepare(const struct worker_heartbeat *hb)
 {
@@ -164,12 +204,9 @@ static void add_prepare(const struct worker_heartbeat *hb)
     response->prepare = arena_alloc_raw(
         hb->req->arena, (size_t)response->prepare_count * sizeof *response->prepare);
     for (int32_t i = 0; i < response->prepare_count; i++) {
-        const struct member *owner = consumer_owner(hb->group, ids[i].topic->id, ids[i].partition);
-        struct span address = owner == NULL ? SPAN_NULL : consumer_worker_of(owner)->address;
         struct worker_offset item = offset_of(hb, ids[i]);
-        response->prepare[i] = (struct worker_prepare){
-            item.shard, item.offset, item.text,
-            address.len == 0 ? SPAN_EMPTY : arena_copy(hb->req->arena, address)};
+        struct span address = copy_owner_address(hb, ids[i]);
+        response->prepare[i] = (struct worker_prepare){item.shard, item.offset, item.text, address};
     }
 }
 
@@ -195,6 +232,7 @@ void worker_response(struct worker_heartbeat *hb, struct assignment_update updat
                     LIMIT_HEARTBEAT_SHARDS));
         return;
     }
+
     response->version = (int64_t)update.version;
     response->valid_ms = consumer_session_lease_ms(hb->c, hb->member);
     if (response->version != hb->request->version) {
@@ -202,19 +240,21 @@ void worker_response(struct worker_heartbeat *hb, struct assignment_update updat
         response->since = (int64_t)since_of(hb);
         hb->shards_count = update.shards;
     }
+
     struct assigned_ranges asked = consumer_revoking(hb->member);
     int64_t revoking = assigned_ranges_partitions(asked);
-    hb->release_count =
-        revoking < LIMIT_HEARTBEAT_SHARDS ? (int32_t)revoking : LIMIT_HEARTBEAT_SHARDS;
+    hb->release_count = (int32_t)min(revoking, LIMIT_HEARTBEAT_SHARDS);
     hb->assignment_hash = assignment_hash_of(hb->member);
     add_prepare(hb);
     if (response->rejected_count > 0) {
         log_rejected(hb);
     }
+
     hb->c->counters.heartbeats++;
     if (hb->shards_count + hb->release_count > SHARDS_AT_ONCE) {
         response_build(hb->c, hb->req, make_lists);
     } else {
-        response_send(hb->c, hb->req, make_lists(hb->c, hb->req));
+        const void *complete = make_lists(hb->c, hb->req);
+        response_send(hb->c, hb->req, complete);
     }
 }
