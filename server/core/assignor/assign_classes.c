@@ -15,14 +15,16 @@ const struct assignor_subscription **assign_classes_make(struct assign_plan *pla
         plan->class_count = 1;
         return subscriptions;
     }
+
     for (int32_t i = 0; i < plan->member_count; i++) {
-        int32_t s = assign_plan_member(plan, i)->subscription;
-        ensure(s >= 0 && s < input->subscription_count);
-        if (known[s] == 0) {
-            subscriptions[plan->class_count] = &input->subscriptions[s];
-            known[s] = ++plan->class_count;
+        int32_t subscription = assign_plan_member(plan, i)->subscription;
+        ensure(subscription >= 0 && subscription < input->subscription_count);
+        if (known[subscription] == 0) {
+            subscriptions[plan->class_count] = &input->subscriptions[subscription];
+            plan->class_count++;
+            known[subscription] = plan->class_count;
         }
-        plan->class_of[i] = known[s] - 1;
+        plan->class_of[i] = known[subscription] - 1;
     }
     return subscriptions;
 }
@@ -56,10 +58,13 @@ static void split(struct assign_plan *plan,
     int32_t touched = 0;
     for (int32_t i = 0; i < subscription->topic_count; i++) {
         int32_t group = plan->group_of[topics[i]];
-        if (groups->inside[group]++ == 0) {
+        if (groups->inside[group] == 0) {
             groups->touched[touched++] = group;
         }
+        groups->inside[group]++;
     }
+
+    /* If the class has only some topics of a group, those form a new group. */
     for (int32_t i = 0; i < subscription->topic_count; i++) {
         int32_t group = plan->group_of[topics[i]];
         if (groups->inside[group] == groups->size[group]) {
@@ -70,6 +75,8 @@ static void split(struct assign_plan *plan,
         }
         plan->group_of[topics[i]] = groups->moved[group];
     }
+
+    /* Visiting only the touched groups keeps the cost proportional to the subscription. */
     for (int32_t i = 0; i < touched; i++) {
         int32_t group = groups->touched[i];
         if (groups->moved[group] != 0) {
@@ -85,7 +92,7 @@ static void split(struct assign_plan *plan,
  * partition is in no group. */
 static void renumber(struct assign_plan *plan, struct refinement *groups)
 {
-    int32_t *number = groups->moved;
+    int32_t *number = groups->moved; /* reused for each group's new number + 1; 0: none yet */
     memset(number, 0, (size_t)groups->count * sizeof *number);
     for (int32_t t = 0; t < plan->input->topic_count; t++) {
         int32_t group = plan->group_of[t];
@@ -94,7 +101,8 @@ static void renumber(struct assign_plan *plan, struct refinement *groups)
             continue;
         }
         if (number[group] == 0) {
-            number[group] = ++plan->group_count;
+            plan->group_count++;
+            number[group] = plan->group_count;
         }
         plan->group_of[t] = number[group] - 1;
     }
@@ -104,7 +112,7 @@ static void renumber(struct assign_plan *plan, struct refinement *groups)
 static void group_for_one(struct assign_plan *plan,
                           const struct assignor_subscription *subscription)
 {
-    memset(plan->group_of, 0xff, (size_t)plan->input->topic_count * sizeof *plan->group_of);
+    memset(plan->group_of, -1, (size_t)plan->input->topic_count * sizeof *plan->group_of);
     for (int32_t i = 0; i < subscription->topic_count; i++) {
         int32_t topic = subscription->topics[i];
         if (plan->pool.assignable[topic] > 0) {
@@ -126,7 +134,9 @@ void assign_classes_group_topics(struct assign_plan *plan,
         group_for_one(plan, subscriptions[0]);
         return;
     }
-    /* Group 0 counts one topic more than there are, so that no class ever has all of it. */
+
+    /* All topics begin in group 0. It counts one topic more than there are, so that no class ever
+     * has all of it. Only the topics without a subscriber therefore remain there. */
     struct refinement groups = {
         .size = assign_plan_ints(plan, topics + 2),
         .inside = assign_plan_ints(plan, topics + 2),

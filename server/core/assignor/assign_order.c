@@ -19,7 +19,10 @@ static int compare_members(const void *left, const void *right)
     const struct assignor_member *a = *(const struct assignor_member *const *)left;
     const struct assignor_member *b = *(const struct assignor_member *const *)right;
     int order = span_compare(id_of(a), id_of(b));
-    return order != 0 ? order : span_compare(a->member_id, b->member_id);
+    if (order != 0) {
+        return order;
+    }
+    return span_compare(a->member_id, b->member_id);
 }
 
 /* The common id prefix of the static or of the dynamic members. */
@@ -33,10 +36,12 @@ struct kind {
 /* Adds the id of the next member. */
 static void add_to_kind(struct kind *kind, struct span id)
 {
-    if (kind->count++ == 0) {
+    kind->count++;
+    if (kind->count == 1) {
         kind->first = id;
         kind->prefix = id.len;
     }
+
     size_t len = min(id.len, kind->prefix);
     if (len > 0 && memcmp(kind->first.data, id.data, len) != 0) {
         size_t same = 0;
@@ -86,7 +91,8 @@ static void sort_by_comparison(const struct assignor_member *members,
 static int32_t find(const struct assign_entry *entries, int32_t n, uint32_t key)
 {
     int32_t low = 0;
-    for (int32_t high = n; low < high;) {
+    int32_t high = n;
+    while (low < high) {
         int32_t middle = low + (high - low) / 2;
         if (entries[middle].key < key) {
             low = middle + 1;
@@ -128,12 +134,15 @@ static void sort(const struct assignor_member *members,
         }
         return;
     }
-    for (int32_t begin = 0; begin < n;) {
+    /* The list of duplicates is incomplete, so every key is checked. */
+    int32_t begin = 0;
+    while (begin < n) {
         begin = sort_equal(members, entries, n, begin, arena);
     }
 }
 
-/* Recomputes the keys that were computed with a longer prefix. */
+/* Recomputes the keys that were computed with a longer prefix. The kind's entries begin at [first],
+ * and continue in the direction of [step]. */
 static void recompute_keys(const struct assignor_member *members,
                            struct assign_entry *entries,
                            int32_t first,
@@ -163,6 +172,7 @@ int32_t *assign_order_make(const struct assignor_input *input, struct arena *are
         int32_t at = is_static ? kind->count - 1 : n - kind->count;
         entries[at] = (struct assign_entry){key_of(id, kind->prefix), i};
     }
+
     recompute_keys(input->members, entries, 0, 1, &statics);
     recompute_keys(input->members, entries, n - 1, -1, &dynamics);
     sort(input->members, entries, scratch, statics.count, arena);

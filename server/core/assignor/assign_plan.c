@@ -12,6 +12,7 @@ static void prefix_sum(int32_t *starts, int32_t n)
     }
 }
 
+/* Sets class_start and class_ranks, by a counting sort of the members by class. */
 static void list_ranks(struct assign_plan *plan)
 {
     plan->class_start = assign_plan_ints(plan, plan->class_count + 1);
@@ -23,6 +24,7 @@ static void list_ranks(struct assign_plan *plan)
         plan->class_start[1] = plan->member_count;
         return;
     }
+
     for (int32_t i = 0; i < plan->member_count; i++) {
         plan->class_start[plan->class_of[i] + 1]++;
     }
@@ -34,6 +36,7 @@ static void list_ranks(struct assign_plan *plan)
     }
 }
 
+/* Sets group_size, group_start and group_topics, by a counting sort of the topics by group. */
 static void list_topics(struct assign_plan *plan)
 {
     int32_t topics = plan->input->topic_count;
@@ -45,6 +48,7 @@ static void list_topics(struct assign_plan *plan)
             plan->group_size[plan->group_of[t]] += plan->pool.assignable[t];
         }
     }
+
     prefix_sum(plan->group_start, plan->group_count);
     plan->group_topics = assign_plan_ints(plan, topics);
     int32_t *next = assign_plan_ints(plan, plan->group_count);
@@ -57,7 +61,7 @@ static void list_topics(struct assign_plan *plan)
 }
 
 /* Counts the edges of a class, starting at index [edge], and stores them if [writes]. Returns the
- * next free edge index. A class subscribes to all topics of a group or to none. */
+ * next free edge index. */
 static int32_t walk_class(struct assign_plan *plan,
                           const struct assignor_subscription *subscription,
                           int32_t class,
@@ -67,6 +71,7 @@ static int32_t walk_class(struct assign_plan *plan,
     for (int32_t i = 0; i < subscription->topic_count; i++) {
         int32_t topic = subscription->topics[i];
         int32_t group = plan->group_of[topic];
+        /* A class has all topics of a group or none, so the group's first topic stands for it. */
         if (group < 0 || plan->group_topics[plan->group_start[group]] != topic) {
             continue;
         }
@@ -86,14 +91,17 @@ static void list_edges(struct assign_plan *plan, const struct assignor_subscript
     plan->group_edge_start = assign_plan_ints(plan, plan->group_count + 1);
     for (int32_t c = 0; c < plan->class_count; c++) {
         plan->class_edge_start[c + 1] =
-            walk_class(plan, subscriptions[c], c, plan->class_edge_start[c], false);
+            walk_class(plan, subscriptions[c], c, plan->class_edge_start[c], /*writes=*/false);
     }
+
     plan->edge_count = plan->class_edge_start[plan->class_count];
     plan->edge_class = assign_plan_ints(plan, plan->edge_count);
     plan->edge_group = assign_plan_ints(plan, plan->edge_count);
     for (int32_t c = 0; c < plan->class_count; c++) {
-        walk_class(plan, subscriptions[c], c, plan->class_edge_start[c], true);
+        walk_class(plan, subscriptions[c], c, plan->class_edge_start[c], /*writes=*/true);
     }
+
+    /* The edges are numbered by class. A counting sort also lists them by group. */
     prefix_sum(plan->group_edge_start, plan->group_count);
     plan->group_edges = assign_plan_ints(plan, plan->edge_count);
     int32_t *next = assign_plan_ints(plan, plan->group_count);
@@ -109,7 +117,9 @@ static void scan_members(struct assign_plan *plan)
     plan->is_one_subscription = plan->member_count > 0 && plan->input->subscription_count > 0;
     for (int32_t i = 0; i < plan->member_count; i++) {
         const struct assignor_member *member = &plan->input->members[i];
-        plan->is_one_subscription = plan->is_one_subscription && member->subscription == 0;
+        if (member->subscription != 0) {
+            plan->is_one_subscription = false;
+        }
         plan->current_ranges += member->current_count;
     }
 }

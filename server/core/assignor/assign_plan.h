@@ -15,6 +15,7 @@
 #ifndef SERVER_CORE_ASSIGNOR_ASSIGN_PLAN_H
 #define SERVER_CORE_ASSIGNOR_ASSIGN_PLAN_H
 
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/assign_pool.h"
 
 struct assign_plan {
@@ -82,13 +83,13 @@ static inline const struct assignor_member *assign_plan_member(const struct assi
 static inline struct assignor_range assign_plan_clip(const struct assign_plan *plan,
                                                      struct assignor_range range)
 {
-    if (range.topic < 0 || range.topic >= plan->input->topic_count || range.first < 0 ||
-        range.count < 0) {
+    bool is_known = range.topic >= 0 && range.topic < plan->input->topic_count;
+    bool is_well_formed = range.first >= 0 && range.count >= 0;
+    if (!is_known || !is_well_formed) {
         return (struct assignor_range){0, 0, 0};
     }
     int32_t space = plan->input->topics[range.topic].partition_count - range.first;
-    range.count = range.count > space ? space : range.count;
-    range.count = range.count < 0 ? 0 : range.count;
+    range.count = min(range.count, max(space, 0));
     return range;
 }
 

@@ -5,20 +5,27 @@
 
 enum { BITS = 64 };
 
+/* A word in which the lowest [count] bits are set, for a count from 1 to BITS. */
+static uint64_t low_bits(int32_t count)
+{
+    return ~(uint64_t)0 >> (BITS - count);
+}
+
 static int32_t words_of(int32_t partitions)
 {
-    return partitions / BITS + (partitions % BITS != 0);
+    return (partitions + BITS - 1) / BITS;
 }
 
 static int32_t withheld_count(const struct assignor_topic *topic)
 {
+    if (topic->withheld == NULL) {
+        return 0;
+    }
     int32_t n = 0;
     for (int32_t w = 0; w < words_of(topic->partition_count); w++) {
         int32_t bits = topic->partition_count - w * BITS;
-        uint64_t mask = bits >= BITS ? ~(uint64_t)0 : ((uint64_t)1 << bits) - 1;
-        for (uint64_t left = topic->withheld[w] & mask; left != 0; left &= left - 1) {
-            n++;
-        }
+        uint64_t mask = low_bits(min(bits, BITS));
+        n += __builtin_popcountll(topic->withheld[w] & mask);
     }
     return n;
 }
@@ -40,15 +47,18 @@ void assign_pool_init(struct assign_pool *pool,
         ensure(topic->partition_count >= 0 && partitions <= ASSIGNOR_PARTITIONS);
         pool->word_of[t] = words;
         words += words_of(topic->partition_count);
-        int32_t withheld = topic->withheld == NULL ? 0 : withheld_count(topic);
+        int32_t withheld = withheld_count(topic);
         pool->assignable[t] = topic->partition_count - withheld;
         pool->is_whole[t] = withheld == 0;
     }
+
     pool->words = arena_alloc(arena, (size_t)words * sizeof *pool->words);
     for (int32_t t = 0; t < input->topic_count; t++) {
+        if (pool->is_whole[t]) {
+            continue; /* open_topic() initializes its bitmap */
+        }
         const uint64_t *withheld = input->topics[t].withheld;
-        for (int32_t w = 0; !pool->is_whole[t] && w < words_of(input->topics[t].partition_count);
-             w++) {
+        for (int32_t w = 0; w < words_of(input->topics[t].partition_count); w++) {
             pool->words[pool->word_of[t] + w] = ~withheld[w];
         }
     }
@@ -75,7 +85,8 @@ static int32_t seek(const uint64_t *words, int32_t from, int32_t end, uint64_t u
         return end;
     }
     int32_t w = from / BITS;
-    uint64_t word = (words[w] ^ unlike) & (~(uint64_t)0 << from % BITS);
+    uint64_t from_on = ~(uint64_t)0 << (from % BITS);
+    uint64_t word = (words[w] ^ unlike) & from_on;
     while (word == 0) {
         w++;
         if (w >= words_of(end)) {
@@ -104,7 +115,7 @@ static void flip(uint64_t *words, int32_t first, int32_t count)
     for (int32_t at = first; at < end;) {
         int32_t bit = at % BITS;
         int32_t n = min(end - at, BITS - bit);
-        uint64_t mask = n == BITS ? ~(uint64_t)0 : (((uint64_t)1 << n) - 1) << bit;
+        uint64_t mask = low_bits(n) << bit;
         words[at / BITS] ^= mask;
         at += n;
     }
@@ -117,7 +128,7 @@ static bool claim_in_word(uint64_t *words, struct assignor_range range)
     if (range.count <= 0 || range.count > BITS - bit) {
         return false;
     }
-    uint64_t mask = ~(uint64_t)0 >> (BITS - range.count) << bit;
+    uint64_t mask = low_bits(range.count) << bit;
     uint64_t *word = &words[range.first / BITS];
     if ((*word & mask) != mask) {
         return false;
@@ -135,9 +146,11 @@ int32_t assign_pool_claim(struct assign_pool *pool,
         assign_ranges_push(taken, range);
         return range.count;
     }
+
     int32_t end = range.first + range.count;
     int32_t claimed = 0;
-    for (int32_t first = seek_free(words, range.first, end); first < end;) {
+    int32_t first = seek_free(words, range.first, end);
+    while (first < end) {
         int32_t stop = seek_taken(words, first, end);
         flip(words, first, stop - first);
         assign_ranges_push(taken, (struct assignor_range){range.topic, first, stop - first});
@@ -157,18 +170,25 @@ bool assign_pool_seek(const struct assign_pool *pool,
                       int32_t max,
                       struct assignor_range *range)
 {
-    for (; cursor->at < cursor->topic_count; cursor->at++, cursor->partition = 0) {
+    while (cursor->at < cursor->topic_count) {
         int32_t topic = cursor->topics[cursor->at];
         int32_t end = pool->topics[topic].partition_count;
         int32_t first = cursor->partition;
         const uint64_t *words = pool->words + pool->word_of[topic];
         bool is_whole = pool->is_whole[topic];
-        first = is_whole ? first : seek_free(words, first, end);
+        if (!is_whole) {
+            first = seek_free(words, first, end);
+        }
         if (first >= end) {
+            cursor->at++;
+            cursor->partition = 0;
             continue;
         }
-        int32_t stop = end - first > max ? first + max : end;
-        stop = is_whole ? stop : seek_taken(words, first, stop);
+
+        int32_t stop = first + min(end - first, max);
+        if (!is_whole) {
+            stop = seek_taken(words, first, stop);
+        }
         cursor->partition = stop;
         *range = (struct assignor_range){topic, first, stop - first};
         return true;

@@ -3,11 +3,12 @@
 #ifndef SERVER_CORE_ASSIGNOR_ASSIGN_POOL_H
 #define SERVER_CORE_ASSIGNOR_ASSIGN_POOL_H
 
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/assign_ranges.h"
 
 struct assign_pool {
     const struct assignor_topic *topics;
-    uint64_t *words;
+    uint64_t *words;     /* a set bit is a free partition */
     int32_t *word_of;    /* per topic, the index of its bitmap in [words] */
     bool *is_whole;      /* per topic */
     int32_t *assignable; /* per topic, how many are not withheld */
@@ -52,7 +53,7 @@ static inline bool assign_pool_next(const struct assign_pool *pool,
         int32_t first = cursor->partition;
         int32_t left = pool->topics[topic].partition_count - first;
         if (pool->is_whole[topic] && left > 0) {
-            *range = (struct assignor_range){topic, first, left < max ? left : max};
+            *range = (struct assignor_range){topic, first, min(left, max)};
             cursor->partition = first + range->count;
             return true;
         }

@@ -3,11 +3,13 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 
+enum { EXTRA_RANGES = 16 }; /* room for an estimate that is slightly too low */
+
 void assign_ranges_init(struct assign_ranges *ranges, struct arena *arena, int64_t expected)
 {
-    ensure(expected >= 0 && expected < INT32_MAX - 16);
-    int32_t capacity = (int32_t)expected + 16;
-    *ranges = (struct assign_ranges){arena, NULL, 0, capacity};
+    ensure(expected >= 0 && expected < INT32_MAX - EXTRA_RANGES);
+    int32_t capacity = (int32_t)expected + EXTRA_RANGES;
+    *ranges = (struct assign_ranges){.arena = arena, .capacity = capacity};
     ranges->at = arena_alloc_raw(arena, (size_t)capacity * sizeof *ranges->at);
 }
 

@@ -31,4 +31,11 @@ static inline void assign_ranges_push(struct assign_ranges *ranges, struct assig
     ranges->at[ranges->count++] = range;
 }
 
+/* Whether [next] begins where [range] ends. */
+static inline bool assign_ranges_are_adjacent(struct assignor_range range,
+                                              struct assignor_range next)
+{
+    return range.topic == next.topic && range.first + range.count == next.first;
+}
+
 #endif

@@ -7,6 +7,15 @@
  * insertion sort finishes them. The fallback is a full radix sort. */
 enum { KEY_BITS = 32, DIGIT_BITS_MIN = 4, DIGIT_BITS_MAX = 11, BUCKET_ENTRIES = 4 };
 
+/* As assign_duplicates.count: the duplicates were not looked for. */
+enum { DUPLICATES_UNKNOWN = INT32_MAX };
+
+/* [values] is the number of different digits, a power of two. */
+static uint32_t digit_of(uint32_t key, int shift, int32_t values)
+{
+    return (key >> shift) & ((uint32_t)values - 1);
+}
+
 /* One stable counting sort pass on the digit at [shift]. [counts] is the digit's histogram. */
 static void scatter(const struct assign_entry *from,
                     struct assign_entry *to,
@@ -21,9 +30,10 @@ static void scatter(const struct assign_entry *from,
         counts[v] = start;
         start += count;
     }
-    uint32_t mask = (uint32_t)values - 1;
+    /* Now [counts] has the next position for each digit. */
     for (int32_t i = 0; i < n; i++) {
-        to[counts[from[i].key >> shift & mask]++] = from[i];
+        int32_t at = counts[digit_of(from[i].key, shift, values)]++;
+        to[at] = from[i];
     }
 }
 
@@ -84,13 +94,14 @@ static void sort_by_counting(struct assign_entry *entries,
         int32_t counts[1 << DIGIT_BITS_MAX];
         memset(counts, 0, (size_t)values * sizeof *counts);
         for (int32_t i = 0; i < n; i++) {
-            counts[from[i].key >> shift & ((uint32_t)values - 1)]++;
+            counts[digit_of(from[i].key, shift, values)]++;
         }
         scatter(from, to, n, shift, values, counts);
         struct assign_entry *swap = from;
         from = to;
         to = swap;
     }
+
     if (from != entries) {
         memcpy(entries, from, (size_t)n * sizeof *entries);
     }
@@ -100,7 +111,7 @@ static void sort_by_counting(struct assign_entry *entries,
 static int digit_bits(int32_t n)
 {
     int bits = DIGIT_BITS_MIN;
-    while (bits < DIGIT_BITS_MAX && n >> (bits + 3) > 0) {
+    while (bits < DIGIT_BITS_MAX && n >= (8 << bits)) {
         bits++;
     }
     return bits;
@@ -112,13 +123,13 @@ void assign_sort(struct assign_entry *entries,
                  struct assign_duplicates *duplicates)
 {
     if (is_ascending(entries, n)) {
-        duplicates->count = INT32_MAX;
+        duplicates->count = DUPLICATES_UNKNOWN;
         return;
     }
     int bits = digit_bits(n);
     sort_by_counting(entries, scratch, n, bits, KEY_BITS - 2 * bits);
     if (!insert_in_order(entries, n, duplicates)) {
         sort_by_counting(entries, scratch, n, bits, 0);
-        duplicates->count = INT32_MAX;
+        duplicates->count = DUPLICATES_UNKNOWN;
     }
 }

@@ -5,7 +5,7 @@
 /* The progress of splitting one topic into a block per subscriber. */
 struct split {
     int32_t topic;
-    int32_t quota;
+    int32_t quota; /* every subscriber gets this many partitions */
     int32_t extra; /* how many of the next subscribers get one more */
     int32_t next;  /* the first unassigned partition */
 };
@@ -13,7 +13,11 @@ struct split {
 static struct split split_of(const struct assign_plan *plan, int32_t topic, int32_t subscribers)
 {
     int32_t partitions = plan->pool.assignable[topic];
-    return (struct split){topic, partitions / subscribers, partitions % subscribers, 0};
+    return (struct split){
+        .topic = topic,
+        .quota = partitions / subscribers,
+        .extra = partitions % subscribers,
+    };
 }
 
 /* Appends the next subscriber's block and returns its size. 0: the topic is exhausted. */
@@ -21,21 +25,30 @@ static inline int32_t take_block(const struct assign_plan *plan,
                                  struct split *split,
                                  struct assign_ranges *ranges)
 {
-    int32_t left = split->quota + (split->extra > 0);
-    int32_t count = left;
+    int32_t count = split->quota;
     if (split->extra > 0) {
+        count++;
         split->extra--;
     }
+    if (count == 0) {
+        return 0;
+    }
+
     if (plan->pool.is_whole[split->topic]) {
-        if (left > 0) {
-            assign_ranges_push(ranges, (struct assignor_range){split->topic, split->next, left});
-            split->next += left;
-        }
+        assign_ranges_push(ranges, (struct assignor_range){split->topic, split->next, count});
+        split->next += count;
         return count;
     }
-    struct assign_cursor cursor = {&split->topic, 1, 0, split->next};
-    struct assignor_range range;
-    while (left > 0 && assign_pool_next(&plan->pool, &cursor, left, &range)) {
+
+    /* Withheld partitions may cut the block into several ranges. */
+    struct assign_cursor cursor = {
+        .topics = &split->topic, .topic_count = 1, .partition = split->next};
+    int32_t left = count;
+    while (left > 0) {
+        struct assignor_range range;
+        if (!assign_pool_next(&plan->pool, &cursor, left, &range)) {
+            break;
+        }
         assign_ranges_push(ranges, range);
         left -= range.count;
     }
@@ -72,8 +85,8 @@ static void drop_ended(struct split_list *list, int32_t i)
 {
     int32_t kept = 0;
     list->end = INT32_MAX;
-    for (int32_t l = 0; l < list->split_count; l++) {
-        struct split split = list->splits[l];
+    for (int32_t k = 0; k < list->split_count; k++) {
+        struct split split = list->splits[k];
         if (split.quota == 0 && split.extra <= i) {
             continue;
         }
@@ -85,17 +98,18 @@ static void drop_ended(struct split_list *list, int32_t i)
     list->split_count = kept;
 }
 
-/* Appends a member's block of each topic. Returns the number of partitions. */
+/* Appends a member's block of each topic, and drops the exhausted topics from the list. Returns the
+ * number of partitions. */
 static int32_t take_blocks(const struct assign_plan *plan,
                            struct split_list *list,
                            struct assign_ranges *ranges)
 {
     int32_t partitions = 0;
     int32_t kept = 0;
-    for (int32_t l = 0; l < list->split_count; l++) {
-        int32_t count = take_block(plan, &list->splits[l], ranges);
+    for (int32_t k = 0; k < list->split_count; k++) {
+        int32_t count = take_block(plan, &list->splits[k], ranges);
         partitions += count;
-        list->splits[kept] = list->splits[l];
+        list->splits[kept] = list->splits[k];
         if (count > 0) {
             kept++;
         }
@@ -114,10 +128,10 @@ static int32_t take_whole_blocks(struct split_list *list, int32_t i, struct assi
     assign_ranges_reserve(ranges, list->split_count);
     struct assignor_range *next = ranges->at + ranges->count;
     int32_t partitions = 0;
-    for (int32_t l = 0; l < list->split_count; l++) {
-        const struct split *split = &list->splits[l];
+    for (int32_t k = 0; k < list->split_count; k++) {
+        const struct split *split = &list->splits[k];
         int32_t extra_before = min(i, split->extra);
-        int32_t count = split->quota + (i < split->extra);
+        int32_t count = i < split->extra ? split->quota + 1 : split->quota;
         next->topic = split->topic;
         next->first = i * split->quota + extra_before;
         next->count = count;
@@ -162,6 +176,7 @@ static int32_t *list_subscribers(const struct assign_plan *plan, int64_t **start
             start[plan->edge_group[e] + 1] += assign_plan_class_size(plan, plan->edge_class[e]);
         }
     }
+
     for (int32_t g = 0; g < plan->group_count; g++) {
         start[g + 1] += start[g];
     }
@@ -188,6 +203,7 @@ struct blocks {
     int32_t capacity;
 };
 
+/* Gives the blocks from index [from] on to the member with this rank. */
 static void set_block_ranks(const struct assign_plan *plan,
                             struct blocks *blocks,
                             int32_t from,
@@ -204,6 +220,8 @@ static void set_block_ranks(const struct assign_plan *plan,
     }
 }
 
+/* Cuts each topic of a group that is not isolated into blocks, and adds their sizes to the result.
+ * [subscribers] and [start] are from list_subscribers(). */
 static void cut_topics(const struct assign_plan *plan,
                        const int32_t *subscribers,
                        const int64_t *start,
@@ -232,8 +250,34 @@ static void cut_topics(const struct assign_plan *plan,
     }
 }
 
-/* Assigns the groups that are not isolated topic by topic, then sorts the blocks by member with a
- * stable counting sort. */
+/* Sorts the blocks by member, and points the assignments at them. The counting sort is stable, so
+ * each member's ranges stay in the order of topics. */
+static void sort_by_member(const struct assign_plan *plan,
+                           const struct blocks *blocks,
+                           struct assignor_result *result)
+{
+    int32_t count = blocks->ranges.count;
+    struct assignor_range *sorted = arena_alloc(plan->arena, (size_t)count * sizeof *sorted);
+    int32_t *next = assign_plan_ints(plan, plan->member_count + 1);
+    for (int32_t b = 0; b < count; b++) {
+        next[blocks->ranks[b] + 1]++;
+    }
+
+    for (int32_t rank = 0; rank < plan->member_count; rank++) {
+        /* A member without blocks here may have its ranges from assign_isolated(). */
+        if (next[rank + 1] != 0) {
+            result->assignments[plan->order[rank]].ranges = sorted + next[rank];
+        }
+        next[rank + 1] += next[rank];
+    }
+
+    for (int32_t b = 0; b < count; b++) {
+        int32_t at = next[blocks->ranks[b]]++;
+        sorted[at] = blocks->ranges.at[b];
+    }
+}
+
+/* Assigns the groups that are not isolated, topic by topic. */
 static void assign_shared(const struct assign_plan *plan, struct assignor_result *result)
 {
     int64_t *start;
@@ -246,21 +290,7 @@ static void assign_shared(const struct assign_plan *plan, struct assignor_result
     blocks.capacity = blocks.ranges.capacity;
     blocks.ranks = assign_plan_ints(plan, blocks.capacity);
     cut_topics(plan, subscribers, start, &blocks, result);
-    int32_t count = blocks.ranges.count;
-    struct assignor_range *sorted = arena_alloc(plan->arena, (size_t)count * sizeof *sorted);
-    int32_t *next = assign_plan_ints(plan, plan->member_count + 1);
-    for (int32_t b = 0; b < count; b++) {
-        next[blocks.ranks[b] + 1]++;
-    }
-    for (int32_t i = 0; i < plan->member_count; i++) {
-        if (next[i + 1] != 0) {
-            result->assignments[plan->order[i]].ranges = sorted + next[i];
-        }
-        next[i + 1] += next[i];
-    }
-    for (int32_t b = 0; b < count; b++) {
-        sorted[next[blocks.ranks[b]]++] = blocks.ranges.at[b];
-    }
+    sort_by_member(plan, &blocks, result);
 }
 
 /* Estimates the number of ranges in the result: one per member and topic, at most one per

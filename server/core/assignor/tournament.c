@@ -1,4 +1,5 @@
 #include "server/core/assignor/tournament.h"
+#include "rpc/base/minmax.h"
 
 #include <string.h>
 
@@ -8,7 +9,10 @@ static int32_t winner_of(const struct tournament *tournament, int32_t a, int32_t
         return a < 0 ? b : a;
     }
     const int64_t *keys = tournament->keys;
-    return keys[a] < keys[b] || (keys[a] == keys[b] && a < b) ? a : b;
+    if (keys[a] == keys[b]) {
+        return min(a, b);
+    }
+    return keys[a] < keys[b] ? a : b;
 }
 
 void tournament_init(struct tournament *tournament, int32_t count, struct arena *arena)
@@ -16,7 +20,8 @@ void tournament_init(struct tournament *tournament, int32_t count, struct arena 
     size_t bytes = (2 * (size_t)count + 1) * sizeof(int32_t);
     tournament->count = count;
     tournament->keys = arena_alloc(arena, (size_t)count * sizeof(int64_t));
-    tournament->winners = memset(arena_alloc_raw(arena, bytes), -1, bytes);
+    tournament->winners = arena_alloc_raw(arena, bytes);
+    memset(tournament->winners, -1, bytes);
 }
 
 void tournament_set(struct tournament *tournament, int32_t index, int64_t key)
@@ -26,7 +31,8 @@ void tournament_set(struct tournament *tournament, int32_t index, int64_t key)
     tournament->keys[index] = key;
     winners[at] = key == TOURNAMENT_OUT ? -1 : index;
     for (; at > 1; at /= 2) {
-        winners[at / 2] = winner_of(tournament, winners[at], winners[at ^ 1]);
+        int32_t sibling = at ^ 1;
+        winners[at / 2] = winner_of(tournament, winners[at], winners[sibling]);
     }
 }
 
@@ -35,13 +41,21 @@ int32_t tournament_winner(const struct tournament *tournament,
                           int32_t to,
                           int32_t candidate)
 {
-    for (from += tournament->count, to += tournament->count; from < to; from /= 2, to /= 2) {
+    /* Climb from the leaves. A node at either end of the range competes by itself if its sibling is
+     * outside. All other nodes are represented by their parents. */
+    from += tournament->count;
+    to += tournament->count;
+    while (from < to) {
         if (from % 2 == 1) {
-            candidate = winner_of(tournament, candidate, tournament->winners[from++]);
+            candidate = winner_of(tournament, candidate, tournament->winners[from]);
+            from++;
         }
         if (to % 2 == 1) {
-            candidate = winner_of(tournament, candidate, tournament->winners[--to]);
+            to--;
+            candidate = winner_of(tournament, candidate, tournament->winners[to]);
         }
+        from /= 2;
+        to /= 2;
     }
     return candidate;
 }

@@ -49,10 +49,8 @@ static int32_t normalize(struct assignor_range *ranges, int32_t n)
     }
     int32_t kept = 0;
     for (int32_t i = 0; i < n; i++) {
-        struct assignor_range *last = kept == 0 ? NULL : &ranges[kept - 1];
-        if (last != NULL && last->topic == ranges[i].topic &&
-            last->first + last->count == ranges[i].first) {
-            last->count += ranges[i].count;
+        if (kept > 0 && assign_ranges_are_adjacent(ranges[kept - 1], ranges[i])) {
+            ranges[kept - 1].count += ranges[i].count;
         } else if (ranges[i].count > 0) {
             ranges[kept++] = ranges[i];
         }
@@ -75,17 +73,22 @@ static struct assignor_assignment collect(const struct uniform_plan *uniform,
         memcpy(ranges, kept, kept_count * sizeof *ranges);
         memcpy(ranges + kept_count, added, added_count * sizeof *ranges);
     }
-    return (struct assignor_assignment){ranges, normalize(ranges, (int32_t)n), slot->held};
+    int32_t range_count = normalize(ranges, (int32_t)n);
+    return (struct assignor_assignment){ranges, range_count, slot->held};
 }
 
 void uniform_assign(struct assign_plan *plan, struct assignor_result *result)
 {
     struct uniform_plan uniform;
     init(&uniform, plan, result->assignments);
+    /* First decide only how many partitions each edge gets. */
     uniform_keep(&uniform);
     uniform_spread(&uniform);
     uniform_balance(&uniform);
-    if (!uniform_fresh(&uniform)) {
+
+    /* Then pick them. All members release before any takes, so that the pool has enough. */
+    bool is_complete = uniform_fresh(&uniform);
+    if (!is_complete) {
         uniform_init_members(&uniform);
         uniform_release(&uniform);
         uniform_distribute(&uniform);

@@ -55,32 +55,54 @@ static bool take_step(struct search *search)
     return true;
 }
 
+static bool is_class(const struct search *search, int32_t node)
+{
+    return node < search->plan->class_count;
+}
+
+/* Whether the node is a class below the level, where a path ends. */
+static bool has_deficit(const struct search *search, int32_t node)
+{
+    return is_class(search, node) && excess(search, node) < 0;
+}
+
+/* The node at the group's end of an edge. */
+static int32_t group_node(const struct search *search, int32_t edge)
+{
+    return search->plan->class_count + search->plan->edge_group[edge];
+}
+
+/* One edge of the node, for an [index] from edges_begin() up to edges_end(). */
 static int32_t edge_at(const struct search *search, int32_t node, int32_t index)
 {
-    return node < search->plan->class_count ? index : search->plan->group_edges[index];
+    return is_class(search, node) ? index : search->plan->group_edges[index];
 }
 
 static int32_t edges_begin(const struct search *search, int32_t node)
 {
     const struct assign_plan *plan = search->plan;
-    return node < plan->class_count ? plan->class_edge_start[node]
-                                    : plan->group_edge_start[node - plan->class_count];
+    if (is_class(search, node)) {
+        return plan->class_edge_start[node];
+    }
+    return plan->group_edge_start[node - plan->class_count];
 }
 
 static int32_t edges_end(const struct search *search, int32_t node)
 {
     const struct assign_plan *plan = search->plan;
-    return node < plan->class_count ? plan->class_edge_start[node + 1]
-                                    : plan->group_edge_start[node - plan->class_count + 1];
+    if (is_class(search, node)) {
+        return plan->class_edge_start[node + 1];
+    }
+    return plan->group_edge_start[node - plan->class_count + 1];
 }
 
 /* Returns the other end of an edge, or -1 if the edge has no residual capacity within [set]. */
 static int32_t follow_edge(const struct search *search, int32_t node, int32_t edge, int32_t set)
 {
     const struct assign_plan *plan = search->plan;
-    if (node < plan->class_count) {
-        return search->uniform->wanted_of[edge] > 0 ? plan->class_count + plan->edge_group[edge]
-                                                    : -1;
+    if (is_class(search, node)) {
+        /* A class can only pass on partitions that it has. */
+        return search->uniform->wanted_of[edge] > 0 ? group_node(search, edge) : -1;
     }
     int32_t class = plan->edge_class[edge];
     return search->set_of[class] == set ? class : -1;
@@ -107,6 +129,9 @@ static bool find_distances(struct search *search, struct set set)
             reach(search, search->classes[i], 0, &queued);
         }
     }
+
+    /* Only the shortest paths are wanted, so the search ends at the distance of the first deficit.
+     */
     for (int32_t q = 0; q < queued && search->distance[search->queue[q]] < nearest; q++) {
         int32_t node = search->queue[q];
         for (int32_t i = edges_begin(search, node); i < edges_end(search, node); i++) {
@@ -118,7 +143,7 @@ static bool find_distances(struct search *search, struct set set)
                 continue;
             }
             reach(search, to, search->distance[node] + 1, &queued);
-            if (to < search->plan->class_count && excess(search, to) < 0) {
+            if (has_deficit(search, to)) {
                 nearest = search->distance[to];
             }
         }
@@ -130,17 +155,18 @@ static bool find_distances(struct search *search, struct set set)
 static void push(struct search *search, int32_t length, int32_t source, int32_t target)
 {
     int64_t *wanted_of = search->uniform->wanted_of;
-    int64_t max = excess(search, source);
-    max = min(max, -excess(search, target));
+    int64_t amount = min(excess(search, source), -excess(search, target));
     for (int32_t i = 0; i < length; i += 2) {
-        max = min(max, wanted_of[search->path[i]]);
+        amount = min(amount, wanted_of[search->path[i]]);
     }
+
+    /* Each pair of edges passes partitions of one group from a class to the next. */
     for (int32_t i = 0; i < length; i += 2) {
-        wanted_of[search->path[i]] -= max;
-        wanted_of[search->path[i + 1]] += max;
+        wanted_of[search->path[i]] -= amount;
+        wanted_of[search->path[i + 1]] += amount;
     }
-    search->totals[source] -= max;
-    search->totals[target] += max;
+    search->totals[source] -= amount;
+    search->totals[target] += amount;
 }
 
 /* Extends the path by one edge and returns the new node, or -1 at a dead end. */
@@ -152,8 +178,8 @@ static int32_t advance(struct search *search, int32_t node, int32_t set, int32_t
         }
         int32_t edge = edge_at(search, node, search->next[node]);
         int32_t to = follow_edge(search, node, edge, set);
-        if (to >= 0 && search->round_of[to] == search->round &&
-            search->distance[to] == search->distance[node] + 1) {
+        bool is_reached = to >= 0 && search->round_of[to] == search->round;
+        if (is_reached && search->distance[to] == search->distance[node] + 1) {
             search->path[length] = edge;
             return to;
         }
@@ -170,7 +196,7 @@ static void drain(struct search *search, int32_t source)
     int32_t node = source;
     int32_t length = 0;
     while (!search->uniform->is_exhausted && excess(search, source) > 0) {
-        if (node < plan->class_count && excess(search, node) < 0) {
+        if (has_deficit(search, node)) {
             push(search, length, source, node);
             node = source;
             length = 0;
@@ -185,9 +211,11 @@ static void drain(struct search *search, int32_t source)
         if (length == 0) {
             return;
         }
-        int32_t edge = search->path[--length];
-        node =
-            length % 2 == 0 ? plan->edge_class[edge] : plan->class_count + plan->edge_group[edge];
+        /* This is a dead end. Go back by one edge, and do not try that again in this round. */
+        length--;
+        int32_t edge = search->path[length];
+        bool starts_at_class = length % 2 == 0;
+        node = starts_at_class ? plan->edge_class[edge] : group_node(search, edge);
         search->next[node]++;
     }
 }
@@ -209,10 +237,11 @@ static bool find_level(struct search *search, struct set set)
         members += size;
         partitions += total;
     }
+
     if (members == 0 || high - low <= 1) {
         return false;
     }
-    search->level = partitions / members > low ? partitions / members : low + 1;
+    search->level = max(partitions / members, low + 1);
     return true;
 }
 
@@ -277,14 +306,18 @@ void uniform_balance(struct uniform_plan *uniform)
     }
     struct search search;
     init(&search, uniform);
+
     /* Sets are disjoint, so the stack never has more sets than there are classes. */
     struct set *sets =
         arena_alloc(uniform->plan->arena, (size_t)(uniform->plan->class_count + 1) * sizeof *sets);
-    sets[0] = (struct set){0, list_classes(&search)};
-    for (int32_t left = 1; left > 0 && !uniform->is_exhausted;) {
-        struct set set = sets[left - 1];
+    int32_t classes_count = list_classes(&search);
+    sets[0] = (struct set){0, classes_count};
+    int32_t left = 1;
+
+    while (left > 0 && !uniform->is_exhausted) {
+        left--;
+        struct set set = sets[left];
         if (!find_level(&search, set)) {
-            left--;
             continue;
         }
         while (find_distances(&search, set)) {
@@ -295,8 +328,9 @@ void uniform_balance(struct uniform_plan *uniform)
         if (uniform->is_exhausted) {
             return;
         }
+        /* The flow is maximal, so the last search has reached exactly one side of the minimum cut.
+         */
         int32_t middle = split_set(&search, set);
-        left--;
         if (middle > set.begin) {
             sets[left++] = (struct set){set.begin, middle};
         }

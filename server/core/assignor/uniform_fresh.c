@@ -37,11 +37,12 @@ static void distribute_all(struct uniform_plan *uniform, int32_t class, int32_t 
     int32_t end = 0;
     for (int32_t i = 0; i < size; i++) {
         struct assignor_range *first = next;
-        int32_t total = quota + (i < extra);
+        int32_t total = i < extra ? quota + 1 : quota;
         for (int32_t left = total; left > 0; next++) {
             if (at == end) {
                 struct assignor_range piece = {0, 0, 0};
-                ensure(assign_pool_next(&plan->pool, &cursor, INT32_MAX, &piece));
+                bool has_piece = assign_pool_next(&plan->pool, &cursor, INT32_MAX, &piece);
+                ensure(has_piece);
                 topic = piece.topic;
                 at = piece.first;
                 end = at + piece.count;
@@ -64,8 +65,9 @@ bool uniform_fresh(struct uniform_plan *uniform)
     bool is_all = true;
     for (int32_t c = 0; c < plan->class_count; c++) {
         int32_t edge = plan->class_edge_start[c];
-        if (edge < plan->class_edge_start[c + 1] && assign_plan_is_isolated(plan, edge) &&
-            uniform->kept_of[edge] == 0) {
+        bool has_edge = edge < plan->class_edge_start[c + 1];
+        bool is_isolated = has_edge && assign_plan_is_isolated(plan, edge);
+        if (is_isolated && uniform->kept_of[edge] == 0) {
             distribute_all(uniform, c, edge);
             uniform->is_fresh[c] = true;
         } else {

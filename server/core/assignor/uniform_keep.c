@@ -1,6 +1,14 @@
 #include "rpc/base/ensure.h"
 #include "server/core/assignor/uniform_plan.h"
 
+static bool ends_before(const struct assignor_range *range, const struct assignor_range *next)
+{
+    if (range->topic != next->topic) {
+        return range->topic < next->topic;
+    }
+    return (int64_t)range->first + range->count <= next->first;
+}
+
 static void keep_of_member(struct uniform_plan *uniform, int32_t rank)
 {
     struct assign_plan *plan = uniform->plan;
@@ -9,13 +17,14 @@ static void keep_of_member(struct uniform_plan *uniform, int32_t rank)
     slot->kept_begin = uniform->kept.count;
     for (int32_t i = 0; i < member->current_count; i++) {
         const struct assignor_range *given = &member->current[i];
-        ensure(i == 0 || given->topic > given[-1].topic ||
-               (given->topic == given[-1].topic &&
-                given->first >= (int64_t)given[-1].first + given[-1].count));
+        ensure(i == 0 || ends_before(&member->current[i - 1], given));
         struct assignor_range range = assign_plan_clip(plan, *given);
-        int32_t edge = range.count == 0 ? -1 : uniform_edge_of(uniform, rank, range.topic);
-        if (edge < 0) {
+        if (range.count == 0) {
             continue;
+        }
+        int32_t edge = uniform_edge_of(uniform, rank, range.topic);
+        if (edge < 0) {
+            continue; /* it no longer subscribes, or the topic has nothing to assign */
         }
         int32_t claimed = assign_pool_claim(&plan->pool, range, &uniform->kept);
         uniform->kept_of[edge] += claimed;

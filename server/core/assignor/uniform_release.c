@@ -46,6 +46,7 @@ static void release_of_edges(struct uniform_plan *uniform, int32_t class, int64_
         int64_t more = uniform->kept_of[e] - uniform->wanted_of[e];
         excess += max(more, 0);
     }
+
     int64_t quota = wanted / assign_plan_class_size(plan, class);
     const int64_t floors[] = {quota + 1, quota, 0};
     for (int pass = 0; pass < 3; pass++) {
@@ -72,11 +73,13 @@ static void set_quotas(struct uniform_plan *uniform, int32_t class, int64_t want
     for (int32_t i = 0; i < size; i++) {
         struct uniform_member *slot = &uniform->members[ranks[i]];
         bool has_extra = extra > 0 && slot->held > quota;
-        slot->quota = quota + has_extra;
+        slot->quota = quota;
         if (has_extra) {
+            slot->quota++;
             extra--;
         }
     }
+
     for (int32_t i = 0; i < size && extra > 0; i++) {
         struct uniform_member *slot = &uniform->members[ranks[i]];
         if (slot->quota == quota) {
@@ -94,6 +97,8 @@ void uniform_release(struct uniform_plan *uniform)
             continue;
         }
         int64_t wanted = uniform_wanted_of_class(uniform, c);
+        /* What other classes get must be released anyway. That comes first, because it may already
+         * bring a member down to its quota. */
         release_of_edges(uniform, c, wanted);
         set_quotas(uniform, c, wanted);
         for (int32_t i = plan->class_start[c]; i < plan->class_start[c + 1]; i++) {

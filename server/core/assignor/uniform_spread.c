@@ -35,6 +35,7 @@ static int64_t find_level(const struct assign_plan *plan,
         int64_t level = totals[class] / assign_plan_class_size(plan, class);
         low = min(low, level);
     }
+
     int64_t high = low + unassigned; /* upper bound */
     while (low < high) {
         int64_t middle = high - (high - low) / 2;
@@ -47,6 +48,7 @@ static int64_t find_level(const struct assign_plan *plan,
     return low;
 }
 
+/* Divides the group's unassigned partitions among its edges. [totals] has each class's count. */
 static void spread_group(struct uniform_plan *uniform, int64_t *totals, int32_t group)
 {
     const struct assign_plan *plan = uniform->plan;
@@ -59,19 +61,43 @@ static void spread_group(struct uniform_plan *uniform, int64_t *totals, int32_t 
     if (unassigned == 0) {
         return;
     }
-    int64_t level = edge_count == 1 ? 0 : find_level(plan, totals, group, unassigned);
+    if (edge_count == 1) {
+        uniform->wanted_of[edges[0]] += unassigned;
+        totals[plan->edge_class[edges[0]]] += unassigned;
+        return;
+    }
+
+    int64_t level = find_level(plan, totals, group, unassigned);
     /* Fill all classes to the level. What is left goes to the first classes, one more for each
      * member. */
     for (int64_t top = level; unassigned > 0; top++) {
         for (int32_t i = 0; i < edge_count && unassigned > 0; i++) {
             int32_t class = plan->edge_class[edges[i]];
-            int64_t n = edge_count == 1 ? unassigned : space_below(plan, totals, class, top);
-            n = min(n, unassigned);
+            int64_t n = min(space_below(plan, totals, class, top), unassigned);
             uniform->wanted_of[edges[i]] += n;
             totals[class] += n;
             unassigned -= n;
         }
     }
+}
+
+/* Returns the groups in ascending order of their number of classes, by a counting sort. */
+static int32_t *groups_by_edge_count(const struct assign_plan *plan)
+{
+    int32_t *start = assign_plan_ints(plan, plan->class_count + 2);
+    for (int32_t g = 0; g < plan->group_count; g++) {
+        start[assign_plan_edges_of_group(plan, g) + 1]++;
+    }
+    for (int32_t n = 0; n <= plan->class_count; n++) {
+        start[n + 1] += start[n];
+    }
+
+    int32_t *groups = assign_plan_ints(plan, plan->group_count);
+    for (int32_t g = 0; g < plan->group_count; g++) {
+        int32_t at = start[assign_plan_edges_of_group(plan, g)]++;
+        groups[at] = g;
+    }
+    return groups;
 }
 
 /* Handles the groups with the fewest classes first, since the others can compensate for them. */
@@ -83,17 +109,7 @@ void uniform_spread(struct uniform_plan *uniform)
         uniform->wanted_of[e] = uniform->kept_of[e];
         totals[plan->edge_class[e]] += uniform->kept_of[e];
     }
-    int32_t *start = assign_plan_ints(plan, plan->class_count + 2);
-    for (int32_t g = 0; g < plan->group_count; g++) {
-        start[assign_plan_edges_of_group(plan, g) + 1]++;
-    }
-    for (int32_t n = 0; n <= plan->class_count; n++) {
-        start[n + 1] += start[n];
-    }
-    int32_t *groups = assign_plan_ints(plan, plan->group_count);
-    for (int32_t g = 0; g < plan->group_count; g++) {
-        groups[start[assign_plan_edges_of_group(plan, g)]++] = g;
-    }
+    const int32_t *groups = groups_by_edge_count(plan);
     for (int32_t i = 0; i < plan->group_count; i++) {
         spread_group(uniform, totals, groups[i]);
     }

@@ -4,16 +4,22 @@
 
 #include "server/core/assignor/weighted_moves.h"
 
-static void add_items(struct weighted_plan *w, struct assignor_range range, int32_t principal)
+static void add_items(struct weighted_plan *weighted, struct assignor_range range, int32_t owner)
 {
-    const int32_t *weights = w->plan->input->topics[range.topic].weights;
+    const int32_t *weights = weighted->plan->input->topics[range.topic].weights;
     for (int32_t p = range.first; p < range.first + range.count; p++) {
-        w->items[w->items_count++] =
-            (struct weighted_item){range.topic, p, weights[p], principal, principal, NULL};
+        weighted->items[weighted->items_count++] = (struct weighted_item){
+            .topic = range.topic,
+            .partition = p,
+            .weight = weights[p],
+            .owner = owner,
+            .previous_owner = owner,
+        };
     }
 }
 
-static void keep(struct weighted_plan *w, struct assign_plan *plan)
+/* Step 1 of weighted.h: lists the members, and an item for each partition that they keep. */
+static void keep(struct weighted_plan *weighted, struct assign_plan *plan)
 {
     int32_t *placed = assign_plan_ints(plan, plan->class_count);
     struct assign_ranges kept;
@@ -21,7 +27,9 @@ static void keep(struct weighted_plan *w, struct assign_plan *plan)
     for (int32_t rank = 0; rank < plan->member_count; rank++) {
         const struct assignor_member *member = assign_plan_member(plan, rank);
         int32_t class = plan->class_of[rank];
-        int32_t principal = plan->class_start[class] + placed[class]++;
+        int32_t owner = plan->class_start[class] + placed[class];
+        placed[class]++;
+
         kept.count = 0;
         for (int32_t i = 0; i < member->current_count; i++) {
             struct assignor_range range = assign_plan_clip(plan, member->current[i]);
@@ -31,10 +39,10 @@ static void keep(struct weighted_plan *w, struct assign_plan *plan)
             }
         }
         for (int32_t i = 0; i < kept.count; i++) {
-            add_items(w, kept.at[i], principal);
+            add_items(weighted, kept.at[i], owner);
         }
-        w->owners[principal] =
-            (struct principal){.capacity = member->capacity, .is_new = kept.count == 0};
+        weighted->owners[owner] =
+            (struct weighted_owner){.capacity = member->capacity, .is_new = kept.count == 0};
     }
 }
 
@@ -42,67 +50,89 @@ static int by_owner(const void *left, const void *right)
 {
     const struct weighted_item *a = left;
     const struct weighted_item *b = right;
-    if (a->principal != b->principal) {
-        return a->principal - b->principal;
+    if (a->owner != b->owner) {
+        return a->owner - b->owner;
     }
-    return a->topic != b->topic ? a->topic - b->topic : a->partition - b->partition;
+    if (a->topic != b->topic) {
+        return a->topic - b->topic;
+    }
+    return a->partition - b->partition;
 }
 
 static int by_weight(const void *left, const void *right)
 {
     const struct weighted_item *a = left;
     const struct weighted_item *b = right;
-    return a->weight != b->weight ? b->weight - a->weight : by_owner(a, b);
+    if (a->weight != b->weight) {
+        return b->weight - a->weight; /* the heaviest first */
+    }
+    return by_owner(a, b);
 }
 
+/* Whether exchanging the new owners of two items changes neither a load nor the number of moves. */
 static bool can_swap(const struct weighted_item *a, const struct weighted_item *b)
 {
-    return a->principal != a->previous_owner && b->principal != b->previous_owner &&
-           a->previous_owner == b->previous_owner && a->topic == b->topic && a->weight == b->weight;
+    bool do_both_move = a->owner != a->previous_owner && b->owner != b->previous_owner;
+    if (!do_both_move || a->previous_owner != b->previous_owner) {
+        return false;
+    }
+    return a->topic == b->topic && a->weight == b->weight;
 }
 
 /* Partitions of equal weight were assigned round-robin. Swaps them so that each member gets
  * consecutive partitions, and therefore few ranges. */
-static void make_contiguous(const struct weighted_plan *w)
+static void make_contiguous(const struct weighted_plan *weighted)
 {
-    int32_t *partitions = assign_plan_ints(w->plan, w->items_count);
-    for (int32_t at = 0, count; at < w->items_count; at += count) {
-        struct weighted_item *equal = &w->items[at];
+    int32_t *partitions = assign_plan_ints(weighted->plan, weighted->items_count);
+    int32_t at = 0;
+    while (at < weighted->items_count) {
+        /* The items are still sorted by_weight(), so the partitions of such a run ascend. */
+        struct weighted_item *equal = &weighted->items[at];
         partitions[0] = equal->partition;
-        for (count = 1; at + count < w->items_count && can_swap(equal, &equal[count]); count++) {
+        int32_t count = 1;
+        while (at + count < weighted->items_count && can_swap(equal, &equal[count])) {
             partitions[count] = equal[count].partition;
+            count++;
         }
+
         qsort(equal, (size_t)count, sizeof *equal, by_owner);
         for (int32_t i = 0; i < count; i++) {
             equal[i].partition = partitions[i];
         }
+        at += count;
     }
 }
 
-static void collect(const struct weighted_plan *w, struct assignor_assignment *assignments)
+static void collect(const struct weighted_plan *weighted, struct assignor_assignment *assignments)
 {
-    const struct assign_plan *plan = w->plan;
-    struct assignor_range *end = arena_alloc_raw(plan->arena, (size_t)w->items_count * sizeof *end);
-    qsort(w->items, (size_t)w->items_count, sizeof *w->items, by_owner);
-    for (int32_t i = 0; i < w->items_count; i++) {
-        const struct weighted_item *item = &w->items[i];
+    const struct assign_plan *plan = weighted->plan;
+    struct assignor_range *ranges =
+        arena_alloc_raw(plan->arena, (size_t)weighted->items_count * sizeof *ranges);
+    int32_t count = 0;
+    qsort(weighted->items, (size_t)weighted->items_count, sizeof *weighted->items, by_owner);
+    for (int32_t i = 0; i < weighted->items_count; i++) {
+        const struct weighted_item *item = &weighted->items[i];
         struct assignor_assignment *assignment =
-            &assignments[plan->order[plan->class_ranks[item->principal]]];
-        if (assignment->partition_count++ == 0) {
-            assignment->ranges = end;
-        } else if (end[-1].topic == item->topic &&
-                   end[-1].first + end[-1].count == item->partition) {
-            end[-1].count++;
-            continue;
+            &assignments[plan->order[plan->class_ranks[item->owner]]];
+        bool is_first = assignment->partition_count == 0;
+        if (is_first) {
+            assignment->ranges = &ranges[count];
         }
-        *end++ = (struct assignor_range){item->topic, item->partition, 1};
-        assignment->range_count++;
+        assignment->partition_count++;
+
+        struct assignor_range range = {item->topic, item->partition, 1};
+        if (!is_first && assign_ranges_are_adjacent(ranges[count - 1], range)) {
+            ranges[count - 1].count++;
+        } else {
+            ranges[count++] = range;
+            assignment->range_count++;
+        }
     }
 }
 
 void weighted_assign(struct assign_plan *plan, struct assignor_result *result)
 {
-    struct weighted_plan w = {.plan = plan};
+    struct weighted_plan weighted = {.plan = plan};
     size_t count = 0;
     for (int32_t i = 0; i < plan->group_count; i++) {
         count += (size_t)plan->group_size[i];
@@ -110,19 +140,24 @@ void weighted_assign(struct assign_plan *plan, struct assignor_result *result)
     if (count == 0) {
         return;
     }
-    w.owners = arena_alloc_raw(plan->arena, (size_t)plan->member_count * sizeof *w.owners);
-    w.items = arena_alloc_raw(plan->arena, count * sizeof *w.items);
-    keep(&w, plan);
+
+    weighted.owners =
+        arena_alloc_raw(plan->arena, (size_t)plan->member_count * sizeof *weighted.owners);
+    weighted.items = arena_alloc_raw(plan->arena, count * sizeof *weighted.items);
+    keep(&weighted, plan);
+
+    /* What nobody has kept is still in the pool, and has no owner yet. */
     struct assign_cursor cursor = {.topics = plan->group_topics,
                                    .topic_count = plan->group_start[plan->group_count]};
-    for (struct assignor_range range;
-         assign_pool_next(&plan->pool, &cursor, ASSIGNOR_PARTITIONS, &range);) {
-        add_items(&w, range, -1);
+    struct assignor_range range;
+    while (assign_pool_next(&plan->pool, &cursor, ASSIGNOR_PARTITIONS, &range)) {
+        add_items(&weighted, range, -1);
     }
-    qsort(w.items, count, sizeof *w.items, by_weight);
-    result->moves = weighted_moves(&w);
-    result->steps = w.steps;
-    result->is_exhausted = w.steps >= plan->input->steps;
-    make_contiguous(&w);
-    collect(&w, result->assignments);
+
+    qsort(weighted.items, count, sizeof *weighted.items, by_weight);
+    result->moves = weighted_moves(&weighted);
+    result->steps = weighted.steps;
+    result->is_exhausted = weighted.steps >= plan->input->steps;
+    make_contiguous(&weighted);
+    collect(&weighted, result->assignments);
 }

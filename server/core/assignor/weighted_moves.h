@@ -10,13 +10,13 @@ struct weighted_item {
     int32_t topic;
     int32_t partition;
     int32_t weight;
-    int32_t principal;          /* index into [owners]; -1: unassigned */
+    int32_t owner;              /* index into [owners]; -1: unassigned */
     int32_t previous_owner;     /* the owner in the input */
     struct weighted_item *next; /* the owner's next lighter movable item */
 };
 
 /* A member. The array is in the order of plan.class_ranks. */
-struct principal {
+struct weighted_owner {
     int64_t load;
     int32_t capacity;
     bool is_new; /* it has kept nothing */
@@ -26,7 +26,7 @@ struct principal {
 
 struct weighted_plan {
     const struct assign_plan *plan;
-    struct principal *owners;
+    struct weighted_owner *owners;
     struct weighted_item *items; /* the heaviest first */
     int32_t items_count;
     int64_t mean_weight;
@@ -36,6 +36,6 @@ struct weighted_plan {
 };
 
 /* Returns the number of moves in step 4. Requires at least one item. */
-int32_t weighted_moves(struct weighted_plan *w);
+int32_t weighted_moves(struct weighted_plan *weighted);
 
 #endif
