@@ -49,7 +49,8 @@ bool ctl_check_option(const char *name, const char *value, const char *error)
 char *ctl_split_shard(const char *text, const char **name)
 {
     const char *slash = strchr(text, '/');
-    if (slash == NULL || slash == text || slash[1] == '\0') {
+    bool has_topic = slash != NULL && slash != text;
+    if (!has_topic || slash[1] == '\0') {
         ctl_error("a shard must be TOPIC/NAME or TOPIC/NUMBER, not %s", text);
         return NULL;
     }
@@ -253,11 +254,13 @@ static enum ctl_status run(int argc, char **argv)
     enum ctl_status status = dispatch(&ctl, &line);
     bool has_changed = ctl.client != NULL && client_has_changed(ctl.client);
     client_free(ctl.client);
+
     /* CTL_UNREACHABLE would tell a script that nothing was changed. */
     if (status == CTL_UNREACHABLE && has_changed) {
         ctl_error("the command is incomplete, but some of its changes were applied");
         status = CTL_UNKNOWN;
     }
+
     bool is_flushed = fflush(stdout) == 0;
     if (!is_flushed || ferror(stdout) != 0) {
         ctl_error("cannot write the output: %s%s", strerror(errno),
@@ -279,6 +282,7 @@ int main(int argc, char **argv)
     if (strcmp(argv[0], WATCHDOG_NAME) == 0) {
         return watchdog_run(argc, argv);
     }
+
     /* These parse their own command lines, which contain those of other commands. */
     const char *word = argc > 1 ? argv[1] : "";
     if (strcmp(word, WORK_NAME) == 0) {
@@ -289,6 +293,7 @@ int main(int argc, char **argv)
         }
         return status;
     }
+
     bool asks_for_help = argc > 2 && strcmp(argv[2], "--help") == 0;
     if (strcmp(word, INIT_NAME) == 0 && !asks_for_help) {
         return init_run(argv + 2);

@@ -96,6 +96,7 @@ static void offer_values(const char *typed, const struct line *line, const char 
     } else if (begins(form, "TOPIC")) {
         offer_names(typed, line, "topics", "topic");
     }
+
     while (islower((unsigned char)form[0])) {
         size_t len = strcspn(form, "| ");
         offer(typed, form, len, "");

@@ -45,6 +45,7 @@ void line_parse(struct line *line, int argc, char **argv)
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         add_names(table, commands_options(command));
     }
+
     /* The words are collected in the part of [argv] that has been read. */
     *line = (struct line){.argv = argv + 1};
     int at = 1; /* the argument that is being read */

@@ -144,6 +144,7 @@ enum ctl_status list_run(struct ctl *ctl,
     if (status != CTL_OK) {
         return status;
     }
+
     if (ctl->is_json) {
         ctl_print_json(response);
     } else {

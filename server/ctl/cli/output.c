@@ -86,6 +86,7 @@ void ctl_errors_flush(enum ctl_status status)
     if (message == NULL) {
         return;
     }
+
     json_t *json;
     if (status == CTL_OK) {
         json = json_pack("{so}", "warning", message);

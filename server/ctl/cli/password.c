@@ -57,6 +57,7 @@ static char *read_line(const char *path)
         ctl_error("cannot read %s: %s", path, strerror(errno));
         return NULL;
     }
+
     char *line = NULL;
     size_t cap = 0;
     if (getline(&line, &cap, file) < 0) {
@@ -79,6 +80,7 @@ char *password_get(const struct ctl *ctl, const char *user)
     if (ctl->password.generates) {
         return password_generate();
     }
+
     bool is_typed = ctl->password.file == NULL && isatty(STDIN_FILENO);
     char *password;
     if (is_typed) {

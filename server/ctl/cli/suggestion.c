@@ -96,6 +96,7 @@ void suggestion_report(const char *first, const char *second)
             best = own;
         }
     }
+
     const char *space = second[0] == '\0' ? "" : " ";
     const char *question = list[0] == '\0' ? "" : "\nDid you mean:";
     ctl_error("unknown command '%s%s%s'; rosterctl help lists all commands%s%s", first, space,

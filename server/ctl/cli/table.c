@@ -94,6 +94,7 @@ static void fit(const struct ctl_table *table, int *widths)
             total += widths[i] + GAP;
         }
     }
+
     for (; total > TABLE_WIDTH; total--) {
         int *widest = NULL;
         for (size_t i = 0; i < table->columns; i++) {

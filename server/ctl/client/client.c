@@ -123,6 +123,7 @@ enum ctl_status client_request_ignoring(struct client *client,
     if (outcome == ATTEMPT_DONE) {
         return read_response(client, is_change ? CTL_UNKNOWN : CTL_UNREACHABLE, response);
     }
+
     /* After a response that was too long, the code is that of an earlier one. */
     bool has_code = outcome == ATTEMPT_REJECTED && !client->is_too_long;
     bool is_ignored = code != NULL && strcmp(client->code, code) == 0;

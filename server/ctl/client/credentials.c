@@ -110,6 +110,7 @@ static const char *check_files(void)
             return problem;
         }
     }
+
     const char *path = value_of(value_of(TOKEN_FILE) != NULL ? TOKEN_FILE : PASSWORD_FILE);
     if (path == NULL) {
         return NULL;

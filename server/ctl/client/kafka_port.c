@@ -33,6 +33,7 @@ static bool gets_response(CURL *curl, int timeout_ms)
     if (curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &socket.fd) != CURLE_OK) {
         return false;
     }
+
     for (int reads = 0; curl_easy_recv(curl, head, sizeof head, &len) == CURLE_AGAIN; reads++) {
         if (reads == READS_MAX) {
             return false;

@@ -49,6 +49,7 @@ static enum ctl_status change(struct ctl *ctl,
     if (ctl->acl.is_cluster) {
         json_object_set_new(body, "cluster", json_true());
     }
+
     bool is_utf8 = set_text(body, "user", user);
     is_utf8 &= set_text(body, "role", ctl->acl.role);
     is_utf8 &= set_text(body, "host", ctl->acl.host);

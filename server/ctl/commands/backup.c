@@ -178,6 +178,7 @@ enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, con
         ctl_error("%s already exists; choose another file name", name);
         return CTL_USAGE;
     }
+
     enum ctl_status status = client_transfer(ctl->client, node, path, &bytes);
     if (status == CTL_OK) {
         status = check("the downloaded file", bytes, &file);

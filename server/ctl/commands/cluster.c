@@ -328,6 +328,7 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
                   ctl_text(cluster, "node"));
     }
     each_node(cluster, fetch_node_status, ctl->client);
+
     if (ctl->is_json) {
         ctl_print_json(cluster);
     } else {

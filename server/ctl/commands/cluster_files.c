@@ -202,6 +202,7 @@ int cluster_files_write(const struct cluster_files *cluster)
         certificate_init_ca(&writer.ca);
         write_admin_credentials(&writer);
     }
+
     for (int i = 0; i < cluster->nodes_count; i++) {
         write_node(&writer, i);
     }

@@ -45,6 +45,7 @@ static const char *add_node(struct cluster_files *cluster, struct span item)
     if (problem != NULL) {
         return problem;
     }
+
     bool is_local = strcmp(node.host, LOOPBACK) == 0;
     if (cluster->nodes_count > 0 && is_local != cluster->is_local) {
         return "other machines cannot reach localhost; use it for all nodes or for none";
@@ -136,6 +137,7 @@ static enum ctl_status fill_directory(const struct ctl *ctl, const struct cluste
         rmdir(cluster->directory);
         return CTL_USAGE;
     }
+
     int result = cluster_files_write(cluster);
     if (result < 0) {
         ctl_error("cannot write to %s: %s; it is incomplete, so delete it before you try again",
@@ -156,6 +158,7 @@ enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
     if (!add_nodes(&cluster, argv[1])) {
         return CTL_USAGE;
     }
+
     char *directory = NULL;
     if (mkdir(argv[0], 0700) == 0) {
         directory = realpath(argv[0], NULL);

@@ -237,6 +237,7 @@ static void ask_nodes(struct ctl *ctl, struct report *report, const json_t *node
         json_t *response = client_probe_at(ctl->client, i, path);
         keep(report, response);
     }
+
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *admin = json_object_get(json_array_get(nodes, i), "admin");
         char id[24];
@@ -299,6 +300,7 @@ static enum ctl_status run_checks(struct ctl *ctl, const json_t *gateway, const 
                             "not_tested", not_tested(ctl));
     add_status(&report, gateway);
     ask_nodes(ctl, &report, json_object_get(cluster, "nodes"));
+
     if (ctl->is_json) {
         ctl_print_json(all);
     } else {

@@ -364,6 +364,7 @@ static bool check_usage(const struct ctl *ctl, int names_count)
         ctl_error("gateway move requires exactly one of: names of groups, --prefix, --all");
         return false;
     }
+
     /* An unset variable in a script must not move every group. */
     if (ctl->gateway_move.prefix != NULL && ctl->gateway_move.prefix[0] == '\0') {
         ctl_error("--prefix is empty; use --all to move every group");
@@ -384,6 +385,7 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
     if (argc == 1) {
         return move_one(ctl, argv[0]);
     }
+
     json_t *selection = json_object();
     enum ctl_status status;
     if (argc > 0) {

@@ -169,6 +169,7 @@ static void print(const json_t *group, const struct group_rows *rows)
     } else if (!ctl_text_is(group, "state", "Stable")) {
         fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
     }
+
     bool has_time_lag = false; /* there is room for only one of the two times */
     for (size_t i = 0; i < rows->count; i++) {
         has_time_lag |= json_is_integer(json_object_get(rows->rows[i].offset, "lag_ms"));
@@ -308,6 +309,7 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
         json_object_del(policy, "next");
         json_object_set_new(group, "policy", policy);
     }
+
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(group);
     } else if (status == CTL_OK) {

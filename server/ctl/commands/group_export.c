@@ -37,6 +37,7 @@ static void print(const struct ctl *ctl, const struct group_export *exported)
         json_decref(json);
         return;
     }
+
     for (size_t i = 0; i < json_array_size(plan); i++) {
         const json_t *row = json_array_get(plan, i);
         printf("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
@@ -199,6 +200,7 @@ enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
     } else if (status == CTL_OK) {
         status = check_unsubscribed(ctl, argv[0], argv[1]);
     }
+
     /* The user needs the undo also if only some of the offsets may be gone. */
     if (status == CTL_OK || status == CTL_UNKNOWN) {
         json_t *undo = export_of(&exported);

@@ -123,6 +123,7 @@ enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &history);
     (void)argc;
     free(path);
+
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(history);
     } else if (status == CTL_OK) {

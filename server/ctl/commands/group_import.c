@@ -69,6 +69,7 @@ static const char *add_line(json_t *plan, const char *group, char *line)
             return NULL;
         }
     }
+
     json_t *row = json_pack("{ss sI sI}", "topic", topic, "partition", partition, "offset", offset);
     if (json_array_append_new(plan, row) != 0) {
         return "the topic's name is not valid UTF-8";
@@ -179,6 +180,7 @@ static void warn_of_kept_offsets(const json_t *present, const json_t *plan, cons
         json_object_set_new(planned, json_string_value(id), json_true());
         json_decref(id);
     }
+
     json_t *kept = json_array();
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
@@ -279,6 +281,7 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
     if (!read_file(argv[1], group, plan, started)) {
         status = CTL_USAGE;
     }
+
     bool has_offsets = json_array_size(plan) > 0;
     if (status == CTL_OK && has_offsets) {
         json_t *sent = json_copy(plan); /* --skip-retired removes rows from it */

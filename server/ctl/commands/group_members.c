@@ -148,6 +148,7 @@ void group_members_warn_of_racks(struct client *client,
         has_rack |= ctl_text_is(member, "protocol", "classic") &&
                     json_string_length(json_object_get(member, "rack")) > 0;
     }
+
     bool is_classic = ctl_text_is(group, "type", "classic");
     bool is_server_assigned = policy == GROUP_MEMBERS_POLICY_PLANNED || !is_classic;
     if (has_rack && is_server_assigned) {
@@ -246,6 +247,7 @@ enum ctl_status group_members_select(struct client *client,
     if (status != CTL_OK) {
         return status;
     }
+
     const json_t *members = json_object_get(found, "members");
     int matches = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -260,6 +262,7 @@ enum ctl_status group_members_select(struct client *client,
         }
     }
     json_decref(found);
+
     /* A full name without a match is sent as it is, and the server decides. */
     bool is_unknown_abbreviation = matches == 0 && is_abbreviated;
     if (matches > 1 || is_unknown_abbreviation) {

@@ -20,6 +20,7 @@ static enum ctl_status post(struct ctl *ctl,
     if (json_array_size(scope) == 0) {
         json_object_set_new(body, "all", json_true());
     }
+
     for (size_t i = 0; i < json_array_size(scope); i++) {
         json_t *name = json_array_get(scope, i);
         const char *list = strchr(json_string_value(name), '/') != NULL ? "shards" : "topics";
@@ -28,6 +29,7 @@ static enum ctl_status post(struct ctl *ctl,
         }
         json_array_append(json_object_get(body, list), name);
     }
+
     json_t *response;
     char *path = client_path("/v1/groups/", group, action);
     enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
@@ -39,6 +41,7 @@ static enum ctl_status post(struct ctl *ctl,
                   ctl_text(holder, "shard"));
         json_decref(names);
     }
+
     json_decref(response);
     json_decref(body);
     free(path);
@@ -56,6 +59,7 @@ static enum ctl_status run(struct ctl *ctl,
         ctl_error("specify either topics and shards (TOPIC or TOPIC/SHARD), or --all");
         return CTL_USAGE;
     }
+
     json_t *scope = json_array();
     enum ctl_status status = CTL_OK;
     for (int i = 1; i < argc && status == CTL_OK; i++) {

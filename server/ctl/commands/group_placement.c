@@ -157,6 +157,7 @@ static enum ctl_status change_drain(struct ctl *ctl,
         ctl_error("the %s must be valid UTF-8", field);
         return CTL_USAGE;
     }
+
     enum ctl_status status = CTL_OK;
     if (has_member) {
         status = group_members_select(ctl->client, argv[0], given, body, field);
@@ -196,6 +197,7 @@ enum ctl_status group_pin_run(struct ctl *ctl, int argc, char **argv)
     if (topic == NULL) {
         return CTL_USAGE;
     }
+
     bool pins = argc > 2;
     char *folder = client_path("/pins/", topic, "/");
     char *route = client_path(folder, name, "");
@@ -214,6 +216,7 @@ enum ctl_status group_pin_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK && pins) {
         group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
     }
+
     json_decref(body);
     free(route);
     free(folder);

@@ -61,6 +61,7 @@ static void print(const struct ctl *ctl, const json_t *plan, const char *group)
     if ((size_t)count > json_array_size(moves)) {
         printf("Showing the first %zu moves.\n", json_array_size(moves));
     }
+
     bool is_cooling_down = cooldown_ms > 0 && ctl->group_plan.without == NULL;
     if (count > 0 && is_cooling_down) {
         printf("\nLoad balancing resumes in %llds, after the cooldown of a join or failover.\n",
@@ -83,11 +84,13 @@ enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         status = client_request(ctl->client, "POST", path, body, &plan);
     }
+
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(plan);
     } else if (status == CTL_OK) {
         print(ctl, plan, argv[0]);
     }
+
     free(path);
     json_decref(body);
     json_decref(plan);

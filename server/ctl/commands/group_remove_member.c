@@ -67,6 +67,7 @@ enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
     }
     free(path);
     json_decref(body);
+
     json_t *names = group_members_index(json_object_get(group, "members"));
     const char *id = ctl_text(response, "member_id");
     const char *name = group_members_lookup(names, id);
@@ -79,6 +80,7 @@ enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
             "a worker or consumer that is still running will rejoin; stop its process to prevent "
             "that");
     }
+
     json_decref(names);
     json_decref(group);
     json_decref(response);

@@ -148,6 +148,7 @@ void group_rows_init(struct group_rows *rows,
     {
         add_member(rows, one);
     }
+
     json_array_foreach(offsets, i, one)
     {
         add_offset(rows, one);

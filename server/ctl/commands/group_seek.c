@@ -57,6 +57,7 @@ static json_int_t parse_time(const char *text)
     if (rest == NULL || *rest != '\0') {
         return -1;
     }
+
     /* timegm() turns February 30 into a day in March, which reveals that the date is invalid. */
     struct tm normal = fields;
     json_int_t seconds = timegm(&normal) - fields.tm_gmtoff;
@@ -258,6 +259,27 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     return status;
 }
 
+/* Without a scope, the seek covers all topics of the group. */
+static enum ctl_status plan_and_run(struct seek *seek, int scopes_count, char **scopes)
+{
+    seek->plan = json_array();
+    seek->reported = json_object();
+    enum ctl_status status = CTL_OK;
+    if (scopes_count == 0) {
+        status = add_scope(seek, NULL);
+    }
+    for (int i = 0; i < scopes_count && status == CTL_OK; i++) {
+        status = add_scope(seek, scopes[i]);
+    }
+
+    if (status == CTL_OK) {
+        status = seek_plan_run(seek->ctl, seek->group, seek->plan);
+    }
+    json_decref(seek->plan);
+    json_decref(seek->reported);
+    return status;
+}
+
 enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
 {
     struct seek seek = {.ctl = ctl, .group = argv[0]};
@@ -273,6 +295,7 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("usage: rosterctl group seek GROUP TO [TOPIC[/P]...]");
         return CTL_USAGE;
     }
+
     const char *to = argv[1];
     if (!parse_to(&seek, to)) {
         ctl_error(
@@ -286,19 +309,5 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
                   to);
         return CTL_USAGE;
     }
-    seek.plan = json_array();
-    seek.reported = json_object();
-    enum ctl_status status = CTL_OK;
-    if (argc == first_scope) {
-        status = add_scope(&seek, NULL);
-    }
-    for (int i = first_scope; i < argc && status == CTL_OK; i++) {
-        status = add_scope(&seek, argv[i]);
-    }
-    if (status == CTL_OK) {
-        status = seek_plan_run(ctl, seek.group, seek.plan);
-    }
-    json_decref(seek.plan);
-    json_decref(seek.reported);
-    return status;
+    return plan_and_run(&seek, argc - first_scope, argv + first_scope);
 }

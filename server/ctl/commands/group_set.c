@@ -88,11 +88,10 @@ static void warn_if_unused(struct ctl *ctl, const char *name)
     free(path);
 }
 
-enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
+/* Adds the settings of the command line to [body]. Reports all invalid ones, not only the first. */
+static enum ctl_status add_settings(struct ctl *ctl, json_t *body)
 {
     enum ctl_status status = CTL_OK;
-    json_t *body = json_object();
-    (void)argc;
     for (const struct group_set_option *option = group_set_options; option->key != NULL; option++) {
         const char *text = *(const char **)((char *)ctl + option->offset);
         if (text == NULL) {
@@ -110,6 +109,14 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("no setting specified; rosterctl help group set lists them");
         status = CTL_USAGE;
     }
+    return status;
+}
+
+enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    json_t *body = json_object();
+    enum ctl_status status = add_settings(ctl, body);
     char *path = client_path("/v1/groups/", argv[0], "/settings");
     json_t *response = NULL;
     if (status == CTL_OK) {
@@ -120,6 +127,7 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         warn_if_unused(ctl, argv[0]);
         group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
     }
+
     free(path);
     json_decref(response);
     json_decref(body);

@@ -38,6 +38,7 @@ enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
         return preview_deletion(ctl, "group", argv[0], PREVIEW_MUST_EXIST,
                                 "the group and all its offsets");
     }
+
     char *path = client_path("/v1/groups/", argv[0], ctl->is_forced ? "?force=true" : "");
     enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);
     free(path);
@@ -97,6 +98,7 @@ enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("the start must be latest, earliest or default, not %s", argv[1]);
         return CTL_USAGE;
     }
+
     json_t *body = json_object();
     json_object_set_new(body, "at", json_string(argv[1]));
     char *path = client_path("/v1/groups/", name, "/start");

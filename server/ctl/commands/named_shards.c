@@ -71,11 +71,13 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
     if (!ctl->executes && strcmp(verb, "delete") == 0) {
         return preview_shard_deletion(ctl, argv[0], argc - 1, argv + 1);
     }
+
     json_t *names = json_array();
     int64_t count = 0;
     for (int i = 1; i < argc; i++) {
         json_array_append_new(names, json_string(argv[i]));
     }
+
     enum ctl_status status = named_shards_send(ctl, argv[0], verb, names, weight, &count);
     json_decref(names);
     if (status == CTL_OK) {

@@ -45,6 +45,7 @@ enum ctl_status quota_list(struct ctl *ctl, int argc, char **argv)
     if (status != CTL_OK) {
         return status;
     }
+
     if (ctl->is_json) {
         ctl_print_json(response);
     } else {

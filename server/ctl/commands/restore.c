@@ -56,6 +56,7 @@ static enum ctl_status upload(struct restore *restore, size_t node, const struct
             restore->id, next);
         return CTL_REJECTED;
     }
+
     enum ctl_status status = client_transfer(restore->ctl->client, node, "/node/backup", &bytes);
     const char *result = "has not accepted";
     if (status == CTL_OK) {
@@ -167,8 +168,8 @@ static enum ctl_status execute(struct restore *restore)
     }
 
     if (restore->sent == 0) {
-        restore_suggest(restore->ctl->client, &restore->file,
-                        next); /* the nodes may have other ids by now */
+        /* The nodes may have other ids by now. */
+        restore_suggest(restore->ctl->client, &restore->file, next);
         fprintf(stderr,
                 "All nodes already have this backup. To restore it again, use cluster.id=%s\n",
                 next);

@@ -98,6 +98,7 @@ static bool drop_repeated(json_t *plan)
             is_valid = false;
         }
     }
+
     json_decref(rows);
     json_decref(by_name);
     json_decref(by_number);
@@ -170,6 +171,7 @@ static enum ctl_status drop_retired(struct ctl *ctl, json_t *plan)
             json_array_append(plan, row);
         }
     }
+
     size_t skipped = json_array_size(rows) - json_array_size(plan);
     if (status == CTL_OK && json_array_size(plan) == 0) {
         ctl_error("all of these shards are retired. Nothing was changed.");
@@ -312,6 +314,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
             status = CTL_UNKNOWN;
             break;
         }
+
         json_t *seek;
         json_t *batch = batch_of(plan, sent);
         json_t *body = request_of(ctl, batch, is_dry_run);
@@ -325,11 +328,13 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
             report->is_new = ctl_is_true(seek, "is_new");
             report->has_members = ctl_is_true(seek, "has_members");
         } else if (status == CTL_OK) {
+            /* A group has only one seek at a time, so the next batch would replace this one. */
             status = await_end(ctl, report->group, EXPIRY_GRACE_MS, &seek);
         }
         if (status == CTL_OK) {
             json_array_extend(report->rows, json_object_get(seek, "offsets"));
         }
+
         sent += json_array_size(batch);
         json_decref(seek);
         json_decref(body);
@@ -357,6 +362,7 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
                   report->group);
         status = CTL_UNKNOWN;
     }
+
     bool has_failed_entirely = done == 0 && status != CTL_OK;
     if (done < json_array_size(plan) && !has_failed_entirely) {
         ctl_error("only %zu of %zu offsets were set; %s", done, json_array_size(plan),

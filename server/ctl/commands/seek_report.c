@@ -97,6 +97,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
         json_t *id = json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
         json_object_set_new(sought, json_string_value(id), id);
     }
+
     json_array_foreach(json_object_get(response, "shards"), i, row)
     {
         const json_t *owner = json_object_get(row, "owner");
@@ -104,6 +105,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
             json_object_set_new(owners, ctl_text(owner, "name"), json_array());
         }
     }
+
     /* This needs a second pass, since an owner's other shards may precede the sought one. */
     json_array_foreach(json_object_get(response, "shards"), i, row)
     {
@@ -112,6 +114,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
             json_array_append(others, json_object_get(row, "shard"));
         }
     }
+
     json_decref(response);
     json_decref(sought);
     free(path);
@@ -183,6 +186,7 @@ enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *rep
         owners = json_object();
         status = find_owners(ctl, report, owners);
     }
+
     if (status == CTL_OK && ctl->is_json) {
         json_t *json = json_pack("{sb sb sO so sO*}", "executed", report->is_done, "is_new",
                                  report->is_new, "offsets", report->rows, "undo",

@@ -20,6 +20,7 @@ static enum ctl_status fetch(struct client *client,
     if (topic == NULL) {
         return CTL_USAGE;
     }
+
     char *route = client_path("/v1/groups/", group, "/shards?topic=");
     char *query = client_path(route, topic, "&shard=");
     char *path = client_path(query, name, "");
@@ -29,6 +30,7 @@ static enum ctl_status fetch(struct client *client,
         ctl_error("group %s has no shard %s; rosterctl group describe lists them", group, id);
         status = CTL_REJECTED;
     }
+
     json_decref(page);
     free(path);
     free(query);

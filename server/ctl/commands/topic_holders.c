@@ -40,6 +40,7 @@ enum ctl_status topic_holders_run(struct ctl *ctl, int argc, char **argv)
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &found);
     free(path);
     free(after);
+
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(found);
     } else if (status == CTL_OK) {

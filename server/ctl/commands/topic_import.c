@@ -186,6 +186,7 @@ static void change(struct import *import,
                                                   (int)p, "offset", 0));
         }
     }
+
     /* The holder group's offsets come first, or the shards could be retired as soon as they are
      * sealed. */
     if (json_array_size(kept) > 0) {
@@ -297,6 +298,7 @@ static void walk(struct import *import)
         require(import, number_at(field(import, p, "children"), 0) < count, p,
                 "has a child that is missing");
     }
+
     for (size_t p = 0; p < count;) {
         if (json_array_size(field(import, p, "parents")) == 0) {
             p = add_roots(import, p);

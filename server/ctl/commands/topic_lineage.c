@@ -29,6 +29,7 @@ static json_t *read_shard(const char *text, enum end_rule rule)
             rule == END_REQUIRED ? "" : ", or PARTITION if its end was reported", text);
         return NULL;
     }
+
     json_t *shard = json_object();
     ensure(shard != NULL);
     json_object_set_new(shard, "name", json_stringn(text, len));
@@ -104,6 +105,7 @@ static enum ctl_status change_shards(struct ctl *ctl,
     if (ctl->topic_lineage.children != NULL) {
         json_object_set_new(body, "children", read_children(ctl->topic_lineage.children));
     }
+
     enum ctl_status status = client_request(ctl->client, "POST", path, body, &response);
     free(path);
     json_decref(body);

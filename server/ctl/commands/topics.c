@@ -21,6 +21,7 @@ enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("--partitions must be a positive integer, not %s", ctl->topic_create.partitions);
         return CTL_USAGE;
     }
+
     json_t *response;
     json_t *body = json_object();
     (void)argc;

@@ -87,6 +87,7 @@ enum ctl_status upgrade_finish_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         print(ctl, cluster, (struct levels){level, level, level});
     }
+
     json_decref(response);
     json_decref(body);
     json_decref(cluster);

@@ -46,6 +46,7 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, enum user
         json_object_del(body, "user");
         status = client_request(ctl->client, "PUT", path, body, &response);
     }
+
     /* A success without a change is the ignored DUPLICATE_RESOURCE. */
     bool exists = status == CTL_OK && !client_has_changed(ctl->client);
     if (exists && ctl->is_json) {
@@ -55,6 +56,7 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, enum user
     } else if (status == CTL_OK) {
         report(ctl, user, password, kind == NEW_USER ? "added" : "changed");
     }
+
     json_decref(response);
     json_decref(body);
     free(path);

@@ -135,6 +135,7 @@ static json_t *changed_values(const struct run *run, struct entry entry)
             json_object_set(changed, key, value);
         }
     }
+
     json_object_foreach(current, key, value)
     {
         bool is_undeclared = !json_is_null(value) && json_object_get(declared, key) == NULL;
@@ -203,8 +204,7 @@ static void apply_group(struct run *run, struct entry entry)
     apply_values(run, entry);
     json_t *group = json_incref(entry.current);
     if (group == NULL && may_send(run)) {
-        /* The group did not exist when the cluster was read, so its coordinator is not known yet.
-         */
+        /* The group was not in the cluster's list, so its coordinator is not known yet. */
         char *path = client_path("/v1/groups/", entry.name, "?limit=1");
         group = client_probe(run->ctl->client, path);
         free(path);
@@ -255,6 +255,7 @@ static void apply_batch(struct run *run, struct entry entry, json_t *names)
         run->status = named_shards_send(run->ctl, entry.name, "create", names,
                                         json_integer_value(weight), &count);
     }
+
     for (size_t i = 0; i < json_array_size(names); i++) {
         json_t *name = json_array_get(names, i);
         json_t *old =
@@ -280,6 +281,7 @@ static void apply_shards(struct run *run, struct entry entry, json_t *shards)
         submit(run, "POST", client_path("/v1/topics/", entry.name, "/shards"), json_object());
         report(run, entry, "shards", NULL, shards);
     }
+
     json_object_foreach(shards, key, value)
     {
         const json_t *old = json_object_get(json_object_get(entry.current, "shards"), key);
@@ -295,6 +297,7 @@ static void apply_shards(struct run *run, struct entry entry, json_t *shards)
             json_array_append_new(batch, json_string(key));
         }
     }
+
     json_object_foreach(batches, key, value)
     {
         apply_batch(run, entry, value);

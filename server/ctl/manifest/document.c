@@ -134,6 +134,7 @@ int document_mapping(struct document *doc, const yaml_node_t *node, const char *
     if (node == NULL || doc->has_failed) {
         return 0;
     }
+
     int count = (int)(node->data.mapping.pairs.top - node->data.mapping.pairs.start);
     json_t *lines = json_object();
     for (int i = 0; i < count; i++) {

@@ -199,6 +199,7 @@ static void fetch_topic(struct fetch *fetch, json_t *item)
     if (ctl_is_true(item, "is_kafkas")) {
         return;
     }
+
     char *path = client_path("/v1/topics/", name, "/shards");
     fetch->status = client_pages(fetch->client, path, "shards", &page);
     const json_t *list = json_object_get(page, "shards");
@@ -273,6 +274,7 @@ static void fetch_acl(struct fetch *fetch, json_t *item)
     if (fetch->scope != NULL && json_object_get(fetch->scope->acls, user) == NULL) {
         return;
     }
+
     struct acl acl = {
         .resource = acl_value(ACL_FIELD_RESOURCE, span_from_cstr(ctl_text(item, "resource"))),
         .pattern = acl_value(ACL_FIELD_PATTERN, span_from_cstr(ctl_text(item, "pattern"))),
@@ -297,6 +299,7 @@ static void fetch_quota(struct fetch *fetch, json_t *item)
         warn_skipped(item);
         return;
     }
+
     json_t *entity = json_object();
     for (int type = 0; type < QUOTA_TYPES; type++) {
         const char *key = manifest_entity_keys[type];
@@ -351,6 +354,7 @@ enum ctl_status manifest_fetch(struct manifest *manifest,
     if (has_users) {
         fetch_list(&fetch, "acls", fetch_acl);
     }
+
     bool has_quotas = scope == NULL || json_object_size(scope->quotas) > 0;
     bool prunes_quotas = has_users && ctl->apply.prunes; /* those of the declared users */
     if (has_quotas || prunes_quotas) {

@@ -36,6 +36,7 @@ static json_t *read_shards(struct document *doc,
         }
         json_object_set_new(shards, name, json_integer(NAMED_SHARDS_NO_WEIGHT));
     }
+
     int count = document_mapping(doc, weights, NULL);
     for (int i = 0; i < count; i++) {
         const yaml_node_t *key = document_key(doc, weights, i);
@@ -261,6 +262,7 @@ static void read_quota(struct manifest *manifest, struct document *doc, const ya
     if (values == NULL) {
         document_fail(doc, node, "duplicate entity; declare all its quotas in one item");
     }
+
     for (int key = 0; key < QUOTA_KEYS; key++) {
         const yaml_node_t *value = document_get(doc, node, quota_entity_keys[key]);
         if (value != NULL) {
@@ -302,6 +304,7 @@ bool manifest_read(struct manifest *manifest, const char *path)
                                    document_value(&doc, node, i));
         }
     }
+
     const yaml_node_t *quotas = section(&doc, root, "quotas");
     for (int i = 0; i < document_sequence(&doc, quotas); i++) {
         read_quota(manifest, &doc, document_item(&doc, quotas, i));

@@ -321,12 +321,14 @@ static bool update_task(struct work_task *task, const json_t *response)
                   (long long)task->owner_epoch, has_saved ? (long long)task->offset : -1);
         return false;
     }
+
     const json_t *entry = json_object_get(task->worker->assignment, task->shard);
     if (!task->is_revoked && number_of(entry, "owner_epoch") != task->owner_epoch) {
         log_event(LOG_LEVEL_INFO, "revoked shard=%s", task->shard);
         task->is_revoked = true;
         task->may_finish = task->has_run;
     }
+
     /* The lease covers a revoked shard only while it is listed for release. */
     int64_t release_epoch = number_of(json_object_get(response, "release"), task->shard);
     if (error != NULL || release_epoch != task->owner_epoch) {
@@ -348,6 +350,7 @@ void assignment_apply(struct worker *worker, json_t *response)
         json_decref(worker->assignment);
         worker->assignment = json_incref(json_object_get(response, "shards"));
     }
+
     /* The old tasks come first: one that ends makes room for its shard's next task. */
     struct work_task **at = &worker->tasks;
     while (*at != NULL) {

@@ -83,6 +83,7 @@ size_t children_kill(bool (*is_spared)(void *ctx, pid_t pid), void *ctx)
     if (proc == NULL) {
         return 0;
     }
+
     const struct dirent *entry;
     while ((entry = readdir(proc)) != NULL) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);

@@ -246,6 +246,7 @@ static int spawn(uv_loop_t *loop, struct work_command *command, char **argv, con
         stdio[1 + i].flags = UV_INHERIT_FD;
         stdio[1 + i].data.fd = write_fds[i];
     }
+
     uv_process_options_t options = {
         .exit_cb = on_shim_exit,
         .file = self,
@@ -303,6 +304,7 @@ struct work_command *command_start(uv_loop_t *loop,
         close_handles(command);
         return NULL;
     }
+
     /* The command inherits this limit, so set it before the first deadlines start the command. */
     prlimit(command->shim.pid, RLIMIT_NOFILE, spec->files, NULL);
     command_set_deadlines(command, deadlines);

@@ -98,6 +98,7 @@ int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_
         task_stop(task, now_ms);
         return now_ms;
     }
+
     bool delays_next_run = running_ms >= SECOND_MS && wall_ms / SECOND_MS >= task->job.next_s;
     if (delays_next_run && !task->job.is_overdue) {
         task->job.is_overdue = true;
@@ -105,6 +106,7 @@ int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_
                   date_of(cron_job_time_s(task)).text,
                   "the next run waits for its end, or for --run-timeout");
     }
+
     /* A run that never reports may take its whole interval, even if it has started late. */
     bool is_stall_check_running = task->stall.checked_ms != 0;
     if (!is_stall_check_running &&
@@ -220,6 +222,8 @@ int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms)
         load_state(task, now_s);
     }
     check_clock(task, now_s);
+
+    /* A run that has begun, but that this task does not carry on, was interrupted. */
     if (!task->has_run && task->offset % SECOND_MS == BEGUN) {
         recover_interrupted(task);
     }
@@ -230,6 +234,7 @@ int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms)
         log_event(LOG_LEVEL_INFO, "scheduled shard=%s next_run=%s", task->shard,
                   date_of(task->job.next_s).text);
     }
+
     /* Until the start is committed, the next owner would not know of this run, and repeat it. */
     bool is_start_committed = task->has_run && !task_is_unsaved(task);
     if (is_start_committed) {

@@ -230,6 +230,7 @@ static bool set_zone(const char *name, int len)
     if (file == NULL) {
         return false;
     }
+
     bool is_read = fgets(magic, sizeof magic, file) != NULL;
     bool is_zone = is_read && strcmp(magic, "TZif") == 0;
     fclose(file);
@@ -283,6 +284,7 @@ const char *cron_parse(struct cron *cron, const char *text)
     if (skip_prefix(&text, "@every")) {
         return parse_duration(cron, text);
     }
+
     for (size_t i = 0; i < sizeof macros / sizeof macros[0]; i++) {
         const char *rest = text;
         bool has_name = skip_prefix(&rest, macros[i].name);

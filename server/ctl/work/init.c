@@ -56,6 +56,7 @@ static bool is_watchdog(void *ctx, pid_t pid)
     if (file == NULL) {
         return false;
     }
+
     char *entry = NULL;
     size_t size = 0;
     bool is_found = false;
@@ -114,6 +115,7 @@ void init_fork(void)
         perror("rosterctl init: cannot start a process");
         _exit(SHIM_NOT_EXECUTABLE);
     }
+
     int status = wait_for_command(command, &all);
     stop_descendants();
     /* A shell reports a signal in the same way. */

@@ -82,6 +82,7 @@ static int64_t end_orphans(struct worker *worker, int64_t now_ms)
     if (children_kill(is_ours, worker) > 0) {
         return now_ms + POLL_MS;
     }
+
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL && command_is_orphaned(task->command)) {
             log_event(LOG_LEVEL_ERROR, "shim_died shard=%s effect=\"its command was killed\"",
@@ -105,8 +106,7 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
     worker->is_output_blocked = !reads;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL) {
-            /* A stopping command has a deadline, and its last offset must get through before that.
-             */
+            /* The last offset of a stopping command must get through before it is killed. */
             command_set_reading(task->command, reads || task->state == TASK_STOPPING);
         }
     }

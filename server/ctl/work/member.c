@@ -127,6 +127,7 @@ static void handle_error(struct worker *worker, const struct transport_response 
         member->retry_at_ms += REJECTED_PAUSE_MS;
         return;
     }
+
     /* Any other error ends the membership. Only after a plain 410 does the worker join again. */
     member->state = MEMBER_FENCED;
     assignment_revoke(worker);
@@ -152,16 +153,16 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
     }
     member->has_joined = true;
     worker->has_ever_joined = true;
-    /* A later join names this cluster, so that one that was formed anew notices the lost offsets.
-     */
+
+    /* Later joins name this cluster, so that a replacement notices the lost offsets. */
     if (json_is_true(json_object_get(response, "has_offsets"))) {
         json_decref(worker->former_cluster);
         worker->former_cluster = json_incref(json_object_get(response, "cluster"));
     }
     worker->stats.heartbeats++;
     log_dedup_reset(&error_log);
-    /* This needs the version that the heartbeat was sent with, so the new one is stored after it.
-     */
+
+    /* This reads the version that the heartbeat had, so the new one is stored afterwards. */
     assignment_apply(worker, response);
     member->version = json_integer_value(json_object_get(response, "version"));
     worker_renew(worker, member->sent_ms,
@@ -293,6 +294,7 @@ static json_t *join_request(const struct worker *worker)
     for (size_t i = 0; i < options->topics_count; i++) {
         json_array_append_new(topics, json_string(options->topics[i]));
     }
+
     /* A release may have to wait for a cron run, then for the command to stop, and then for a
      * heartbeat to get through. */
     json_int_t release_ms = options->run_timeout_ms + options->stop_timeout_ms + WORKER_RELEASE_MS +
@@ -352,6 +354,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
         /* The response to version 0 needs a majority, so a deposed leader cannot give it. */
         member->version = 0;
     }
+
     json_t *body = member->version == 0 ? join_request(worker) : json_object();
     json_object_set_new(body, "version", json_integer(member->version));
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
@@ -363,7 +366,8 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
         json_object_set_new(body, "draining", json_true());
     }
     assignment_report(worker, body);
-    member->sent_ms = now_ms;
+
+    member->sent_ms = now_ms; /* the lease will count from here */
     struct transport_request request = {.method = "PUT",
                                         .path = member->path,
                                         .body = body,
@@ -403,11 +407,13 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     if (member->is_in_flight && urgency <= member->urgency) {
         return INT64_MAX;
     }
+
     bool supersedes_for_offsets = member->is_in_flight && urgency == ASSIGNMENT_NEW_OFFSETS;
     int64_t due_ms = supersedes_for_offsets ? member->commit_at_ms : member->retry_at_ms;
     if (now_ms < due_ms) {
         return due_ms;
     }
+
     /* The offsets of a fenced member are accepted until its lease expires. */
     bool may_still_commit = member->state == MEMBER_FENCED && now_ms < worker->lease.kill_at_ms;
     if (leaves && may_still_commit) {

@@ -192,6 +192,7 @@ static const char *complete(struct options *options)
     if (options->prepare != NULL && options->prepare_ms == 0) {
         options->prepare_ms = PREPARE_MS;
     }
+
     bool has_cron_option = options->missed != CRON_MISSED_LATEST || options->repeats_interrupted ||
                            options->run_timeout_ms > 0;
     if (options->schedule == NULL && has_cron_option) {

@@ -55,6 +55,7 @@ static const char *route(const struct worker *worker, struct span target, struct
         buf_append(body, hint, sizeof hint - 1);
         return "404 Not Found";
     }
+
     const char *line = problem == NULL ? "ok" : problem;
     buf_append(body, line, strlen(line));
     buf_put_u8(body, '\n');
@@ -76,6 +77,7 @@ static void respond(const struct worker *worker, int fd, const struct parser_par
     } else {
         status = route(worker, request->target, &body);
     }
+
     int len = snprintf(head, sizeof head,
                        "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
                        "Content-Length: %zu\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n",
@@ -141,6 +143,7 @@ static void on_round(uv_timer_t *timer)
         }
         add_conn(port, fd);
     }
+
     for (struct probe_conn *conn = port->conns; conn < port->conns + CONNS_MAX; conn++) {
         bool stays_open = false;
         if (conn->rounds_left > 1) {
@@ -204,6 +207,7 @@ struct probe_port *probe_port_new(struct worker *worker)
                 at->host, at->port, problem);
         return NULL;
     }
+
     struct probe_port *port = memory_new(sizeof *port);
     port->worker = worker;
     port->fd = fd;

@@ -32,6 +32,7 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
             stalled++;
         }
     }
+
     const struct {
         const char *type, *name, *help;
         uint64_t value;

@@ -239,6 +239,7 @@ static void on_end(void *ctx, int status, int leftovers)
                     task->shard, leftovers,
                     "the command exited before its background processes; make it wait for them");
     }
+
     int64_t pause_ms = take_restart_pause_ms(task, &ending);
     bool is_expected = status == 0 || ending.was_stopped;
     const char *event = ending.was_stopped ? "stopped" : "ended";
@@ -385,8 +386,7 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
         }
     }
 
-    /* [now_ms] is when this iteration began. If its budget is spent, the next one follows at once.
-     */
+    /* The iteration began at [now_ms]. If its budget is spent, the next one follows at once. */
     if (clock_boottime_ms() < now_ms + STARTS_MS) {
         start(task, now_ms);
     }

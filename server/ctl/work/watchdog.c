@@ -185,11 +185,13 @@ int watchdog_run(int argc, char **argv)
         return EXIT_FAILURE;
     }
     log_set_json(strcmp(argv[ARGUMENT_LOG_FORMAT], "json") == 0);
+
     /* systemd sends SIGTERM to what is left of a service whose main process has died. */
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     closefrom(STDERR_FILENO + 1); /* the watchdog has inherited the pipe's other end, too */
     prctl(PR_SET_NAME, WATCHDOG_NAME);
+
     /* After a read error the commands may still run, so the shards must not be freed. */
     bool has_left = false;
     if (wait_for_eof()) {
