@@ -17,9 +17,10 @@ static bool has_name(const void *route, const void *name)
 
 static struct group_route *find(const struct state *state, struct span name)
 {
-    return state->routes.rows.count == 0
-               ? NULL
-               : table_find(&state->routes.by_name, key_hash(name), has_name, &name);
+    if (state->routes.rows.count == 0) {
+        return NULL; /* the usual case, which need not hash the name */
+    }
+    return table_find(&state->routes.by_name, key_hash(name), has_name, &name);
 }
 
 enum group_route_kind group_routes_kind(const struct state *state, struct span name)
@@ -49,8 +50,14 @@ struct span group_routes_starts(const struct state *state, struct span name)
 const char *group_routes_kind_name(enum group_route_kind kind)
 {
     static const char *const names[GROUP_ROUTE_KINDS] = {
-        "default",          "moved-in",      "moving-in",     "moved-out",
-        "share-or-streams", "leaving-kafka", "leaving-roster"};
+        [GROUP_ROUTE_NONE] = "default",
+        [GROUP_ROUTE_ROSTER] = "moved-in",
+        [GROUP_ROUTE_MOVING_IN] = "moving-in",
+        [GROUP_ROUTE_KAFKA] = "moved-out",
+        [GROUP_ROUTE_MARKED] = "share-or-streams",
+        [GROUP_ROUTE_LEAVING_KAFKA] = "leaving-kafka",
+        [GROUP_ROUTE_LEAVING_ROSTER] = "leaving-roster",
+    };
     return names[kind];
 }
 
@@ -59,26 +66,50 @@ const struct group_route *group_routes_next(const struct state *state, uint64_t 
     return sorted_array_next(&state->routes.rows, at);
 }
 
+static bool starts_with(struct span name, struct span prefix)
+{
+    if (name.len < prefix.len) {
+        return false;
+    }
+    return prefix.len == 0 || memcmp(prefix.data, name.data, prefix.len) == 0;
+}
+
+/* An item of gateway.groups is a name, or a prefix followed by "*". */
+static bool matches(struct span item, struct span name)
+{
+    bool is_prefix = item.len > 0 && item.data[item.len - 1] == '*';
+    if (is_prefix) {
+        return starts_with(name, span_of(item.data, item.len - 1));
+    }
+    return name.len == item.len && starts_with(name, item);
+}
+
 bool group_routes_is_listed(const struct state *state, struct span name)
 {
     struct span list = state->kafka == NULL ? SPAN_NULL : state->kafka->record.groups;
-    for (size_t at = 0, len; at < list.len; at += len + 1) {
-        const uint8_t *item = list.data + at, *comma = memchr(item, ',', list.len - at);
-        len = comma == NULL ? list.len - at : (size_t)(comma - item);
-        bool is_prefix = len > 0 && item[len - 1] == '*';
-        size_t compared = len - is_prefix;
-        if ((is_prefix ? name.len >= compared : name.len == compared) &&
-            (compared == 0 || memcmp(item, name.data, compared) == 0)) {
+    if (span_is_null(list)) {
+        return true; /* without a list, all groups are Roster's */
+    }
+
+    size_t at = 0;
+    while (at < list.len) {
+        struct span item = span_of(list.data + at, list.len - at);
+        const uint8_t *comma = memchr(item.data, ',', item.len);
+        if (comma != NULL) {
+            item.len = (size_t)(comma - item.data);
+        }
+        if (matches(item, name)) {
             return true;
         }
+        at += item.len + 1;
     }
-    return span_is_null(list);
+    return false;
 }
 
 bool group_routes_is_native(const struct group *group)
 {
-    return group_cutover_of(group)->stage == CUTOVER_NONE &&
-           (group->members_count > 0 || group->offsets.count > 0);
+    bool is_used = group->members_count > 0 || group->offsets.count > 0;
+    return is_used && group_cutover_of(group)->stage == CUTOVER_NONE;
 }
 
 bool group_routes_is_upstream(const struct state *state, struct span name)
@@ -87,24 +118,43 @@ bool group_routes_is_upstream(const struct state *state, struct span name)
         return false; /* no client may reach a ledger through an endpoint */
     }
     enum group_route_kind kind = group_routes_kind(state, name);
-    if (kind != GROUP_ROUTE_NONE || group_routes_is_listed(state, name)) {
+    if (kind != GROUP_ROUTE_NONE) {
         return group_routes_leads_to_kafka(kind);
     }
+    if (group_routes_is_listed(state, name)) {
+        return false;
+    }
+
+    /* gateway.groups does not take away a group that Roster already coordinates. */
     const struct group_slot *slot = state_group(state, name);
-    return slot == NULL ||
-           (group_cutover_of(slot->committed)->stage != CUTOVER_TAKEN &&
-            slot->committed->members_count == 0 && !group_routes_is_native(slot->committed));
+    if (slot == NULL) {
+        return true;
+    }
+    const struct group *group = slot->committed;
+    bool is_imported = group_cutover_of(group)->stage == CUTOVER_TAKEN;
+    bool is_coordinated_here =
+        is_imported || group->members_count > 0 || group_routes_is_native(group);
+    return !is_coordinated_here;
 }
 
 /* Marks are counted apart, so that clients cannot use up the operator's routes. */
 bool group_routes_has_room(const struct state *state, struct span name, enum group_route_kind kind)
 {
-    const struct group_routes *routes = &state->routes;
-    const struct group_route *old = find(state, name);
+    if (kind == GROUP_ROUTE_NONE) {
+        return true;
+    }
     bool is_mark = kind == GROUP_ROUTE_MARKED;
-    return kind == GROUP_ROUTE_NONE ||
-           (old != NULL && is_mark == (old->kind == GROUP_ROUTE_MARKED)) ||
-           (is_mark ? routes->marked : routes->rows.count - routes->marked) < LIMIT_GROUP_ROUTES;
+    const struct group_route *old = find(state, name);
+    if (old != NULL) {
+        bool was_mark = old->kind == GROUP_ROUTE_MARKED;
+        if (was_mark == is_mark) {
+            return true; /* it takes the old route's place */
+        }
+    }
+
+    const struct group_routes *routes = &state->routes;
+    size_t count = is_mark ? routes->marked : routes->rows.count - routes->marked;
+    return count < LIMIT_GROUP_ROUTES;
 }
 
 static uint64_t hash_of(const struct group_route *route)
@@ -117,11 +167,14 @@ static uint64_t hash_of(const struct group_route *route)
     return hash_end(hash);
 }
 
+/* Adds the route to the state's hash and counts, or subtracts it ([sign] -1). */
 static void account(struct state *state, const struct group_route *route, int sign)
 {
     state->rows_hash += (uint64_t)sign * hash_of(route);
     state->totals.stored_size += sign * state_size_of_text(route->name.len + route->starts.len);
-    state->routes.marked += route->kind == GROUP_ROUTE_MARKED ? (size_t)sign : 0;
+    if (route->kind == GROUP_ROUTE_MARKED) {
+        state->routes.marked += (size_t)sign;
+    }
 }
 
 static struct span copy_to(uint8_t *to, struct span from)
@@ -146,6 +199,7 @@ void group_routes_put(struct state *state,
         table_remove(&routes->by_name, key_hash(name), route);
         cow_drop(&state->cow, route, route->cow_epoch);
     }
+
     if (kind != GROUP_ROUTE_NONE) {
         route = memory_new(sizeof *route + name.len + starts.len);
         uint8_t *bytes = (uint8_t *)(route + 1);

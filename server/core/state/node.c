@@ -11,6 +11,8 @@
 #include "server/core/state/state_edit.h"
 
 enum { REGISTRATION_VERSION = 0, PORT_MAX = 65535 };
+/* Lower bounds on the encoded sizes, so that a count cannot exceed the remaining bytes. */
+enum { LISTENER_BYTES_MIN = 3, BROKER_ID_BYTES_MIN = 1 };
 
 static void put_http_listener(struct buf *out, struct span host, int32_t port, bool has_tls)
 {
@@ -43,48 +45,58 @@ void node_encode_registration(const struct node *node, struct buf *out)
     }
 }
 
-static struct span read_text(struct reader *r, bool is_needed)
+static struct span read_text(struct reader *reader)
 {
-    struct span text = reader_span(r);
-    if (text.len > NODE_NAME_BYTES_MAX || (is_needed && text.len == 0)) {
-        reader_fail(r);
+    struct span text = reader_span(reader);
+    if (text.len > NODE_NAME_BYTES_MAX) {
+        reader_fail(reader);
     }
     return text;
 }
 
-static int32_t read_port(struct reader *r)
+static struct span read_required_text(struct reader *reader)
 {
-    uint64_t port = reader_uvarint(r);
+    struct span text = read_text(reader);
+    if (text.len == 0) {
+        reader_fail(reader);
+    }
+    return text;
+}
+
+static int32_t read_port(struct reader *reader)
+{
+    uint64_t port = reader_uvarint(reader);
     if (port > PORT_MAX) {
-        reader_fail(r);
+        reader_fail(reader);
         return 0;
     }
     return (int32_t)port;
 }
 
 /* Returns the host, which is null if the node has no such listener. */
-static struct span read_http_listener(struct reader *r, int32_t *port, bool *has_tls)
+static struct span read_http_listener(struct reader *reader, int32_t *port, bool *has_tls)
 {
-    struct span host = read_text(r, false);
+    struct span host = read_text(reader);
     if (host.len == 0) {
         return SPAN_NULL;
     }
-    *port = read_port(r);
-    *has_tls = reader_u8(r) != 0;
+    *port = read_port(reader);
+    *has_tls = reader_u8(reader) != 0;
     return host;
 }
 
-static void read_unserved(struct reader *r, struct node *node)
+static void read_unserved(struct reader *reader, struct node *node)
 {
-    size_t count = reader_count(r, 1);
+    size_t count = reader_count(reader, BROKER_ID_BYTES_MIN);
     if (count > LIMIT_KAFKA_BROKERS) {
-        reader_fail(r);
+        reader_fail(reader);
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        uint64_t id = reader_uvarint(r);
-        if (id > INT32_MAX || (i > 0 && (int32_t)id <= node->unserved[i - 1])) {
-            reader_fail(r);
+        uint64_t id = reader_uvarint(reader);
+        bool ascends = i == 0 || (int32_t)id > node->unserved[i - 1];
+        if (id > INT32_MAX || !ascends) {
+            reader_fail(reader);
         }
         node->unserved[i] = (int32_t)id;
     }
@@ -92,29 +104,33 @@ static void read_unserved(struct reader *r, struct node *node)
 }
 
 /* Reads the fields, which borrow from the reader's bytes. */
-static void read_registration(struct reader *r, struct node *node, struct node_listener *listeners)
+static void read_registration(struct reader *reader,
+                              struct node *node,
+                              struct node_listener *listeners)
 {
-    if (reader_u8(r) != REGISTRATION_VERSION) {
-        reader_fail(r);
+    if (reader_u8(reader) != REGISTRATION_VERSION) {
+        reader_fail(reader);
     }
-    node->rack = read_text(r, false);
-    size_t count = reader_count(r, 3);
+    node->rack = read_text(reader);
+
+    size_t count = reader_count(reader, LISTENER_BYTES_MIN);
     if (count > NODE_LISTENERS_MAX) {
-        reader_fail(r);
+        reader_fail(reader);
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        listeners[i].name = read_text(r, true);
-        listeners[i].host = read_text(r, true);
-        listeners[i].port = read_port(r);
-        listeners[i].gateway_port = read_port(r);
-        listeners[i].gateway_ports = read_port(r);
+        listeners[i].name = read_required_text(reader);
+        listeners[i].host = read_required_text(reader);
+        listeners[i].port = read_port(reader);
+        listeners[i].gateway_port = read_port(reader);
+        listeners[i].gateway_ports = read_port(reader);
     }
     node->listeners_count = (int32_t)count;
-    node->admin_host = read_http_listener(r, &node->admin_port, &node->has_admin_tls);
-    node->workers_host = read_http_listener(r, &node->workers_port, &node->has_workers_tls);
-    node->feature_level = reader_u8(r);
-    read_unserved(r, node);
+
+    node->admin_host = read_http_listener(reader, &node->admin_port, &node->has_admin_tls);
+    node->workers_host = read_http_listener(reader, &node->workers_port, &node->has_workers_tls);
+    node->feature_level = reader_u8(reader);
+    read_unserved(reader, node);
 }
 
 struct node *node_new(uint64_t id, struct span registration)
@@ -122,14 +138,18 @@ struct node *node_new(uint64_t id, struct span registration)
     struct node_listener listeners[NODE_LISTENERS_MAX];
     int32_t unserved[LIMIT_KAFKA_BROKERS];
     struct node fields = {.id = id, .unserved = unserved};
-    struct reader r = reader_of(registration);
+    struct reader reader = reader_of(registration);
     if (registration.len > NODE_REGISTRATION_BYTES_MAX) {
         return NULL;
     }
-    read_registration(&r, &fields, listeners);
-    if (reader_is_failed(&r)) {
+
+    /* The first pass validates the bytes, and finds the sizes of the arrays. */
+    read_registration(&reader, &fields, listeners);
+    if (reader_is_failed(&reader)) {
         return NULL;
     }
+
+    /* One allocation holds the node, its two arrays, and the registration. */
     size_t listeners_size = (size_t)fields.listeners_count * sizeof *listeners;
     size_t unserved_size = (size_t)fields.unserved_count * sizeof *unserved;
     struct node *node =
@@ -139,10 +159,12 @@ struct node *node_new(uint64_t id, struct span registration)
     *node = fields;
     node->registration = span_of(bytes, registration.len);
     node->listeners = (struct node_listener *)(void *)(node + 1);
+
     /* Read once more, so that the fields borrow from the node's own bytes. */
-    r = reader_of(node->registration);
-    read_registration(&r, node, node->listeners);
-    node->unserved = memcpy(bytes - unserved_size, unserved, unserved_size);
+    reader = reader_of(node->registration);
+    read_registration(&reader, node, node->listeners);
+    node->unserved = (int32_t *)(void *)(bytes - unserved_size);
+    memcpy(node->unserved, unserved, unserved_size);
     node->hash = node_hash(node);
     return node;
 }
@@ -159,8 +181,12 @@ const struct node_listener *node_listener(const struct node *node, struct span n
 
 static int compare_ids(const void *a, const void *b)
 {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
+    int32_t left = *(const int32_t *)a;
+    int32_t right = *(const int32_t *)b;
+    if (left == right) {
+        return 0;
+    }
+    return left < right ? -1 : 1;
 }
 
 bool node_lists_unserved(const struct node *node, int32_t broker_id)
@@ -174,8 +200,11 @@ bool node_serves(const struct node *node,
                  const struct node_listener *listener,
                  const struct record_kafka_broker *broker)
 {
-    return listener != NULL && broker->slot >= 0 && broker->slot < listener->gateway_ports &&
-           !node_lists_unserved(node, broker->id);
+    if (listener == NULL) {
+        return false;
+    }
+    bool has_port = broker->slot >= 0 && broker->slot < listener->gateway_ports;
+    return has_port && !node_lists_unserved(node, broker->id);
 }
 
 uint64_t node_hash(const struct node *node)

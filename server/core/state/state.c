@@ -36,6 +36,8 @@ struct state *state_new(void)
 static void drop_slot(struct cow *cow, struct group_slot *slot)
 {
     struct group *group = (struct group *)(uintptr_t)slot->committed;
+
+    /* The slot of a copy is older than the copy, so it counts as memory of an earlier epoch. */
     uint32_t cow_epoch = group->is_copy ? cow->current - 1 : group->cow_epoch;
     group_drop(cow, group);
     cow_drop(cow, slot, cow_epoch);
@@ -52,6 +54,9 @@ static bool drop_groups(struct state *state, struct cow *cow, uint64_t *at, size
         if (slot->runtime != NULL && state->events.group_deleted != NULL) {
             state->events.group_deleted(state->events_ctx, slot);
         }
+
+        /* offsets_drop() changes this struct, and a snapshot view may still read the group's own.
+         */
         struct offsets offsets = slot->committed->offsets;
         rows += 1 + offsets.count + (size_t)slot->committed->members_count;
         offsets_drop(cow, &offsets, slot->committed->cow_epoch, UINT32_MAX);
@@ -82,6 +87,7 @@ static void drop_rest(struct state *state, struct cow *cow)
     deadlines_close(&state->histories);
     cow_array_drop(cow, &state->group_rows);
     table_close(&state->groups_by_name);
+
     user_clear(state, cow);
     drop_topics(state, cow, SIZE_MAX);
     uint64_t at = 0;
@@ -89,9 +95,11 @@ static void drop_rest(struct state *state, struct cow *cow)
     while ((node = sorted_array_next(&state->nodes, &at)) != NULL) {
         cow_drop(cow, node, node->cow_epoch);
     }
-    for (struct staged *staged = state->staged, *next; staged != NULL; staged = next) {
-        next = staged->next;
+    struct staged *staged = state->staged;
+    while (staged != NULL) {
+        struct staged *next = staged->next;
         cow_drop(cow, staged, staged->cow_epoch);
+        staged = next;
     }
     acls_drop(cow, &state->acls);
     quotas_drop(cow, &state->quotas);
@@ -99,6 +107,7 @@ static void drop_rest(struct state *state, struct cow *cow)
     if (state->kafka != NULL) {
         cow_drop(cow, state->kafka, state->kafka->cow_epoch);
     }
+
     usage_ledger_close(&state->usage);
     sorted_array_close(&state->topics);
     sorted_array_close(&state->nodes);
@@ -117,12 +126,20 @@ void state_retire(struct state *state, struct state *former)
 
 void state_sweep_former(struct state *state, size_t max)
 {
-    if (state->former != NULL && drop_groups(state->former, &state->cow, &state->former_at, max) &&
-        drop_topics(state->former, &state->cow, max)) {
-        drop_rest(state->former, &state->cow);
-        free(state->former);
-        state->former = NULL;
+    if (state->former == NULL) {
+        return;
     }
+
+    /* The rows go through this state's context, which knows the views that may still read them. */
+    if (!drop_groups(state->former, &state->cow, &state->former_at, max)) {
+        return;
+    }
+    if (!drop_topics(state->former, &state->cow, max)) {
+        return;
+    }
+    drop_rest(state->former, &state->cow);
+    free(state->former);
+    state->former = NULL;
 }
 
 void state_free(struct state *state)
@@ -197,7 +214,9 @@ void state_update_hash(struct state *state)
     hash = hash_word(hash, totals->topics_version);
     hash = hash_word(hash, totals->epoch_base);
     hash = hash_word(hash, totals->owner_epoch);
-    hash = totals->outage == 0 ? hash : hash_word(hash, totals->outage);
+    if (totals->outage != 0) {
+        hash = hash_word(hash, totals->outage);
+    }
     hash = hash_word(hash, state->next_id);
     totals->hash = hash_end(hash);
 }
@@ -267,8 +286,11 @@ struct topic_summary state_topic_summary(const struct state *state, uint64_t id,
     if (topic == NULL) {
         return (struct topic_summary){.exists = false};
     }
-    return (struct topic_summary){true, topic->labels == NULL && topic->lineage == NULL,
-                                  topic->partitions_count};
+    return (struct topic_summary){
+        .exists = true,
+        .is_plain = topic->labels == NULL && topic->lineage == NULL,
+        .partitions_count = topic->partitions_count,
+    };
 }
 
 const struct topic *state_topic_by_uuid(const struct state *state, const struct uuid *uuid)
@@ -309,9 +331,11 @@ struct group_slot *state_add_group(struct state *state, struct group *group)
     uint8_t *name = (uint8_t *)(slot + 1);
     group->name = memory_put(&name, group->name);
     slot->committed = group;
+
     slot->place = cow_array_add(&state->cow, &state->group_rows, group);
     sorted_array_put(&state->groups, group->id, slot);
     table_put(&state->groups_by_name, key_hash(group->name), slot);
+
     group->hash = group_hash(group);
     state->rows_hash += group->hash;
     state_count_usage(state, group->creator, usage_of_group(group), 1);
@@ -324,12 +348,14 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     if (state->events.group_deleted != NULL) {
         state->events.group_deleted(state->events_ctx, slot);
     }
+
     state_drop_staged(state, group->id);
     state_remove_offsets(state, group);
     rebalance_history_drop(state, &state->cow, group);
     state->rows_hash -= group->hash;
     state->totals.members -= (uint64_t)group->members_count;
     state_count_usage(state, group->creator, usage_of_group(group), -1);
+
     sorted_array_remove(&state->groups, group->id);
     cow_array_remove(&state->cow, &state->group_rows, slot->place);
     table_remove(&state->groups_by_name, key_hash(group->name), slot);
@@ -357,10 +383,12 @@ void state_update_group(struct state *state, struct group *group, int32_t member
 
 void state_account_group(struct state *state, struct group *group, int32_t members_before)
 {
+    /* This may advance the group's owners_version, which is hashed. */
     owners_change_notify(state, group);
     state->rows_hash -= group->hash;
     group->hash = group_hash(group);
     state->rows_hash += group->hash;
+
     state->totals.members += (uint64_t)group->members_count;
     state->totals.members -= (uint64_t)members_before;
     struct usage more = {.members_size = state_size_of_members(group) - group->size};
@@ -370,6 +398,20 @@ void state_account_group(struct state *state, struct group *group, int32_t membe
 
 /* ---- Topics and nodes ---- */
 
+/* Adds the topic to the state's hash and totals, or subtracts it ([sign] -1). */
+static void account_topic(struct state *state, const struct topic *topic, int sign)
+{
+    state->rows_hash += (uint64_t)sign * topic->hash;
+    state_count_usage(state, topic->creator, usage_of_topic(topic), sign);
+    if (topic->is_upstream) {
+        state->totals.kafka_topics += (uint64_t)sign;
+    }
+    state->totals.ending += (int64_t)sign * shard_names_counts(topic).ending;
+    if (topic->lineage != NULL) {
+        state->totals.ended += (uint64_t)sign * (uint64_t)topic->lineage->ended_count;
+    }
+}
+
 void state_add_topic(struct state *state, struct topic *topic)
 {
     sorted_array_put(&state->topics, topic->id, topic);
@@ -377,13 +419,7 @@ void state_add_topic(struct state *state, struct topic *topic)
     table_put(&state->topics_by_id, key_hash_id(topic->id), topic);
     table_put(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     topic->hash = topic_hash(topic);
-    state->rows_hash += topic->hash;
-    state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
-    if (topic->is_upstream) {
-        state->totals.kafka_topics++;
-    }
-    state->totals.ending += shard_names_counts(topic).ending;
-    state->totals.ended += topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
+    account_topic(state, topic, 1);
 }
 
 void state_remove_topic(struct state *state, struct topic *topic)
@@ -392,14 +428,9 @@ void state_remove_topic(struct state *state, struct topic *topic)
     table_remove(&state->topics_by_name, key_hash(topic->name), topic);
     table_remove(&state->topics_by_id, key_hash_id(topic->id), topic);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
-    state->rows_hash -= topic->hash;
-    state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
-    if (topic->is_upstream) {
-        state->totals.kafka_topics--;
-    }
-    state->totals.ending -= shard_names_counts(topic).ending;
-    state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
+    account_topic(state, topic, -1);
     topic_drop(&state->cow, topic);
+
     if (state->events.topic_deleted != NULL) {
         state->events.topic_deleted(state->events_ctx);
     }
@@ -408,10 +439,11 @@ void state_remove_topic(struct state *state, struct topic *topic)
     }
 }
 
+/* All changes of one proposal get the same version: see state_totals.topics_version. */
 static uint64_t next_topics_version(struct state *state)
 {
-    uint64_t min = state->topics_version_before + 1;
-    state->totals.topics_version = max(state->totals.index, min);
+    uint64_t lowest = state->topics_version_before + 1;
+    state->totals.topics_version = max(state->totals.index, lowest);
     return state->totals.topics_version;
 }
 
@@ -422,11 +454,12 @@ void state_touch_topics(struct state *state)
 
 void state_touch_names(struct state *state, uint64_t topic)
 {
-    state->touched[topic % 64] = next_topics_version(state);
+    state->touched[topic % STATE_FILTER_BITS] = next_topics_version(state);
 }
 
 bool state_topics_changed_since(const struct state *state, uint64_t topics_version, uint64_t filter)
 {
+    /* Each round takes the lowest bit that is set. */
     for (; filter != 0; filter &= filter - 1) {
         if (state->touched[__builtin_ctzll(filter)] > topics_version) {
             return true;
@@ -441,6 +474,8 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
     if (!cow_is_frozen(&state->cow, old->cow_epoch)) {
         return old;
     }
+
+    /* Unlike a group, a topic has no stable slot, so every index must point to the copy. */
     struct topic *copy = topic_copy(&state->cow, old);
     sorted_array_replace(&state->topics, copy->id, copy);
     table_remove(&state->topics_by_name, key_hash(old->name), old);

@@ -79,11 +79,13 @@ struct state_totals {
     uint64_t hash;
 };
 const struct state_totals *state_totals(const struct state *state);
+enum { STATE_FILTER_BITS = 64 };
+
 /* A filter is a 64-bit Bloom filter of topic ids: the union of their bits. It lets a group ignore
  * frequent changes to the named shards of other topics. */
 static inline uint64_t state_topic_bit(uint64_t topic)
 {
-    return UINT64_C(1) << topic % 64;
+    return UINT64_C(1) << (topic % STATE_FILTER_BITS);
 }
 /* Returns false if, since [topics_version], only named shards of topics outside [filter] were
  * created, deleted or given weights. False positives may differ between nodes. */

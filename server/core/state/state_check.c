@@ -30,11 +30,13 @@ static void check_groups(const struct state *state, struct state_totals *found, 
         ensure(group->id == at - 1 && group->id < state->next_id);
         ensure(state_group(state, group->name) == slot);
         ensure(state_group_by_id(state, group->id) == slot);
+
         *hash += group->hash;
         struct offsets_sums sums = state_sum_offsets(group);
         const struct offsets_large *large = group->offsets.large;
         ensure(large == NULL || (large->sums.hash == sums.hash && large->sums.size == sums.size));
         *hash += sums.hash;
+
         found->stored_size += sums.size;
         found->groups++;
         found->stored_size += state_size_of_group(group->name);
@@ -58,6 +60,7 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         ensure(state_topic(state, topic->name) == topic);
         ensure(state_topic_by_id(state, topic->id) == topic);
         ensure(state_topic_by_uuid(state, &topic->uuid) == topic);
+
         *hash += topic->hash;
         found->topics++;
         if (topic->is_upstream) {
@@ -82,6 +85,7 @@ static void check_rest(const struct state *state, struct state_totals *found, ui
         ensure(node->hash == node_hash(node));
         *hash += node->hash;
     }
+
     found->stored_size += acls_check(&state->acls);
     *hash += state->acls.version;
     if (state->kafka != NULL) {
@@ -89,6 +93,7 @@ static void check_rest(const struct state *state, struct state_totals *found, ui
         *hash += state->kafka->hash;
         found->stored_size += state_size_of_text(state->kafka->body.len);
     }
+
     uint64_t last = 0;
     for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
         ensure(staged->id > last && staged->id < state->next_id);
@@ -109,7 +114,9 @@ static void check_usage(const struct state *state)
         const struct group *group = slot->committed;
         struct usage usage = usage_of_group(group);
         usage.offsets = group->offsets.count;
-        usage.stored_size += group->creator == 0 ? 0 : state_sum_offsets(group).size;
+        if (group->creator != 0) { /* otherwise the ledger ignores it */
+            usage.stored_size += state_sum_offsets(group).size;
+        }
         usage_ledger_add(&found, group->creator, usage, 1);
     }
     at = 0;
@@ -133,6 +140,7 @@ void state_check(const struct state *state)
     quotas_check(state, &found.stored_size, &hash);
     group_routes_check(state, &found.stored_size, &hash);
     check_usage(state);
+
     ensure(found.groups == totals->groups && found.groups == state->groups.count);
     ensure(found.members == totals->members);
     ensure(found.offsets == totals->offsets);

@@ -45,7 +45,7 @@ struct state {
     struct table topics_by_uuid;
     /* Node-local: the last topics_version that affected all groups, and each filter bit. */
     uint64_t touched_all;
-    uint64_t touched[64];
+    uint64_t touched[STATE_FILTER_BITS];
     struct sorted_array nodes;   /* struct node */
     struct kafka_cluster *kafka; /* NULL: none */
     struct sorted_array users;   /* struct user */

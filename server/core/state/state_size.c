@@ -10,9 +10,10 @@ _Static_assert(sizeof(struct record_member_protocol) == STATE_SIZE_PROTOCOL &&
 
 int64_t state_size_of_target(const struct consumer_target *target)
 {
-    return target == NULL
-               ? 0
-               : state_size_of_ranges(target->count + target->former_count, target->partitions);
+    if (target == NULL) {
+        return 0;
+    }
+    return state_size_of_ranges(target->count + target->former_count, target->partitions);
 }
 
 int64_t state_size_of_current(const struct current_assignment *current)
@@ -36,9 +37,12 @@ int64_t state_size_of_member(const struct member *member)
     if (member == NULL) {
         return 0;
     }
-    return overhead(member->consumer != NULL) + member_bytes(member) -
-           (int64_t)member_assignment(member).len +
-           (consumer_is_worker(member) ? STATE_SIZE_WORKER : 0);
+    int64_t size = overhead(member->consumer != NULL) + member_bytes(member);
+    size -= (int64_t)member_assignment(member).len;
+    if (consumer_is_worker(member)) {
+        size += STATE_SIZE_WORKER;
+    }
+    return size;
 }
 
 int64_t state_size_of_record(const struct record_consumer_member *record)
@@ -54,7 +58,11 @@ int64_t state_size_of_record(const struct record_consumer_member *record)
         bytes +=
             STATE_SIZE_PROTOCOL + record->protocols[i].name.len + record->protocols[i].metadata.len;
     }
-    return STATE_SIZE_MEMBER + (record->capacity != 0 ? STATE_SIZE_WORKER : 0) + (int64_t)bytes;
+    bool is_worker = record->capacity != 0;
+    if (is_worker) {
+        bytes += STATE_SIZE_WORKER;
+    }
+    return STATE_SIZE_MEMBER + (int64_t)bytes;
 }
 
 int64_t state_size_of_assignments(const struct consumer_group *consumer)
@@ -66,18 +74,24 @@ int64_t state_size_of_assignments(const struct consumer_group *consumer)
 int64_t state_size_of_members(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
-    const struct group_shards *shards = group_ext(group)->shards;
     int64_t size = (int64_t)(group->bytes - group->name.len + group_protocol_name(group).len);
     size += group->members_count * overhead(consumer != NULL);
     size += (int64_t)group->pending_count * STATE_SIZE_MEMBER;
-    size += group_ext(group)->policy == NULL ? 0 : group_ext(group)->policy->size;
-    size += group_ext(group)->seek == NULL ? 0 : group_ext(group)->seek->size;
-    if (shards != NULL) {
-        size += state_size_of_ranges(group_shards_ranges(shards), 0);
+
+    const struct group_ext *ext = group_ext(group);
+    if (ext->policy != NULL) {
+        size += ext->policy->size;
+    }
+    if (ext->seek != NULL) {
+        size += ext->seek->size;
+    }
+    if (ext->shards != NULL) {
+        size += state_size_of_ranges(group_shards_ranges(ext->shards), 0);
     }
     if (consumer == NULL) {
         return size;
     }
+
     for (int32_t i = 0; i < consumer->patterns_count; i++) {
         const struct consumer_pattern *pattern = &consumer->patterns[i];
         size += state_size_of_text(pattern->regex.len) +

@@ -24,14 +24,12 @@ struct usage usage_of_group(const struct group *group)
 
 struct usage usage_of_topic(const struct topic *topic)
 {
-    int64_t labels = STATE_SIZE_LABELS + (int64_t)topic->partitions_count * STATE_SIZE_LABEL +
-                     shard_names_counts(topic).name_bytes;
-    return (struct usage){
-        .topics = 1,
-        .partitions = topic->partitions_count,
-        .stored_size = state_size_of_topic(topic->name, topic->partitions_count) +
-                       (topic->labels == NULL ? 0 : labels),
-    };
+    int64_t size = state_size_of_topic(topic->name, topic->partitions_count);
+    if (topic->labels != NULL) {
+        size += STATE_SIZE_LABELS + (int64_t)topic->partitions_count * STATE_SIZE_LABEL;
+        size += shard_names_counts(topic).name_bytes;
+    }
+    return (struct usage){.topics = 1, .partitions = topic->partitions_count, .stored_size = size};
 }
 
 void usage_add(struct usage *sum, struct usage more, int sign)
@@ -78,7 +76,11 @@ static struct usage_account *open_account(struct usage_ledger *ledger, uint64_t 
 
 static void close_account(struct usage_ledger *ledger, struct usage_account *account)
 {
-    *(account->prev != NULL ? &account->prev->next : &ledger->first) = account->next;
+    if (account->prev != NULL) {
+        account->prev->next = account->next;
+    } else {
+        ledger->first = account->next;
+    }
     if (account->next != NULL) {
         account->next->prev = account->prev;
     }

@@ -3,6 +3,8 @@
 #include "server/core/containers/hash.h"
 #include "server/core/state/row_hash.h"
 
+enum { LEN_BITS = 30, AUTHORITY_BITS = 2 };
+
 /* The fields of a row that cannot be packed. Immutable, so versions of a group share it. */
 struct offset_ext {
     uint64_t version;
@@ -10,8 +12,8 @@ struct offset_ext {
     int64_t expire_ms; /* transactional rows store their series here instead */
     int32_t leader_epoch;
     uint32_t cow_epoch; /* see containers/cow.h */
-    uint32_t len : 30;
-    uint32_t authority : 2;
+    uint32_t len : LEN_BITS;
+    uint32_t authority : AUTHORITY_BITS;
     uint8_t metadata[];
 };
 
@@ -25,7 +27,10 @@ static struct offset_ext *ext_of(const struct offset_row *row)
 int32_t offset_row_leader_epoch(const struct offset_row *row)
 {
     const struct offset_ext *ext = ext_of(row);
-    return ext == NULL ? (int32_t)(row->rest >> 1 & OFFSET_EPOCH_MASK) - 1 : ext->leader_epoch;
+    if (ext != NULL) {
+        return ext->leader_epoch;
+    }
+    return (int32_t)((row->rest >> 1) & OFFSET_EPOCH_MASK) - 1;
 }
 
 int64_t offset_row_commit_ms(const struct offset_row *row)
@@ -49,13 +54,15 @@ struct span offset_row_metadata(const struct offset_row *row)
 int64_t offset_row_expire_ms(const struct offset_row *row)
 {
     const struct offset_ext *ext = ext_of(row);
-    return ext == NULL || ext->authority != AUTHORITY_ROSTER ? -1 : ext->expire_ms;
+    bool has_expiry = ext != NULL && ext->authority == AUTHORITY_ROSTER;
+    return has_expiry ? ext->expire_ms : -1;
 }
 
 uint64_t offset_row_series(const struct offset_row *row)
 {
     const struct offset_ext *ext = ext_of(row);
-    return ext == NULL || ext->authority == AUTHORITY_ROSTER ? 0 : (uint64_t)ext->expire_ms;
+    bool has_series = ext != NULL && ext->authority != AUTHORITY_ROSTER;
+    return has_series ? (uint64_t)ext->expire_ms : 0;
 }
 
 uint64_t offset_row_version(const struct offset_row *row)
@@ -75,8 +82,8 @@ static struct offset_ext *ext_new(const struct cow *cow, const struct offset_val
             value->authority == AUTHORITY_ROSTER ? value->expire_ms : (int64_t)value->series,
         .leader_epoch = value->leader_epoch,
         .cow_epoch = cow->current,
-        .len = (uint32_t)len & 0x3fffffff,
-        .authority = value->authority & 3,
+        .len = (uint32_t)len & ((1u << LEN_BITS) - 1),
+        .authority = value->authority & ((1u << AUTHORITY_BITS) - 1),
     };
     if (len > 0) {
         memcpy(ext->metadata, value->metadata.data, len);
@@ -86,19 +93,22 @@ static struct offset_ext *ext_new(const struct cow *cow, const struct offset_val
 
 static bool can_pack(const struct offset_value *value)
 {
-    return value->metadata.len == 0 && value->expire_ms == -1 &&
-           value->authority == AUTHORITY_ROSTER &&
-           value->version >> (64 - OFFSET_VERSION_SHIFT) == 0 &&
-           (uint64_t)value->commit_ms >> OFFSET_STAMP_BITS == 0 &&
-           (uint32_t)value->leader_epoch + 1 <= OFFSET_EPOCH_MASK;
+    bool has_extras = value->metadata.len > 0 || value->expire_ms != -1;
+    if (has_extras || value->authority != AUTHORITY_ROSTER) {
+        return false;
+    }
+    bool version_fits = value->version >> (64 - OFFSET_VERSION_SHIFT) == 0;
+    bool time_fits = (uint64_t)value->commit_ms >> OFFSET_STAMP_BITS == 0;
+    bool epoch_fits = (uint32_t)value->leader_epoch + 1 <= OFFSET_EPOCH_MASK;
+    return version_fits && time_fits && epoch_fits;
 }
 
 static void pack(struct offset_row *row, const struct offset_value *value)
 {
     row->offset = value->offset;
     row->stamp = (uint64_t)value->commit_ms & ((UINT64_C(1) << OFFSET_STAMP_BITS) - 1);
-    row->rest =
-        value->version << OFFSET_VERSION_SHIFT | (uint64_t)(value->leader_epoch + 1) << 1 | 1;
+    uint64_t epoch = (uint64_t)(value->leader_epoch + 1); /* -1, for none, becomes 0 */
+    row->rest = value->version << OFFSET_VERSION_SHIFT | epoch << 1 | OFFSET_PACKED_BIT;
 }
 
 void offset_row_set(const struct cow *cow, struct offset_row *row, const struct offset_value *value)
@@ -130,7 +140,7 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
     hash = hash_word(hash, (uint64_t)offset_row_commit_ms(row));
     hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
     hash = hash_word(hash, offset_row_version(row));
-    hash += offset_row_authority(row) + (offset_row_series(row) << 2);
+    hash += offset_row_authority(row) + (offset_row_series(row) << AUTHORITY_BITS);
     hash = hash_span(hash, offset_row_metadata(row));
     return hash_end(hash);
 }

@@ -9,6 +9,7 @@
 #include "server/core/state/offsets/offsets.h"
 
 enum {
+    OFFSET_PACKED_BIT = 1,
     OFFSET_EPOCH_BITS = 16,
     OFFSET_EPOCH_MASK = (1 << OFFSET_EPOCH_BITS) - 1,
     OFFSET_VERSION_SHIFT = OFFSET_EPOCH_BITS + 1
@@ -28,7 +29,7 @@ struct offset_value {
 
 static inline bool offset_row_is_packed(const struct offset_row *row)
 {
-    return (row->rest & 1) != 0;
+    return (row->rest & OFFSET_PACKED_BIT) != 0;
 }
 
 /* Fills a row that is new or was dropped. */

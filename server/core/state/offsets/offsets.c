@@ -20,18 +20,30 @@ const struct offset_row *offsets_find(const struct offsets *offsets,
                                       int32_t partition)
 {
     uint32_t row = offsets_number_of(offsets, topic, partition);
-    return row < offsets->count ? offsets_at(offsets, row) : NULL;
+    if (row >= offsets->count) {
+        return NULL;
+    }
+    return offsets_at(offsets, row);
 }
 
 const struct offset_row *offsets_next(const struct offsets *offsets, uint32_t *at)
 {
-    return *at < offsets->count ? offsets_at(offsets, (*at)++) : NULL;
+    if (*at >= offsets->count) {
+        return NULL;
+    }
+    const struct offset_row *row = offsets_at(offsets, *at);
+    *at += 1;
+    return row;
 }
 
 const struct offset_row *offsets_previous(const struct offsets *offsets, uint32_t *at)
 {
-    *at = min(*at, offsets->count);
-    return *at > 0 ? offsets_at(offsets, --*at) : NULL;
+    *at = min(*at, offsets->count); /* rows may have been removed since the last call */
+    if (*at == 0) {
+        return NULL;
+    }
+    *at -= 1;
+    return offsets_at(offsets, *at);
 }
 
 /* No two rows are equal here, because each key has one row. */
@@ -42,7 +54,7 @@ static int compare_rows(const void *a, const void *b)
     if (left->topic != right->topic) {
         return left->topic < right->topic ? -1 : 1;
     }
-    return left->partition < right->partition ? -1 : left->partition > right->partition;
+    return (int)left->partition - (int)right->partition;
 }
 
 const struct offset_row **offsets_sorted(const struct offsets *offsets, struct arena *arena)

@@ -17,6 +17,7 @@ static int32_t count_pages(uint32_t rows)
     return (int32_t)((paged + OFFSETS_PAGE_ROWS - 1) / OFFSETS_PAGE_ROWS);
 }
 
+/* How many of [rows] rows are in the first array. */
 static uint32_t count_first(uint32_t rows)
 {
     return min(rows, OFFSETS_FIRST_ROWS);
@@ -41,8 +42,11 @@ static struct offsets_page *edit_page(struct cow *cow, struct offsets *offsets, 
 
 static inline struct offset_row *edit_row(struct cow *cow, struct offsets *offsets, uint32_t row)
 {
-    return row < OFFSETS_FIRST_ROWS ? &offsets->rows[row]
-                                    : &edit_page(cow, offsets, row)->rows[row % OFFSETS_PAGE_ROWS];
+    if (row < OFFSETS_FIRST_ROWS) {
+        return &offsets->rows[row]; /* each version has its own copy of these */
+    }
+    struct offsets_page *page = edit_page(cow, offsets, row);
+    return &page->rows[row % OFFSETS_PAGE_ROWS];
 }
 
 /* The growth factor is only 1/8, since most arrays stop growing and slack would be wasted. */
@@ -51,8 +55,8 @@ void offsets_reserve(struct offsets *offsets, uint32_t count)
     if (count_first(count) <= offsets->cap) {
         return;
     }
-    uint32_t min = offsets->cap + offsets->cap / 8;
-    offsets->cap = count_first(max(count, min));
+    uint32_t grown = offsets->cap + offsets->cap / 8;
+    offsets->cap = count_first(max(count, grown));
     offsets->rows = memory_resize(offsets->rows, offsets->cap * sizeof *offsets->rows);
 }
 
@@ -79,11 +83,13 @@ struct offset_row *offsets_add(struct cow *cow,
     if (begins_page(at)) {
         add_page(cow, offsets);
     }
-    if (++offsets->count > offsets->cap) {
+    offsets->count++;
+    if (offsets->count > offsets->cap) {
         offsets_reserve(offsets, offsets->count);
     }
     struct offset_row *row = edit_row(cow, offsets, at);
     *row = offsets_new_row(topic, partition);
+
     if (offsets->large == NULL && offsets->count > OFFSETS_SEARCHED_MAX) {
         offsets->large = memory_new(sizeof *offsets->large);
     }
@@ -103,9 +109,11 @@ static void drop_version(struct cow *cow, const struct offsets *offsets, uint32_
     }
 }
 
+/* Removes the last row, and drops its page or the whole table if that becomes empty. */
 static void cut_last(struct cow *cow, struct offsets *offsets, uint32_t cow_epoch)
 {
-    if (begins_page(--offsets->count)) {
+    offsets->count--;
+    if (begins_page(offsets->count)) {
         struct offsets_page *page = offsets->large->pages[count_pages(offsets->count)];
         cow_drop(cow, page, page->cow_epoch);
     }
@@ -125,9 +133,12 @@ void offsets_remove(struct cow *cow, struct offsets *offsets, const struct offse
     if (offsets->large != NULL) {
         offsets_index_remove(offsets, at);
     }
+
+    /* The last row fills the hole, so that no other row changes its number. */
     struct offset_row last = *offsets_at(offsets, offsets->count - 1);
     *edit_row(cow, offsets, at) = last;
     cut_last(cow, offsets, cow->current);
+
     if (offsets->count < offsets->cap / 4) {
         offsets->cap /= 2;
         offsets->rows = memory_resize(offsets->rows, offsets->cap * sizeof *offsets->rows);

@@ -11,6 +11,7 @@ enum { BUILT_ROWS = 16 };
 /* Slots of the next index that each insertion zeroes before the rehash, to spread out its page
  * faults. */
 enum { CLEARED_SLOTS = 64 };
+enum { FIRST_CAP = 4 * OFFSETS_SEARCHED_MAX };
 
 static uint32_t hash_of(uint64_t topic, int32_t partition)
 {
@@ -39,9 +40,13 @@ uint32_t offsets_index_find(const struct offsets *offsets, uint64_t topic, int32
     const struct offsets_index *index = offsets->large->index;
     uint32_t hash = hash_of(topic, partition);
     for (uint32_t at = hash & (index->cap - 1); index->slots[at] != 0; at = next_slot(index, at)) {
-        if ((index->slots[at] ^ hash) < index->cap &&
-            offsets_is_row(offsets_at(offsets, row_at(index, at)), topic, partition)) {
-            return row_at(index, at);
+        bool has_same_high_bits = (index->slots[at] ^ hash) < index->cap;
+        if (!has_same_high_bits) {
+            continue;
+        }
+        uint32_t row = row_at(index, at);
+        if (offsets_is_row(offsets_at(offsets, row), topic, partition)) {
+            return row;
         }
     }
     return offsets->count;
@@ -64,7 +69,8 @@ static void put(struct offsets_index *index,
                 uint32_t number)
 {
     uint32_t hash = hash_of_row(offsets, row);
-    index->slots[slot_of(index, hash, row)] = (hash & ~(index->cap - 1)) | (number + 1);
+    uint32_t high_bits = hash & ~(index->cap - 1);
+    index->slots[slot_of(index, hash, row)] = high_bits | (number + 1);
 }
 
 /* Zeroes up to [max] more slots. If [index] is NULL, allocates one with [cap] slots. */
@@ -90,8 +96,9 @@ static struct offsets_index *build(struct offsets_index *index,
         ensure(cap > offsets->count);
         index = clear(index, cap, cap);
     }
-    for (; max > 0 && index->count < offsets->count; max--, index->count++) {
+    for (uint32_t i = 0; i < max && index->count < offsets->count; i++) {
         put(index, offsets, index->count, index->count);
+        index->count++;
     }
     return index;
 }
@@ -100,16 +107,23 @@ void offsets_index_add(struct offsets *offsets)
 {
     struct offsets_large *large = offsets->large;
     uint32_t count = offsets->count;
-    struct offsets_index *index = build(large->index, 4 * OFFSETS_SEARCHED_MAX, offsets, count);
+    struct offsets_index *index = build(large->index, FIRST_CAP, offsets, count);
     large->index = index;
+
+    /* A small index is replaced at once. For a large one that would stall the event loop, so its
+     * successor is first zeroed and then filled, a little with each insertion. */
+    bool is_small = count <= OFFSETS_FIRST_ROWS;
     uint32_t full = index->cap / 4 * 3;
     if (count <= full) {
-        if (count > OFFSETS_FIRST_ROWS && count > full - 2 * index->cap / CLEARED_SLOTS) {
+        uint32_t insertions_to_clear = 2 * index->cap / CLEARED_SLOTS;
+        if (!is_small && count > full - insertions_to_clear) {
             index->larger = clear(index->larger, 2 * index->cap, CLEARED_SLOTS);
         }
         return;
     }
-    uint32_t max = count <= OFFSETS_FIRST_ROWS ? count : BUILT_ROWS;
+
+    /* Lookups use the old index, which has every row, until the larger one has caught up. */
+    uint32_t max = is_small ? count : BUILT_ROWS;
     index->larger = build(index->larger, 2 * index->cap, offsets, max);
     if (index->larger->count == count) {
         large->index = index->larger;
@@ -123,7 +137,9 @@ static void erase_slot(struct offsets_index *index, const struct offsets *offset
     uint32_t mask = index->cap - 1;
     for (uint32_t at = next_slot(index, hole); index->slots[at] != 0; at = next_slot(index, at)) {
         uint32_t home = hash_of_row(offsets, row_at(index, at)) & mask;
-        if (((at - home) & mask) >= ((at - hole) & mask)) {
+        uint32_t distance_from_home = (at - home) & mask;
+        uint32_t distance_from_hole = (at - hole) & mask;
+        if (distance_from_home >= distance_from_hole) {
             index->slots[hole] = index->slots[at];
             hole = at;
         }
@@ -134,6 +150,8 @@ static void erase_slot(struct offsets_index *index, const struct offsets *offset
 void offsets_index_remove(struct offsets *offsets, uint32_t row)
 {
     uint32_t last = offsets->count - 1;
+
+    /* An index that is being built must follow too, if it has reached the row. */
     struct offsets_index *index = offsets->large->index;
     for (; index != NULL && row < index->count; index = index->larger) {
         erase_slot(index, offsets, slot_of(index, hash_of_row(offsets, row), row));

@@ -49,25 +49,34 @@ struct offset_before state_put_offset(struct state *state,
                                       const struct offset_value *value)
 {
     struct offsets *offsets = &group->offsets;
-    const struct offsets_large *large = offsets->large;
+    bool was_large = offsets->large != NULL;
     uint32_t at = offsets_number_of(offsets, topic, partition);
     struct offset_before old = {.was_there = false};
     struct usage change = {0};
+
     struct offset_row *row;
     if (at == offsets->count) {
         row = offsets_add(&state->cow, offsets, topic, partition);
     } else {
         row = offsets_edit(&state->cow, offsets, at);
-        old = (struct offset_before){true, row->offset, offset_row_commit_ms(row)};
+        old = (struct offset_before){
+            .was_there = true,
+            .offset = row->offset,
+            .commit_ms = offset_row_commit_ms(row),
+        };
         count_row(state, group, row, -1, &change);
         offset_row_drop(&state->cow, row);
         *row = offsets_new_row(topic, partition);
     }
     offset_row_set(&state->cow, row, value);
     count_row(state, group, row, 1, &change);
-    if (offsets->large != large) {
+
+    /* A large table keeps its sums, so that deleting the group needs no scan. */
+    if (!was_large && offsets->large != NULL) {
         offsets->large->sums = state_sum_offsets(group);
     }
+
+    /* Most commits replace a row by one of the same size. */
     if (change.stored_size != 0) {
         state_count_usage(state, group->creator, change, 1);
     }
@@ -86,12 +95,21 @@ void state_remove_offset(struct state *state, struct group *group, const struct 
 void state_remove_offsets(struct state *state, const struct group *group)
 {
     const struct offsets_large *large = group->offsets.large;
-    struct offsets_sums sums = large == NULL ? state_sum_offsets(group) : large->sums;
+    struct offsets_sums sums;
+    if (large != NULL) {
+        sums = large->sums;
+    } else {
+        sums = state_sum_offsets(group);
+    }
     state->rows_hash -= sums.hash;
     struct usage less = {.offsets = group->offsets.count, .stored_size = sums.size};
     state_count_usage(state, group->creator, less, -1);
-    struct deleted_offsets deleted_offsets = {state->deleted_offsets, group->offsets,
-                                              group->cow_epoch};
+
+    struct deleted_offsets deleted_offsets = {
+        .next = state->deleted_offsets,
+        .offsets = group->offsets,
+        .cow_epoch = group->cow_epoch,
+    };
     state->deleted_offsets = memory_copy(&deleted_offsets, sizeof deleted_offsets);
 }
 
@@ -101,7 +119,7 @@ void state_sweep_offsets(struct state *state, struct cow *cow, uint32_t max)
         struct deleted_offsets *deleted_offsets = state->deleted_offsets;
         uint32_t dropped =
             offsets_drop(cow, &deleted_offsets->offsets, deleted_offsets->cow_epoch, max);
-        max -= dropped > 0 ? dropped : 1;
+        max -= dropped > 0 ? dropped : 1; /* an empty table counts too, to bound the work */
         if (deleted_offsets->offsets.count == 0) {
             state->deleted_offsets = deleted_offsets->next;
             free(deleted_offsets);

@@ -18,7 +18,10 @@ static schema_fn *const schemas[RECORD_TYPES_END] = {
 
 const struct kafka_schema *record_schema(unsigned type)
 {
-    return type < RECORD_TYPES_END && schemas[type] != NULL ? schemas[type]() : NULL;
+    if (type >= RECORD_TYPES_END || schemas[type] == NULL) {
+        return NULL;
+    }
+    return schemas[type]();
 }
 
 void record_append(struct buf *out, enum record_type type, const void *body)
@@ -45,6 +48,7 @@ int record_read(struct reader *reader, struct arena *arena, struct record *recor
     if (!reader_is_failed(reader) && reader_left(reader) == 0) {
         return 0;
     }
+
     uint8_t type = reader_u8(reader);
     uint8_t version = reader_u8(reader);
     const struct kafka_schema *schema = record_schema(type);
@@ -52,6 +56,7 @@ int record_read(struct reader *reader, struct arena *arena, struct record *recor
     if (schema == NULL || reader_is_failed(reader)) {
         return -1;
     }
+
     const void *body = decode(schema, version, reader, arena);
     if (body == NULL) {
         return -1;
@@ -71,9 +76,15 @@ const void *record_decode(enum record_type type,
                           struct arena *arena)
 {
     const struct kafka_schema *schema = record_schema((unsigned)type);
+    if (schema == NULL) {
+        return NULL;
+    }
     struct reader reader = reader_of(bytes);
-    const void *body = schema == NULL ? NULL : decode(schema, version, &reader, arena);
-    return body != NULL && reader_left(&reader) == 0 ? body : NULL;
+    const void *body = decode(schema, version, &reader, arena);
+    if (body == NULL || reader_left(&reader) != 0) {
+        return NULL;
+    }
+    return body;
 }
 
 const char *rebalance_cause_name(enum rebalance_cause cause)

@@ -19,17 +19,28 @@ static const char *const words[][WORDS_MAX] = {
 
 const char *acl_value_name(enum acl_field field, int value)
 {
-    return value >= ACL_ANY && value <= WORDS_MAX ? words[field][value - ACL_ANY] : NULL;
+    if (value < ACL_ANY || value > WORDS_MAX) {
+        return NULL;
+    }
+    return words[field][value - ACL_ANY];
 }
 
+/* Whether [text] equals the lower-case [word], ignoring case. */
 static bool is_word(struct span text, const char *word)
 {
-    size_t at = 0;
-    while (at < text.len && word[at] != '\0' &&
-           (text.data[at] == word[at] || (word[at] != '_' && text.data[at] + 32 == word[at]))) {
-        at++;
+    if (text.len != strlen(word)) {
+        return false;
     }
-    return at == text.len && word[at] == '\0';
+    for (size_t i = 0; i < text.len; i++) {
+        int letter = text.data[i];
+        if (letter >= 'A' && letter <= 'Z') {
+            letter += 'a' - 'A';
+        }
+        if (letter != word[i]) {
+            return false;
+        }
+    }
+    return true;
 }
 
 int8_t acl_value(enum acl_field field, struct span word)
@@ -62,14 +73,24 @@ const char *acl_validate_filter(const struct acl *filter)
 _Static_assert(LIMIT_ACL_NAME_BYTES == 249 && LIMIT_ACL_PRINCIPAL_BYTES == 1024,
                "the messages below state these limits");
 
+static bool is_principal(struct span text)
+{
+    if (text.len == 0 || text.len > LIMIT_ACL_PRINCIPAL_BYTES) {
+        return false;
+    }
+    return memchr(text.data, ':', text.len) != NULL;
+}
+
 const char *acl_validate(const struct acl *acl)
 {
     const char *error = acl_validate_filter(acl);
     if (error != NULL) {
         return error;
     }
-    if (acl->resource == ACL_ANY || acl->operation == ACL_ANY || acl->permission == ACL_ANY ||
-        acl->pattern < ACL_LITERAL) {
+    bool has_any =
+        acl->resource == ACL_ANY || acl->operation == ACL_ANY || acl->permission == ACL_ANY;
+    bool has_filter_pattern = acl->pattern == ACL_ANY || acl->pattern == ACL_MATCH;
+    if (has_any || has_filter_pattern) {
         return "\"any\" and \"match\" are valid only in filters.";
     }
     if (acl->name.len == 0 || acl->name.len > LIMIT_ACL_NAME_BYTES) {
@@ -78,8 +99,7 @@ const char *acl_validate(const struct acl *acl)
     if (acl->resource == ACL_CLUSTER && !span_equal(acl->name, ACL_CLUSTER_NAME)) {
         return "The cluster resource must be named kafka-cluster.";
     }
-    if (acl->principal.len == 0 || acl->principal.len > LIMIT_ACL_PRINCIPAL_BYTES ||
-        memchr(acl->principal.data, ':', acl->principal.len) == NULL) {
+    if (!is_principal(acl->principal)) {
         return "The principal must be User:NAME, with at most 1024 bytes.";
     }
     if (!acl_host_parse(acl->host, &(struct acl_host){0})) {
@@ -117,10 +137,16 @@ static bool matches_name(const struct acl *filter, const struct acl *acl)
 
 bool acl_matches(const struct acl *filter, const struct acl *acl)
 {
-    return matches_value(filter->resource, acl->resource) &&
-           matches_value(filter->operation, acl->operation) &&
-           matches_value(filter->permission, acl->permission) && matches_name(filter, acl) &&
-           matches_text(filter->principal, acl->principal) && matches_text(filter->host, acl->host);
+    bool has_action = matches_value(filter->operation, acl->operation) &&
+                      matches_value(filter->permission, acl->permission);
+    if (!has_action) {
+        return false;
+    }
+    bool has_resource = matches_value(filter->resource, acl->resource) && matches_name(filter, acl);
+    if (!has_resource) {
+        return false;
+    }
+    return matches_text(filter->principal, acl->principal) && matches_text(filter->host, acl->host);
 }
 
 struct acl acl_copy(struct arena *arena, const struct acl *acl)

@@ -18,16 +18,46 @@ const struct acls *acls_of(const struct state *state)
 /* How much of two rows is compared. */
 enum depth { BY_RESOURCE, BY_PRINCIPAL, BY_BITS, BY_RANGE, BY_ALL };
 
+static int compare_resources(const struct acl *a, const struct acl *b)
+{
+    if (a->resource != b->resource) {
+        return a->resource - b->resource;
+    }
+    if (a->pattern != b->pattern) {
+        return a->pattern - b->pattern;
+    }
+    return span_compare(a->name, b->name);
+}
+
+static int compare_principals(const struct acl_row *a, const struct acl_row *b)
+{
+    int order = span_compare(a->kind, b->kind);
+    if (order != 0) {
+        return order;
+    }
+    return span_compare(a->user, b->user);
+}
+
+/* Two spellings of the same address range are different ACLs. */
+static int compare_rest(const struct acl *a, const struct acl *b)
+{
+    int order = span_compare(a->host, b->host);
+    if (order != 0) {
+        return order;
+    }
+    if (a->operation != b->operation) {
+        return a->operation - b->operation;
+    }
+    return a->permission - b->permission;
+}
+
 static int compare(const struct acl_row *a, const struct acl_row *b, enum depth depth)
 {
-    int order = a->acl.resource - b->acl.resource;
-    order = order != 0 ? order : a->acl.pattern - b->acl.pattern;
-    order = order != 0 ? order : span_compare(a->acl.name, b->acl.name);
+    int order = compare_resources(&a->acl, &b->acl);
     if (order != 0 || depth == BY_RESOURCE) {
         return order;
     }
-    order = span_compare(a->kind, b->kind);
-    order = order != 0 ? order : span_compare(a->user, b->user);
+    order = compare_principals(a, b);
     if (order != 0 || depth == BY_PRINCIPAL) {
         return order;
     }
@@ -39,21 +69,23 @@ static int compare(const struct acl_row *a, const struct acl_row *b, enum depth 
     if (order != 0 || depth == BY_RANGE) {
         return order;
     }
-    order = span_compare(a->acl.host, b->acl.host);
-    order = order != 0 ? order : a->acl.operation - b->acl.operation;
-    return order != 0 ? order : a->acl.permission - b->acl.permission;
+    return compare_rest(&a->acl, &b->acl);
 }
 
-/* The first row of [part] for which compare() with [key] is at least [min]. */
+enum bound { FIRST_NOT_BELOW, FIRST_ABOVE };
+
+/* A binary search for [key] in [part]. Returns the end of [part] if there is no such row. */
 static int32_t bound(const struct acls *acls,
                      struct acls_range part,
                      const struct acl_row *key,
                      enum depth depth,
-                     int min)
+                     enum bound wanted)
 {
     while (part.first < part.end) {
         int32_t middle = part.first + (part.end - part.first) / 2;
-        if (compare(acls_row(acls, middle), key, depth) < min) {
+        int order = compare(acls_row(acls, middle), key, depth);
+        bool is_too_low = wanted == FIRST_ABOVE ? order <= 0 : order < 0;
+        if (is_too_low) {
             part.first = middle + 1;
         } else {
             part.end = middle;
@@ -68,9 +100,13 @@ static struct acls_range narrow(const struct acls *acls,
                                 const struct acl_row *key,
                                 enum depth depth)
 {
-    part.first = bound(acls, part, key, depth, 0);
+    part.first = bound(acls, part, key, depth, FIRST_NOT_BELOW);
     bool is_there = part.first < part.end && compare(acls_row(acls, part.first), key, depth) == 0;
-    part.end = is_there ? bound(acls, part, key, depth, 1) : part.first;
+    if (is_there) {
+        part.end = bound(acls, part, key, depth, FIRST_ABOVE);
+    } else {
+        part.end = part.first;
+    }
     return part;
 }
 
@@ -84,7 +120,8 @@ static struct acl_row row_of(const struct acl *acl)
 {
     struct acl_row row = {.acl = *acl};
     const uint8_t *colon = memchr(acl->principal.data, ':', acl->principal.len);
-    ensure(colon != NULL && acl_host_parse(acl->host, &row.range));
+    bool has_host = acl_host_parse(acl->host, &row.range);
+    ensure(colon != NULL && has_host);
     row.kind = span_of(acl->principal.data, (size_t)(colon - acl->principal.data));
     row.user = span_of(colon + 1, acl->principal.len - row.kind.len - 1);
     return row;
@@ -92,8 +129,8 @@ static struct acl_row row_of(const struct acl *acl)
 
 enum { NEAR_STEPS = 3 };
 
-/* The ACLs of a request or snapshot are usually adjacent, so the search starts at the last
- * change. */
+/* The first row that is not below [key]. The ACLs of a request or snapshot are usually adjacent, so
+ * the first steps look beside the gap, where the last change was. */
 static int32_t first_from(const struct acls *acls, const struct acl_row *key)
 {
     struct acls_range part = {0, acls->count};
@@ -101,7 +138,7 @@ static int32_t first_from(const struct acls *acls, const struct acl_row *key)
         int32_t half = (part.end - part.first) / 2;
         int32_t at = part.first + half;
         if (step < NEAR_STEPS) {
-            at = acls->gap < part.end ? acls->gap : part.end - 1;
+            at = min(acls->gap, part.end - 1);
             at = max(at, part.first);
         }
         if (compare(acls_row(acls, at), key, BY_ALL) < 0) {
@@ -118,7 +155,7 @@ static struct acls_range find_exact(const struct acls *acls, const struct acl *a
     struct acl_row key = row_of(acl);
     int32_t at = first_from(acls, &key);
     bool is_there = at < acls->count && compare(acls_row(acls, at), &key, BY_ALL) == 0;
-    return (struct acls_range){at, at + is_there};
+    return (struct acls_range){at, is_there ? at + 1 : at};
 }
 
 bool acls_contains(const struct acls *acls, const struct acl *acl)
@@ -134,14 +171,17 @@ int32_t acls_after(const struct acls *acls, const struct acl *acl)
 
 static bool names_resource(const struct acl *filter)
 {
-    return filter->resource != ACL_ANY && filter->pattern >= ACL_LITERAL &&
-           !span_is_null(filter->name);
+    bool has_exact_pattern = filter->pattern >= ACL_LITERAL && !span_is_null(filter->name);
+    return filter->resource != ACL_ANY && has_exact_pattern;
 }
 
 struct acls_range acls_range(const struct acls *acls, const struct acl *filter)
 {
-    return names_resource(filter) ? find(acls, &(struct acl_row){.acl = *filter}, BY_RESOURCE)
-                                  : (struct acls_range){0, acls->count};
+    if (!names_resource(filter)) {
+        return (struct acls_range){0, acls->count};
+    }
+    struct acl_row key = {.acl = *filter};
+    return find(acls, &key, BY_RESOURCE);
 }
 
 static struct span copy_text(uint8_t **out, struct span text)
@@ -162,14 +202,17 @@ static struct acl copy_to(uint8_t *out, const struct acl *acl)
 
 const struct acl *acls_next(const struct acls *acls, struct acls_cursor *cursor)
 {
+    /* A change shifts the positions, so the cursor finds its place by the last ACL it returned. */
     if (cursor->version != acls->version && !span_is_null(cursor->last.name)) {
         cursor->next = acls_after(acls, &cursor->last);
     }
     cursor->version = acls->version;
+
     if (cursor->next == acls->count) {
         return NULL;
     }
-    cursor->last = copy_to(cursor->texts, &acls_row(acls, cursor->next++)->acl);
+    cursor->last = copy_to(cursor->texts, &acls_row(acls, cursor->next)->acl);
+    cursor->next++;
     return &cursor->last;
 }
 
@@ -188,9 +231,17 @@ static uint16_t operations_of(const struct acl *acl)
 {
     enum { DESCRIBING = 1 << ACL_READ | 1 << ACL_WRITE | 1 << ACL_DELETE | 1 << ACL_ALTER };
     int set = acl->operation == ACL_ALL ? UINT16_MAX : 1 << acl->operation;
-    if (acl->permission == ACL_ALLOW) {
-        set |= (set & DESCRIBING) != 0 ? 1 << ACL_DESCRIBE : 0;
-        set |= (set & 1 << ACL_ALTER_CONFIGS) != 0 ? 1 << ACL_DESCRIBE_CONFIGS : 0;
+    if (acl->permission != ACL_ALLOW) {
+        return (uint16_t)set;
+    }
+
+    /* As in Kafka, a permission to use or change something implies the one to describe it. A DENY
+     * implies nothing. */
+    if ((set & DESCRIBING) != 0) {
+        set |= 1 << ACL_DESCRIBE;
+    }
+    if ((set & (1 << ACL_ALTER_CONFIGS)) != 0) {
+        set |= 1 << ACL_DESCRIBE_CONFIGS;
     }
     return (uint16_t)set;
 }
@@ -204,7 +255,9 @@ static void collect(struct search *search, struct acls_range part)
             search->permissions.allowed |= set;
         } else {
             search->permissions.denied |= set;
-            search->deny = (set & search->wanted) != 0 ? acl : search->deny;
+            if ((set & search->wanted) != 0) {
+                search->deny = acl;
+            }
         }
     }
 }
@@ -220,7 +273,7 @@ static void search_user(struct search *search, struct acls_range part, struct sp
         if (acl_host_network(search->query->address, bits, &search->key.range)) {
             collect(search, narrow(acls, part, &search->key, BY_RANGE));
         }
-        part.first = bound(acls, part, &search->key, BY_BITS, 1);
+        part.first = bound(acls, part, &search->key, BY_BITS, FIRST_ABOVE);
     }
 }
 
@@ -244,12 +297,15 @@ static void search_prefixes(struct search *search, struct span name)
 {
     while (name.len > 0) {
         int32_t position = search_pattern(search, ACL_PREFIXED, name);
-        const struct acl *before =
-            position == 0 ? NULL : &acls_row(search->acls, position - 1)->acl;
-        if (before == NULL || before->resource != search->key.acl.resource ||
-            before->pattern != ACL_PREFIXED) {
+        if (position == 0) {
             return;
         }
+        const struct acl *before = &acls_row(search->acls, position - 1)->acl;
+        if (before->resource != search->key.acl.resource || before->pattern != ACL_PREFIXED) {
+            return;
+        }
+
+        /* The row sorts before [name], so it ends or differs before [name] ends. */
         size_t common = 0;
         while (common < before->name.len && before->name.data[common] == name.data[common]) {
             common++;
@@ -301,7 +357,7 @@ static uint64_t hash_of(const struct acl *acl)
 
 static void account(struct state *state, const struct acl *acl, int sign)
 {
-    uint64_t change = sign > 0 ? hash_of(acl) : -hash_of(acl);
+    uint64_t change = (uint64_t)sign * hash_of(acl);
     state->acls.count += sign;
     state->acls.version += change;
     state->rows_hash += change;
@@ -331,7 +387,8 @@ static void add_slots(struct acls *acls)
     acls->order = memory_resize(acls->order, slots * sizeof *acls->order);
     acls->gap = acls->count;
     while (slots > (size_t)acls->count) {
-        acls->spare[acls->spare_count++] = (uint16_t)--slots;
+        slots--;
+        acls->spare[acls->spare_count++] = (uint16_t)slots;
     }
 }
 
@@ -340,14 +397,20 @@ bool acls_add(struct state *state, const struct acl *acl)
     struct acls *acls = &state->acls;
     struct acls_range position = find_exact(acls, acl);
     int32_t at = position.first;
-    if (at < position.end || acls->count >= LIMIT_ACLS) {
-        return at < position.end;
+    bool exists = at < position.end;
+    if (exists) {
+        return true;
     }
+    if (acls->count >= LIMIT_ACLS) {
+        return false;
+    }
+
     struct acl_row *row =
         memory_new(sizeof *row + acl->name.len + acl->principal.len + acl->host.len);
     struct acl own = copy_to((uint8_t *)(row + 1), acl);
     *row = row_of(&own);
     row->cow_epoch = state->cow.current;
+
     if (acls->spare_count == 0) {
         add_slots(acls);
     }

@@ -37,7 +37,8 @@ const struct acls *acls_of(const struct state *state);
 
 static inline const struct acl_row *acls_row(const struct acls *acls, int32_t position)
 {
-    return acls->slots[acls->order[position < acls->gap ? position : position + acls->spare_count]];
+    int32_t at = position < acls->gap ? position : position + acls->spare_count;
+    return acls->slots[acls->order[at]];
 }
 
 /* ---- Authorization ---- */

@@ -12,9 +12,12 @@ const char *const quota_entity_keys[QUOTA_KEYS] = {"producer_byte_rate", "consum
 
 static int find(const char *const *names, int count, struct span name)
 {
-    while (--count >= 0 && !span_equal(span_from_cstr(names[count]), name)) {
+    for (int i = 0; i < count; i++) {
+        if (span_equal(span_from_cstr(names[i]), name)) {
+            return i;
+        }
     }
-    return count;
+    return -1;
 }
 
 int quota_entity_find_type(struct span name)
@@ -41,7 +44,8 @@ const char *quota_entity_add(struct quota_entity *entity,
     }
     if (found == QUOTA_IP && !span_is_null(name)) {
         struct acl_host host;
-        if (!acl_host_parse(name, &host) || host.bits != 8 * ACL_HOST_BYTES) {
+        bool is_parsed = acl_host_parse(name, &host);
+        if (!is_parsed || host.bits != 8 * ACL_HOST_BYTES) {
             return "An ip must be a single address, not a range or a host name.";
         }
         name = arena_copy(arena, span_of(host.address, sizeof host.address));
@@ -53,16 +57,26 @@ const char *quota_entity_add(struct quota_entity *entity,
 
 _Static_assert(LIMIT_QUOTA_NAME_BYTES == 256, "the message below states this limit");
 
+static bool has_valid_length(int type, struct span name)
+{
+    if (type == QUOTA_IP) {
+        return name.len == ACL_HOST_BYTES;
+    }
+    return name.len > 0 && name.len <= LIMIT_QUOTA_NAME_BYTES;
+}
+
 const char *quota_entity_validate(const struct quota_entity *entity)
 {
+    /* QUOTA_IP has the highest bit, so any combination with it is a larger number. */
     if (entity->types <= 0 || entity->types > 1 << QUOTA_IP) {
         return "An entity must be a user, a client-id, both, or an ip alone.";
     }
     for (int type = 0; type < QUOTA_TYPES; type++) {
         struct span name = entity->names[type];
-        bool fits = type == QUOTA_IP ? name.len == ACL_HOST_BYTES
-                                     : name.len > 0 && name.len <= LIMIT_QUOTA_NAME_BYTES;
-        if (!span_is_null(name) && !(fits && quota_entity_has(entity, type))) {
+        if (span_is_null(name)) {
+            continue;
+        }
+        if (!quota_entity_has(entity, type) || !has_valid_length(type, name)) {
             return "The name of a user or client-id must be 1 to 256 bytes.";
         }
     }
@@ -78,9 +92,11 @@ const char *quota_entity_validate_value(const struct quota_entity *entity, int k
         return "A quota must be greater than 0 and at most 2^63.";
     }
     bool may_have_fraction = key == QUOTA_REQUEST_PERCENTAGE || key == QUOTA_MUTATION_RATE;
-    return may_have_fraction || (double)(uint64_t)value >= value
-               ? NULL
-               : "Byte and connection rates must be integers.";
+    bool has_fraction = (double)(uint64_t)value < value;
+    if (has_fraction && !may_have_fraction) {
+        return "Byte and connection rates must be integers.";
+    }
+    return NULL;
 }
 
 /* Formats an address as Java's InetAddress does. */
@@ -98,20 +114,31 @@ static struct span print_address(const uint8_t *at, struct arena *arena)
         len += snprintf(text + len, (size_t)(TEXT_BYTES - len),
                         "%x:", (unsigned)(at[i] << 8 | at[i + 1]));
     }
-    return span_of(text, (size_t)len - 1);
+    return span_of(text, (size_t)len - 1); /* without the last colon */
+}
+
+/* Returns the name as a client writes it, in [arena]; null for the default entity. */
+static struct span print_name(const struct quota_entity *entity, int type, struct arena *arena)
+{
+    struct span name = entity->names[type];
+    if (span_is_null(name)) {
+        return name;
+    }
+    if (type == QUOTA_IP) {
+        return print_address(name.data, arena);
+    }
+    return arena_copy(arena, name);
 }
 
 struct client_quota_part *quota_entity_parts(const struct quota_entity *entity,
                                              struct arena *arena,
                                              int32_t *count)
 {
-    struct client_quota_part *parts = arena_alloc(arena, 2 * sizeof *parts);
+    enum { PARTS_MAX = 2 }; /* a user and a client id */
+    struct client_quota_part *parts = arena_alloc(arena, PARTS_MAX * sizeof *parts);
     *count = 0;
     for (int type = 0; type < QUOTA_TYPES; type++) {
-        struct span name = entity->names[type];
-        if (!span_is_null(name)) {
-            name = type == QUOTA_IP ? print_address(name.data, arena) : arena_copy(arena, name);
-        }
+        struct span name = print_name(entity, type, arena);
         if (quota_entity_has(entity, type)) {
             parts[(*count)++] = (struct client_quota_part){
                 .entity_type = span_from_cstr(quota_entity_types[type]), .entity_name = name};

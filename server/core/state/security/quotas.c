@@ -31,12 +31,17 @@ static uint64_t key_of(const struct quota_entity *entity)
 
 static bool has_entity(const void *row, const void *entity)
 {
-    const struct quota_entity *a = &((const struct quotas_row *)row)->entity, *b = entity;
-    bool is_equal = a->types == b->types;
-    for (int type = 0; type < QUOTA_TYPES; type++) {
-        is_equal = is_equal && span_equal(a->names[type], b->names[type]);
+    const struct quota_entity *stored = &((const struct quotas_row *)row)->entity;
+    const struct quota_entity *wanted = entity;
+    if (stored->types != wanted->types) {
+        return false;
     }
-    return is_equal;
+    for (int type = 0; type < QUOTA_TYPES; type++) {
+        if (!span_equal(stored->names[type], wanted->names[type])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 const struct quotas_row *quotas_find(const struct state *state, const struct quota_entity *entity)
@@ -64,22 +69,35 @@ static struct quotas_match match_of(const struct state *state,
     if (row == NULL || row->values[key] <= 0) {
         return (struct quotas_match){0};
     }
+
+    /* The bucket is named after the client, not the row. Under a quota for the default user, for
+     * example, each user has one bucket for all its client ids. */
     for (int type = 0; type < QUOTA_TYPES; type++) {
-        client.names[type] = quota_entity_has(entity, type) ? client.names[type] : SPAN_NULL;
+        if (!quota_entity_has(entity, type)) {
+            client.names[type] = SPAN_NULL;
+        }
     }
     client.types = entity->types;
-    return (struct quotas_match){row->values[key],
-                                 key_hash_pair(key_of(&client) + key, bits_of(row->values[key]))};
+    uint64_t bucket = key_hash_pair(key_of(&client) + key, bits_of(row->values[key]));
+    return (struct quotas_match){.value = row->values[key], .bucket = bucket};
 }
 
+/* How a row can refer to a user or a client id, from the most specific to the least. */
 enum form { NAMED, DEFAULT, ABSENT, FORMS };
 
-/* Returns false if no row can have the name. */
-static bool set_entity_type(struct quota_entity *entity, int type, int form, struct span name)
+/* The most specific form in which a row can refer to [name]. */
+static enum form first_form(struct span name)
 {
-    entity->types = (int8_t)(entity->types | (form != ABSENT) << type);
+    bool can_be_stored = name.len > 0 && name.len <= LIMIT_QUOTA_NAME_BYTES;
+    return can_be_stored ? NAMED : DEFAULT;
+}
+
+static void set_entity_type(struct quota_entity *entity, int type, enum form form, struct span name)
+{
+    if (form != ABSENT) {
+        entity->types = (int8_t)(entity->types | 1 << type);
+    }
     entity->names[type] = form == NAMED ? name : SPAN_NULL;
-    return form != NAMED || (name.len > 0 && name.len <= LIMIT_QUOTA_NAME_BYTES);
 }
 
 struct quotas_match quotas_of_client(const struct state *state,
@@ -87,17 +105,26 @@ struct quotas_match quotas_of_client(const struct state *state,
                                      struct span user,
                                      struct span client_id)
 {
-    struct quotas_match match = {0};
-    for (int i = 0; state->quotas.counts[key] > 0 && i < FORMS * FORMS - 1 && match.value <= 0;
-         i++) {
-        struct quota_entity entity = {0};
-        if (set_entity_type(&entity, QUOTA_USER, i / FORMS, user) &&
-            set_entity_type(&entity, QUOTA_CLIENT_ID, i % FORMS, client_id)) {
-            match =
-                match_of(state, key, &entity, (struct quota_entity){.names = {user, client_id}});
+    if (state->quotas.counts[key] == 0) {
+        return (struct quotas_match){0};
+    }
+
+    struct quota_entity client = {.names = {[QUOTA_USER] = user, [QUOTA_CLIENT_ID] = client_id}};
+    for (enum form user_form = first_form(user); user_form < FORMS; user_form++) {
+        for (enum form id_form = first_form(client_id); id_form < FORMS; id_form++) {
+            if (user_form == ABSENT && id_form == ABSENT) {
+                continue; /* an entity has at least one type */
+            }
+            struct quota_entity entity = {0};
+            set_entity_type(&entity, QUOTA_USER, user_form, user);
+            set_entity_type(&entity, QUOTA_CLIENT_ID, id_form, client_id);
+            struct quotas_match match = match_of(state, key, &entity, client);
+            if (match.value > 0) {
+                return match;
+            }
         }
     }
-    return match;
+    return (struct quotas_match){0};
 }
 
 struct quotas_match quotas_of_address(const struct state *state, const uint8_t *address)
@@ -105,22 +132,30 @@ struct quotas_match quotas_of_address(const struct state *state, const uint8_t *
     if (state->quotas.counts[QUOTA_CONNECTION_RATE] == 0) {
         return (struct quotas_match){0};
     }
-    struct quota_entity any = {.types = 1 << QUOTA_IP}, own = any;
+    struct quota_entity any = {.types = 1 << QUOTA_IP};
+    struct quota_entity own = any;
     own.names[QUOTA_IP] = span_of(address, ACL_HOST_BYTES);
     struct quotas_match match = match_of(state, QUOTA_CONNECTION_RATE, &own, own);
-    return match.value > 0 ? match : match_of(state, QUOTA_CONNECTION_RATE, &any, own);
+    if (match.value > 0) {
+        return match;
+    }
+    return match_of(state, QUOTA_CONNECTION_RATE, &any, own);
 }
 
 /* ---- Changes ---- */
 
 bool quotas_row_is_valid(const struct quotas_row *row)
 {
-    bool is_valid = quota_entity_validate(&row->entity) == NULL;
-    for (int key = 0; key < QUOTA_KEYS && is_valid; key++) {
-        is_valid = bits_of(row->values[key]) == 0 ||
-                   quota_entity_validate_value(&row->entity, key, row->values[key]) == NULL;
+    if (quota_entity_validate(&row->entity) != NULL) {
+        return false;
     }
-    return is_valid;
+    for (int key = 0; key < QUOTA_KEYS; key++) {
+        bool is_set = bits_of(row->values[key]) != 0;
+        if (is_set && quota_entity_validate_value(&row->entity, key, row->values[key]) != NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool quotas_row_is_empty(const struct quotas_row *row)
@@ -157,7 +192,9 @@ static void account(struct state *state, const struct quotas_row *row, int sign)
     state->rows_hash += (uint64_t)sign * hash_of(row);
     state->totals.stored_size += sign * (STATE_SIZE_QUOTA + (int64_t)bytes_of(row));
     for (int key = 0; key < QUOTA_KEYS; key++) {
-        state->quotas.counts[key] += row->values[key] > 0 ? sign : 0;
+        if (row->values[key] > 0) {
+            state->quotas.counts[key] += sign;
+        }
     }
 }
 
@@ -167,11 +204,8 @@ static struct quotas_row *copy_of(const struct state *state, const struct quotas
     uint8_t *at = (uint8_t *)(copy + 1);
     *copy = *row;
     copy->cow_epoch = state->cow.current;
-    for (struct span *name = copy->entity.names; name < copy->entity.names + QUOTA_TYPES; name++) {
-        if (name->len > 0) {
-            name->data = memcpy(at, name->data, name->len);
-            at += name->len;
-        }
+    for (int type = 0; type < QUOTA_TYPES; type++) {
+        copy->entity.names[type] = memory_put(&at, row->entity.names[type]);
     }
     return copy;
 }
@@ -180,7 +214,11 @@ void quotas_put(struct state *state, const struct quotas_row *row)
 {
     struct quotas *quotas = &state->quotas;
     struct quotas_row *old = sorted_array_find(&quotas->rows, row->id);
-    struct quotas_row *copy = quotas_row_is_empty(row) ? NULL : copy_of(state, row);
+    struct quotas_row *copy = NULL;
+    if (!quotas_row_is_empty(row)) {
+        copy = copy_of(state, row);
+    }
+
     if (old != NULL && copy != NULL) {
         sorted_array_replace(&quotas->rows, row->id, copy);
     } else if (old != NULL) {
@@ -188,6 +226,7 @@ void quotas_put(struct state *state, const struct quotas_row *row)
     } else if (copy != NULL) {
         sorted_array_put(&quotas->rows, row->id, copy);
     }
+
     if (old != NULL) {
         account(state, old, -1);
         table_remove(&quotas->by_entity, key_of(&old->entity), old);

@@ -12,7 +12,14 @@
 
 size_t user_key_bytes(int8_t mechanism)
 {
-    return mechanism == USER_SHA_256 ? 32 : mechanism == USER_SHA_512 ? 64 : 0;
+    switch (mechanism) {
+        case USER_SHA_256:
+            return 256 / 8;
+        case USER_SHA_512:
+            return 512 / 8;
+        default:
+            return 0;
+    }
 }
 
 const char *user_mechanism_name(int8_t mechanism)
@@ -22,16 +29,22 @@ const char *user_mechanism_name(int8_t mechanism)
 
 bool user_name_is_legal(struct span name)
 {
-    if (name.len == 0 || name.len > LIMIT_USER_NAME_BYTES || span_equal(name, SPAN_LITERAL("*")) ||
-        span_equal(name, SPAN_LITERAL("ANONYMOUS"))) {
+    if (name.len == 0 || name.len > LIMIT_USER_NAME_BYTES) {
+        return false;
+    }
+
+    /* These names already have a meaning in ACLs, whose permissions such a user would share. */
+    if (span_equal(name, SPAN_LITERAL("*")) || span_equal(name, SPAN_LITERAL("ANONYMOUS"))) {
         return false;
     }
     const struct span relayed = SPAN_LITERAL("kafka:"); /* PRINCIPAL_RELAYED */
     if (name.len >= relayed.len && memcmp(name.data, relayed.data, relayed.len) == 0) {
         return false;
     }
+
     for (size_t i = 0; i < name.len; i++) {
-        if (name.data[i] < ' ' || name.data[i] == 0x7f) {
+        bool is_control = name.data[i] < ' ' || name.data[i] == 0x7f;
+        if (is_control) {
             return false;
         }
     }
@@ -41,10 +54,16 @@ bool user_name_is_legal(struct span name)
 bool user_credential_is_valid(const struct record_credential *credential)
 {
     size_t key_bytes = user_key_bytes(credential->mechanism);
-    return key_bytes > 0 && credential->stored_key.len == key_bytes &&
-           credential->server_key.len == key_bytes && credential->rounds >= LIMIT_ROUNDS_MIN &&
-           credential->rounds <= LIMIT_ROUNDS_MAX && credential->salt.len >= LIMIT_SALT_BYTES_MIN &&
-           credential->salt.len <= LIMIT_SALT_BYTES_MAX;
+    if (key_bytes == 0) {
+        return false;
+    }
+    bool has_keys =
+        credential->stored_key.len == key_bytes && credential->server_key.len == key_bytes;
+    bool has_valid_rounds =
+        credential->rounds >= LIMIT_ROUNDS_MIN && credential->rounds <= LIMIT_ROUNDS_MAX;
+    bool has_valid_salt = credential->salt.len >= LIMIT_SALT_BYTES_MIN &&
+                          credential->salt.len <= LIMIT_SALT_BYTES_MAX;
+    return has_keys && has_valid_rounds && has_valid_salt;
 }
 
 /* ---- Lookup ---- */
@@ -152,6 +171,8 @@ void user_put(struct state *state, const struct user *fields)
     user->hash = hash_of(user);
     user->size = STATE_SIZE_USER + (int64_t)bytes_of(user);
     user->cow_epoch = state->cow.current;
+
+    /* [fields] may borrow from the old user, so that is dropped after the copy. */
     const struct user *old = user_find_by_id(state, user->id);
     if (old == NULL) {
         sorted_array_put(&state->users, user->id, user);

@@ -27,16 +27,26 @@ struct snapshot_pattern consumer_pattern_row(const struct consumer_pattern *patt
 static struct snapshot_assigned_range *held_rows(struct assigned_ranges ranges, struct arena *arena)
 {
     struct snapshot_assigned_range *rows = arena_alloc(arena, (size_t)ranges.count * sizeof *rows);
-    for (int32_t i = 0; ranges.count > 0; assigned_ranges_next(&ranges)) {
-        rows[i++] = (struct snapshot_assigned_range){
-            .topic = ranges.at->topic,
-            .first = (uint64_t)ranges.at->first,
-            .count = (uint64_t)ranges.at->count,
-            .epoch = (uint64_t)ranges.at->epoch,
-            .owner_epoch = ranges.at->owner_epoch,
+    for (int32_t i = 0; i < ranges.count; i++) {
+        const struct assigned_range *range = &ranges.at[i];
+        rows[i] = (struct snapshot_assigned_range){
+            .topic = range->topic,
+            .first = (uint64_t)range->first,
+            .count = (uint64_t)range->count,
+            .epoch = (uint64_t)range->epoch,
+            .owner_epoch = range->owner_epoch,
         };
     }
     return rows;
+}
+
+/* In a row, a capacity of 0 means that the member is not a worker. */
+static int32_t stored_capacity(const struct consumer_member *consumer)
+{
+    if (consumer->worker == NULL) {
+        return 0;
+    }
+    return consumer->worker->capacity == 0 ? STORED_CAPACITY_ZERO : consumer->worker->capacity;
 }
 
 struct snapshot_consumer_member consumer_member_row(const struct member *member,
@@ -68,8 +78,7 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
         .target_count = target.count,
         .former = ranges_write(arena, former.at, former.count),
         .former_count = former.count,
-        .capacity = consumer->worker != NULL && worker->capacity == 0 ? STORED_CAPACITY_ZERO
-                                                                      : worker->capacity,
+        .capacity = stored_capacity(consumer),
         .address = worker->address,
         .user = worker->user,
         .process = worker->process,

@@ -27,19 +27,19 @@ struct snapshot_reader {
 
 /* Incremental snapshot_read(). restore_step() reads whole rows until it has consumed [bytes], and
  * returns true if work remains. restore_end() may be called early to abort. */
-void restore_begin(struct snapshot_reader *r, struct state *state, struct span snapshot);
-bool restore_step(struct snapshot_reader *r, size_t bytes);
-enum snapshot_status restore_end(struct snapshot_reader *r);
+void restore_begin(struct snapshot_reader *restore, struct state *state, struct span snapshot);
+bool restore_step(struct snapshot_reader *restore, size_t bytes);
+enum snapshot_status restore_end(struct snapshot_reader *restore);
 
 /* Records the row's id. Returns false if it does not ascend or was never allocated. */
-bool restore_has_new_id(struct snapshot_reader *r, uint64_t id);
+bool restore_accept_id(struct snapshot_reader *restore, uint64_t id);
 
 /* ---- restore_group.c: the rows of groups ---- */
 
-typedef bool restore_fn(struct snapshot_reader *r, const void *body);
+typedef bool restore_fn(struct snapshot_reader *restore, const void *body);
 restore_fn restore_group, restore_member, restore_pending, restore_consumer_group,
     restore_consumer_pattern, restore_consumer_member, restore_rebalance, restore_offsets;
 /* Validates the group after its last row. Returns false if it would fail group_check(). */
-bool restore_finish_group(struct snapshot_reader *r);
+bool restore_finish_group(struct snapshot_reader *restore);
 
 #endif

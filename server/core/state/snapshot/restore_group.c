@@ -4,36 +4,53 @@
 #include "server/core/state/snapshot/consumer_rows.h"
 #include "server/core/state/snapshot/restore.h"
 
-bool restore_has_new_id(struct snapshot_reader *r, uint64_t id)
+bool restore_accept_id(struct snapshot_reader *restore, uint64_t id)
 {
-    bool is_new = id > r->last_id && id < r->state->next_id;
-    r->last_id = id;
+    bool is_new = id > restore->last_id && id < restore->state->next_id;
+    restore->last_id = id;
     return is_new;
 }
 
-bool restore_finish_group(struct snapshot_reader *r)
+static bool is_valid_without_members(const struct group *group)
 {
-    struct group *group = r->group;
+    const struct group_ext *ext = group_ext(group);
+    bool implies_members = group->has_assignment || group->is_changed || ext->leader != 0;
+    if (implies_members || ext->empty_since_ms < -1) {
+        return false;
+    }
+    return span_is_null(group_protocol_name(group)) || group_has_custom_assignor(group);
+}
+
+static bool is_valid_with_members(const struct group *group)
+{
+    const struct group_ext *ext = group_ext(group);
+    if (group->generation <= 0 || ext->empty_since_ms != -1) {
+        return false;
+    }
+    if (group->consumer == NULL && span_is_null(group_protocol_name(group))) {
+        return false;
+    }
+    return ext->leader == 0 || group_member_by_id(group, ext->leader) != NULL;
+}
+
+bool restore_finish_group(struct snapshot_reader *restore)
+{
+    struct group *group = restore->group;
     if (group == NULL) {
         return true;
     }
     if (group->ext != NULL || group->consumer != NULL) { /* otherwise it has only offsets */
-        state_account_group(r->state, group, 0);
+        state_account_group(restore->state, group, 0);
     }
-    r->group = NULL;
+    restore->group = NULL;
+
     if (group->consumer != NULL && !consumer_restore_finish(group)) {
         return false;
     }
     if (group->members_count == 0) {
-        return !group->has_assignment && !group->is_changed && group_ext(group)->leader == 0 &&
-               (span_is_null(group_protocol_name(group)) || group_has_custom_assignor(group)) &&
-               group_ext(group)->empty_since_ms >= -1;
+        return is_valid_without_members(group);
     }
-    return group->generation > 0 &&
-           (group->consumer != NULL || !span_is_null(group_protocol_name(group))) &&
-           group_ext(group)->empty_since_ms == -1 &&
-           (group_ext(group)->leader == 0 ||
-            group_member_by_id(group, group_ext(group)->leader) != NULL);
+    return is_valid_with_members(group);
 }
 
 /* Returns false if the group's shard state is invalid. */
@@ -44,14 +61,20 @@ static bool restore_shards(struct state *state,
     struct arena *arena = &state->arena;
     struct range *granted = ranges_read(arena, row->granted, row->granted_count);
     struct range *started = ranges_read(arena, row->started, row->started_count);
-    if (granted == NULL || started == NULL || row->start < 0 || row->start >= GROUP_STARTS) {
+    if (granted == NULL || started == NULL) {
         return false;
     }
+    if (row->start < 0 || row->start >= GROUP_STARTS) {
+        return false;
+    }
+
+    /* A start also covers the partitions that are added later: see group_shards.started. */
     for (int32_t i = 0; i < row->started_count; i++) {
         if (started[i].first + started[i].count != LIMIT_PARTITIONS) {
             return false;
         }
     }
+
     struct group_shards shards = {
         .start = (enum group_start)row->start,
         .has_started_latest = row->has_started_latest,
@@ -62,30 +85,35 @@ static bool restore_shards(struct state *state,
     return true;
 }
 
-bool restore_group(struct snapshot_reader *r, const void *body)
+static struct policy_rules policy_of(const struct snapshot_group *row)
 {
-    const struct snapshot_group *row = body;
-    struct state *state = r->state;
-    struct policy_rules policy = {row->policy, row->policy_count};
-    if (!restore_has_new_id(r, row->id) || row->generation < 0 || !group_policy_are_valid(policy) ||
-        row->cutover_stage > CUTOVER_TAKEN || row->seek_count > 1 ||
-        (row->seek_count == 1 && !group_seek_is_valid(row->seek))) {
+    return (struct policy_rules){row->policy, row->policy_count};
+}
+
+static bool is_valid_group_row(const struct snapshot_group *row)
+{
+    if (row->generation < 0 || row->cutover_stage > CUTOVER_TAKEN) {
         return false;
     }
-    struct group *group = group_new(&state->cow, row->id, row->name);
-    group->creator = row->creator;
-    group->version = row->version;
-    group->generation = row->generation;
-    group_set_protocol_type(&state->cow, group, row->protocol_type);
-    group_set_protocol_name(&state->cow, group, row->protocol_name);
-    group->has_assignment = row->has_assignment;
-    group->is_changed = row->is_changed;
-    group->had_workers = row->had_workers;
-    group_policy_set(&state->cow, group, policy);
-    if (row->seek_count == 1) {
-        group_seek_set(&state->cow, group, row->seek);
+    if (!group_policy_are_valid(policy_of(row)) || row->seek_count > 1) {
+        return false;
     }
-    if (row->leader != 0 || row->empty_since_ms != -1 || row->retained_since_ms != 0) {
+    bool has_seek = row->seek_count == 1;
+    return !has_seek || group_seek_is_valid(row->seek);
+}
+
+/* Default values are not written, so that a group with only offsets allocates no extension. */
+static void restore_ext(struct cow *cow, struct group *group, const struct snapshot_group *row)
+{
+    group_set_protocol_type(cow, group, row->protocol_type);
+    group_set_protocol_name(cow, group, row->protocol_name);
+    group_policy_set(cow, group, policy_of(row));
+    if (row->seek_count == 1) {
+        group_seek_set(cow, group, row->seek);
+    }
+
+    bool has_retention_times = row->empty_since_ms != -1 || row->retained_since_ms != 0;
+    if (row->leader != 0 || has_retention_times) {
         group_edit_ext(group)->leader = row->leader;
         group_edit_ext(group)->empty_since_ms = row->empty_since_ms;
         group_edit_ext(group)->retained_since_ms = row->retained_since_ms;
@@ -95,38 +123,83 @@ bool restore_group(struct snapshot_reader *r, const void *body)
         group_edit_ext(group)->was_paused_for_loss = row->was_paused_for_loss;
     }
     if (row->cutover_stage != CUTOVER_NONE) {
-        group_cutover_set(group, (struct group_cutover){
-                                     .stage = (uint8_t)row->cutover_stage,
-                                     .transacts = row->transacts,
-                                     .since = row->since,
-                                     .changed = row->changed,
-                                     .erased = row->erased,
-                                     .reset = row->reset,
-                                     .mirrored = row->mirrored,
-                                     .mirrored_ms = row->mirrored_ms,
-                                 });
+        struct group_cutover cutover = {
+            .stage = (uint8_t)row->cutover_stage,
+            .transacts = row->transacts,
+            .since = row->since,
+            .changed = row->changed,
+            .erased = row->erased,
+            .reset = row->reset,
+            .mirrored = row->mirrored,
+            .mirrored_ms = row->mirrored_ms,
+        };
+        group_cutover_set(group, cutover);
     }
+}
+
+bool restore_group(struct snapshot_reader *restore, const void *body)
+{
+    const struct snapshot_group *row = body;
+    struct state *state = restore->state;
+    if (!restore_accept_id(restore, row->id)) {
+        return false;
+    }
+    if (!is_valid_group_row(row)) {
+        return false;
+    }
+
+    struct group *group = group_new(&state->cow, row->id, row->name);
+    group->creator = row->creator;
+    group->version = row->version;
+    group->generation = row->generation;
+    group->has_assignment = row->has_assignment;
+    group->is_changed = row->is_changed;
+    group->had_workers = row->had_workers;
+    restore_ext(&state->cow, group, row);
     bool is_valid = restore_shards(state, group, row);
+
     if (state_group(state, row->name) != NULL) {
         group_drop(&state->cow, group);
         return false;
     }
+    /* Even an invalid group is added, so that it is freed with the state. */
     state_add_group(state, group);
-    r->group = group;
+    restore->group = group;
     return is_valid;
 }
 
-bool restore_member(struct snapshot_reader *r, const void *body)
+static bool has_unique_ids(const struct group *group, const struct snapshot_member *row)
 {
-    const struct snapshot_member *row = body;
-    struct group *group = r->group;
+    return group_member_by_id(group, row->id) == NULL &&
+           group_find_member(group, row->member_id) == NULL &&
+           group_member_by_instance(group, row->instance_id) == NULL;
+}
+
+static bool is_valid_member_row(const struct snapshot_reader *restore,
+                                const struct snapshot_member *row)
+{
+    const struct group *group = restore->group;
+    bool has_issued_id = row->id != 0 && row->id < restore->state->next_id;
+    if (!has_issued_id || span_is_empty(row->member_id)) {
+        return false;
+    }
+
     int32_t count = group->members_count;
     bool is_in_order = count == 0 || row->place > group->members[count - 1]->place;
-    if (row->id == 0 || row->id >= r->state->next_id || !is_in_order || row->place > UINT32_MAX ||
-        span_is_empty(row->member_id) || group_member_by_id(group, row->id) != NULL ||
-        group_find_member(group, row->member_id) != NULL ||
-        group_member_by_instance(group, row->instance_id) != NULL ||
-        span_is_null(row->assignment) == group->has_assignment) {
+    if (!is_in_order || row->place > UINT32_MAX) {
+        return false;
+    }
+
+    /* Either all members of a group have an assignment, or none has. */
+    bool has_assignment = !span_is_null(row->assignment);
+    return has_assignment == group->has_assignment && has_unique_ids(group, row);
+}
+
+bool restore_member(struct snapshot_reader *restore, const void *body)
+{
+    const struct snapshot_member *row = body;
+    struct group *group = restore->group;
+    if (!is_valid_member_row(restore, row)) {
         return false;
     }
     struct member_state member = {
@@ -144,52 +217,61 @@ bool restore_member(struct snapshot_reader *r, const void *body)
         .protocols_count = row->protocols_count,
         .assignment = row->assignment,
     };
-    struct member *made = member_new(&r->state->cow, group, &member);
+    struct member *made = member_new(&restore->state->cow, group, &member);
     if (group->consumer != NULL) {
-        r->member = made;
+        restore->member = made; /* the next row completes it */
     } else {
         group_add_member(group, made);
     }
     return true;
 }
 
-bool restore_consumer_group(struct snapshot_reader *r, const void *body)
+bool restore_consumer_group(struct snapshot_reader *restore, const void *body)
 {
-    return consumer_restore_group(&r->state->cow, r->group, body);
+    return consumer_restore_group(&restore->state->cow, restore->group, body);
 }
 
-bool restore_consumer_pattern(struct snapshot_reader *r, const void *body)
+bool restore_consumer_pattern(struct snapshot_reader *restore, const void *body)
 {
-    return r->group->consumer != NULL && consumer_restore_pattern(&r->state->cow, r->group, body);
+    if (restore->group->consumer == NULL) {
+        return false;
+    }
+    return consumer_restore_pattern(&restore->state->cow, restore->group, body);
 }
 
-bool restore_consumer_member(struct snapshot_reader *r, const void *body)
+bool restore_consumer_member(struct snapshot_reader *restore, const void *body)
 {
-    struct member *member = r->member;
-    bool is_valid = consumer_restore_member(r->state, r->group, member, body);
-    r->member = NULL;
-    member_drop(&r->state->cow, member);
+    struct member *member = restore->member;
+    bool is_valid = consumer_restore_member(restore->state, restore->group, member, body);
+    restore->member = NULL;
+    member_drop(&restore->state->cow, member);
     return is_valid;
 }
 
-bool restore_pending(struct snapshot_reader *r, const void *body)
+bool restore_pending(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_pending *row = body;
-    if (span_is_empty(row->member_id) || group_pending(r->group, row->member_id) != NULL ||
-        group_find_member(r->group, row->member_id) != NULL) {
+    bool is_taken = group_pending(restore->group, row->member_id) != NULL ||
+                    group_find_member(restore->group, row->member_id) != NULL;
+    if (span_is_empty(row->member_id) || is_taken) {
         return false;
     }
-    group_add_pending(&r->state->cow, r->group, row->member_id, row->session_timeout_ms);
+    group_add_pending(&restore->state->cow, restore->group, row->member_id,
+                      row->session_timeout_ms);
     return true;
 }
 
-bool restore_rebalance(struct snapshot_reader *r, const void *body)
+bool restore_rebalance(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_rebalance *row = body;
     struct rebalance rebalance;
-    return rebalance_history_decode(row->body, &r->state->arena, &rebalance) &&
-           rebalance.id < r->state->next_id &&
-           rebalance_history_put(r->state, r->group, &rebalance);
+    if (!rebalance_history_decode(row->body, &restore->state->arena, &rebalance)) {
+        return false;
+    }
+    if (rebalance.id >= restore->state->next_id) {
+        return false;
+    }
+    return rebalance_history_put(restore->state, restore->group, &rebalance);
 }
 
 /* Offsets must ascend by topic and partition, so that no partition appears twice. */
@@ -199,23 +281,35 @@ static bool is_next_offset(const struct offsets *offsets, uint64_t topic, uint64
         return true;
     }
     const struct offset_row *last = offsets_at(offsets, offsets->count - 1);
-    return last->topic < topic || (last->topic == topic && (uint64_t)last->partition < partition);
+    if (last->topic != topic) {
+        return last->topic < topic;
+    }
+    return (uint64_t)last->partition < partition;
 }
 
-bool restore_offsets(struct snapshot_reader *r, const void *body)
+static bool is_valid_offset(const struct snapshot_offset *from)
 {
-    const struct snapshot_offsets *row = body;
-    struct offsets *offsets = &r->group->offsets;
-    if (row->topic == 0 || row->topic >= r->state->next_id) {
+    if (from->partition >= LIMIT_PARTITIONS || from->authority > AUTHORITY_KAFKA) {
         return false;
     }
+    bool has_valid_epoch = from->leader_epoch >= -1 && from->leader_epoch <= INT32_MAX;
+    return has_valid_epoch && from->expire_ms >= -1;
+}
+
+bool restore_offsets(struct snapshot_reader *restore, const void *body)
+{
+    const struct snapshot_offsets *row = body;
+    struct offsets *offsets = &restore->group->offsets;
+
+    /* The topic need not exist: the offsets of a deleted one remain until they expire. */
+    if (row->topic == 0 || row->topic >= restore->state->next_id) {
+        return false;
+    }
+
     offsets_reserve(offsets, offsets->count + (uint32_t)row->offsets_count);
     for (int32_t i = 0; i < row->offsets_count; i++) {
         const struct snapshot_offset *from = &row->offsets[i];
-        if (!is_next_offset(offsets, row->topic, from->partition) ||
-            from->partition >= LIMIT_PARTITIONS || from->leader_epoch < -1 ||
-            from->leader_epoch > INT32_MAX || from->expire_ms < -1 ||
-            from->authority > AUTHORITY_KAFKA) {
+        if (!is_next_offset(offsets, row->topic, from->partition) || !is_valid_offset(from)) {
             return false;
         }
         struct offset_value value = {
@@ -228,7 +322,8 @@ bool restore_offsets(struct snapshot_reader *r, const void *body)
             .authority = (enum offset_authority)from->authority,
             .series = from->series,
         };
-        state_put_offset(r->state, r->group, row->topic, (int32_t)from->partition, &value);
+        state_put_offset(restore->state, restore->group, row->topic, (int32_t)from->partition,
+                         &value);
     }
     return true;
 }

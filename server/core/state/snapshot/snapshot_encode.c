@@ -29,7 +29,10 @@ static schema_fn *const schemas[SNAPSHOT_ROWS_END] = {
 
 const struct kafka_schema *snapshot_schema(unsigned row)
 {
-    return row < SNAPSHOT_ROWS_END && schemas[row] != NULL ? schemas[row]() : NULL;
+    if (row >= SNAPSHOT_ROWS_END || schemas[row] == NULL) {
+        return NULL;
+    }
+    return schemas[row]();
 }
 
 enum { ARENA_RETAINED_BYTES = 256 << 10 };
@@ -40,16 +43,16 @@ struct encoding {
     uint64_t rows;
 };
 
-static void put(struct encoding *e, enum snapshot_row row, const void *body)
+static void put(struct encoding *encoding, enum snapshot_row row, const void *body)
 {
     const struct kafka_schema *schema = snapshot_schema(row);
-    buf_put_u8(e->out, (uint8_t)row);
-    buf_put_u8(e->out, (uint8_t)schema->max_version);
-    codec_encode(schema, schema->max_version, body, e->out);
-    e->rows++;
+    buf_put_u8(encoding->out, (uint8_t)row);
+    buf_put_u8(encoding->out, (uint8_t)schema->max_version);
+    codec_encode(schema, schema->max_version, body, encoding->out);
+    encoding->rows++;
 }
 
-static void put_header(struct encoding *e, const struct snapshot_view *frozen)
+static void put_header(struct encoding *encoding, const struct snapshot_view *frozen)
 {
     struct snapshot_header header = {
         .index = frozen->totals.index,
@@ -62,10 +65,10 @@ static void put_header(struct encoding *e, const struct snapshot_view *frozen)
         .topics_version = frozen->totals.topics_version,
         .next_id = frozen->next_id,
     };
-    put(e, SNAPSHOT_HEADER, &header);
+    put(encoding, SNAPSHOT_HEADER, &header);
 }
 
-static void put_user(struct encoding *e, struct user user)
+static void put_user(struct encoding *encoding, struct user user)
 {
     struct snapshot_user row = {
         .id = user.id,
@@ -73,13 +76,15 @@ static void put_user(struct encoding *e, struct user user)
         .credentials = user.credentials,
         .credentials_count = user.credentials_count,
     };
-    put(e, SNAPSHOT_USER, &row);
+    put(encoding, SNAPSHOT_USER, &row);
 }
 
-static void fill_shards(struct encoding *e, const struct topic *topic, struct snapshot_topic *row)
+static void fill_shards(struct encoding *encoding,
+                        const struct topic *topic,
+                        struct snapshot_topic *row)
 {
     row->shards_count = topic->partitions_count;
-    row->shards = arena_alloc(&e->arena, (size_t)row->shards_count * sizeof *row->shards);
+    row->shards = arena_alloc(&encoding->arena, (size_t)row->shards_count * sizeof *row->shards);
     for (int32_t i = 0; i < row->shards_count; i++) {
         const struct shard *shard = lineage_at(topic->lineage, i);
         row->shards[i] = (struct snapshot_shard){
@@ -92,10 +97,12 @@ static void fill_shards(struct encoding *e, const struct topic *topic, struct sn
     }
 }
 
-static void fill_labels(struct encoding *e, const struct topic *topic, struct snapshot_topic *row)
+static void fill_labels(struct encoding *encoding,
+                        const struct topic *topic,
+                        struct snapshot_topic *row)
 {
     row->labels_count = topic->partitions_count;
-    row->labels = arena_alloc(&e->arena, (size_t)row->labels_count * sizeof *row->labels);
+    row->labels = arena_alloc(&encoding->arena, (size_t)row->labels_count * sizeof *row->labels);
     for (int32_t i = 0; i < row->labels_count; i++) {
         struct shard_label label = shard_names_label(topic, i);
         row->labels[i] = (struct snapshot_label){
@@ -108,9 +115,10 @@ static void fill_labels(struct encoding *e, const struct topic *topic, struct sn
     }
 }
 
-static void put_topic(struct encoding *e, const struct topic *topic)
+static void put_topic(struct encoding *encoding, const struct topic *topic)
 {
-    int64_t *highs = arena_alloc_raw(&e->arena, (size_t)topic->partitions_count * sizeof *highs);
+    int64_t *highs =
+        arena_alloc_raw(&encoding->arena, (size_t)topic->partitions_count * sizeof *highs);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         highs[i] = topic_high_offset(topic, i);
     }
@@ -125,50 +133,52 @@ static void put_topic(struct encoding *e, const struct topic *topic)
         .high_offsets_count = topic->partitions_count,
     };
     if (topic->lineage != NULL) {
-        fill_shards(e, topic, &row);
+        fill_shards(encoding, topic, &row);
     }
     if (topic->labels != NULL) {
-        fill_labels(e, topic, &row);
+        fill_labels(encoding, topic, &row);
     }
-    put(e, SNAPSHOT_TOPIC, &row);
-    arena_reset(&e->arena, ARENA_RETAINED_BYTES);
+    put(encoding, SNAPSHOT_TOPIC, &row);
+    arena_reset(&encoding->arena, ARENA_RETAINED_BYTES);
 }
 
 /* If the frozen group has no assignment, the main loop may be writing the member's assignment
  * concurrently (group_assign_member()), so that field must not be read. */
-static void put_member(struct encoding *e, const struct group *group, const struct member *member)
+static void put_member(struct encoding *encoding,
+                       const struct group *group,
+                       const struct member *member)
 {
     struct snapshot_member row = {
         MEMBER_FIELDS_OF(member),
         .protocols = (struct record_member_protocol *)(uintptr_t)member->protocols->at,
         .assignment = group->has_assignment ? member_assignment(member) : SPAN_NULL,
     };
-    put(e, SNAPSHOT_MEMBER, &row);
+    put(encoding, SNAPSHOT_MEMBER, &row);
 }
 
-static void put_consumer_group(struct encoding *e, const struct consumer_group *consumer)
+static void put_consumer_group(struct encoding *encoding, const struct consumer_group *consumer)
 {
     struct snapshot_consumer_group row = consumer_group_row(consumer);
-    put(e, SNAPSHOT_CONSUMER_GROUP, &row);
+    put(encoding, SNAPSHOT_CONSUMER_GROUP, &row);
     for (int32_t i = 0; i < consumer->patterns_count; i++) {
         struct snapshot_pattern pattern = consumer_pattern_row(&consumer->patterns[i]);
-        put(e, SNAPSHOT_CONSUMER_PATTERN, &pattern);
+        put(encoding, SNAPSHOT_CONSUMER_PATTERN, &pattern);
     }
 }
 
 /* Writes the first rows of [sorted] that are of one topic, up to SNAPSHOT_OFFSETS_MAX. Returns how
  * many. */
-static uint32_t put_offsets_of_topic(struct encoding *e,
+static uint32_t put_offsets_of_topic(struct encoding *encoding,
                                      const struct offset_row **sorted,
                                      uint32_t count)
 {
     struct snapshot_offsets chunk = {.topic = sorted[0]->topic};
     uint32_t max_count = min(count, SNAPSHOT_OFFSETS_MAX);
-    uint32_t n = 0;
-    chunk.offsets = arena_alloc(&e->arena, max_count * sizeof *chunk.offsets);
-    for (; n < max_count && sorted[n]->topic == chunk.topic; n++) {
-        const struct offset_row *row = sorted[n];
-        chunk.offsets[n] = (struct snapshot_offset){
+    uint32_t taken = 0;
+    chunk.offsets = arena_alloc(&encoding->arena, max_count * sizeof *chunk.offsets);
+    for (; taken < max_count && sorted[taken]->topic == chunk.topic; taken++) {
+        const struct offset_row *row = sorted[taken];
+        chunk.offsets[taken] = (struct snapshot_offset){
             .partition = (uint64_t)row->partition,
             .leader_epoch = offset_row_leader_epoch(row),
             .offset = row->offset,
@@ -180,23 +190,24 @@ static uint32_t put_offsets_of_topic(struct encoding *e,
             .series = offset_row_series(row),
         };
     }
-    chunk.offsets_count = (int32_t)n;
-    put(e, SNAPSHOT_OFFSETS, &chunk);
-    return n;
+    chunk.offsets_count = (int32_t)taken;
+    put(encoding, SNAPSHOT_OFFSETS, &chunk);
+    return taken;
 }
 
-static void put_members(struct encoding *e, const struct group *group)
+static void put_members(struct encoding *encoding, const struct group *group)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
-        put_member(e, group, group->members[i]);
+        put_member(encoding, group, group->members[i]);
         if (group->consumer != NULL) {
-            struct snapshot_consumer_member row = consumer_member_row(group->members[i], &e->arena);
-            put(e, SNAPSHOT_CONSUMER_MEMBER, &row);
+            struct snapshot_consumer_member row =
+                consumer_member_row(group->members[i], &encoding->arena);
+            put(encoding, SNAPSHOT_CONSUMER_MEMBER, &row);
         }
     }
 }
 
-static void put_group(struct encoding *e, const struct group *group)
+static void put_group_row(struct encoding *encoding, const struct group *group)
 {
     const struct group_shards *shards = group_shards_of(group);
     struct ranges granted = {shards->granted.ranges, shards->granted.count};
@@ -219,13 +230,13 @@ static void put_group(struct encoding *e, const struct group *group)
         .policy = (struct policy_rule *)(uintptr_t)group_policy_all(group).at,
         .policy_count = group_policy_all(group).count,
         .seek = (struct seek_state *)(uintptr_t)group_seek_of(group),
-        .seek_count = group_seek_of(group) != NULL,
+        .seek_count = group_seek_of(group) == NULL ? 0 : 1,
         .leader = group_ext(group)->leader,
         .start = (int8_t)shards->start,
         .has_started_latest = shards->has_started_latest,
-        .granted = ranges_write(&e->arena, granted.at, granted.count),
+        .granted = ranges_write(&encoding->arena, granted.at, granted.count),
         .granted_count = granted.count,
-        .started = ranges_write(&e->arena, started.at, started.count),
+        .started = ranges_write(&encoding->arena, started.at, started.count),
         .started_count = started.count,
         .cutover_stage = group_cutover_of(group)->stage,
         .transacts = group_cutover_of(group)->transacts,
@@ -236,109 +247,135 @@ static void put_group(struct encoding *e, const struct group *group)
         .mirrored = group_cutover_of(group)->mirrored,
         .mirrored_ms = group_cutover_of(group)->mirrored_ms,
     };
-    put(e, SNAPSHOT_GROUP, &row);
+    put(encoding, SNAPSHOT_GROUP, &row);
+}
+
+/* The rows after the group's own do not name it. They belong to it by their position. */
+static void put_group(struct encoding *encoding, const struct group *group)
+{
+    put_group_row(encoding, group);
     if (group->consumer != NULL) {
-        put_consumer_group(e, group->consumer);
+        put_consumer_group(encoding, group->consumer);
     }
-    put_members(e, group);
+    put_members(encoding, group);
+
     for (int32_t i = 0; i < group->pending_count; i++) {
         struct snapshot_pending pending = {
             .member_id = group_ext(group)->pending[i].member_id,
             .session_timeout_ms = group_ext(group)->pending[i].session_timeout_ms,
         };
-        put(e, SNAPSHOT_PENDING, &pending);
+        put(encoding, SNAPSHOT_PENDING, &pending);
     }
     for (int32_t i = 0; i < rebalance_history_count(group); i++) {
-        struct snapshot_rebalance rebalance = {rebalance_history_encoded(group, i, &e->arena)};
-        put(e, SNAPSHOT_REBALANCE, &rebalance);
+        struct snapshot_rebalance rebalance = {
+            rebalance_history_encoded(group, i, &encoding->arena)};
+        put(encoding, SNAPSHOT_REBALANCE, &rebalance);
     }
-    const struct offset_row **sorted = offsets_sorted(&group->offsets, &e->arena);
+
+    /* The order of the rows in memory may differ between nodes, but their snapshots must not. */
+    const struct offset_row **sorted = offsets_sorted(&group->offsets, &encoding->arena);
     for (uint32_t i = 0; i < group->offsets.count;) {
-        i += put_offsets_of_topic(e, &sorted[i], group->offsets.count - i);
+        i += put_offsets_of_topic(encoding, &sorted[i], group->offsets.count - i);
     }
-    arena_reset(&e->arena, ARENA_RETAINED_BYTES);
+    arena_reset(&encoding->arena, ARENA_RETAINED_BYTES);
 }
 
 static int compare_ids(const void *a, const void *b)
 {
     const struct group *left = *(const void *const *)a;
     const struct group *right = *(const void *const *)b;
-    return (left->id > right->id) - (left->id < right->id);
+    if (left->id == right->id) {
+        return 0;
+    }
+    return left->id < right->id ? -1 : 1;
 }
 
-static void put_groups(struct encoding *e, const struct cow_array *cow_array)
+static void put_groups(struct encoding *encoding, const struct cow_array *cow_array)
 {
     const void **groups = memory_new((cow_array->used + 1) * sizeof *groups);
     size_t count = cow_array_list(cow_array, groups);
     qsort(groups, count, sizeof *groups, compare_ids);
     for (size_t i = 0; i < count; i++) {
-        put_group(e, groups[i]);
+        put_group(encoding, groups[i]);
     }
     free(groups);
 }
 
-static void put_staged(struct encoding *e, const struct staged *staged)
+static void put_staged(struct encoding *encoding, const struct staged *staged)
 {
     struct snapshot_staged row = {
         .id = staged->id,
         .group = staged->group,
         .body = span_of(staged->body, staged->len),
     };
-    put(e, SNAPSHOT_STAGED, &row);
+    put(encoding, SNAPSHOT_STAGED, &row);
 }
 
-static void put_quota(struct encoding *e, struct quotas_row quota)
+static void put_quota(struct encoding *encoding, struct quotas_row quota)
 {
     struct snapshot_quota row = {.id = quota.id,
                                  QUOTA_ENTITY_FIELDS(&quota.entity),
                                  .values = quota.values,
                                  .values_count = QUOTA_KEYS};
-    put(e, SNAPSHOT_QUOTA, &row);
+    put(encoding, SNAPSHOT_QUOTA, &row);
+}
+
+static void put_route(struct encoding *encoding, const struct group_route *route)
+{
+    struct snapshot_group_route row = {
+        .id = route->id,
+        .name = route->name,
+        .kind = route->kind,
+        .starts = route->starts,
+    };
+    put(encoding, SNAPSHOT_GROUP_ROUTE, &row);
 }
 
 void state_encode(void *frozen, struct buf *out)
 {
     const struct snapshot_view *view = frozen;
-    struct encoding e = {.out = out};
+    struct encoding encoding = {.out = out};
     size_t start = out->len;
-    arena_init(&e.arena, SIZE_MAX);
+    arena_init(&encoding.arena, SIZE_MAX);
     buf_append(out, SNAPSHOT_MAGIC, SNAPSHOT_MAGIC_BYTES);
     buf_put_u8(out, SNAPSHOT_VERSION);
-    put_header(&e, view);
+
+    /* The reader requires this order (snapshot.def), and checks each row against earlier ones. */
+    put_header(&encoding, view);
     for (size_t i = 0; i < view->nodes_count; i++) {
         struct snapshot_node row = {.id = view->nodes[i]->id,
                                     .registration = view->nodes[i]->registration};
-        put(&e, SNAPSHOT_NODE, &row);
+        put(&encoding, SNAPSHOT_NODE, &row);
     }
     for (size_t i = 0; i < view->users_count; i++) {
-        put_user(&e, *view->users[i]);
+        put_user(&encoding, *view->users[i]);
     }
     if (view->kafka != NULL) {
-        put(&e, SNAPSHOT_KAFKA_CLUSTER, &(struct snapshot_kafka_cluster){view->kafka->body});
+        put(&encoding, SNAPSHOT_KAFKA_CLUSTER, &(struct snapshot_kafka_cluster){view->kafka->body});
     }
     for (size_t i = 0; i < view->topics_count; i++) {
-        put_topic(&e, view->topics[i]);
+        put_topic(&encoding, view->topics[i]);
     }
-    put_groups(&e, &view->groups);
+    put_groups(&encoding, &view->groups);
     for (size_t i = 0; i < view->staged_count; i++) {
-        put_staged(&e, view->staged[i]);
+        put_staged(&encoding, view->staged[i]);
     }
     for (int32_t i = 0; i < view->acls_count; i++) {
-        put(&e, SNAPSHOT_ACL, &(struct snapshot_acl){ACL_FIELDS(&view->acls[i]->acl)});
+        put(&encoding, SNAPSHOT_ACL, &(struct snapshot_acl){ACL_FIELDS(&view->acls[i]->acl)});
     }
     for (size_t i = 0; i < view->quotas_count; i++) {
-        put_quota(&e, *view->quotas[i]);
+        put_quota(&encoding, *view->quotas[i]);
     }
     for (size_t i = 0; i < view->routes_count; i++) {
-        const struct group_route *route = view->routes[i];
-        put(&e, SNAPSHOT_GROUP_ROUTE,
-            &(struct snapshot_group_route){route->id, route->name, route->kind, route->starts});
+        put_route(&encoding, view->routes[i]);
     }
+
+    /* The checksum covers the bytes so far. The hash shows that they restore the same state. */
     struct snapshot_end end = {
-        .rows = e.rows,
+        .rows = encoding.rows,
         .hash = (int64_t)view->totals.hash,
         .checksum = (int64_t)hash_of_span(span_of(out->data + start, out->len - start)),
     };
-    put(&e, SNAPSHOT_END, &end);
-    arena_close(&e.arena);
+    put(&encoding, SNAPSHOT_END, &end);
+    arena_close(&encoding.arena);
 }

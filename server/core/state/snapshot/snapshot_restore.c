@@ -17,10 +17,10 @@
 
 enum { ARENA_RETAINED_BYTES = 256 << 10 };
 
-static bool restore_header(struct snapshot_reader *r, const void *body)
+static bool restore_header(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_header *row = body;
-    struct state *state = r->state;
+    struct state *state = restore->state;
     state->totals.index = row->index;
     state->totals.epoch_base = row->epoch_base;
     state->totals.outage = row->outage;
@@ -29,53 +29,67 @@ static bool restore_header(struct snapshot_reader *r, const void *body)
     state->totals.stamp_ms = row->stamp_ms;
     state->totals.feature_level = row->feature_level;
     state->totals.topics_version = row->topics_version;
+    state->next_id = row->next_id;
+
+    /* A snapshot does not say what has changed, so assume that any topic or user has. */
     state->touched_all = row->topics_version;
     state->user_deleted_at = row->index;
-    state->next_id = row->next_id;
     return row->next_id >= 1 && row->feature_level >= FEATURE_LEVEL_FIRST;
 }
 
-static bool restore_node(struct snapshot_reader *r, const void *body)
+static bool restore_node(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_node *row = body;
-    struct node *node = row->id > r->last_id ? node_new(row->id, row->registration) : NULL;
-    r->last_id = row->id;
+    /* Node ids do not come from the replicated counter, so they only have to ascend. */
+    if (row->id <= restore->last_id) {
+        return false;
+    }
+    restore->last_id = row->id;
+
+    struct node *node = node_new(row->id, row->registration);
     if (node == NULL) {
         return false;
     }
-    state_set_node(r->state, node);
+    state_set_node(restore->state, node);
     return true;
 }
 
-static bool restore_user(struct snapshot_reader *r, const void *body)
+static bool restore_user(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_user *row = body;
     struct user fields = {.id = row->id, .name = row->name};
-    if (!restore_has_new_id(r, row->id) || !user_name_is_legal(row->name) ||
-        user_find(r->state, row->name) != NULL || row->credentials_count == 0) {
+    if (!restore_accept_id(restore, row->id)) {
         return false;
     }
+    bool has_new_name =
+        user_name_is_legal(row->name) && user_find(restore->state, row->name) == NULL;
+    if (!has_new_name || row->credentials_count == 0) {
+        return false;
+    }
+
+    /* The mechanisms must be known and ascend, so the credentials cannot overflow the array. */
     for (int32_t i = 0; i < row->credentials_count; i++) {
         const struct record_credential *credential = &row->credentials[i];
-        if (!user_credential_is_valid(credential) ||
-            (i > 0 && credential->mechanism <= credential[-1].mechanism)) {
+        bool ascends = i == 0 || credential->mechanism > row->credentials[i - 1].mechanism;
+        if (!user_credential_is_valid(credential) || !ascends) {
             return false;
         }
         fields.credentials[fields.credentials_count++] = *credential;
     }
-    user_put(r->state, &fields);
+    user_put(restore->state, &fields);
     return true;
 }
 
-static bool restore_kafka_cluster(struct snapshot_reader *r, const void *body)
+static bool restore_kafka_cluster(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_kafka_cluster *row = body;
     const struct record_kafka_cluster *fields =
-        record_decode(RECORD_KAFKA_CLUSTER, 0, row->body, &r->state->arena);
-    if (r->state->kafka != NULL || fields == NULL || !kafka_cluster_is_valid(fields)) {
+        record_decode(RECORD_KAFKA_CLUSTER, 0, row->body, &restore->state->arena);
+    bool is_valid = fields != NULL && kafka_cluster_is_valid(fields);
+    if (!is_valid || restore->state->kafka != NULL) {
         return false;
     }
-    kafka_cluster_set(r->state, fields);
+    kafka_cluster_set(restore->state, fields);
     return true;
 }
 
@@ -98,7 +112,7 @@ static bool restore_lineage(struct cow *cow, const struct snapshot_topic *row, s
 {
     int32_t count = topic->partitions_count;
     if (row->shards_count != count) {
-        return row->shards_count == 0;
+        return row->shards_count == 0; /* a topic without a lineage */
     }
     for (int32_t i = 0; i < count; i++) {
         const struct snapshot_shard *from = &row->shards[i];
@@ -106,10 +120,13 @@ static bool restore_lineage(struct cow *cow, const struct snapshot_topic *row, s
                               .end = from->end,
                               .version = from->version,
                               .parents = {(int32_t)from->parent, (int32_t)from->other_parent}};
-        if (from->state < SHARD_ACTIVE || from->state > SHARD_RETIRED ||
-            !is_partition_or_none(from->parent, count) ||
-            !is_partition_or_none(from->other_parent, count) ||
-            !lineage_restore(cow, topic, i, &shard)) {
+        bool is_known_state = from->state >= SHARD_ACTIVE && from->state <= SHARD_RETIRED;
+        bool has_valid_parents = is_partition_or_none(from->parent, count) &&
+                                 is_partition_or_none(from->other_parent, count);
+        if (!is_known_state || !has_valid_parents) {
+            return false;
+        }
+        if (!lineage_restore(cow, topic, i, &shard)) {
             return false;
         }
     }
@@ -118,25 +135,28 @@ static bool restore_lineage(struct cow *cow, const struct snapshot_topic *row, s
 
 static bool is_new_name(const struct topic *topic, struct span name)
 {
-    return shard_names_is_legal(name) && shard_names_find(topic, name) < 0 &&
-           shard_names_find_former(topic, name) < 0;
+    if (!shard_names_is_legal(name)) {
+        return false;
+    }
+    return shard_names_find(topic, name) < 0 && shard_names_find_former(topic, name) < 0;
 }
 
 static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, struct topic *topic)
 {
     if (row->labels_count != topic->partitions_count) {
-        return row->labels_count == 0;
+        return row->labels_count == 0; /* a numbered topic */
     }
     shard_labels_grow(cow, topic);
     for (int32_t i = 0; i < row->labels_count; i++) {
         const struct snapshot_label *from = &row->labels[i];
         struct shard_label label = {
             .name = from->name, .from_ms = from->from_ms, .former_name = from->former_name};
-        struct span text = from->name.len > 0 ? from->name : from->former_name;
+        bool is_vacant = from->name.len == 0;
+        struct span text = is_vacant ? from->former_name : from->name;
         if (text.len > 0 && !is_new_name(topic, text)) {
             return false;
         }
-        if (from->name.len > 0) {
+        if (!is_vacant) {
             if (from->weight > LIMIT_SHARD_WEIGHT || from->former_name.len > 0) {
                 return false;
             }
@@ -148,86 +168,124 @@ static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, st
     return true;
 }
 
-static bool restore_topic(struct snapshot_reader *r, const void *body)
+static bool is_valid_topic_row(const struct state *state, const struct snapshot_topic *row)
 {
-    const struct snapshot_topic *row = body;
-    struct state *state = r->state;
-    int32_t count = row->high_offsets_count;
-    if (!restore_has_new_id(r, row->id) || !topic_name_is_legal(row->name) ||
-        uuid_is_zero(row->uuid) || count < 1 || count > LIMIT_PARTITIONS ||
-        (row->is_kafkas && state->kafka == NULL) || state_topic(state, row->name) != NULL ||
-        state_topic_by_uuid(state, &row->uuid) != NULL) {
+    if (!topic_name_is_legal(row->name) || uuid_is_zero(row->uuid)) {
         return false;
     }
+    if (row->high_offsets_count < 1 || row->high_offsets_count > LIMIT_PARTITIONS) {
+        return false;
+    }
+    if (row->is_kafkas && state->kafka == NULL) {
+        return false;
+    }
+    return state_topic(state, row->name) == NULL && state_topic_by_uuid(state, &row->uuid) == NULL;
+}
+
+static bool restore_topic(struct snapshot_reader *restore, const void *body)
+{
+    const struct snapshot_topic *row = body;
+    struct state *state = restore->state;
+    if (!restore_accept_id(restore, row->id)) {
+        return false;
+    }
+    if (!is_valid_topic_row(state, row)) {
+        return false;
+    }
+
+    int32_t count = row->high_offsets_count; /* one for each partition */
     struct topic *topic = topic_new(&state->cow, row->id, row->name, &row->uuid, count);
     topic->creator = row->creator;
     topic->is_upstream = row->is_kafkas;
     topic->version = row->version;
     restore_highs(&state->cow, row, topic);
-    bool is_valid =
-        restore_lineage(&state->cow, row, topic) && restore_labels(&state->cow, row, topic);
+    bool is_valid = restore_lineage(&state->cow, row, topic);
+    if (is_valid) {
+        is_valid = restore_labels(&state->cow, row, topic);
+    }
+
+    /* Even an invalid topic is added, so that it is freed with the state. */
     state_add_topic(state, topic);
     return is_valid;
 }
 
-static bool restore_staged(struct snapshot_reader *r, const void *body)
+static bool restore_staged(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_staged *row = body;
-    if (!restore_has_new_id(r, row->id) || state_group_by_id(r->state, row->group) == NULL) {
+    if (!restore_accept_id(restore, row->id)) {
         return false;
     }
-    state_stage(r->state, row->id, row->group, row->body);
+    if (state_group_by_id(restore->state, row->group) == NULL) {
+        return false;
+    }
+    state_stage(restore->state, row->id, row->group, row->body);
     return true;
 }
 
-static bool restore_acl(struct snapshot_reader *r, const void *body)
+static bool restore_acl(struct snapshot_reader *restore, const void *body)
 {
-    const struct acls *acls = &r->state->acls;
+    const struct acls *acls = &restore->state->acls;
     struct acl acl = ACL_OF((const struct snapshot_acl *)body);
-    if (acl_validate(&acl) != NULL || acls->count >= LIMIT_ACLS || acls_contains(acls, &acl) ||
-        acls_after(acls, &acl) != acls->count) {
+    if (acl_validate(&acl) != NULL || acls->count >= LIMIT_ACLS) {
         return false;
     }
-    acls_add(r->state, &acl);
+    bool ascends = !acls_contains(acls, &acl) && acls_after(acls, &acl) == acls->count;
+    if (!ascends) {
+        return false;
+    }
+    acls_add(restore->state, &acl);
     return true;
 }
 
-static bool restore_quota(struct snapshot_reader *r, const void *body)
+static bool restore_quota(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_quota *row = body;
     struct quotas_row quota = {.id = row->id, .entity = QUOTA_ENTITY_OF(row)};
-    if (!restore_has_new_id(r, row->id) || row->values_count != QUOTA_KEYS) {
+    if (!restore_accept_id(restore, row->id)) {
+        return false;
+    }
+    if (row->values_count != QUOTA_KEYS) {
         return false;
     }
     memcpy(quota.values, row->values, sizeof quota.values);
-    if (!quotas_row_is_valid(&quota) || quotas_row_is_empty(&quota) ||
-        quotas_count(r->state) >= LIMIT_QUOTAS || quotas_find(r->state, &quota.entity) != NULL) {
+    if (!quotas_row_is_valid(&quota) || quotas_row_is_empty(&quota)) {
         return false;
     }
-    quotas_put(r->state, &quota);
+    if (quotas_count(restore->state) >= LIMIT_QUOTAS ||
+        quotas_find(restore->state, &quota.entity) != NULL) {
+        return false;
+    }
+    quotas_put(restore->state, &quota);
     return true;
 }
 
-static bool restore_group_route(struct snapshot_reader *r, const void *body)
+static bool restore_group_route(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_group_route *row = body;
-    if (!restore_has_new_id(r, row->id) || r->state->kafka == NULL ||
-        row->kind == GROUP_ROUTE_NONE || row->kind >= GROUP_ROUTE_KINDS ||
-        group_routes_kind(r->state, row->name) != GROUP_ROUTE_NONE) {
+    if (!restore_accept_id(restore, row->id)) {
         return false;
     }
-    group_routes_put(r->state, row->id, row->name, (enum group_route_kind)row->kind, row->starts);
+    bool is_known_kind = row->kind != GROUP_ROUTE_NONE && row->kind < GROUP_ROUTE_KINDS;
+    bool is_duplicate = group_routes_kind(restore->state, row->name) != GROUP_ROUTE_NONE;
+    if (restore->state->kafka == NULL || !is_known_kind || is_duplicate) {
+        return false;
+    }
+    group_routes_put(restore->state, row->id, row->name, (enum group_route_kind)row->kind,
+                     row->starts);
     return true;
 }
 
-static bool restore_last(struct snapshot_reader *r, const void *body)
+static bool restore_last(struct snapshot_reader *restore, const void *body)
 {
     const struct snapshot_end *row = body;
-    state_update_hash(r->state);
-    r->has_ended = true;
-    r->is_corrupt = row->rows != r->rows || (uint64_t)row->hash != r->state->totals.hash;
-    r->checksum = (uint64_t)row->checksum;
-    r->sum = hash_word(hash_begin(0), r->before.len);
+    state_update_hash(restore->state);
+    restore->has_ended = true;
+    restore->is_corrupt =
+        row->rows != restore->rows || (uint64_t)row->hash != restore->state->totals.hash;
+
+    /* This begins hash_of_span() of the earlier bytes, and update_checksum() continues it. */
+    restore->checksum = (uint64_t)row->checksum;
+    restore->sum = hash_word(hash_begin(0), restore->before.len);
     return true;
 }
 
@@ -250,21 +308,33 @@ static bool is_of_group(unsigned row)
     return ranks[row] >= ranks[SNAPSHOT_GROUP] && ranks[row] <= ranks[SNAPSHOT_OFFSETS];
 }
 
-static bool can_follow(const struct snapshot_reader *r, unsigned row)
+static bool can_follow(const struct snapshot_reader *restore, unsigned row)
 {
-    if (row == SNAPSHOT_HEADER || r->last_row == 0) {
-        return row == SNAPSHOT_HEADER && r->last_row == 0;
+    bool is_first = restore->last_row == 0;
+    if (is_first) {
+        return row == SNAPSHOT_HEADER;
     }
-    if ((row == SNAPSHOT_CONSUMER_MEMBER) != (r->member != NULL)) {
+    if (row == SNAPSHOT_HEADER) {
         return false;
     }
-    if (row == SNAPSHOT_GROUP) {
-        return ranks[r->last_row] <= ranks[SNAPSHOT_OFFSETS];
+
+    /* The second row of a consumer group's member comes right after its first, and nowhere else. */
+    bool awaits_second_row = restore->member != NULL;
+    bool is_second_row = row == SNAPSHOT_CONSUMER_MEMBER;
+    if (is_second_row != awaits_second_row) {
+        return false;
     }
-    return ranks[row] >= ranks[r->last_row] && (!is_of_group(row) || is_of_group(r->last_row));
+
+    if (row == SNAPSHOT_GROUP) {
+        return ranks[restore->last_row] <= ranks[SNAPSHOT_OFFSETS];
+    }
+    if (is_of_group(row) && !is_of_group(restore->last_row)) {
+        return false; /* there is no group to which it could belong */
+    }
+    return ranks[row] >= ranks[restore->last_row];
 }
 
-static bool restore_body(struct snapshot_reader *r, unsigned row, unsigned version)
+static bool restore_body(struct snapshot_reader *restore, unsigned row, unsigned version)
 {
     static restore_fn *const restorers[SNAPSHOT_ROWS_END] = {
         [SNAPSHOT_HEADER] = restore_header,
@@ -287,98 +357,122 @@ static bool restore_body(struct snapshot_reader *r, unsigned row, unsigned versi
         [SNAPSHOT_CONSUMER_MEMBER] = restore_consumer_member,
     };
     const struct kafka_schema *schema = snapshot_schema(row);
-    void *body = arena_alloc(&r->state->arena, schema->size);
-    return codec_decode_trusted(schema, (int)version, &r->reader, &r->state->arena, body) ==
-               CODEC_OK &&
-           restorers[row](r, body);
+    void *body = arena_alloc(&restore->state->arena, schema->size);
+    enum codec_error error =
+        codec_decode_trusted(schema, (int)version, &restore->reader, &restore->state->arena, body);
+    if (error != CODEC_OK) {
+        return false;
+    }
+    return restorers[row](restore, body);
 }
 
-static bool restore_row(struct snapshot_reader *r, struct reader *reader)
+static bool restore_row(struct snapshot_reader *restore, struct reader *reader)
 {
-    r->before.len = (size_t)(reader->at - r->before.data);
+    restore->before.len = (size_t)(reader->at - restore->before.data);
     unsigned row = reader_u8(reader);
     unsigned version = reader_u8(reader);
-    if (snapshot_schema(row) == NULL || r->has_ended || !can_follow(r, row)) {
+    if (snapshot_schema(row) == NULL || restore->has_ended) {
         return false;
     }
-    bool is_next_kind = row != r->last_row;
+    if (!can_follow(restore, row)) {
+        return false;
+    }
+
+    /* A group has no end marker. It is complete when a row follows that is not its own. */
     bool is_after_group = row == SNAPSHOT_GROUP || ranks[row] > ranks[SNAPSHOT_OFFSETS];
-    if (is_after_group && !restore_finish_group(r)) {
+    if (is_after_group) {
+        if (!restore_finish_group(restore)) {
+            return false;
+        }
+    }
+
+    /* Ids ascend within each kind of row. Those of groups do so across the rows between them. */
+    bool is_among_groups = is_of_group(restore->last_row) && is_of_group(row);
+    if (row != restore->last_row && !is_among_groups) {
+        restore->last_id = 0;
+    }
+
+    if (!restore_body(restore, row, version)) {
         return false;
     }
-    if (is_next_kind && !(is_of_group(r->last_row) && is_of_group(row))) {
-        r->last_id = 0;
-    }
-    if (!restore_body(r, row, version)) {
-        return false;
-    }
-    arena_reset(&r->state->arena, ARENA_RETAINED_BYTES);
-    r->last_row = row;
-    r->rows++;
+    arena_reset(&restore->state->arena, ARENA_RETAINED_BYTES);
+    restore->last_row = row;
+    restore->rows++;
     return true;
 }
 
-void restore_begin(struct snapshot_reader *r, struct state *state, struct span snapshot)
+void restore_begin(struct snapshot_reader *restore, struct state *state, struct span snapshot)
 {
-    *r = (struct snapshot_reader){
+    *restore = (struct snapshot_reader){
         .state = state, .reader = reader_of(snapshot), .before = {.data = snapshot.data}};
-    const uint8_t *magic = reader_take(&r->reader, SNAPSHOT_MAGIC_BYTES);
-    r->is_invalid = magic == NULL || memcmp(magic, SNAPSHOT_MAGIC, SNAPSHOT_MAGIC_BYTES) != 0 ||
-                    reader_u8(&r->reader) != SNAPSHOT_VERSION;
+    const uint8_t *magic = reader_take(&restore->reader, SNAPSHOT_MAGIC_BYTES);
+    if (magic == NULL || memcmp(magic, SNAPSHOT_MAGIC, SNAPSHOT_MAGIC_BYTES) != 0) {
+        restore->is_invalid = true;
+        return;
+    }
+    uint8_t version = reader_u8(&restore->reader);
+    restore->is_invalid = version != SNAPSHOT_VERSION;
 }
 
-static bool has_rows(const struct snapshot_reader *r)
+static bool has_rows(const struct snapshot_reader *restore)
 {
-    return !r->is_invalid && !reader_is_failed(&r->reader) && reader_left(&r->reader) > 0;
+    bool has_failed = restore->is_invalid || reader_is_failed(&restore->reader);
+    return !has_failed && reader_left(&restore->reader) > 0;
 }
 
 /* Hashes up to [words] 8-byte words. One word costs no more than decoding one byte of a row. */
-static void update_checksum(struct snapshot_reader *r, size_t words)
+static void update_checksum(struct snapshot_reader *restore, size_t words)
 {
-    size_t left = r->before.len - r->summed;
+    size_t left = restore->before.len - restore->summed;
     size_t len = words > left / 8 ? left : words * 8;
-    r->sum = hash_piece(r->sum, span_of(r->before.data + r->summed, len));
-    r->summed += len;
+    restore->sum = hash_piece(restore->sum, span_of(restore->before.data + restore->summed, len));
+    restore->summed += len;
 }
 
-bool restore_step(struct snapshot_reader *r, size_t bytes)
+bool restore_step(struct snapshot_reader *restore, size_t bytes)
 {
-    size_t left = reader_left(&r->reader);
-    while (has_rows(r)) {
-        if (left - reader_left(&r->reader) >= bytes) {
+    size_t left = reader_left(&restore->reader);
+    while (has_rows(restore)) {
+        size_t consumed = left - reader_left(&restore->reader);
+        if (consumed >= bytes) {
             return true;
         }
-        r->is_invalid = !restore_row(r, &r->reader);
+        restore->is_invalid = !restore_row(restore, &restore->reader);
     }
-    if (r->is_invalid || !r->has_ended) {
+    if (restore->is_invalid || !restore->has_ended) {
         return false;
     }
-    update_checksum(r, bytes);
-    return r->summed < r->before.len;
+    update_checksum(restore, bytes);
+    return restore->summed < restore->before.len;
 }
 
-enum snapshot_status restore_end(struct snapshot_reader *r)
+enum snapshot_status restore_end(struct snapshot_reader *restore)
 {
-    member_drop(&r->state->cow, r->member);
-    r->member = NULL;
-    if (r->is_invalid || !r->has_ended) {
+    member_drop(&restore->state->cow, restore->member);
+    restore->member = NULL;
+    if (restore->is_invalid || !restore->has_ended) {
         return SNAPSHOT_INVALID;
     }
-    return r->is_corrupt || hash_end(r->sum) != r->checksum ? SNAPSHOT_CORRUPT : SNAPSHOT_OK;
+    if (restore->is_corrupt || hash_end(restore->sum) != restore->checksum) {
+        return SNAPSHOT_CORRUPT;
+    }
+    return SNAPSHOT_OK;
 }
 
 enum snapshot_status snapshot_read(struct state *state, struct span snapshot)
 {
-    struct snapshot_reader r;
-    restore_begin(&r, state, snapshot);
-    restore_step(&r, SIZE_MAX);
-    return restore_end(&r);
+    struct snapshot_reader restore;
+    restore_begin(&restore, state, snapshot);
+    restore_step(&restore, SIZE_MAX);
+    return restore_end(&restore);
 }
 
 int32_t snapshot_feature_level(struct span snapshot)
 {
     enum { HEADER_BYTES_MAX = 256 };
     struct state *state = state_new();
+
+    /* The result does not matter: even a truncated snapshot leaves its header in the state. */
     snapshot.len = min(snapshot.len, HEADER_BYTES_MAX);
     snapshot_read(state, snapshot);
     int32_t level = state->totals.feature_level;

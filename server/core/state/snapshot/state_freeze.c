@@ -10,55 +10,90 @@ static void *new_array(size_t count)
     return memory_new((count + 1) * sizeof(void *));
 }
 
-void *state_freeze(struct state *state)
+static void list_nodes(const struct state *state, struct snapshot_view *view)
 {
-    struct snapshot_view *frozen = memory_new(sizeof *frozen);
-    frozen->totals = state->totals;
-    frozen->next_id = state->next_id;
-    frozen->kafka = state->kafka;
-    frozen->nodes = new_array(state->nodes.count);
-    frozen->users = new_array(state->users.count);
-    frozen->topics = new_array(state->topics.count);
-    frozen->groups = cow_array_view(&state->group_rows);
+    view->nodes = new_array(state->nodes.count);
     uint64_t at = 0;
     const struct node *node;
-    while ((node = sorted_array_next(&state->nodes, &at)) != NULL) {
-        frozen->nodes[frozen->nodes_count++] = node;
+    while ((node = state_next_node(state, &at)) != NULL) {
+        view->nodes[view->nodes_count++] = node;
     }
-    at = 0;
+}
+
+static void list_users(const struct state *state, struct snapshot_view *view)
+{
+    view->users = new_array(state->users.count);
+    uint64_t at = 0;
     const struct user *user;
     while ((user = user_next(state, &at)) != NULL) {
-        frozen->users[frozen->users_count++] = user;
+        view->users[view->users_count++] = user;
     }
-    for (size_t i = 0; i < state->topics.used; i++) {
-        if (state->topics.entries[i].item != NULL) {
-            frozen->topics[frozen->topics_count++] = state->topics.entries[i].item;
+}
+
+/* This and the next two read the entries directly, which saves the iterator's search for each. */
+static void list_topics(const struct sorted_array *topics, struct snapshot_view *view)
+{
+    view->topics = new_array(topics->count);
+    for (size_t i = 0; i < topics->used; i++) {
+        if (topics->entries[i].item != NULL) {
+            view->topics[view->topics_count++] = topics->entries[i].item;
         }
     }
-    size_t staged_count = 0;
+}
+
+static void list_quotas(const struct sorted_array *quotas, struct snapshot_view *view)
+{
+    view->quotas = new_array(quotas->count);
+    for (size_t i = 0; i < quotas->used; i++) {
+        if (quotas->entries[i].item != NULL) {
+            view->quotas[view->quotas_count++] = quotas->entries[i].item;
+        }
+    }
+}
+
+static void list_routes(const struct sorted_array *routes, struct snapshot_view *view)
+{
+    view->routes = new_array(routes->count);
+    for (size_t i = 0; i < routes->used; i++) {
+        if (routes->entries[i].item != NULL) {
+            view->routes[view->routes_count++] = routes->entries[i].item;
+        }
+    }
+}
+
+static void list_staged(const struct state *state, struct snapshot_view *view)
+{
+    size_t count = 0;
     for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
-        staged_count++;
+        count++;
     }
-    frozen->staged = new_array(staged_count);
+    view->staged = new_array(count);
     for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
-        frozen->staged[frozen->staged_count++] = staged;
+        view->staged[view->staged_count++] = staged;
     }
-    frozen->acls_count = state->acls.count;
-    frozen->acls = acls_copy_rows(&state->acls);
-    frozen->quotas = new_array(state->quotas.rows.count);
-    for (size_t i = 0; i < state->quotas.rows.used; i++) {
-        if (state->quotas.rows.entries[i].item != NULL) {
-            frozen->quotas[frozen->quotas_count++] = state->quotas.rows.entries[i].item;
-        }
-    }
-    frozen->routes = new_array(state->routes.rows.count);
-    for (size_t i = 0; i < state->routes.rows.used; i++) {
-        if (state->routes.rows.entries[i].item != NULL) {
-            frozen->routes[frozen->routes_count++] = state->routes.rows.entries[i].item;
-        }
-    }
+}
+
+void *state_freeze(struct state *state)
+{
+    struct snapshot_view *view = memory_new(sizeof *view);
+    view->totals = state->totals;
+    view->next_id = state->next_id;
+    view->kafka = state->kafka;
+
+    /* Copy on write protects the rows, but not the containers that list them. So the view gets its
+     * own arrays of pointers. Groups are too many for that, and have a copy-on-write array. */
+    list_nodes(state, view);
+    list_users(state, view);
+    list_topics(&state->topics, view);
+    view->groups = cow_array_view(&state->group_rows);
+    list_staged(state, view);
+    view->acls_count = state->acls.count;
+    view->acls = acls_copy_rows(&state->acls);
+    list_quotas(&state->quotas.rows, view);
+    list_routes(&state->routes.rows, view);
+
     cow_freeze(&state->cow);
-    return frozen;
+    return view;
 }
 
 void state_release(struct state *state, void *frozen)

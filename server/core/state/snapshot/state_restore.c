@@ -24,8 +24,10 @@ bool state_read_ahead(struct state *state, struct span snapshot, size_t bytes)
     }
     if (state->ahead == NULL) {
         state->ahead = memory_new(sizeof *state->ahead);
-        restore_begin(state->ahead, state_new(), snapshot);
-        state->ahead->state->cow.current = state->cow.current;
+        struct state *next = state_new();
+        /* The new rows will end up under this state's copy-on-write context. */
+        next->cow.current = state->cow.current;
+        restore_begin(state->ahead, next, snapshot);
     }
     ensure(state->ahead->before.data == snapshot.data);
     return restore_step(state->ahead, bytes);
@@ -37,10 +39,13 @@ static void exchange_rows(struct state *to, struct state *from)
     struct state rows = *from;
     *from = *to;
     *to = rows;
+
     to->cow = from->cow;
     to->events = from->events;
     to->events_ctx = from->events_ctx;
     to->observer = from->observer;
+
+    /* The tail pointer of an empty list still points into the other struct. */
     if (to->staged == NULL) {
         to->staged_last = &to->staged;
     }
@@ -51,17 +56,26 @@ int state_restore(struct state *state, struct span snapshot)
 {
     state_read_ahead(state, snapshot, SIZE_MAX);
     struct snapshot_reader *ahead = state->ahead;
-    if (ahead == NULL || restore_end(ahead) != SNAPSHOT_OK) {
+    if (ahead == NULL) {
+        return -1;
+    }
+    enum snapshot_status status = restore_end(ahead);
+    if (status != SNAPSHOT_OK) {
         drop_ahead(state);
         return -1;
     }
     struct state *other = ahead->state;
     free(ahead);
     state->ahead = NULL;
+
+    /* Only one replaced state can wait to be freed. */
     state_sweep_former(state, SIZE_MAX);
+    /* The new rows must not point into the intern table of a context that is discarded. */
     intern_close(&other->cow);
     exchange_rows(state, other);
     owners_change_notify_all(state, NULL);
+
+    /* [other] now has the old rows. */
     state_retire(state, other);
     return 0;
 }

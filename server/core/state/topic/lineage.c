@@ -22,7 +22,10 @@ const char *lineage_state_name(enum shard_state state)
 const struct shard *lineage_shard(const struct topic *topic, int32_t partition)
 {
     ensure(partition >= 0 && partition < topic->partitions_count);
-    return topic->lineage == NULL ? &lineage_default_shard : lineage_at(topic->lineage, partition);
+    if (topic->lineage == NULL) {
+        return &lineage_default_shard;
+    }
+    return lineage_at(topic->lineage, partition);
 }
 
 int64_t lineage_latest(const struct topic *topic, int32_t partition)
@@ -100,11 +103,13 @@ enum lineage_hold lineage_hold_of(const struct group *group,
     if (has_owner) {
         return LINEAGE_HELD;
     }
+
     /* Retirement would end the wait of a paused shard's children. */
     const struct policy_rule *pause = group_policy_stored_pause(group, topic->id, partition);
     if (pause == NULL && lineage_is_consumed(group, topic, partition)) {
         return LINEAGE_PAST;
     }
+
     /* A pause of the whole group says nothing about the topics that it uses. */
     bool is_named_by_pause =
         group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
@@ -128,6 +133,7 @@ static bool is_granted(const struct group *group, const struct topic *topic, int
     return group_shards_is_granted(group, topic->id, child);
 }
 
+/* Whether any of the topic's shards is sealed or retired. */
 static bool has_ended(const struct topic *topic)
 {
     return topic->lineage != NULL && topic->lineage->ended_count > 0;
@@ -174,22 +180,42 @@ bool lineage_is_ready(const struct group *group,
     return true;
 }
 
-void lineage_keep_ready(const struct group *group, const struct topic *topic, uint64_t *bits)
+static void mark_parents(const struct shard *child, uint64_t *bits)
+{
+    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
+        lineage_mark(bits, child->parents[i]);
+    }
+}
+
+/* Marks the ancestors on which the marked shards depend. Parents have lower numbers than their
+ * children, so one descending pass reaches all of them. */
+static void mark_ancestors(const struct group *group, const struct topic *topic, uint64_t *bits)
 {
     for (int32_t word = words_of(topic) - 1; word >= 0; word--) {
-        for (int32_t p = 64 * word + 63; bits[word] != 0 && p >= 64 * word; p--) {
-            if (lineage_has(bits, p) && waits(group, topic, p)) {
-                const struct shard *child = lineage_shard(topic, p);
-                for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
-                    lineage_mark(bits, child->parents[i]);
-                }
+        if (bits[word] == 0) {
+            continue;
+        }
+        for (int32_t bit = 63; bit >= 0; bit--) {
+            int32_t partition = 64 * word + bit;
+            if (lineage_has(bits, partition) && waits(group, topic, partition)) {
+                mark_parents(lineage_shard(topic, partition), bits);
             }
         }
     }
+}
+
+void lineage_keep_ready(const struct group *group, const struct topic *topic, uint64_t *bits)
+{
+    mark_ancestors(group, topic, bits);
+
+    /* The marked shards are visited in ascending order, so their parents' bits are already final.
+     */
     for (int32_t word = 0; word < words_of(topic); word++) {
         for (uint64_t left = bits[word]; left != 0; left &= left - 1) {
             int32_t bit = __builtin_ctzll(left);
-            bits[word] ^= (uint64_t)!lineage_is_ready(group, topic, 64 * word + bit, bits) << bit;
+            if (!lineage_is_ready(group, topic, 64 * word + bit, bits)) {
+                bits[word] &= ~(UINT64_C(1) << bit);
+            }
         }
     }
 }
@@ -201,9 +227,11 @@ bool lineage_may_withhold(const struct topic *topic)
 
 bool lineage_is_withheld(const struct group *group, const struct topic *topic, int32_t partition)
 {
-    bool is_deleted = shard_names_phase(topic, partition) != SHARD_LIVE;
-    if (is_deleted || !has_ended(topic)) {
-        return is_deleted;
+    if (shard_names_phase(topic, partition) != SHARD_LIVE) {
+        return true;
+    }
+    if (!has_ended(topic)) {
+        return false; /* no shard can be consumed, or have a child */
     }
     return lineage_is_consumed(group, topic, partition) || waits(group, topic, partition);
 }

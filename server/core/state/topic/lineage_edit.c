@@ -30,6 +30,7 @@ struct shard *lineage_edit(struct cow *cow, struct topic *topic, int32_t partiti
                       topic->partitions_count);
 }
 
+/* Whether the shard still has the values of lineage_default_shard. */
 static bool is_plain(const struct shard *shard)
 {
     return shard->state == SHARD_ACTIVE && shard->end == -1 && shard->version == 0 &&
@@ -59,15 +60,30 @@ void lineage_add_child(struct cow *cow,
                        int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
-        lineage_edit(cow, topic, child)->parents[i] = parents[i];
+        /* Each edit invalidates the pointer from the previous one. */
+        struct shard *edited = lineage_edit(cow, topic, child);
+        edited->parents[i] = parents[i];
         struct shard *parent = lineage_edit(cow, topic, parents[i]);
-        if (parent->children_count++ == 0) {
+        if (parent->children_count == 0) {
             parent->first_child = child;
         }
+        parent->children_count++;
     }
 }
 
 /* ---- Restoring from a snapshot ---- */
+
+static bool has_two_parents(const struct topic *topic, int32_t partition)
+{
+    return lineage_shard(topic, partition)->parents[1] >= 0;
+}
+
+/* Whether the partition before [child] is the first half of a split of [parent]. */
+static bool completes_split(const struct topic *topic, const struct shard *parent, int32_t child)
+{
+    bool follows_only_child = parent->children_count == 1 && parent->first_child == child - 1;
+    return follows_only_child && !has_two_parents(topic, child - 1);
+}
 
 /* Checks that the parents exist before the child and have ended, and that a split or a merge could
  * have given them these children. */
@@ -76,18 +92,21 @@ static bool link_child(struct cow *cow,
                        int32_t child,
                        const int32_t parents[SHARD_PARENTS])
 {
-    int32_t count = parents[0] < 0 ? 0 : parents[1] < 0 ? 1 : 2;
-    if ((count == 0 && parents[1] >= 0) || (count == 2 && parents[0] >= parents[1])) {
+    if (parents[0] < 0) {
+        return parents[1] < 0;
+    }
+    bool is_merge = parents[1] >= 0;
+    if (is_merge && parents[0] >= parents[1]) {
         return false;
     }
+
+    int32_t count = is_merge ? 2 : 1;
     for (int32_t i = 0; i < count; i++) {
         if (parents[i] >= child || lineage_shard(topic, parents[i])->state == SHARD_ACTIVE) {
             return false;
         }
         const struct shard *parent = lineage_shard(topic, parents[i]);
-        bool is_second = count == 1 && parent->children_count == 1 &&
-                         parent->first_child == child - 1 &&
-                         lineage_shard(topic, child - 1)->parents[1] < 0;
+        bool is_second = !is_merge && completes_split(topic, parent, child);
         if (parent->children_count != 0 && !is_second) {
             return false;
         }
@@ -116,16 +135,20 @@ bool lineage_restore(struct cow *cow,
     if (from->state != SHARD_ACTIVE) {
         topic->lineage->ended_count++;
     }
-    return from->end >= -1 && (from->end >= 0 || from->state == SHARD_ACTIVE) &&
-           link_child(cow, topic, partition, from->parents);
+
+    /* Only the end of an active shard may be unknown. */
+    int64_t lowest_end = from->state == SHARD_ACTIVE ? -1 : 0;
+    if (from->end < lowest_end) {
+        return false;
+    }
+    return link_child(cow, topic, partition, from->parents);
 }
 
 bool lineage_has_all_children(const struct topic *topic)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct shard *shard = lineage_shard(topic, i);
-        bool is_split =
-            shard->children_count > 0 && lineage_shard(topic, shard->first_child)->parents[1] < 0;
+        bool is_split = shard->children_count > 0 && !has_two_parents(topic, shard->first_child);
         if (is_split && shard->children_count != 2) {
             return false;
         }
@@ -138,15 +161,19 @@ void lineage_check(const struct topic *topic)
     if (topic->lineage == NULL) {
         return;
     }
+
+    /* Restoring the shards into a scratch topic validates them, and recomputes the derived data. */
     struct cow cow = {0};
     struct topic *again =
         topic_new(&cow, topic->id, topic->name, &topic->uuid, topic->partitions_count);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        ensure(lineage_restore(&cow, again, i, lineage_shard(topic, i)));
+        bool is_valid = lineage_restore(&cow, again, i, lineage_shard(topic, i));
+        ensure(is_valid);
     }
-    ensure(lineage_has_all_children(again) &&
-           again->lineage->sealed_count == topic->lineage->sealed_count &&
-           again->lineage->ended_count == topic->lineage->ended_count);
+
+    ensure(lineage_has_all_children(again));
+    ensure(again->lineage->sealed_count == topic->lineage->sealed_count);
+    ensure(again->lineage->ended_count == topic->lineage->ended_count);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct shard *a = lineage_shard(topic, i);
         const struct shard *b = lineage_shard(again, i);

@@ -31,7 +31,9 @@ static uint64_t hash_of(const struct topic *topic,
                         int32_t partition,
                         const struct shard_label *label)
 {
-    if (label->phase == SHARD_VACANT && label->from_ms == 0 && label->former_name.len == 0) {
+    bool was_never_used =
+        label->phase == SHARD_VACANT && label->from_ms == 0 && label->former_name.len == 0;
+    if (was_never_used) {
         return 0; /* so new, unused numbers do not change the hash */
     }
     uint64_t hash = hash_begin(ROW_HASH_SHARD_LABEL);
@@ -100,9 +102,12 @@ static struct label_page *rename_label(struct label_page *page, int32_t line, st
         memmove(page->text + old.at, page->text + old.at + old.len, page->text_len - old.at);
         for (int i = 0; i < PAGE_LABELS; i++) {
             uint16_t at = page->labels[i].at;
-            page->labels[i].at = at > old.at ? (uint16_t)(at - old.len) : at;
+            if (at > old.at) {
+                page->labels[i].at = (uint16_t)(at - old.len);
+            }
         }
     }
+
     page = memory_resize(page, sizeof *page + page->text_len + name.len);
     page->labels[line].at = (uint16_t)(name.len > 0 ? page->text_len : 0);
     page->labels[line].len = (uint8_t)name.len;
@@ -132,11 +137,15 @@ uint64_t shard_labels_set(struct cow *cow,
     void *item = (void *)(uintptr_t)(partition + 1);
     uint64_t hash_before = labels->hash;
     count(labels, topic, partition, -1);
+
     if (cow_is_frozen(cow, ref->page->cow_epoch)) {
+        /* A frozen page is not freed yet, so it can be copied, and [old] stays valid. */
         cow_drop(cow, ref->page, ref->page->cow_epoch);
         ref->page = memory_copy(ref->page, sizeof *ref->page + ref->page->text_len);
         ref->page->cow_epoch = cow->current;
     }
+
+    /* The index is updated first, since renaming overwrites the bytes of [old]. */
     if (!span_equal(old, text)) {
         if (old.len > 0) {
             table_remove(&labels->by_name, key_hash(old), item);
@@ -146,13 +155,21 @@ uint64_t shard_labels_set(struct cow *cow,
         }
         ref->page = rename_label(ref->page, partition % PAGE_LABELS, text);
     }
+
     struct packed_label *packed = &ref->page->labels[partition % PAGE_LABELS];
     packed->phase = (uint8_t)label->phase;
     packed->weight = label->weight;
     packed->from_ms = label->from_ms;
+
+    /* These summaries let searches skip whole pages. */
     ref->reusable_ms = find_reusable_ms(ref->page);
     uint64_t bit = UINT64_C(1) << partition % PAGE_LABELS;
-    ref->live = label->phase == SHARD_LIVE ? ref->live | bit : ref->live & ~bit;
+    if (label->phase == SHARD_LIVE) {
+        ref->live |= bit;
+    } else {
+        ref->live &= ~bit;
+    }
+
     count(labels, topic, partition, 1);
     return labels->hash - hash_before;
 }
@@ -162,7 +179,10 @@ uint64_t shard_labels_set(struct cow *cow,
 struct shard_labels *shard_labels_copy(const struct topic *topic)
 {
     const struct shard_labels *labels = topic->labels;
-    return labels == NULL ? NULL : memory_copy(labels, size_of(labels->pages_count));
+    if (labels == NULL) {
+        return NULL;
+    }
+    return memory_copy(labels, size_of(labels->pages_count));
 }
 
 void shard_labels_drop(struct cow *cow, struct topic *topic)
@@ -187,14 +207,17 @@ void shard_labels_check(const struct topic *topic)
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct shard_label label = shard_names_label(topic, i);
         count(&sums, topic, i, 1);
-        ensure((shard_names_live_end(topic, i, i + 1) > i) == (label.phase == SHARD_LIVE));
-        ensure(shard_names_find(topic, label.name) == (label.phase == SHARD_VACANT ? -1 : i));
+        bool has_live_bit = shard_names_live_end(topic, i, i + 1) > i;
+        ensure(has_live_bit == (label.phase == SHARD_LIVE));
+        int32_t expected = label.phase == SHARD_VACANT ? -1 : i;
+        ensure(shard_names_find(topic, label.name) == expected);
         ensure(label.former_name.len == 0 ||
                shard_names_find_former(topic, label.former_name) == i);
     }
     for (int32_t i = 0; i < labels->pages_count; i++) {
         ensure(labels->pages[i].reusable_ms == find_reusable_ms(labels->pages[i].page));
     }
+
     ensure(sums.hash == labels->hash && sums.counts.name_bytes == labels->counts.name_bytes);
     ensure(sums.counts.live == labels->counts.live && sums.counts.ending == labels->counts.ending);
     ensure(sums.counts.weighted == labels->counts.weighted);

@@ -14,6 +14,12 @@ static const struct label_page *page_of(const struct topic *topic, int32_t parti
     return topic->labels->pages[partition / PAGE_LABELS].page;
 }
 
+/* The first partition of the following page. */
+static int32_t next_page(int32_t partition)
+{
+    return partition - partition % PAGE_LABELS + PAGE_LABELS;
+}
+
 enum shard_phase shard_names_phase(const struct topic *topic, int32_t partition)
 {
     if (topic->labels == NULL) {
@@ -27,11 +33,11 @@ int32_t shard_names_live_end(const struct topic *topic, int32_t first, int32_t e
     if (topic->labels == NULL) {
         return end;
     }
-    for (int32_t at = first; at < end; at += PAGE_LABELS - at % PAGE_LABELS) {
-        uint64_t others = ~topic->labels->pages[at / PAGE_LABELS].live >> at % PAGE_LABELS;
-        if (others != 0) {
-            at += __builtin_ctzll(others);
-            return min(at, end);
+    for (int32_t at = first; at < end; at = next_page(at)) {
+        uint64_t not_live = ~topic->labels->pages[at / PAGE_LABELS].live;
+        not_live >>= at % PAGE_LABELS; /* now bit 0 stands for [at] */
+        if (not_live != 0) {
+            return min(at + __builtin_ctzll(not_live), end);
         }
     }
     return end;
@@ -43,32 +49,41 @@ struct shard_label shard_names_label(const struct topic *topic, int32_t partitio
         return (struct shard_label){SHARD_LIVE, .name = SPAN_EMPTY, .former_name = SPAN_EMPTY};
     }
     const struct packed_label *label = &page_of(topic, partition)->labels[partition % PAGE_LABELS];
-    struct span text = shard_labels_text(topic, partition);
-    bool is_vacant = label->phase == SHARD_VACANT;
-    return (struct shard_label){
+    struct shard_label result = {
         .phase = (enum shard_phase)label->phase,
-        .name = is_vacant ? SPAN_EMPTY : text,
+        .name = SPAN_EMPTY,
         .weight = label->weight,
         .from_ms = label->from_ms,
-        .former_name = is_vacant ? text : SPAN_EMPTY,
+        .former_name = SPAN_EMPTY,
     };
+    if (label->phase == SHARD_VACANT) {
+        result.former_name = shard_labels_text(topic, partition);
+    } else {
+        result.name = shard_labels_text(topic, partition);
+    }
+    return result;
 }
 
 struct shard_counts shard_names_counts(const struct topic *topic)
 {
-    return topic->labels != NULL ? topic->labels->counts
-                                 : (struct shard_counts){.live = topic->partitions_count};
+    if (topic->labels == NULL) {
+        return (struct shard_counts){.live = topic->partitions_count};
+    }
+    return topic->labels->counts;
 }
 
 int32_t shard_names_next_reusable(const struct topic *topic, int32_t first, int64_t stamp_ms)
 {
-    for (int32_t at = first; at < topic->partitions_count; at++) {
+    int32_t at = first;
+    while (at < topic->partitions_count) {
         const struct label_page_ref *ref = &topic->labels->pages[at / PAGE_LABELS];
         const struct packed_label *label = &ref->page->labels[at % PAGE_LABELS];
         if (ref->reusable_ms > stamp_ms) {
-            at |= PAGE_LABELS - 1;
+            at = next_page(at);
         } else if (label->phase == SHARD_VACANT && label->from_ms <= stamp_ms) {
             return at;
+        } else {
+            at++;
         }
     }
     return topic->partitions_count;
@@ -76,13 +91,17 @@ int32_t shard_names_next_reusable(const struct topic *topic, int32_t first, int6
 
 int32_t shard_names_partitions_needed(const struct topic *topic, int32_t count, int64_t stamp_ms)
 {
-    for (int32_t at = 0; count > 0; at++, count--) {
-        at = shard_names_next_reusable(topic, at, stamp_ms);
-        if (at == topic->partitions_count) {
+    int32_t missing = count;
+    int32_t from = 0;
+    while (missing > 0) {
+        int32_t reusable = shard_names_next_reusable(topic, from, stamp_ms);
+        if (reusable == topic->partitions_count) {
             break;
         }
+        missing--;
+        from = reusable + 1;
     }
-    return count;
+    return missing;
 }
 
 /* ---- Converting between numbers and names ---- */
@@ -101,15 +120,20 @@ struct span shard_names_number(int32_t number, struct shard_digits *digits)
 /* Accepts only the canonical form, so "07" yields -1. */
 static int32_t read_number(struct span name, int32_t count)
 {
-    return name.len > 1 && name.data[0] == '0' ? -1 : (int32_t)decimal_parse(name, count - 1);
+    if (name.len > 1 && name.data[0] == '0') {
+        return -1;
+    }
+    return (int32_t)decimal_parse(name, count - 1);
 }
 
 struct span shard_names_of(const struct topic *topic,
                            int32_t partition,
                            struct shard_digits *digits)
 {
-    return topic->labels == NULL ? shard_names_number(partition, digits)
-                                 : shard_names_label(topic, partition).name;
+    if (topic->labels == NULL) {
+        return shard_names_number(partition, digits);
+    }
+    return shard_names_label(topic, partition).name;
 }
 
 struct wanted {
@@ -117,6 +141,7 @@ struct wanted {
     struct span name;
 };
 
+/* An item of the index is a partition plus 1, so NULL yields -1. */
 static int32_t partition_of(const void *item)
 {
     return (int32_t)(uintptr_t)item - 1;

@@ -52,13 +52,20 @@ static inline bool shard_names_is_legal(struct span name)
     if (name.len == 0 || name.len > LIMIT_SHARD_NAME_BYTES) {
         return false;
     }
-    /* No lookup table or branch, so that the compiler can vectorize the loop. */
-    uint8_t is_legal = name.len > 2 || memcmp(name.data, "..", name.len) != 0;
+    bool is_dots = name.len <= 2 && memcmp(name.data, "..", name.len) == 0;
+    if (is_dots) {
+        return false;
+    }
+
+    /* Bitwise operators instead of branches or a table, so that the compiler can vectorize this. */
+    uint8_t is_legal = 1;
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
-        is_legal &= (uint8_t)(((uint8_t)((c | 0x20) - 'a') < 26) | ((uint8_t)(c - '0') < 10) |
-                              (c == '.') | (c == '_') | (c == ':') | (c == '@') | (c == '+') |
-                              (c == '=') | (c == '~') | (c == '-'));
+        uint8_t lower_case = c | 0x20;
+        bool is_letter = (uint8_t)(lower_case - 'a') < 26;
+        bool is_digit = (uint8_t)(c - '0') < 10;
+        is_legal &= (uint8_t)(is_letter | is_digit | (c == '.') | (c == '_') | (c == ':') |
+                              (c == '@') | (c == '+') | (c == '=') | (c == '~') | (c == '-'));
     }
     return is_legal;
 }

@@ -80,7 +80,12 @@ uint64_t topic_head_hash(const struct topic *topic)
 
 uint64_t topic_hash(const struct topic *topic)
 {
-    uint64_t hash = topic_head_hash(topic) + (topic->labels == NULL ? 0 : topic->labels->hash);
+    uint64_t hash = topic_head_hash(topic);
+    if (topic->labels != NULL) {
+        hash += topic->labels->hash;
+    }
+
+    /* A high offset of 0 adds nothing, so pages that are not allocated can be skipped. */
     const struct paged *highs = &topic->high_offsets;
     for (int32_t i = paged_next(highs, 0); i < INT32_MAX; i = paged_next(highs, i + 1)) {
         hash += topic_high_hash(topic->id, i, topic_high_offset(topic, i));
