@@ -17,14 +17,17 @@
 /* Keeps printable ASCII characters, and writes all others, quotes and blanks as \xNN. */
 static const char *printable(struct exchange *exchange, struct span text)
 {
+    enum { ESCAPE_BYTES = sizeof "\\xNN" };
     size_t used = 0;
-    char *out = arena_alloc(&exchange->arena, HTTP_LINE_BYTES + 5);
+    char *out = arena_alloc(&exchange->arena, HTTP_LINE_BYTES + ESCAPE_BYTES);
     for (size_t i = 0; i < text.len && used < HTTP_LINE_BYTES; i++) {
         uint8_t ch = text.data[i];
-        if (ch > ' ' && ch < 0x7f && ch != '"' && ch != '\\') {
+        bool is_visible = ch > ' ' && ch <= '~';
+        bool is_special = ch == '"' || ch == '\\';
+        if (is_visible && !is_special) {
             out[used++] = (char)ch;
         } else {
-            used += (size_t)snprintf(out + used, 5, "\\x%02x", ch);
+            used += (size_t)snprintf(out + used, ESCAPE_BYTES, "\\x%02x", ch);
         }
     }
     return out;
@@ -35,10 +38,10 @@ static bool is_unrouted(const struct exchange *exchange)
 {
     bool has_no_login = exchange->port->options.listener->has_sasl &&
                         exchange->principal == exchange->conn->anonymous;
-    return exchange->route == NULL || has_no_login ||
-           exchange->status == HTTP_STATUS_MISDIRECTED_REQUEST ||
-           exchange->status == HTTP_STATUS_UNAUTHORIZED ||
-           exchange->status == HTTP_STATUS_FORBIDDEN;
+    bool is_denied = exchange->status == HTTP_STATUS_MISDIRECTED_REQUEST ||
+                     exchange->status == HTTP_STATUS_UNAUTHORIZED ||
+                     exchange->status == HTTP_STATUS_FORBIDDEN;
+    return exchange->route == NULL || has_no_login || is_denied;
 }
 
 /* Whether the body may contain a password or a worker's secret. An operator may pass the secret to
@@ -57,17 +60,21 @@ static struct span target_to_show(struct exchange *exchange)
     static const char marker[] = "/members/";
     const struct route *route = exchange->route;
     const char *target = (const char *)exchange->target.data;
-    if (strstr(route == NULL ? target : route->path, marker) == NULL) {
+    const char *path = route == NULL ? target : route->path;
+    if (strstr(path, marker) == NULL) {
         return exchange->target;
     }
+
     char id[WORKER_ID_LEN + 1] = "...";
     const char *query = "";
     const char *secret = strstr(target, marker) + strlen(marker);
-    if (route != NULL) { /* the group may be called "members" */
+    if (route != NULL) {
+        /* The secret is the last segment. The first marker may be a group called "members". */
         query = strchrnul(target, '?');
         secret = (const char *)memrchr(target, '/', (size_t)(query - target)) + 1;
         worker_id_derive(exchange->parts[1], id);
     }
+
     size_t size = exchange->target.len + sizeof id;
     char *shown = arena_alloc(&exchange->arena, size);
     snprintf(shown, size, "%.*s%s%s", (int)(secret - target), target, id, query);
@@ -77,17 +84,22 @@ static struct span target_to_show(struct exchange *exchange)
 /* A body is shown only where it is known to have no secret. */
 static struct span body_to_show(const struct exchange *exchange)
 {
-    bool is_hidden = exchange->body.len == 0 || exchange->has_backup || exchange->route == NULL ||
-                     may_have_secret(exchange);
-    return is_hidden ? SPAN_EMPTY : buf_span(&exchange->body);
+    if (exchange->body.len == 0 || exchange->has_backup) {
+        return SPAN_EMPTY;
+    }
+    if (exchange->route == NULL || may_have_secret(exchange)) {
+        return SPAN_EMPTY;
+    }
+    return buf_span(&exchange->body);
 }
 
 /* The error message for a malformed body quotes a part of it. */
 static struct span why_to_show(const struct exchange *exchange)
 {
-    return may_have_secret(exchange) && exchange->error == KAFKA_INVALID_REQUEST
-               ? SPAN_LITERAL("The request is malformed.")
-               : exchange->why;
+    if (may_have_secret(exchange) && exchange->error == KAFKA_INVALID_REQUEST) {
+        return SPAN_LITERAL("The request is malformed.");
+    }
+    return exchange->why;
 }
 
 static enum audit_kind kind_of(const char *method)
@@ -111,20 +123,33 @@ static enum audit_outcome outcome_of(const struct exchange *exchange)
     return may_be_done ? AUDIT_UNKNOWN : AUDIT_FAILED;
 }
 
-/* Authentication and authorization failures are audited where they occur, and a redirected request
- * when it is repeated with TLS. A worker's leave is an event, like that of a Kafka consumer. */
+/* Whether this module must write the request to the audit log. */
 static bool needs_event(const struct exchange *exchange, bool is_write)
 {
-    bool is_audited = exchange->req.is_audited && outcome_of(exchange) != AUDIT_FAILED;
-    if (exchange->route == NULL || is_audited ||
-        exchange->status == HTTP_STATUS_TEMPORARY_REDIRECT ||
-        exchange->status == HTTP_STATUS_UNAUTHORIZED ||
-        !span_is_null(reject_authz_message(exchange->error))) {
+    if (exchange->route == NULL) {
         return false;
     }
-    return is_write || kind_of(exchange->method) == AUDIT_DELETE ||
-           exchange->status == HTTP_STATUS_MISDIRECTED_REQUEST ||
-           strstr(exchange->route->path, "/backup") != NULL;
+    /* The coordinator has audited the change itself. */
+    if (exchange->req.is_audited && outcome_of(exchange) != AUDIT_FAILED) {
+        return false;
+    }
+    /* A redirected request is audited when it is repeated with TLS. */
+    if (exchange->status == HTTP_STATUS_TEMPORARY_REDIRECT) {
+        return false;
+    }
+    /* Failures of authentication and authorization are audited where they occur. */
+    bool is_denied = !span_is_null(reject_authz_message(exchange->error));
+    if (exchange->status == HTTP_STATUS_UNAUTHORIZED || is_denied) {
+        return false;
+    }
+
+    /* A worker's leave (DELETE) is an event too, like that of a Kafka consumer. */
+    if (is_write || kind_of(exchange->method) == AUDIT_DELETE) {
+        return true;
+    }
+    bool has_foreign_host = exchange->status == HTTP_STATUS_MISDIRECTED_REQUEST;
+    bool is_backup = strstr(exchange->route->path, "/backup") != NULL;
+    return has_foreign_host || is_backup;
 }
 
 static void write_event(struct exchange *exchange)
@@ -148,22 +173,35 @@ static void write_event(struct exchange *exchange)
     });
 }
 
+static bool is_write_request(const struct exchange *exchange)
+{
+    const struct route *route = exchange->route;
+    if (route != NULL && route->kind != ROUTE_UPLOAD) {
+        return route->kind == ROUTE_WRITE;
+    }
+    /* The method is empty if the request's head was malformed. */
+    return strcmp(exchange->method, "GET") != 0 && exchange->method[0] != '\0';
+}
+
 void access_log_write(struct exchange *exchange)
 {
-    bool is_write = exchange->route == NULL || exchange->route->kind == ROUTE_UPLOAD
-                        ? strcmp(exchange->method, "GET") != 0 && exchange->method[0] != '\0'
-                        : exchange->route->kind == ROUTE_WRITE;
+    bool is_write = is_write_request(exchange);
     exchange->is_logged = true;
     if (audit_log_is_open() && needs_event(exchange, is_write)) {
         write_event(exchange);
     }
+
     enum log_level level = is_write ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG;
     if (!log_has_level(level)) {
         return;
     }
+
+    /* Only the lines that anybody can cause are rate-limited. The others get a new rate, which
+     * always lets its first line pass. */
+    struct log_rate unlimited = {0};
+    bool is_limited = is_write && is_unrouted(exchange);
     struct span body = body_to_show(exchange);
-    struct log_rate unused = {0}; /* a new rate lets its first line pass */
-    log_limited(is_write && is_unrouted(exchange) ? &exchange->port->unrouted : &unused, level,
+    log_limited(is_limited ? &exchange->port->unrouted : &unlimited, level,
                 "%s_request method=%s target=%s body=\"%s\" status=%u error=%s client=%s "
                 "agent=\"%s\" ms=%lld",
                 exchange->port->options.name, printable(exchange, span_from_cstr(exchange->method)),

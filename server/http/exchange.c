@@ -22,16 +22,21 @@ static const char *copy_text(struct exchange *exchange, struct span text, size_t
 {
     size_t len = min(text.len, max);
     char *copy = arena_alloc_raw(&exchange->arena, len + 1);
+    if (len > 0) {
+        memcpy(copy, text.data, len);
+    }
     copy[len] = '\0';
-    return len > 0 ? memcpy(copy, text.data, len) : copy;
+    return copy;
 }
 
 struct exchange *exchange_new(struct http_conn *conn, const struct parser_part *head)
 {
+    /* The exchange lives in its own arena. */
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     struct exchange *exchange = arena_alloc(&arena, sizeof *exchange);
     exchange->arena = arena;
+
     exchange->server = conn->port->env.server;
     exchange->env = &conn->port->env;
     exchange->port = conn->port;
@@ -40,12 +45,15 @@ struct exchange *exchange_new(struct http_conn *conn, const struct parser_part *
     exchange->kafka_host = conn->source->kafka_host;
     exchange->principal = principal_hold(conn->anonymous);
     arena_init(&exchange->json_arena, SIZE_MAX);
-    exchange->target = span_of(copy_text(exchange, head->target, SIZE_MAX), head->target.len);
+
+    /* The head borrows from a read buffer, which the next read overwrites. */
+    const char *target = copy_text(exchange, head->target, SIZE_MAX);
+    exchange->target = span_of(target, head->target.len);
     exchange->method = copy_text(exchange, head->method, METHOD_BYTES);
     for (int i = 0; i < HEADERS_COUNT; i++) {
         if (!span_is_null(head->headers[i])) {
-            exchange->headers[i] = copy_text(exchange, head->headers[i],
-                                             i == HEADER_USER_AGENT ? AGENT_BYTES : SIZE_MAX);
+            size_t max_len = i == HEADER_USER_AGENT ? AGENT_BYTES : SIZE_MAX;
+            exchange->headers[i] = copy_text(exchange, head->headers[i], max_len);
         }
     }
     const char *agent = exchange->headers[HEADER_USER_AGENT];
@@ -56,6 +64,7 @@ struct exchange *exchange_new(struct http_conn *conn, const struct parser_part *
 
 static void set_charge(struct exchange *exchange, size_t bytes)
 {
+    /* If the charge shrinks, the unsigned difference wraps around, and adding it subtracts. */
     exchange->port->queued_bytes += bytes - exchange->charged_bytes;
     exchange->conn->source->queued_bytes += bytes - exchange->charged_bytes;
     exchange->charged_bytes = bytes;
@@ -76,6 +85,8 @@ void exchange_free(struct exchange *exchange)
     buf_close(&exchange->scratch);
     principal_release(exchange->principal);
     lazy_free_buf(exchange->env->loop, &exchange->text);
+
+    /* The arena is copied, because it frees the exchange that contains it. */
     struct arena arena = exchange->arena;
     lazy_free_arena(exchange->env->loop, &arena);
 }
@@ -85,10 +96,17 @@ bool exchange_charge(struct exchange *exchange)
     struct port *port = exchange->port;
     size_t bytes =
         exchange->body.cap + exchange->json_arena.held + exchange->arena.held + exchange->text.cap;
-    set_charge(exchange, bytes > HTTP_CHUNK_BYTES ? bytes : 0);
-    return exchange->charged_bytes == 0 ||
-           (port->queued_bytes - bytes < port->options.queued_bytes_max &&
-            exchange->conn->source->queued_bytes - bytes < port->options.queued_bytes_per_ip_max);
+    if (bytes <= HTTP_CHUNK_BYTES) {
+        set_charge(exchange, 0);
+        return true;
+    }
+    set_charge(exchange, bytes);
+
+    /* Its own bytes are left out, so that an exchange larger than the limit can still be served. */
+    size_t others_bytes = port->queued_bytes - bytes;
+    size_t same_address_bytes = exchange->conn->source->queued_bytes - bytes;
+    return others_bytes < port->options.queued_bytes_max &&
+           same_address_bytes < port->options.queued_bytes_per_ip_max;
 }
 
 void exchange_drop_body(struct exchange *exchange)
@@ -121,7 +139,9 @@ void exchange_resume(struct exchange *exchange)
     }
 }
 
-static void respond(void *data, struct yield *yield)
+/* ---- Tasks ---- */
+
+static void run_view(void *data, struct yield *yield)
 {
     struct exchange *exchange = data;
     exchange->yield = yield;
@@ -144,17 +164,18 @@ static void add_task(struct exchange *exchange, const struct task_kind *kind)
 static void resume_after_task(struct exchange *exchange)
 {
     if (exchange->has_backup) {
-        return;
+        return; /* backup.c responds to it */
     }
+    /* A task ends without a response only if the node is stopping. */
     if (!exchange->has_responded) {
         reject_shutting_down(exchange);
     }
     exchange_resume(exchange);
 }
 
-static void shown(void *data, bool is_whole)
+static void on_view_done(void *data, bool is_complete)
 {
-    (void)is_whole;
+    (void)is_complete;
     rate_limit_charge_task(data);
     resume_after_task(data);
 }
@@ -162,17 +183,20 @@ static void shown(void *data, bool is_whole)
 void exchange_run_task(struct exchange *exchange,
                        void (*view)(struct exchange *exchange, const void *response))
 {
-    static const struct task_kind showing = {respond, charge, shown};
+    static const struct task_kind showing = {
+        .work = run_view, .waits = charge, .done = on_view_done};
     exchange->view = view;
     add_task(exchange, &showing);
 }
 
-static void prepared(void *data, bool is_whole)
+static void on_prepared(void *data, bool is_complete)
 {
     struct exchange *exchange = data;
     exchange->yield = NULL;
     rate_limit_charge_task(exchange);
-    if (is_whole && !exchange->has_responded && *exchange->env->stop_phase != STOP_CLOSING) {
+
+    bool is_prepared = is_complete && !exchange->has_responded;
+    if (is_prepared && *exchange->env->stop_phase != STOP_CLOSING) {
         exchange->is_suspended = false;
         exchange->deferred(exchange);
         if (exchange->is_suspended) {
@@ -186,38 +210,55 @@ void exchange_defer(struct exchange *exchange,
                     void (*prepare)(struct exchange *exchange, const void *response),
                     void (*next)(struct exchange *exchange))
 {
-    static const struct task_kind waiting = {respond, charge, prepared};
+    static const struct task_kind waiting = {
+        .work = run_view, .waits = charge, .done = on_prepared};
     exchange->view = prepare;
     exchange->deferred = next;
     add_task(exchange, &waiting);
+}
+
+/* ---- Calls to the coordinator ---- */
+
+/* Returns true after responding with an error. */
+static bool reject_read(struct exchange *exchange, const struct read_response *read)
+{
+    if (read->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, read->error_code, SPAN_NULL);
+        return true;
+    }
+    /* A new leader may have authorized the request before it applied the newest ACLs. */
+    return authz_deny_route(exchange);
 }
 
 static void on_responded(struct request *req, const void *response)
 {
     struct exchange *exchange =
         (struct exchange *)(void *)((char *)req - offsetof(struct exchange, req));
-    const struct read_response *read = response;
-    if (req->api_key == REQUEST_READ && read->error_code != KAFKA_NONE) {
-        reject_with_error(exchange, read->error_code, SPAN_NULL);
-    } else if (req->api_key == REQUEST_READ && authz_deny_route(exchange)) {
-        /* A new leader may have authorized the request before it applied the newest ACLs. */
-    } else if (exchange->route->kind == ROUTE_READ || req->is_large) {
+    if (req->api_key == REQUEST_READ) {
+        if (reject_read(exchange, response)) {
+            exchange_resume(exchange);
+            return;
+        }
+    }
+
+    /* These responses can be long, so a task writes them. */
+    if (exchange->route->kind == ROUTE_READ || req->is_large) {
         exchange->response = response;
         exchange_run_task(exchange, exchange->route->respond);
         return;
-    } else {
-        exchange->route->respond(exchange, response);
     }
+    exchange->route->respond(exchange, response);
     exchange_resume(exchange);
 }
 
 struct request exchange_new_call(struct exchange *exchange, int16_t key, const void *request)
 {
+    const char *client_id =
+        exchange->agent[0] != '\0' ? exchange->agent : exchange->port->options.name;
     struct request req = {
         .api_key = key,
         .body = request,
-        .client_id = exchange->agent[0] != '\0' ? span_from_cstr(exchange->agent)
-                                                : span_from_cstr(exchange->port->options.name),
+        .client_id = span_from_cstr(client_id),
         .client_host = span_from_cstr(exchange->kafka_host),
         .principal = exchange->principal,
         .arena = &exchange->arena,
@@ -244,8 +285,11 @@ static void make_call(struct exchange *exchange,
     } else {
         driver_request(exchange->env->driver, &exchange->req);
     }
+
+    /* The coordinator may have responded during the call. */
     if (!exchange->has_responded) {
-        exchange->is_suspended = exchange->was_suspended = true;
+        exchange->is_suspended = true;
+        exchange->was_suspended = true;
     }
 }
 

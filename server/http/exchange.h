@@ -1,7 +1,6 @@
 /* One HTTP request and its response.
  *
- *   incoming.h --> route.begin() --> exchange_call() --> coordinator --> route.respond() -->
- * response
+ *   incoming.h -> route.begin() -> exchange_call() -> coordinator -> route.respond() -> outgoing.h
  *
  * The connection is suspended while the coordinator works. The coordinator responds exactly once
  * and in bounded time, R11 (deadlines), so every exchange ends.
@@ -134,8 +133,8 @@ void exchange_call_large(struct exchange *exchange,
  */
 struct request exchange_new_call(struct exchange *exchange, int16_t key, const void *request);
 
-/* Runs [view] as a task, which counts its steps in exchange->pace. If the node ends, the handler is
- * not continued. So while it yields, it may hold no memory but that of the exchange. */
+/* Runs [view] as a task, which counts its steps in exchange->yield. If the node ends, the handler
+ * is not continued. So while it yields, it may hold no memory but that of the exchange. */
 void exchange_run_task(struct exchange *exchange,
                        void (*view)(struct exchange *exchange, const void *response));
 /* The same, but if [prepare] has not responded, [next] follows on the loop's own stack. That

@@ -9,8 +9,10 @@
 
 static struct address client_of(const struct exchange *exchange)
 {
-    return principal_is_user(exchange->principal) ? conn_user_key(exchange->principal)
-                                                  : exchange->conn->source->network->address;
+    if (principal_is_user(exchange->principal)) {
+        return conn_user_key(exchange->principal);
+    }
+    return exchange->conn->source->network->address;
 }
 
 size_t inflight_count(const struct exchange *exchange)
@@ -25,11 +27,17 @@ bool inflight_acquire(struct exchange *exchange)
     if (port->options.requests_max == SIZE_MAX) {
         return true;
     }
+
+    /* A client's share shrinks with the free slots, so that it leaves some for others. */
     size_t own = inflight_count(exchange);
     size_t free_count = port->options.requests_max - port->served_count;
-    if (own / HTTP_SLOTS_PER_FREE >= free_count && !idle_timeout_evict_slow_reader(port, own)) {
-        return false;
+    bool has_used_share = own / HTTP_SLOTS_PER_FREE >= free_count;
+    if (has_used_share) {
+        if (!idle_timeout_evict_slow_reader(port, own)) {
+            return false;
+        }
     }
+
     struct address client = client_of(exchange);
     addresses_add(&port->inflight, &client);
     port->served_count++;

@@ -7,8 +7,13 @@ static int hex_digit(uint8_t ch)
     if (ch >= '0' && ch <= '9') {
         return ch - '0';
     }
-    ch |= 0x20;
-    return ch >= 'a' && ch <= 'f' ? ch - 'a' + 10 : -1;
+    if (ch >= 'a' && ch <= 'f') {
+        return ch - 'a' + 10;
+    }
+    if (ch >= 'A' && ch <= 'F') {
+        return ch - 'A' + 10;
+    }
+    return -1;
 }
 
 bool percent_decode(struct arena *arena, struct span text, bool plus_is_blank, struct span *out)
@@ -18,8 +23,11 @@ bool percent_decode(struct arena *arena, struct span text, bool plus_is_blank, s
     for (size_t i = 0; i < text.len; i++) {
         uint8_t ch = text.data[i];
         if (ch == '%') {
-            int high = i + 2 < text.len ? hex_digit(text.data[i + 1]) : -1;
-            int low = i + 2 < text.len ? hex_digit(text.data[i + 2]) : -1;
+            if (i + 2 >= text.len) {
+                return false;
+            }
+            int high = hex_digit(text.data[i + 1]);
+            int low = hex_digit(text.data[i + 2]);
             if (high < 0 || low < 0) {
                 return false;
             }
@@ -34,10 +42,14 @@ bool percent_decode(struct arena *arena, struct span text, bool plus_is_blank, s
     return true;
 }
 
-static bool is_plain(uint8_t ch)
+/* RFC 3986, section 2.3. */
+static bool is_unreserved(uint8_t ch)
 {
-    return (ch >= 'a' && ch <= 'z') || (ch >= 'A' && ch <= 'Z') || (ch >= '0' && ch <= '9') ||
-           ch == '-' || ch == '.' || ch == '_' || ch == '~';
+    bool is_lower = ch >= 'a' && ch <= 'z';
+    bool is_upper = ch >= 'A' && ch <= 'Z';
+    bool is_digit = ch >= '0' && ch <= '9';
+    bool is_mark = ch != '\0' && strchr("-._~", ch) != NULL;
+    return is_lower || is_upper || is_digit || is_mark;
 }
 
 char *percent_encode(struct arena *arena, const char *before, struct span segment)
@@ -47,13 +59,11 @@ char *percent_encode(struct arena *arena, const char *before, struct span segmen
     char *text = arena_alloc(arena, len + 3 * segment.len + 1);
     memcpy(text, before, len);
     /* A client that follows the path would resolve "." and "..", so these are encoded, too. */
-    bool only_dots = segment.len <= 2;
-    for (size_t i = 0; i < segment.len; i++) {
-        only_dots = only_dots && segment.data[i] == '.';
-    }
+    bool only_dots =
+        span_equal(segment, SPAN_LITERAL(".")) || span_equal(segment, SPAN_LITERAL(".."));
     for (size_t i = 0; i < segment.len; i++) {
         uint8_t ch = segment.data[i];
-        if (is_plain(ch) && !only_dots) {
+        if (is_unreserved(ch) && !only_dots) {
             text[len++] = (char)ch;
         } else {
             text[len++] = '%';

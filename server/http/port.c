@@ -60,9 +60,11 @@ static bool may_keep(const struct port *port, struct address address)
         return true;
     }
     size_t served = source->conns_count - source->excess_count;
-    return served < port->options.connections_per_ip_max ||
-           source->excess_count * 100 <
-               (port->options.connections_max - served) * HTTP_EXCESS_PERCENT;
+    if (served < port->options.connections_per_ip_max) {
+        return true;
+    }
+    size_t left_for_others = port->options.connections_max - served;
+    return source->excess_count * 100 < left_for_others * HTTP_EXCESS_PERCENT;
 }
 
 static bool on_accept(void *ctx, const struct listener_conn *accepted)
@@ -89,8 +91,9 @@ static void set_alarm(struct port *port)
 {
     if (!TAILQ_EMPTY(&port->timed)) {
         int64_t due_ms = TAILQ_FIRST(&port->timed)->since_ms + port->options.timeout_ms;
-        alarm_schedule(&port->alarm, due_ms > now_of(port) ? due_ms : now_of(port) + 1);
+        alarm_schedule(&port->alarm, max(due_ms, now_of(port) + 1));
     }
+    /* A full port evicts idle connections long before their timeout. */
     if (port->listener.is_paused) {
         alarm_schedule(&port->alarm, now_of(port) + idle_timeout_min_ms(port));
     }
@@ -110,14 +113,20 @@ static void on_alarm(void *ctx)
 
 static struct http_conn *next_conn(const struct port *port)
 {
-    return TAILQ_FIRST(TAILQ_EMPTY(&port->resumed) ? &port->busy : &port->resumed);
+    if (!TAILQ_EMPTY(&port->resumed)) {
+        return TAILQ_FIRST(&port->resumed);
+    }
+    return TAILQ_FIRST(&port->busy);
 }
 
 /* Twice the time that the rest of the loop has taken while connections were waiting. */
 static int64_t slice_us(const struct port *port, int64_t now_us)
 {
-    int64_t us = port->paused_us == 0 ? 0 : 2 * (now_us - port->paused_us);
-    return us < SLICE_MIN_US ? SLICE_MIN_US : min(us, SLICE_MAX_US);
+    if (port->paused_us == 0) {
+        return SLICE_MIN_US;
+    }
+    int64_t wanted_us = max(2 * (now_us - port->paused_us), SLICE_MIN_US);
+    return min(wanted_us, SLICE_MAX_US);
 }
 
 static void run_conns(uv_idle_t *idle)
@@ -125,9 +134,11 @@ static void run_conns(uv_idle_t *idle)
     struct port *port = idle->data;
     int64_t now_us = clock_monotonic_us();
     int64_t end_us = now_us + slice_us(port, now_us);
-    for (; next_conn(port) != NULL && now_us < end_us; now_us = clock_monotonic_us()) {
+    while (next_conn(port) != NULL && now_us < end_us) {
         http_conn_run(next_conn(port));
+        now_us = clock_monotonic_us();
     }
+
     port->paused_us = next_conn(port) == NULL ? 0 : now_us;
     if (port->paused_us == 0) {
         uv_idle_stop(idle);
@@ -156,14 +167,16 @@ static bool take_events(struct port *port)
 
 static void on_readable(uv_poll_t *poll, int status, int flags);
 
-/* When the poll starts again, the kernel visits every connection. So that must be rare. */
+/* When the poll starts again, the kernel visits every connection. To make that rare, batching ends
+ * only at half the number of connections at which it begins. */
 static void on_batch_timer(uv_timer_t *timer)
 {
     struct port *port = timer->data;
     if (port->conns_count < BATCH_CONNECTIONS / 2) {
         ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
     } else {
-        ensure(uv_timer_start(timer, on_batch_timer, take_events(port) ? 1 : BATCH_MS, 0) == 0);
+        bool has_more = take_events(port);
+        ensure(uv_timer_start(timer, on_batch_timer, has_more ? 1 : BATCH_MS, 0) == 0);
     }
 }
 
@@ -204,13 +217,17 @@ void port_open(struct port *port, struct port_env env, const struct port_options
     TAILQ_INIT(&port->timed);
     tokens_open(&port->tokens, env.loop,
                 options->listener->has_sasl ? env.config->http_tokens_file : "");
+
     port->poll_set = epoll_create1(EPOLL_CLOEXEC);
     ensure(uv_poll_init(env.loop, &port->poll, port->poll_set) == 0);
     ensure(uv_idle_init(env.loop, &port->idle) == 0);
     ensure(uv_timer_init(env.loop, &port->batch_timer) == 0);
-    port->poll.data = port->idle.data = port->batch_timer.data = port;
+    port->poll.data = port;
+    port->idle.data = port;
+    port->batch_timer.data = port;
     ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
     alarm_init(&port->alarm, env.loop, on_alarm, port);
+
     struct listener_protocol protocol = {on_accept, port,
                                          &env.conns->counters.file_descriptors_exhausted,
                                          &env.conns->counters.accept_failed};
@@ -221,10 +238,12 @@ void port_open(struct port *port, struct port_env env, const struct port_options
 void port_close(struct port *port)
 {
     listener_stop(&port->listener);
+    /* Cancelling a login returns its connection to [timed], so that the loop below frees it. */
     authn_cancel_all(port);
     while (!TAILQ_EMPTY(&port->timed)) {
         http_conn_free(TAILQ_FIRST(&port->timed));
     }
+
     tokens_close(&port->tokens);
     buf_close(&port->received);
     buf_close(&port->decrypted);
@@ -233,6 +252,7 @@ void port_close(struct port *port)
     ensure(port->conns_count == 0);
     sources_close(&port->sources);
     addresses_close(&port->inflight);
+
     uv_close((uv_handle_t *)&port->poll, NULL);
     uv_close((uv_handle_t *)&port->idle, NULL);
     uv_close((uv_handle_t *)&port->batch_timer, NULL);

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "rpc/base/minmax.h"
+#include "rpc/base/span_split.h"
 #include "server/http/limits.h"
 #include "server/http/percent.h"
 #include "server/http/route.h"
@@ -15,11 +16,13 @@
 
 /* A search can take quadratic time, so it ignores the rest of a longer name. */
 enum { SEARCHED_BYTES = 1024 };
+/* A number with so many digits cannot overflow a uint64_t. */
+enum { DIGITS_MAX = 19 };
 
 static bool parse_number(struct span text, uint64_t *out)
 {
     uint64_t value = 0;
-    if (text.len == 0 || text.len > 19) {
+    if (text.len == 0 || text.len > DIGITS_MAX) {
         return false;
     }
     for (size_t i = 0; i < text.len; i++) {
@@ -35,12 +38,17 @@ static bool parse_number(struct span text, uint64_t *out)
 /* "17" or "17.3". */
 static bool parse_after(struct span text, uint64_t after[2])
 {
-    const uint8_t *dot = text.len == 0 ? NULL : memchr(text.data, '.', text.len);
-    size_t len = dot == NULL ? text.len : (size_t)(dot - text.data);
+    struct span rest = text;
+    struct span major = span_take_until(&rest, '.');
     after[1] = 0;
-    return parse_number(span_of(text.data, len), &after[0]) &&
-           (dot == NULL ||
-            parse_number(span_of(text.data + len + 1, text.len - len - 1), &after[1]));
+    if (!parse_number(major, &after[0])) {
+        return false;
+    }
+    bool has_dot = major.len < text.len;
+    if (!has_dot) {
+        return true;
+    }
+    return parse_number(rest, &after[1]);
 }
 
 /* Ignores the difference between upper and lower case. */
@@ -56,14 +64,52 @@ static bool is_among(struct span value, const char *names)
     return false;
 }
 
-static const char *set_duration(int32_t *ms, struct span value)
+/* Returns -1 unless [text] is a number from 0 to INT64_MAX. */
+static int64_t number_of(struct span text)
 {
     uint64_t number;
-    if (!parse_number(value, &number) || number > INT32_MAX) {
+    if (!parse_number(text, &number)) {
+        return -1;
+    }
+    return number <= INT64_MAX ? (int64_t)number : -1;
+}
+
+/* Each of the following setters returns what is wrong with the value, or NULL. */
+
+static const char *set_limit(int32_t *limit, struct span value)
+{
+    int64_t number = number_of(value);
+    if (number < 1 || number > HTTP_PAGE_ITEMS) {
+        return "must be a number from 1 to 500";
+    }
+    *limit = (int32_t)number;
+    return NULL;
+}
+
+static const char *set_duration(int32_t *ms, struct span value)
+{
+    int64_t number = number_of(value);
+    if (number < 0 || number > INT32_MAX) {
         return "must be a number of milliseconds from 0 to 2147483647";
     }
     *ms = (int32_t)number;
     return NULL;
+}
+
+static const char *set_number(int64_t *field, struct span value, const char *error)
+{
+    int64_t number = number_of(value);
+    if (number < 0) {
+        return error;
+    }
+    *field = number;
+    return NULL;
+}
+
+static const char *set_flag(bool *flag, struct span value)
+{
+    *flag = is_among(value, "true");
+    return is_among(value, "true, false") ? NULL : "must be true or false";
 }
 
 /* The field of a parameter that takes any text, or NULL. */
@@ -91,51 +137,49 @@ static struct span *text_field(struct query *query, struct span name)
 static const char *set(struct query *query, struct span name, struct span value)
 {
     struct span *text = text_field(query, name);
-    uint64_t number;
-    if (span_equal(name, SPAN_LITERAL("limit"))) {
-        if (!parse_number(value, &number) || number < 1 || number > HTTP_PAGE_ITEMS) {
-            return "must be a number from 1 to 500";
-        }
-        query->limit = (int32_t)number;
-    } else if (span_equal(name, SPAN_LITERAL("after"))) {
-        if (!parse_after(value, query->after)) {
-            return "must be the \"next\" of the previous page";
-        }
-    } else if (text != NULL) {
+    if (text != NULL) {
         *text = value;
-    } else if (span_equal(name, SPAN_LITERAL("stale"))) {
-        query->is_stale = is_among(value, "true");
-        return is_among(value, "true, false") ? NULL : "must be true or false";
-    } else if (span_equal(name, SPAN_LITERAL("health"))) {
-        query->health = value;
-        return is_among(value, "healthy, unhealthy, unknown")
-                   ? NULL
-                   : "must be healthy, unhealthy or unknown";
-    } else if (span_equal(name, SPAN_LITERAL("force"))) {
-        query->is_forced = is_among(value, "true");
-        return is_among(value, "true, false") ? NULL : "must be true or false";
-    } else if (span_equal(name, SPAN_LITERAL("at"))) {
-        if (!parse_number(value, &number) || number > INT64_MAX) {
-            return "must be a time in milliseconds since 1970";
-        }
-        query->at_ms = (int64_t)number;
-    } else if (span_equal(name, SPAN_LITERAL("version"))) {
-        if (!parse_number(value, &number) || number > INT64_MAX) {
-            return "must be the \"version\" of an earlier response";
-        }
-        query->version = (int64_t)number;
-    } else if (span_equal(name, SPAN_LITERAL("wait_ms"))) {
+        return NULL;
+    }
+
+    if (span_equal(name, SPAN_LITERAL("limit"))) {
+        return set_limit(&query->limit, value);
+    }
+    if (span_equal(name, SPAN_LITERAL("after"))) {
+        bool is_valid = parse_after(value, query->after);
+        return is_valid ? NULL : "must be the \"next\" of the previous page";
+    }
+    if (span_equal(name, SPAN_LITERAL("stale"))) {
+        return set_flag(&query->is_stale, value);
+    }
+    if (span_equal(name, SPAN_LITERAL("force"))) {
+        return set_flag(&query->is_forced, value);
+    }
+    if (span_equal(name, SPAN_LITERAL("at"))) {
+        return set_number(&query->at_ms, value, "must be a time in milliseconds since 1970");
+    }
+    if (span_equal(name, SPAN_LITERAL("version"))) {
+        return set_number(&query->version, value, "must be the \"version\" of an earlier response");
+    }
+    if (span_equal(name, SPAN_LITERAL("wait_ms"))) {
         return set_duration(&query->wait_ms, value);
-    } else if (span_equal(name, SPAN_LITERAL("back_ms"))) {
+    }
+    if (span_equal(name, SPAN_LITERAL("back_ms"))) {
         return set_duration(&query->back_ms, value);
-    } else if (span_equal(name, SPAN_LITERAL("state"))) {
+    }
+    if (span_equal(name, SPAN_LITERAL("health"))) {
+        query->health = value;
+        bool is_valid = is_among(value, "healthy, unhealthy, unknown");
+        return is_valid ? NULL : "must be healthy, unhealthy or unknown";
+    }
+    if (span_equal(name, SPAN_LITERAL("state"))) {
         query->state = value;
         return is_among(value, STATES) ? NULL : "must be one of " STATES;
-    } else {
-        query->type = value;
-        return is_among(value, TYPES) ? NULL : "must be one of " TYPES;
     }
-    return NULL;
+
+    /* The name is a parameter of the route, and "type" is the only one left. */
+    query->type = value;
+    return is_among(value, TYPES) ? NULL : "must be one of " TYPES;
 }
 
 bool query_finds(const struct query *query, struct span text, struct yield *yield)
@@ -144,25 +188,18 @@ bool query_finds(const struct query *query, struct span text, struct yield *yiel
     size_t len = min(text.len, SEARCHED_BYTES);
     size_t matched = 0;
     size_t compared = 0;
-    for (size_t at = 0; matched < part.len && at + part.len <= len; compared++) {
-        bool is_equal = tolower(text.data[at + matched]) == tolower(part.data[matched]);
-        matched = is_equal ? matched + 1 : 0;
-        if (!is_equal) {
+    size_t at = 0;
+    while (matched < part.len && at + part.len <= len) {
+        compared++;
+        if (tolower(text.data[at + matched]) == tolower(part.data[matched])) {
+            matched++;
+        } else {
+            matched = 0;
             at++;
         }
     }
     yield->steps += (int64_t)(compared / YIELD_STEP_BYTES);
     return matched == part.len;
-}
-
-static struct span cut(struct span *text, char at)
-{
-    const uint8_t *found = text->len == 0 ? NULL : memchr(text->data, at, text->len);
-    struct span head =
-        span_of(text->data, found == NULL ? text->len : (size_t)(found - text->data));
-    size_t skip = found == NULL ? head.len : head.len + 1;
-    *text = span_of(text->data + skip, text->len - skip);
-    return head;
 }
 
 bool query_parse(struct query *query,
@@ -175,8 +212,8 @@ bool query_parse(struct query *query,
     *query = (struct query){
         .limit = HTTP_PAGE_ITEMS, .at_ms = -1, .version = -1, .wait_ms = -1, .back_ms = -1};
     while (text.len > 0) {
-        struct span item = cut(&text, '&');
-        *name = cut(&item, '=');
+        struct span item = span_take_until(&text, '&');
+        *name = span_take_until(&item, '=');
         struct span value;
         if (!route_has_parameter(route, *name)) {
             *error = "is not a parameter of this path";

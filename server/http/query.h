@@ -36,7 +36,7 @@ struct query {
 };
 
 /* [text]: what follows the '?'. Returns false if a parameter is wrong; [*name] is then its name,
- * and [*wrong] says why. */
+ * and [*error] says why. */
 bool query_parse(struct query *query,
                  const struct route *route,
                  struct arena *arena,

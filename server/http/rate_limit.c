@@ -38,17 +38,20 @@ void rate_limit_detach_user(struct http_conn *conn)
     conn->counted = NULL;
 }
 
-/* A proxy may send the requests of many users over one connection. Only the first has opened it. */
 void rate_limit_attach_user(struct exchange *exchange)
 {
     struct http_conn *conn = exchange->conn;
-    bool is_new = conn->counted == NULL && !conn->is_remote && !is_heartbeat(exchange->route);
+    /* A proxy may send the requests of many users over one connection. Only the first has opened
+     * it. */
+    bool has_opened = conn->counted == NULL && !conn->is_remote;
+    bool is_new = has_opened && !is_heartbeat(exchange->route);
     rate_limit_detach_user(conn);
     const char *limit = conn_user_add(exchange->env->conns, conn->user, is_new);
     if (limit == NULL) {
         conn->counted = principal_hold(conn->user);
         return;
     }
+
     exchange->is_last = true;
     if (has_quota(exchange->route)) {
         exchange->retry_later = true;
@@ -66,21 +69,36 @@ void rate_limit_serve(struct exchange *exchange, void (*serve)(struct exchange *
         exchange->shares =
             quota_meter_lookup(meter, exchange_state(exchange), exchange->principal, agent);
     }
-    const struct request_quotas *shares = &exchange->shares;
-    exchange->conn->is_over_rate &= !is_heartbeat(exchange->route);
+
+    /* No quota rejects a heartbeat, or its worker would lose its shards. */
+    bool may_reject = !is_heartbeat(exchange->route);
+    if (!may_reject) {
+        exchange->conn->is_over_rate = false;
+    }
     if (exchange->conn->is_over_rate && has_quota(exchange->route)) {
         reject(exchange, "Your address opens more connections", QUOTA_CONNECTION_RATE);
-    } else if (!request_quotas_are_set(shares)) {
-        serve(exchange);
-    } else if (!is_heartbeat(exchange->route) &&
-               quota_meter_throttle_ms(meter, shares, exchange->principal, agent, now_ms) > 0) {
-        reject(exchange, "You have used more request time", QUOTA_REQUEST_PERCENTAGE);
-    } else {
-        const struct driver *driver = exchange->env->driver;
-        int64_t began_us = driver_billing_us(driver) - QUOTA_METER_REQUEST_US;
-        serve(exchange);
-        quota_meter_charge(meter, shares, driver_billing_us(driver) - began_us, now_ms);
+        return;
     }
+
+    const struct request_quotas *shares = &exchange->shares;
+    if (!request_quotas_are_set(shares)) {
+        serve(exchange);
+        return;
+    }
+    if (may_reject) {
+        int64_t throttle_ms =
+            quota_meter_throttle_ms(meter, shares, exchange->principal, agent, now_ms);
+        if (throttle_ms > 0) {
+            reject(exchange, "You have used more request time", QUOTA_REQUEST_PERCENTAGE);
+            return;
+        }
+    }
+
+    const struct driver *driver = exchange->env->driver;
+    int64_t began_us = driver_billing_us(driver);
+    serve(exchange);
+    int64_t used_us = driver_billing_us(driver) - began_us;
+    quota_meter_charge(meter, shares, QUOTA_METER_REQUEST_US + used_us, now_ms);
 }
 
 void rate_limit_charge_task(const struct exchange *exchange)

@@ -35,11 +35,18 @@ bool reject_if_follower(struct exchange *exchange)
     return true;
 }
 
+static bool has_hung_up(const struct http_conn *conn)
+{
+    if (conn->has_hung_up) {
+        return true;
+    }
+    /* After a pause of this process, epoll may not have reported it yet. */
+    return !conn->is_remote && transport_has_hung_up(&conn->transport);
+}
+
 bool reject_if_abandoned(struct exchange *exchange)
 {
-    const struct http_conn *conn = exchange->conn;
-    if (exchange->route->kind != ROUTE_READ &&
-        (conn->has_hung_up || (!conn->is_remote && transport_has_hung_up(&conn->transport)))) {
+    if (exchange->route->kind != ROUTE_READ && has_hung_up(exchange->conn)) {
         exchange->retry_later = true;
         respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
                       "The connection was closing before this request reached the leader. Try "
@@ -57,6 +64,8 @@ void reject_plaintext(struct exchange *exchange)
     log_limited(&exchange->port->tls_mismatches, LOG_LEVEL_WARN,
                 "request_without_tls listener=%s client=%s has_credentials=%s",
                 exchange->port->options.name, exchange->client_host, has_secret ? "yes" : "no");
+
+    /* A redirect would hide from the client that its credentials were exposed. */
     if (host != NULL && !has_secret) {
         size_t size = strlen(host) + exchange->target.len + sizeof "https://";
         char *location = arena_alloc(&exchange->arena, size);
@@ -64,10 +73,11 @@ void reject_plaintext(struct exchange *exchange)
                  (const char *)exchange->target.data);
         exchange->location = location;
     }
+
+    unsigned status =
+        exchange->location != NULL ? HTTP_STATUS_TEMPORARY_REDIRECT : HTTP_STATUS_BAD_REQUEST;
     respond_error(
-        exchange,
-        exchange->location != NULL ? HTTP_STATUS_TEMPORARY_REDIRECT : HTTP_STATUS_BAD_REQUEST,
-        KAFKA_INVALID_REQUEST, "This port requires TLS: use https://.%s",
+        exchange, status, KAFKA_INVALID_REQUEST, "This port requires TLS: use https://.%s",
         has_secret ? " The password or token of this request was sent in the clear." : "");
 }
 
@@ -135,12 +145,15 @@ void reject_memory_limit(struct exchange *exchange)
 
 struct span reject_authz_message(int16_t code)
 {
-    bool is_denial = code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
-                     code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
-                     code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    return is_denial
-               ? SPAN_LITERAL("Permission denied. The leader's log shows the missing permission.")
-               : SPAN_NULL;
+    switch (code) {
+        case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        case KAFKA_GROUP_AUTHORIZATION_FAILED:
+        case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+            return SPAN_LITERAL(
+                "Permission denied. The leader's log shows the missing permission.");
+        default:
+            return SPAN_NULL;
+    }
 }
 
 static unsigned status_of(const struct exchange *exchange, int16_t code)
@@ -189,22 +202,39 @@ static void reject_timeout(struct exchange *exchange, int16_t code)
     }
 }
 
+/* The most specific message that is available for [code]. [message] may be null. */
+static struct span explain(const struct exchange *exchange, int16_t code, struct span message)
+{
+    if (code == KAFKA_INVALID_GROUP_ID && exchange->req.import.has_waited) {
+        return SPAN_LITERAL(REJECT_UPSTREAM_GROUP);
+    }
+
+    struct span general = reject_authz_message(code);
+    bool is_denial = !span_is_null(general);
+    if (!is_denial) {
+        general = SPAN_LITERAL("The request was rejected; see \"error\" for the reason.");
+    } else if (!span_is_null(exchange->req.auth.denial)) {
+        message = exchange->req.auth.denial;
+    }
+    return span_is_empty(message) ? general : message;
+}
+
 void reject_with_error(struct exchange *exchange, int16_t code, struct span message)
 {
     if (code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS && exchange->req.import.has_waited) {
         exchange->retry_later = true;
-        respond_error(exchange, 503, code, "%s", REJECT_ACTIVE_AT_KAFKA);
+        respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, code, "%s",
+                      REJECT_ACTIVE_AT_KAFKA);
         return;
     }
-    if (code == KAFKA_INVALID_GROUP_ID && exchange->req.import.has_waited) {
-        message = SPAN_LITERAL(REJECT_UPSTREAM_GROUP);
-    }
+
     switch (code) {
         case KAFKA_NOT_COORDINATOR:
         case KAFKA_NOT_CONTROLLER:
         case KAFKA_COORDINATOR_NOT_AVAILABLE:
         case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
         case KAFKA_REQUEST_TIMED_OUT:
+            /* A write that has waited may be in the log, so its client must not simply retry. */
             if (exchange->route->kind == ROUTE_WRITE && exchange->was_suspended) {
                 reject_timeout(exchange, KAFKA_REQUEST_TIMED_OUT);
             } else if (!reject_if_follower(exchange)) {
@@ -212,14 +242,7 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
             }
             break;
         default:
-            if (!span_is_null(reject_authz_message(code))) {
-                message =
-                    span_is_null(exchange->req.auth.denial) ? message : exchange->req.auth.denial;
-                message = span_is_empty(message) ? reject_authz_message(code) : message;
-            }
-            if (span_is_empty(message)) {
-                message = SPAN_LITERAL("The request was rejected; see \"error\" for the reason.");
-            }
+            message = explain(exchange, code, message);
             respond_error(exchange, status_of(exchange, code), code, "%.*s", (int)message.len,
                           (const char *)message.data);
             break;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -55,7 +56,8 @@ void respond_error(struct exchange *exchange,
     int len = vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     ensure(len >= 0);
-    size_t used = (size_t)len < sizeof message ? (size_t)len : sizeof message - 1;
+    size_t used = min((size_t)len, sizeof message - 1);
+
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "error", kafka_error_name(code));
     json_writer_set_number(out, "code", code);

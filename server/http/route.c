@@ -3,12 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/base/span_split.h"
+
 /* Cuts the first segment off a path that begins with '/'. */
 static struct span next_segment(struct span *path)
 {
     struct span segment = span_of(path->data + 1, path->len - 1);
-    const uint8_t *slash = segment.len == 0 ? NULL : memchr(segment.data, '/', segment.len);
-    segment.len = slash == NULL ? segment.len : (size_t)(slash - segment.data);
+    segment.len = span_len_before(segment, '/');
     *path = span_of(path->data + 1 + segment.len, path->len - 1 - segment.len);
     return segment;
 }
@@ -17,15 +18,20 @@ static bool matches(const struct route *route, struct span path, struct span par
 {
     int count = 0;
     struct span pattern = span_from_cstr(route->path);
-    parts[0] = parts[1] = parts[2] = SPAN_NULL;
+    for (int i = 0; i < ROUTE_PARTS; i++) {
+        parts[i] = SPAN_NULL;
+    }
     if (path.len == 0 || path.data[0] != '/') {
         return false;
     }
+
     while (pattern.len > 0 && path.len > 0) {
         struct span want = next_segment(&pattern);
         struct span have = next_segment(&path);
         bool may_be_empty = span_equal(want, SPAN_LITERAL("{group}")); /* "" is a group's name */
-        if (want.data[0] == '{' && (have.len > 0 || may_be_empty)) {
+        bool is_placeholder = want.data[0] == '{';
+        bool is_valid_part = have.len > 0 || may_be_empty;
+        if (is_placeholder && is_valid_part) {
             parts[count++] = have;
         } else if (!span_equal(want, have)) {
             return false;
@@ -36,15 +42,17 @@ static bool matches(const struct route *route, struct span path, struct span par
 
 static bool serves(const struct route *route, const char *method)
 {
-    return strcmp(route->method, method) == 0 ||
-           (strcmp(method, "HEAD") == 0 && strcmp(route->method, "GET") == 0);
+    if (strcmp(route->method, method) == 0) {
+        return true;
+    }
+    return strcmp(method, "HEAD") == 0 && strcmp(route->method, "GET") == 0;
 }
 
 const struct route *route_find(const struct route *routes,
                                const char *method,
                                struct span path,
                                struct span parts[ROUTE_PARTS],
-                               char allowed[64])
+                               char allowed[ROUTE_ALLOWED_BYTES])
 {
     size_t len = 0;
     allowed[0] = '\0';
@@ -55,9 +63,13 @@ const struct route *route_find(const struct route *routes,
         if (serves(&routes[i], method)) {
             return &routes[i];
         }
-        int more =
-            snprintf(allowed + len, 64 - len, "%s%s", len == 0 ? "" : ", ", routes[i].method);
-        len += more > 0 && len + (size_t)more < 64 ? (size_t)more : 0;
+
+        const char *separator = len == 0 ? "" : ", ";
+        size_t room = ROUTE_ALLOWED_BYTES - len;
+        int added = snprintf(allowed + len, room, "%s%s", separator, routes[i].method);
+        if (added > 0 && (size_t)added < room) {
+            len += (size_t)added;
+        }
     }
     return NULL;
 }
@@ -71,13 +83,10 @@ bool route_has_parameter(const struct route *route, struct span name)
 {
     struct span list = span_from_cstr(route->query);
     while (list.len > 0) {
-        const uint8_t *comma = memchr(list.data, ',', list.len);
-        size_t len = comma == NULL ? list.len : (size_t)(comma - list.data);
-        if (span_equal(span_of(list.data, len), name)) {
+        struct span parameter = span_take_until(&list, ',');
+        if (span_equal(parameter, name)) {
             return true;
         }
-        size_t skip = comma == NULL ? len : len + 1;
-        list = span_of(list.data + skip, list.len - skip);
     }
     return false;
 }

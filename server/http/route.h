@@ -10,16 +10,19 @@
 
 struct exchange;
 
-enum { ROUTE_PARTS = 3 };
+enum { ROUTE_PARTS = 3, ROUTE_ALLOWED_BYTES = 64 };
 
 enum route_kind {
-    ROUTE_LOCAL, /* any node responds from its own data, in respond() */
-    ROUTE_READ, /* the leader responds in respond(), after a majority has confirmed that it leads */
-    ROUTE_UPLOAD,    /* any node takes a file: begin() may reject it unread, respond() gets it */
-    ROUTE_HEARTBEAT, /* like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited
-                      */
-    ROUTE_WRITE /* the leader changes something: begin() makes the request, respond() its response
-                 */
+    /* Any node responds from its own data, in respond(). */
+    ROUTE_LOCAL,
+    /* The leader responds in respond(), after a majority has confirmed that it leads. */
+    ROUTE_READ,
+    /* Any node takes a file: begin() may reject it unread, and respond() gets it. */
+    ROUTE_UPLOAD,
+    /* Like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited. */
+    ROUTE_HEARTBEAT,
+    /* The leader changes something: begin() makes the request, and respond() its response. */
+    ROUTE_WRITE
 };
 
 /* The resource on which a route needs a permission; see route_macros.h. */
@@ -58,7 +61,7 @@ const struct route *route_find(const struct route *routes,
                                const char *method,
                                struct span path,
                                struct span parts[ROUTE_PARTS],
-                               char allowed[64]);
+                               char allowed[ROUTE_ALLOWED_BYTES]);
 
 /* Whether requests to this route have a JSON body. */
 bool route_has_body(const struct route *route);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "rpc/base/span_split.h"
 #include "rpc/kafka/errors.h"
 #include "server/auth/base64.h"
 #include "server/core/state/security/user.h"
@@ -20,45 +21,54 @@
 /* ---- The header ---- */
 
 /* What follows [scheme] in the Authorization header. It is null for any other scheme. */
-static struct span shown(const struct exchange *exchange, const char *scheme)
+static struct span credentials_of(const struct exchange *exchange, const char *scheme)
 {
     const char *header = exchange->headers[HEADER_AUTHORIZATION];
+    if (header == NULL) {
+        return SPAN_NULL;
+    }
     size_t len = strlen(scheme);
-    return header != NULL && strncasecmp(header, scheme, len) == 0 && header[len] == ' '
-               ? endpoint_trim(span_from_cstr(header + len))
-               : SPAN_NULL;
+    if (strncasecmp(header, scheme, len) != 0 || header[len] != ' ') {
+        return SPAN_NULL;
+    }
+    return endpoint_trim(span_from_cstr(header + len));
 }
 
-/* [text] is "name:password" in base64. The claim borrows from [room]. */
+/* [text] is "name:password" in base64. The credentials borrow from [room]. */
 static bool read_basic(struct span text, struct buf *room, struct login_credentials *credentials)
 {
-    bool is_read = base64_read(room, text) && room->len > 0;
-    const uint8_t *colon = is_read ? memchr(room->data, ':', room->len) : NULL;
-    if (colon != NULL) {
-        size_t len = (size_t)(colon - room->data);
-        *credentials = (struct login_credentials){LOGIN_PASSWORD, span_of(room->data, len),
-                                                  span_of(colon + 1, room->len - len - 1)};
+    if (!base64_read(room, text)) {
+        return false;
     }
-    return colon != NULL;
+    struct span rest = buf_span(room);
+    struct span name = span_take_until(&rest, ':');
+    bool has_colon = name.len < room->len;
+    if (has_colon) {
+        *credentials = (struct login_credentials){LOGIN_PASSWORD, name, rest};
+    }
+    return has_colon;
 }
 
 /* ---- Outcomes ---- */
 
 static void audit(const struct exchange *exchange,
-                  const char *how,
+                  const char *mechanism,
                   const struct login_result *login)
 {
-    bool is_in = login->outcome == LOGIN_ACCEPTED;
-    audit_log_write(&(struct audit_event){
+    struct audit_event event = {
         .kind = AUDIT_LOGIN,
-        .outcome = is_in ? AUDIT_DONE : AUDIT_FAILED,
+        .outcome = AUDIT_DONE,
         .who = exchange->principal,
-        .claimed = is_in ? SPAN_NULL : login->name,
         .listener = span_from_cstr(exchange->port->options.name),
         .client = span_from_cstr(exchange->agent),
-        .action = span_from_cstr(how),
-        .why = is_in ? SPAN_NULL : span_from_cstr(login->why),
-    });
+        .action = span_from_cstr(mechanism),
+    };
+    if (login->outcome != LOGIN_ACCEPTED) {
+        event.outcome = AUDIT_FAILED;
+        event.claimed = login->name;
+        event.why = span_from_cstr(login->why);
+    }
+    audit_log_write(&event);
 }
 
 /* The connection keeps its last principal, which caches ACL decisions. Returns whether the user has
@@ -77,10 +87,14 @@ static bool set_user(struct exchange *exchange, struct span name)
     return is_new;
 }
 
-static void admit(struct exchange *exchange, const char *how, const struct login_result *login)
+static void admit(struct exchange *exchange,
+                  const char *mechanism,
+                  const struct login_result *login)
 {
-    if (set_user(exchange, login->name)) {
-        audit(exchange, how, login);
+    /* Every request is authenticated, but only a change of the connection's user is audited. */
+    bool is_new_user = set_user(exchange, login->name);
+    if (is_new_user) {
+        audit(exchange, mechanism, login);
     }
 }
 
@@ -102,21 +116,21 @@ static void reject_unavailable(struct exchange *exchange, const char *why)
 
 static void on_result(struct exchange *exchange, const struct login_result *login)
 {
-    const char *how = span_is_null(shown(exchange, "Bearer")) ? "Basic" : "Bearer";
+    const char *mechanism = span_is_null(credentials_of(exchange, "Bearer")) ? "Basic" : "Bearer";
     struct log_text name;
     if (login->outcome == LOGIN_ACCEPTED) {
         exchange->auth_kind = AUTH_GRANT;
         exchange->grant = login->grant;
-        admit(exchange, how, login);
+        admit(exchange, mechanism, login);
     } else if (login->outcome == LOGIN_UNDECIDED) {
         reject_unavailable(exchange, login->why);
     } else {
         exchange->port->counters.failed_logins++;
-        audit(exchange, how, login);
+        audit(exchange, mechanism, login);
         log_limited(&exchange->port->failed_logins, LOG_LEVEL_WARN,
                     "login_rejected listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",
                     exchange->port->options.name, log_text(&name, login->name),
-                    exchange->client_host, how, login->why);
+                    exchange->client_host, mechanism, login->why);
         challenge(exchange, "Authentication failed: invalid user name, password or token.");
     }
 }
@@ -141,7 +155,8 @@ static void on_checked(void *ctx, const struct login_result *login)
 
 void authn_cancel_all(struct port *port)
 {
-    for (struct exchange *exchange; (exchange = LIST_FIRST(&port->logging_in)) != NULL;) {
+    struct exchange *exchange;
+    while ((exchange = LIST_FIRST(&port->logging_in)) != NULL) {
         login_cancel(exchange->login);
         reject_shutting_down(exchange);
         end_wait(exchange);
@@ -153,14 +168,18 @@ void authn_cancel_all(struct port *port)
 static bool reserve_login_slot(const struct exchange *exchange)
 {
     struct port *port = exchange->port;
-    size_t max = port->options.connections_max * HTTP_LOGINS_PERCENT;
+    size_t max_hundredths = port->options.connections_max * HTTP_LOGINS_PERCENT;
     size_t own = exchange->conn->source->network->logins_count;
-    if (own * 200 >= max) {
+    bool has_half_of_slots = 2 * own * 100 >= max_hundredths;
+    if (has_half_of_slots) {
         return false;
     }
-    if (port->logins_count * 100 < max) {
+    bool has_free_slot = port->logins_count * 100 < max_hundredths;
+    if (has_free_slot) {
         return true;
     }
+
+    /* The list begins with the newest login. */
     for (struct exchange *other = LIST_FIRST(&port->logging_in); other != NULL;
          other = LIST_NEXT(other, login_link)) {
         if (other->conn->source->network->logins_count > own + 1) {
@@ -200,19 +219,28 @@ static void check(struct exchange *exchange, const struct login_credentials *cre
 /* Returns false if the request has neither a password nor a token. */
 static bool log_in(struct exchange *exchange)
 {
-    struct login_credentials credentials = {LOGIN_TOKEN, SPAN_EMPTY, shown(exchange, "Bearer")};
-    struct span basic = shown(exchange, "Basic");
-    struct span listed = tokens_find(&exchange->port->tokens, credentials.secret);
     struct buf *room = &exchange->port->scratch;
     room->len = 0;
-    if (!span_is_null(listed)) {
+
+    /* The file comes first, because its tokens must work without the log or a majority. */
+    struct span token = credentials_of(exchange, "Bearer");
+    struct span listed_user = tokens_find(&exchange->port->tokens, token);
+    if (!span_is_null(listed_user)) {
         exchange->auth_kind = AUTH_TOKEN_FILE;
-        admit(exchange, "Bearer", &(struct login_result){LOGIN_ACCEPTED, .name = listed});
-    } else if (!span_is_null(credentials.secret)) {
+        admit(exchange, "Bearer", &(struct login_result){LOGIN_ACCEPTED, .name = listed_user});
+        return true;
+    }
+    struct login_credentials credentials = {LOGIN_TOKEN, SPAN_EMPTY, token};
+    if (!span_is_null(token)) {
         check(exchange, &credentials);
-    } else if (span_is_null(basic)) {
+        return true;
+    }
+
+    struct span basic = credentials_of(exchange, "Basic");
+    if (span_is_null(basic)) {
         return false;
-    } else if (read_basic(basic, room, &credentials)) {
+    }
+    if (read_basic(basic, room, &credentials)) {
         check(exchange, &credentials);
         OPENSSL_cleanse(room->data, room->len);
     } else {
@@ -225,34 +253,52 @@ void authn_authenticate(struct exchange *exchange)
 {
     const struct config_listener *listener = exchange->port->options.listener;
     const struct http_transport *transport = &exchange->conn->transport;
-    /* The configuration would not do: it also has the values of a reload that TLS has rejected. */
-    bool is_required = exchange->env->tls->listener[listener->index].info.requires_certificate;
-    struct span certified = buf_span(&transport->user);
-    if (is_required && !transport->has_certificate) {
+
+    /* Ask the TLS listener: the configuration also has the values of a rejected reload. */
+    bool requires_certificate =
+        exchange->env->tls->listener[listener->index].info.requires_certificate;
+    if (requires_certificate && !transport->has_certificate) {
         challenge(exchange, "This port requires a client certificate (ssl.client.auth).");
-    } else if (listener->has_sasl && log_in(exchange)) {
         return;
-    } else if (listener->has_sasl && (is_required || span_is_null(certified))) {
-        challenge(
-            exchange,
-            "Authentication required: send a user and a password (Basic), or a token (Bearer).");
-    } else if (!span_is_null(certified)) {
+    }
+
+    struct span certified = buf_span(&transport->user);
+    if (listener->has_sasl) {
+        if (log_in(exchange)) {
+            return;
+        }
+        /* An optional certificate replaces a login. A required one is needed in addition. */
+        if (requires_certificate || span_is_null(certified)) {
+            challenge(exchange,
+                      "Authentication required: send a user and a password (Basic), or a token "
+                      "(Bearer).");
+            return;
+        }
+    }
+    if (!span_is_null(certified)) {
         admit(exchange, "certificate", &(struct login_result){LOGIN_ACCEPTED, .name = certified});
     }
 }
 
+static bool is_revoked(const struct exchange *exchange)
+{
+    if (exchange->auth_kind == AUTH_TOKEN_FILE) {
+        struct span user = tokens_find(&exchange->port->tokens, credentials_of(exchange, "Bearer"));
+        return !span_equal(user, exchange->principal->name);
+    }
+    if (exchange->auth_kind == AUTH_GRANT) {
+        return !login_is_valid(exchange->env->auth, &exchange->grant);
+    }
+    return false;
+}
+
 bool authn_reject_revoked(struct exchange *exchange)
 {
-    bool has_ended =
-        exchange->auth_kind == AUTH_TOKEN_FILE
-            ? !span_equal(tokens_find(&exchange->port->tokens, shown(exchange, "Bearer")),
-                          exchange->principal->name)
-            : exchange->auth_kind == AUTH_GRANT &&
-                  !login_is_valid(exchange->env->auth, &exchange->grant);
-    if (has_ended) {
-        challenge(exchange, "The user was deleted, or the token has expired.");
+    if (!is_revoked(exchange)) {
+        return false;
     }
-    return has_ended;
+    challenge(exchange, "The user was deleted, or the token has expired.");
+    return true;
 }
 
 bool authn_needs_new_connection(const struct exchange *exchange)
@@ -275,7 +321,10 @@ bool authn_needs_new_connection(const struct exchange *exchange)
 static uint64_t user_hash(const struct exchange *exchange)
 {
     uint64_t id = exchange->grant.user;
-    const struct user *user = id != 0 ? user_find_by_id(exchange_state(exchange), id) : NULL;
+    if (id == 0) {
+        return 0;
+    }
+    const struct user *user = user_find_by_id(exchange_state(exchange), id);
     return user != NULL ? user->hash : 0;
 }
 
@@ -283,9 +332,10 @@ void authn_export(const struct exchange *exchange, struct envelope *envelope)
 {
     bool is_anonymous = exchange->principal == exchange->conn->anonymous;
     envelope->user = is_anonymous ? SPAN_NULL : exchange->principal->name;
-    envelope->grant = exchange->auth_kind == AUTH_GRANT
-                          ? exchange->grant
-                          : (struct login_grant){.ends_ms = INT64_MAX};
+    /* The leader cannot check a certificate or this node's token file, so these never expire there.
+     */
+    const struct login_grant permanent = {.ends_ms = INT64_MAX};
+    envelope->grant = exchange->auth_kind == AUTH_GRANT ? exchange->grant : permanent;
     envelope->user_hash = user_hash(exchange);
 }
 

@@ -10,6 +10,8 @@
 
 /* A node that lags by this many election timeouts may be missing an ACL. */
 enum { STALE_ELECTIONS = 4 };
+/* An error message truncates longer names. */
+enum { SHOWN_USER_BYTES = 200, SHOWN_RESOURCE_BYTES = 250 };
 
 static const struct access *access_of(const struct exchange *exchange)
 {
@@ -19,8 +21,10 @@ static const struct access *access_of(const struct exchange *exchange)
 bool authz_is_public(const struct exchange *exchange)
 {
     enum route_scope scope = exchange->route->needs.scope;
-    return scope == ROUTE_ANYBODY ||
-           (scope == ROUTE_METRICS && exchange->env->config->has_public_metrics);
+    if (scope == ROUTE_METRICS) {
+        return exchange->env->config->has_public_metrics;
+    }
+    return scope == ROUTE_ANYBODY;
 }
 
 static void reject_unavailable(struct exchange *exchange)
@@ -58,18 +62,20 @@ bool authz_deny(struct exchange *exchange,
     access_check(access, exchange->principal, operation, resource, name); /* for the audit log */
     respond_error(exchange, HTTP_STATUS_FORBIDDEN, access_error(resource),
                   "Permission denied: user \"%.*s\" needs \"%s\" on the %s \"%.*s\".",
-                  (int)min(user.len, 200), (const char *)user.data,
+                  (int)min(user.len, SHOWN_USER_BYTES), (const char *)user.data,
                   acl_value_name(ACL_FIELD_OPERATION, (int)operation),
-                  acl_value_name(ACL_FIELD_RESOURCE, (int)resource), (int)min(name.len, 250),
-                  (const char *)name.data);
+                  acl_value_name(ACL_FIELD_RESOURCE, (int)resource),
+                  (int)min(name.len, SHOWN_RESOURCE_BYTES), (const char *)name.data);
     return true;
 }
 
 bool authz_deny_route(struct exchange *exchange)
 {
     const struct route_needs *needs = &exchange->route->needs;
-    if (access_is_super(access_of(exchange), exchange->principal) || authz_is_public(exchange) ||
-        needs->scope == ROUTE_LOGIN) {
+    if (access_is_super(access_of(exchange), exchange->principal)) {
+        return false;
+    }
+    if (authz_is_public(exchange) || needs->scope == ROUTE_LOGIN) {
         return false;
     }
     if (!driver_has_caught_up(exchange->env->driver)) {
@@ -78,7 +84,7 @@ bool authz_deny_route(struct exchange *exchange)
     }
     switch (needs->scope) {
         case ROUTE_EACH_ITEM:
-            return false;
+            return false; /* the handler or the coordinator checks each group and topic */
         case ROUTE_GROUP:
             return authz_deny(exchange, needs->operation, ACL_GROUP, exchange->parts[0]);
         case ROUTE_TOPIC:
@@ -100,9 +106,13 @@ bool authz_allows(const struct exchange *exchange,
     if (exchange->yield != NULL) {
         exchange->yield->steps += ACCESS_STEPS;
     }
-    /* Only the cluster is asked about in routes that a node serves before it has caught up. */
-    return (resource != ACL_CLUSTER || driver_has_caught_up(exchange->env->driver)) &&
-           access_allows(access, exchange->principal, operation, resource, name);
+
+    /* A node that has not caught up may still have a deleted ACL. The routes that it serves
+     * meanwhile check no resource but the cluster. */
+    if (resource == ACL_CLUSTER && !driver_has_caught_up(exchange->env->driver)) {
+        return false;
+    }
+    return access_allows(access, exchange->principal, operation, resource, name);
 }
 
 bool authz_may_describe(const struct exchange *exchange,

@@ -19,7 +19,8 @@ static const char private_names[] = "*.localhost,*.local,*.internal,*.svc,*.home
 static bool matches(struct span pattern, const char *name)
 {
     size_t len = strlen(name);
-    if (pattern.len > 0 && pattern.data[0] == '*' && pattern.len - 1 <= len) {
+    bool has_star = pattern.len > 0 && pattern.data[0] == '*';
+    if (has_star && pattern.len - 1 <= len) {
         pattern = span_of(pattern.data + 1, pattern.len - 1);
         name += len - pattern.len;
         len = pattern.len;
@@ -40,17 +41,24 @@ static bool is_listed(const char *patterns, const char *name)
 
 static bool is_advertised(const struct config *config, const char *name)
 {
-    bool is = strcasecmp(name, config->workers_redirect.host) == 0 ||
-              strcasecmp(name, config->admin_redirect.host) == 0 ||
-              strcasecmp(name, config->workers.host) == 0 ||
-              strcasecmp(name, config->admin.host) == 0;
-    for (size_t i = 0; !is && i < config->listeners_count; i++) {
-        is = strcasecmp(name, config->advertised[i].at.host) == 0;
+    const char *http_hosts[] = {config->workers_redirect.host, config->admin_redirect.host,
+                                config->workers.host, config->admin.host};
+    for (size_t i = 0; i < sizeof http_hosts / sizeof http_hosts[0]; i++) {
+        if (strcasecmp(name, http_hosts[i]) == 0) {
+            return true;
+        }
     }
-    for (size_t i = 0; !is && i < config->peers_count; i++) {
-        is = strcasecmp(name, config->peers[i].at.host) == 0;
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        if (strcasecmp(name, config->advertised[i].at.host) == 0) {
+            return true;
+        }
     }
-    return is;
+    for (size_t i = 0; i < config->peers_count; i++) {
+        if (strcasecmp(name, config->peers[i].at.host) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Validates the Host header, as a defense against DNS rebinding.
@@ -62,12 +70,13 @@ static bool is_advertised(const struct config *config, const char *name)
  * Whether [header] is an IP address, a name that cannot be registered, or a configured name. */
 static bool host_is_allowed(const struct config *config, const char *header)
 {
-    char name[sizeof config->admin.host];
-    struct in_addr address;
-    size_t len = strcspn(header, ":");
-    if (header[0] == '[') { /* a browser sends this only for an address of IPv6 */
+    if (header[0] == '[') { /* a browser sends this only for an IPv6 address */
         return true;
     }
+
+    /* Neither the port nor the final dot of a fully qualified name is compared. */
+    char name[sizeof config->admin.host];
+    size_t len = strcspn(header, ":");
     if (len > 0 && header[len - 1] == '.') {
         len--;
     }
@@ -76,9 +85,16 @@ static bool host_is_allowed(const struct config *config, const char *header)
     }
     memcpy(name, header, len);
     name[len] = '\0';
-    return strchr(name, '.') == NULL || inet_pton(AF_INET, name, &address) == 1 ||
-           is_advertised(config, name) || is_listed(private_names, name) ||
-           is_listed(config->http_allowed_hosts, name);
+
+    struct in_addr address;
+    bool is_single_label = strchr(name, '.') == NULL;
+    if (is_single_label || inet_pton(AF_INET, name, &address) == 1) {
+        return true;
+    }
+    if (is_advertised(config, name)) {
+        return true;
+    }
+    return is_listed(private_names, name) || is_listed(config->http_allowed_hosts, name);
 }
 
 bool csrf_reject_host(struct exchange *exchange)
@@ -105,30 +121,52 @@ static bool is_own_origin(const struct exchange *exchange, const char *origin)
 {
     const char *host = exchange->headers[HEADER_HOST];
     const char *mark = strstr(origin, "://");
-    return mark != NULL && host != NULL && strcasecmp(mark + 3, host) == 0;
+    if (mark == NULL || host == NULL) {
+        return false;
+    }
+    return strcasecmp(mark + strlen("://"), host) == 0;
 }
 
 static bool is_from_other_site(const struct exchange *exchange)
 {
     const char *origin = exchange->headers[HEADER_ORIGIN];
+    if (origin != NULL && !is_own_origin(exchange, origin)) {
+        return true;
+    }
+
     const char *site = exchange->headers[HEADER_SEC_FETCH_SITE];
-    return (origin != NULL && !is_own_origin(exchange, origin)) ||
-           (site != NULL && strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0);
+    if (site == NULL) {
+        return false;
+    }
+    /* "none" means that the user has started the request, and not a page. */
+    return strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0;
 }
 
 static bool is_json(const char *type)
 {
     static const char json[] = "application/json";
     size_t len = sizeof json - 1;
-    return type != NULL && strncasecmp(type, json, len) == 0 &&
-           (type[len] == '\0' || strchr("; \t", type[len]) != NULL);
+    if (type == NULL || strncasecmp(type, json, len) != 0) {
+        return false;
+    }
+    /* Parameters may follow, such as "; charset=utf-8". */
+    return type[len] == '\0' || strchr("; \t", type[len]) != NULL;
 }
 
 static bool has_body(const struct exchange *exchange)
 {
     const char *length = exchange->headers[HEADER_CONTENT_LENGTH];
-    return (length != NULL && strcmp(length, "0") != 0) ||
-           exchange->headers[HEADER_TRANSFER_ENCODING] != NULL;
+    bool has_length = length != NULL && strcmp(length, "0") != 0;
+    return has_length || exchange->headers[HEADER_TRANSFER_ENCODING] != NULL;
+}
+
+static bool has_wrong_content_type(const struct exchange *exchange)
+{
+    bool takes_json = exchange->route->kind != ROUTE_UPLOAD && route_has_body(exchange->route);
+    if (!takes_json || !has_body(exchange)) {
+        return false;
+    }
+    return !is_json(exchange->headers[HEADER_CONTENT_TYPE]);
 }
 
 bool csrf_reject_write(struct exchange *exchange)
@@ -137,8 +175,7 @@ bool csrf_reject_write(struct exchange *exchange)
         respond_error(exchange, HTTP_STATUS_FORBIDDEN, KAFKA_INVALID_REQUEST,
                       "Cross-site request rejected. Nothing was changed. Make changes with "
                       "rosterctl, or with a program that sends neither Origin nor Sec-Fetch-Site.");
-    } else if (exchange->route->kind != ROUTE_UPLOAD && route_has_body(exchange->route) &&
-               has_body(exchange) && !is_json(exchange->headers[HEADER_CONTENT_TYPE])) {
+    } else if (has_wrong_content_type(exchange)) {
         respond_error(exchange, HTTP_STATUS_UNSUPPORTED_MEDIA_TYPE, KAFKA_INVALID_REQUEST,
                       "The body must be JSON. Send the header \"Content-Type: application/json\".");
     }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/span_split.h"
 #include "server/config/endpoint.h"
 #include "server/http/limits.h"
 #include "server/system/log/audit_log.h"
@@ -29,31 +30,47 @@ static int compare(const void *a, const void *b)
 }
 
 /* Returns what is wrong, or NULL. */
-static const char *read_file(const char *path, struct buf *text)
+static const char *read_contents(int fd, struct buf *text)
 {
     struct stat about;
-    uint8_t chunk[4096];
-    ssize_t count = 0;
+    bool is_regular = fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+    if (!is_regular || (about.st_mode & S_IWOTH) != 0) {
+        return "it must be a regular file that is not world-writable";
+    }
+
+    while (text->len <= HTTP_TOKENS_BYTES) {
+        uint8_t chunk[4096];
+        ssize_t count = read(fd, chunk, sizeof chunk);
+        if (count < 0) {
+            return strerror(errno);
+        }
+        if (count == 0) {
+            return NULL;
+        }
+        buf_append(text, chunk, (size_t)count);
+    }
+    return "it is longer than 256 KiB";
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *read_file(const char *path, struct buf *text)
+{
+    /* Without O_NONBLOCK, opening a FIFO would block the event loop. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) {
         return strerror(errno);
     }
-    bool is_safe = fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && !(about.st_mode & S_IWOTH);
-    while (is_safe && text->len <= HTTP_TOKENS_BYTES &&
-           (count = read(fd, chunk, sizeof chunk)) > 0) {
-        buf_append(text, chunk, (size_t)count);
-    }
-    const char *error = !is_safe    ? "it must be a regular file that is not world-writable"
-                        : count < 0 ? strerror(errno)
-                        : text->len > HTTP_TOKENS_BYTES ? "it is longer than 256 KiB"
-                                                        : NULL;
+    const char *error = read_contents(fd, text);
     close(fd);
     return error;
 }
 
 static bool read_line(struct span line, struct token *token)
 {
-    if (line.len < DIGITS + 2 || (line.data[DIGITS] != ' ' && line.data[DIGITS] != '\t')) {
+    if (line.len < DIGITS + 2) { /* the digest, a blank, and a name of one byte */
+        return false;
+    }
+    if (line.data[DIGITS] != ' ' && line.data[DIGITS] != '\t') {
         return false;
     }
     for (int i = 0; i < DIGITS; i++) {
@@ -73,44 +90,58 @@ static void forget(struct tokens *tokens)
     buf_close(&tokens->rows);
 }
 
+/* Adds a row for every valid line. Returns the number of the first invalid line, or 0. */
+static int read_lines(struct span text, struct buf *rows)
+{
+    int bad_line = 0;
+    for (int number = 1; text.len > 0; number++) {
+        struct span line = span_take_until(&text, '\n');
+        line = endpoint_trim(line);
+        if (line.len == 0 || line.data[0] == '#') {
+            continue;
+        }
+
+        struct token token = {0};
+        if (read_line(line, &token)) {
+            buf_append(rows, &token, sizeof token);
+        } else if (bad_line == 0) {
+            bad_line = number;
+        }
+    }
+    return bad_line;
+}
+
 /* Takes every good line. Returns false if anything is wrong. */
 static bool load(struct tokens *tokens, char *message, size_t message_len)
 {
     forget(tokens);
     const char *error = read_file(tokens->path, &tokens->text);
-    struct span rest = error == NULL ? buf_span(&tokens->text) : SPAN_EMPTY;
-    int bad_line = 0;
-    for (int number = 1; rest.len > 0; number++) {
-        const uint8_t *end = memchr(rest.data, '\n', rest.len);
-        size_t len = end == NULL ? rest.len : (size_t)(end - rest.data) + 1;
-        struct span line = endpoint_trim(span_of(rest.data, len));
-        struct token token = {0};
-        rest = span_of(rest.data + len, rest.len - len);
-        if (read_line(line, &token)) {
-            buf_append(&tokens->rows, &token, sizeof token);
-        } else if (line.len > 0 && line.data[0] != '#' && bad_line == 0) {
-            bad_line = number;
-        }
+    if (error != NULL) {
+        snprintf(message, message_len, "http.tokens.file: %.300s: %s", tokens->path, error);
+        return false;
     }
+
+    int bad_line = read_lines(buf_span(&tokens->text), &tokens->rows);
     if (tokens->rows.len > 0) {
         qsort(tokens->rows.data, tokens->rows.len / sizeof(struct token), sizeof(struct token),
               compare);
     }
-    if (error != NULL) {
-        snprintf(message, message_len, "http.tokens.file: %.300s: %s", tokens->path, error);
-    } else if (bad_line != 0) {
+    if (bad_line != 0) {
         snprintf(message, message_len,
                  "http.tokens.file: %.300s:%d: expected the token's SHA-256 as 64 hexadecimal "
                  "digits, a space, and a user name",
                  tokens->path, bad_line);
     }
-    return error == NULL && bad_line == 0;
+    return bad_line == 0;
 }
 
 bool tokens_check(const char *path, char *message, size_t message_len)
 {
+    if (path[0] == '\0') {
+        return true;
+    }
     struct tokens tokens = {.path = path};
-    bool is_good = path[0] == '\0' || load(&tokens, message, message_len);
+    bool is_good = load(&tokens, message, message_len);
     forget(&tokens);
     return is_good;
 }
@@ -140,8 +171,8 @@ void tokens_open(struct tokens *tokens, uv_loop_t *loop, const char *path)
 {
     *tokens = (struct tokens){.path = path, .poll.data = tokens};
     if (path[0] != '\0') {
-        ensure(uv_fs_poll_init(loop, &tokens->poll) == 0 &&
-               uv_fs_poll_start(&tokens->poll, on_changed, path, POLL_MS) == 0);
+        ensure(uv_fs_poll_init(loop, &tokens->poll) == 0);
+        ensure(uv_fs_poll_start(&tokens->poll, on_changed, path, POLL_MS) == 0);
         load_and_log(tokens);
     }
 }

@@ -58,16 +58,28 @@ void http_conn_schedule(struct http_conn *conn)
     enqueue(conn, &conn->port->busy);
 }
 
-/* A disconnect ends a long poll early, to release its in-flight slot. */
 void http_conn_on_events(struct http_conn *conn, uint32_t events)
 {
+    bool is_first_hang_up =
+        (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 && !conn->has_hung_up;
+    if (is_first_hang_up) {
+        conn->has_hung_up = true;
+    }
+    /* Polling is edge-triggered, so the event must be remembered until the socket is read. */
+    if ((events & ~(uint32_t)EPOLLOUT) != 0) {
+        conn->transport.may_read = true;
+    }
+
+    if (!conn->is_held) {
+        if (conn->transport.may_read || conn->transport.unsent.len > 0) {
+            http_conn_schedule(conn);
+        }
+        return;
+    }
+
+    /* A disconnect ends a long poll early, to release its in-flight slot. */
     struct exchange *exchange = conn->keepalive.exchange;
-    bool hangs_up = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 && !conn->has_hung_up;
-    conn->has_hung_up |= hangs_up;
-    conn->transport.may_read |= (events & ~(uint32_t)EPOLLOUT) != 0;
-    if (!conn->is_held && (conn->transport.may_read || conn->transport.unsent.len > 0)) {
-        http_conn_schedule(conn);
-    } else if (conn->is_held && hangs_up && exchange->on_disconnect != NULL) {
+    if (is_first_hang_up && exchange->on_disconnect != NULL) {
         exchange->on_disconnect(exchange);
     }
 }
@@ -76,7 +88,14 @@ void http_conn_run(struct http_conn *conn)
 {
     dequeue(conn);
     conn->is_new = false;
-    enum keepalive_need need = conn->is_remote ? remote_step(conn) : keepalive_step(conn);
+
+    enum keepalive_need need;
+    if (conn->is_remote) {
+        need = remote_step(conn);
+    } else {
+        need = keepalive_step(conn);
+    }
+
     if (need == KEEPALIVE_AGAIN) {
         http_conn_schedule(conn);
     } else if (need == KEEPALIVE_END) {
@@ -89,11 +108,14 @@ static struct http_conn *new_conn(struct port *port, struct address address)
     struct http_conn *conn = memory_alloc(sizeof *conn);
     *conn = (struct http_conn){.port = port, .is_new = true};
     conn->source = sources_add(&port->sources, address);
-    conn->is_excess = conn->source->conns_count - conn->source->excess_count >
-                      port->options.connections_per_ip_max;
+
+    /* A connection over its address's limit is kept only to respond with status 429. */
+    size_t served_count = conn->source->conns_count - conn->source->excess_count;
+    conn->is_excess = served_count > port->options.connections_per_ip_max;
     if (conn->is_excess) {
         conn->source->excess_count++;
     }
+
     conn->anonymous = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), address.bytes);
     conn->anonymous->listener = span_from_cstr(port->options.name);
     return conn;
@@ -126,6 +148,8 @@ void http_conn_free(struct http_conn *conn)
 {
     struct port *port = conn->port;
     ensure(!conn->is_held);
+
+    /* The exchange ends first, since it still uses the connection's source and principals. */
     keepalive_close(conn);
     if (conn->is_remote) {
         remote_close(conn);
@@ -133,6 +157,7 @@ void http_conn_free(struct http_conn *conn)
         transport_close(conn);
         port->conns_count--;
     }
+
     dequeue(conn);
     TAILQ_REMOVE(&port->timed, conn, link);
     rate_limit_detach_user(conn);

@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/span_split.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/http/auth/authn.h"
@@ -23,11 +24,17 @@
 #include "server/http/route.h"
 #include "server/system/backup_file.h"
 
+/* An error message truncates the name of a longer parameter. */
+enum { SHOWN_NAME_BYTES = 100 };
+
 static bool decode_parts(struct exchange *exchange)
 {
     for (int i = 0; i < ROUTE_PARTS; i++) {
         struct span *part = &exchange->parts[i];
-        if (!span_is_null(*part) && !percent_decode(&exchange->arena, *part, false, part)) {
+        if (span_is_null(*part)) {
+            continue;
+        }
+        if (!percent_decode(&exchange->arena, *part, false, part)) {
             return false;
         }
     }
@@ -36,12 +43,13 @@ static bool decode_parts(struct exchange *exchange)
 
 static void find_route(struct exchange *exchange, struct span path)
 {
-    char allowed[64];
+    char allowed[ROUTE_ALLOWED_BYTES];
     exchange->route = route_find(exchange->port->options.routes, exchange->method, path,
                                  exchange->parts, allowed);
     if (exchange->route == NULL && allowed[0] != '\0') {
-        exchange->allow =
-            memcpy(arena_alloc(&exchange->arena, sizeof allowed), allowed, strlen(allowed));
+        char *copy = arena_alloc(&exchange->arena, sizeof allowed);
+        memcpy(copy, allowed, strlen(allowed));
+        exchange->allow = copy;
         respond_error(exchange, HTTP_STATUS_METHOD_NOT_ALLOWED, KAFKA_INVALID_REQUEST,
                       "Method %.20s is not allowed for this path on this port (%s.listen); use %s. "
                       "/openapi.json lists all paths.",
@@ -61,13 +69,16 @@ static void find_route(struct exchange *exchange, struct span path)
     }
 }
 
-static void read_query(struct exchange *exchange, struct span text)
+static void read_query(struct exchange *exchange)
 {
+    struct span text = exchange->target;
+    span_take_until(&text, '?');
+
     const char *error;
     struct span name;
     if (!query_parse(&exchange->query, exchange->route, &exchange->arena, text, &error, &name)) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The parameter \"%.*s\" %s.", (int)min(name.len, 100),
+                      "The parameter \"%.*s\" %s.", (int)min(name.len, SHOWN_NAME_BYTES),
                       (const char *)name.data, error);
     }
 }
@@ -79,22 +90,21 @@ static size_t body_bytes_max(const struct exchange *exchange)
 
 static void reject_body(struct exchange *exchange)
 {
-    respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
-                  "The body is longer than %zu bytes (%s%s).", body_bytes_max(exchange),
-                  exchange->has_backup ? "" : exchange->port->options.name,
-                  exchange->has_backup ? "the maximum backup size" : ".request.max.bytes");
-}
-
-/* Of the target; a query may follow behind its '?'. */
-static size_t path_len(const struct exchange *exchange)
-{
-    const uint8_t *mark = memchr(exchange->target.data, '?', exchange->target.len);
-    return mark == NULL ? exchange->target.len : (size_t)(mark - exchange->target.data);
+    size_t limit = body_bytes_max(exchange);
+    if (exchange->has_backup) {
+        respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
+                      "The body is longer than %zu bytes (the maximum backup size).", limit);
+    } else {
+        respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
+                      "The body is longer than %zu bytes (%s.request.max.bytes).", limit,
+                      exchange->port->options.name);
+    }
 }
 
 static void route_request(struct exchange *exchange)
 {
-    find_route(exchange, span_of(exchange->target.data, path_len(exchange)));
+    struct span path = span_of(exchange->target.data, span_len_before(exchange->target, '?'));
+    find_route(exchange, path);
     if (!exchange->has_responded && exchange->conn->is_excess) {
         reject_address_limit(exchange);
     }
@@ -103,11 +113,24 @@ static void route_request(struct exchange *exchange)
 void incoming_head(struct exchange *exchange)
 {
     route_request(exchange);
-    if (exchange->has_responded || exchange->route->needs.scope == ROUTE_ANYBODY ||
-        csrf_reject_host(exchange) ||
-        (strcmp(exchange->route->method, "GET") != 0 && csrf_reject_write(exchange))) {
+    if (exchange->has_responded) {
         return;
     }
+    /* A health probe needs no known host name, no TLS and no login. */
+    if (exchange->route->needs.scope == ROUTE_ANYBODY) {
+        return;
+    }
+
+    /* A browser adds its stored credentials to a forged request, so a login proves nothing here. */
+    if (csrf_reject_host(exchange)) {
+        return;
+    }
+    if (strcmp(exchange->route->method, "GET") != 0) {
+        if (csrf_reject_write(exchange)) {
+            return;
+        }
+    }
+
     if (exchange->port->options.listener->has_tls && exchange->conn->transport.session == NULL) {
         reject_plaintext(exchange);
     } else if (!authz_is_public(exchange)) {
@@ -115,34 +138,43 @@ void incoming_head(struct exchange *exchange)
     }
 }
 
-static bool is_stopped(struct exchange *exchange)
+/* An upload is authorized before its body is read, because begin() may raise the size limit. */
+static void begin_upload(struct exchange *exchange)
 {
     if (exchange->env->driver->log == NULL) {
         reject_shutting_down(exchange);
+        return;
     }
-    return exchange->has_responded;
+    if (authz_deny_route(exchange)) {
+        return;
+    }
+    exchange->route->begin(exchange);
+}
+
+static void check_content_length(struct exchange *exchange)
+{
+    const char *length = exchange->headers[HEADER_CONTENT_LENGTH];
+    if (length != NULL && strtoull(length, NULL, 10) > body_bytes_max(exchange)) {
+        reject_body(exchange);
+    }
 }
 
 void incoming_admit(struct exchange *exchange)
 {
-    size_t skip = path_len(exchange);
-    if (skip < exchange->target.len) {
-        skip++;
-    }
-    if (exchange->conn->user != exchange->conn->counted && !exchange->has_responded) {
+    /* The login, or any of these steps, may reject the request. The remaining steps are then
+     * skipped. */
+    bool has_new_user = exchange->conn->user != exchange->conn->counted;
+    if (!exchange->has_responded && has_new_user) {
         rate_limit_attach_user(exchange);
     }
     if (!exchange->has_responded) {
-        read_query(exchange, span_of(exchange->target.data + skip, exchange->target.len - skip));
+        read_query(exchange);
     }
-    if (!exchange->has_responded && exchange->route->kind == ROUTE_UPLOAD &&
-        !is_stopped(exchange) && !authz_deny_route(exchange)) {
-        exchange->route->begin(exchange);
+    if (!exchange->has_responded && exchange->route->kind == ROUTE_UPLOAD) {
+        begin_upload(exchange);
     }
-    const char *length = exchange->headers[HEADER_CONTENT_LENGTH];
-    if (!exchange->has_responded && length != NULL &&
-        strtoull(length, NULL, 10) > body_bytes_max(exchange)) {
-        reject_body(exchange);
+    if (!exchange->has_responded) {
+        check_content_length(exchange);
     }
 }
 
@@ -174,66 +206,119 @@ static void read_json(struct exchange *exchange, const void *response)
     exchange->json = json_body_parse(exchange, &error);
     if (!exchange_charge(exchange)) {
         reject_memory_limit(exchange);
+    } else if (exchange->json == NULL) {
+        respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                      "The body is not a JSON object: %s.", error.text);
     } else if (!json_is_object(exchange->json)) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The body is not a JSON object%s%s.", exchange->json == NULL ? ": " : "",
-                      exchange->json == NULL ? error.text : "");
+                      "The body is not a JSON object.");
     }
 }
 
-/* A follower forwards before it authorizes, since its ACLs may be stale. The credentials are
- * checked again, because the client may have delayed its body. */
+/* Responds from this node's own state, which may lag behind the leader's. */
+static void serve_stale(struct exchange *exchange)
+{
+    if (driver_has_caught_up(exchange->env->driver)) {
+        exchange_run_task(exchange, exchange->route->respond);
+    } else {
+        reject_not_caught_up(exchange);
+    }
+}
+
+static void serve_as_leader(struct exchange *exchange)
+{
+    const struct route *route = exchange->route;
+    if (route->begin == NULL) {
+        /* A plain read only waits until a majority has confirmed that this node leads. */
+        exchange_call(exchange, REQUEST_READ, 0, NULL);
+        return;
+    }
+    if (exchange->body.len > HTTP_SHORT_BODY_BYTES) {
+        /* A task can yield, so that parsing does not delay heartbeats. */
+        exchange_defer(exchange, read_json, route->begin);
+        return;
+    }
+
+    read_json(exchange, NULL);
+    if (!exchange->has_responded) {
+        route->begin(exchange);
+    }
+}
+
 static void serve(struct exchange *exchange)
 {
+    /* The credentials are checked again, because the client may have delayed its body. */
+    if (authn_reject_revoked(exchange)) {
+        return;
+    }
+
+    /* A follower forwards before it authorizes, since its ACLs may be stale. */
     const struct route *route = exchange->route;
     bool is_local = route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD;
     bool needs_leader = !is_local && !exchange->query.is_stale;
-    if (authn_reject_revoked(exchange) ||
-        (needs_leader && (forward_request(exchange) || reject_if_follower(exchange))) ||
-        authz_deny_route(exchange)) {
-        return;
-    } else if (is_local) {
-        route->respond(exchange, NULL);
-    } else if (exchange->query.is_stale && !driver_has_caught_up(exchange->env->driver)) {
-        reject_not_caught_up(exchange);
-    } else if (exchange->query.is_stale) {
-        exchange_run_task(exchange, route->respond);
-    } else if (route->begin == NULL) {
-        exchange_call(exchange, REQUEST_READ, 0, NULL);
-    } else if (exchange->body.len > HTTP_SHORT_BODY_BYTES) {
-        exchange_defer(exchange, read_json, route->begin);
-    } else {
-        read_json(exchange, NULL);
-        if (!exchange->has_responded) {
-            route->begin(exchange);
+    if (needs_leader) {
+        if (forward_request(exchange)) {
+            return;
         }
+        if (reject_if_follower(exchange)) {
+            return;
+        }
+    }
+    if (authz_deny_route(exchange)) {
+        return;
+    }
+
+    if (is_local) {
+        route->respond(exchange, NULL);
+    } else if (exchange->query.is_stale) {
+        serve_stale(exchange);
+    } else {
+        serve_as_leader(exchange);
     }
     ensure(exchange->has_responded || exchange->is_suspended);
 }
 
 void incoming_run(struct exchange *exchange)
 {
-    bool is_probe = exchange->route->needs.scope == ROUTE_ANYBODY;
     if (exchange->env->driver->log == NULL) {
         reject_shutting_down(exchange);
-    } else if (!is_probe && !inflight_acquire(exchange)) {
-        reject_request_limit(exchange);
-    } else {
-        rate_limit_serve(exchange, serve);
+        return;
     }
+
+    /* A health probe takes no slot, so that a busy node is not mistaken for a failed one. */
+    bool is_probe = exchange->route->needs.scope == ROUTE_ANYBODY;
+    if (!is_probe) {
+        if (!inflight_acquire(exchange)) {
+            reject_request_limit(exchange);
+            return;
+        }
+    }
+    rate_limit_serve(exchange, serve);
 }
 
 void incoming_remote(struct exchange *exchange)
 {
     route_request(exchange);
-    if (exchange->has_responded || reject_if_follower(exchange) || reject_if_abandoned(exchange) ||
-        authn_reject_imported(exchange)) {
+    if (exchange->has_responded) {
+        return;
+    }
+    /* A request is forwarded only once, even if the leader has changed meanwhile. */
+    if (reject_if_follower(exchange)) {
+        return;
+    }
+    if (reject_if_abandoned(exchange)) {
+        return;
+    }
+    if (authn_reject_imported(exchange)) {
         return;
     }
     incoming_admit(exchange);
     if (exchange->has_responded) {
         return;
-    } else if (exchange->body.len > body_bytes_max(exchange)) {
+    }
+
+    /* The body came in the envelope, so incoming_body() has not applied this node's limits. */
+    if (exchange->body.len > body_bytes_max(exchange)) {
         reject_body(exchange);
     } else if (!exchange_charge(exchange)) {
         reject_memory_limit(exchange);

@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/access_log.h"
 #include "server/http/conn/http_conn.h"
@@ -55,14 +56,27 @@ void keepalive_hold_if_suspended(struct exchange *exchange)
     }
 }
 
+/* Whether the client withholds its body until it gets status 100, which HTTP/1.0 does not have. */
+static bool expects_continue(const struct keepalive *keepalive)
+{
+    const char *expect = keepalive->exchange->headers[HEADER_EXPECT];
+    if (expect == NULL || keepalive->parser.is_complete) {
+        return false;
+    }
+    return strcasecmp(expect, "100-continue") == 0 && keepalive->parser.lib.http_minor == 1;
+}
+
 static void admit(struct http_conn *conn)
 {
     struct keepalive *keepalive = &conn->keepalive;
-    const char *expect = keepalive->exchange->headers[HEADER_EXPECT];
     incoming_admit(keepalive->exchange);
-    keepalive->phase = keepalive->exchange->has_responded ? KEEPALIVE_RESPONSE : KEEPALIVE_BODY;
-    if (keepalive->phase == KEEPALIVE_BODY && !keepalive->parser.is_complete && expect != NULL &&
-        strcasecmp(expect, "100-continue") == 0 && keepalive->parser.lib.http_minor == 1) {
+    if (keepalive->exchange->has_responded) {
+        keepalive->phase = KEEPALIVE_RESPONSE;
+        return;
+    }
+
+    keepalive->phase = KEEPALIVE_BODY;
+    if (expects_continue(keepalive)) {
         transport_write(conn, SPAN_LITERAL("HTTP/1.1 100 Continue\r\n\r\n"));
     }
 }
@@ -79,6 +93,8 @@ static void reject(struct http_conn *conn, const struct parser_part *part)
                       "for the request line, and %d including the headers.",
                       part->error, HTTP_REQUEST_LINE_BYTES, HTTP_HEAD_BYTES);
     }
+
+    /* After malformed input, the start of the next request is unknown. */
     keepalive->parser.keeps_alive = false;
     keepalive->phase = KEEPALIVE_RESPONSE;
 }
@@ -99,6 +115,7 @@ static void take_part(struct http_conn *conn, struct span *bytes)
             keepalive_hold_if_suspended(keepalive->exchange);
             break;
         case PARSER_BODY:
+            /* Only a whole chunk is progress, or single bytes could keep an upload alive. */
             if (exchange->body.len % HTTP_CHUNK_BYTES + part.body.len >= HTTP_CHUNK_BYTES) {
                 exchange_on_progress(exchange);
             }
@@ -123,10 +140,14 @@ static struct span gather(struct http_conn *conn)
     struct keepalive *keepalive = &conn->keepalive;
     struct buf *kept = &keepalive->kept;
     if (keepalive->needs_input) {
-        size_t max = keepalive->parser.head_bytes - kept->len;
-        struct span bytes = transport_read(
-            conn, keepalive->parser.data_left > max ? (size_t)keepalive->parser.data_left : max);
-        conn->has_hung_up |= transport_has_ended(&conn->transport);
+        /* Only a body is read in larger pieces than a head, so pipelined requests stay in the
+         * kernel. */
+        size_t head_room = keepalive->parser.head_bytes - kept->len;
+        size_t wanted = (size_t)max(keepalive->parser.data_left, head_room);
+        struct span bytes = transport_read(conn, wanted);
+        if (transport_has_ended(&conn->transport)) {
+            conn->has_hung_up = true;
+        }
         keepalive->needs_input = bytes.len == 0;
         if (kept->len == 0) {
             return bytes;
@@ -149,17 +170,24 @@ static void keep(struct buf *kept, struct span rest)
     }
 }
 
+static bool is_reading_request(const struct http_conn *conn)
+{
+    return conn->keepalive.phase < KEEPALIVE_RESPONSE && !conn->is_held;
+}
+
 static void take_request(struct http_conn *conn)
 {
     struct keepalive *keepalive = &conn->keepalive;
     struct span bytes = gather(conn);
-    while (keepalive->phase < KEEPALIVE_RESPONSE && !keepalive->needs_input && !conn->is_held) {
+    while (is_reading_request(conn) && !keepalive->needs_input) {
         if (keepalive->phase == KEEPALIVE_LOGIN) {
             admit(conn);
         } else {
             take_part(conn, &bytes);
         }
     }
+
+    /* The bytes may be in the port's buffer, which the next connection overwrites. */
     keep(&keepalive->kept, bytes);
     if (keepalive->needs_input && transport_has_ended(&conn->transport)) {
         begin_linger(conn);
@@ -168,20 +196,37 @@ static void take_request(struct http_conn *conn)
 
 /* ---- The response ---- */
 
+static void send_chunk(struct http_conn *conn)
+{
+    const struct parser *parser = &conn->keepalive.parser;
+    struct exchange *exchange = conn->keepalive.exchange;
+    /* A request that was rejected early has an unread body, so no other request can follow it. */
+    if (!parser->keeps_alive || !parser->is_complete) {
+        exchange->is_last = true;
+    }
+
+    struct span chunk;
+    if (exchange->forward.state == FORWARD_NONE) {
+        chunk = outgoing_next(exchange);
+    } else {
+        chunk = forward_next(exchange);
+    }
+    transport_write(conn, chunk);
+    keepalive_hold_if_suspended(exchange);
+}
+
 /* The exchange ends when the socket has taken all. Until then its memory counts. */
 static void send_response(struct http_conn *conn)
 {
     struct keepalive *keepalive = &conn->keepalive;
     struct exchange *exchange = keepalive->exchange;
     if (conn->transport.unsent.len == 0 && !exchange->is_sent) {
-        exchange->is_last |= !keepalive->parser.keeps_alive || !keepalive->parser.is_complete;
-        bool is_local = exchange->forward.state == FORWARD_NONE;
-        transport_write(conn, is_local ? outgoing_next(exchange) : forward_next(exchange));
-        keepalive_hold_if_suspended(exchange);
+        send_chunk(conn);
     }
     if (conn->transport.unsent.len > 0 || !exchange->is_sent) {
         return;
     }
+
     http_conn_reset_timeout(conn, false);
     if (exchange->is_last) {
         begin_linger(conn);
@@ -198,11 +243,14 @@ static bool has_work(const struct http_conn *conn)
     const struct http_transport *transport = &conn->transport;
     if (conn->keepalive.phase == KEEPALIVE_LINGER) {
         return transport->may_read && !transport->is_at_end;
-    } else if (conn->keepalive.phase == KEEPALIVE_RESPONSE) {
+    }
+    if (conn->keepalive.phase == KEEPALIVE_RESPONSE) {
         return transport->unsent.len == 0;
     }
-    return !conn->keepalive.needs_input || transport_has_input(transport) ||
-           transport_has_ended(transport);
+    if (!conn->keepalive.needs_input) {
+        return true; /* pipelined bytes have yet to be parsed */
+    }
+    return transport_has_input(transport) || transport_has_ended(transport);
 }
 
 enum keepalive_need keepalive_step(struct http_conn *conn)
@@ -211,7 +259,9 @@ enum keepalive_need keepalive_step(struct http_conn *conn)
     if (conn->transport.unsent.len > 0) {
         transport_write(conn, SPAN_EMPTY);
     }
-    if (keepalive->phase < KEEPALIVE_RESPONSE && !conn->is_held) {
+
+    /* Each phase may lead to the next, so a simple request is served in one step. */
+    if (is_reading_request(conn)) {
         take_request(conn);
     }
     if (keepalive->phase == KEEPALIVE_RESPONSE && !conn->is_held) {
@@ -220,7 +270,12 @@ enum keepalive_need keepalive_step(struct http_conn *conn)
     if (conn->is_held) {
         return KEEPALIVE_EVENT;
     }
-    if (keepalive->phase == KEEPALIVE_LINGER ? transport_linger(conn) : conn->transport.is_shut) {
+
+    bool has_ended = conn->transport.is_shut;
+    if (keepalive->phase == KEEPALIVE_LINGER) {
+        has_ended = transport_linger(conn);
+    }
+    if (has_ended) {
         return KEEPALIVE_END;
     }
     return has_work(conn) ? KEEPALIVE_AGAIN : KEEPALIVE_EVENT;

@@ -28,7 +28,11 @@ struct keepalive {
     bool needs_input;          /* the parser needs more input */
 };
 
-enum keepalive_need { KEEPALIVE_EVENT, KEEPALIVE_AGAIN, KEEPALIVE_END };
+enum keepalive_need {
+    KEEPALIVE_EVENT, /* waits for its socket, or for its exchange to resume */
+    KEEPALIVE_AGAIN, /* has more work now */
+    KEEPALIVE_END    /* must be freed */
+};
 
 void keepalive_open(struct http_conn *conn);
 void keepalive_close(struct http_conn *conn);

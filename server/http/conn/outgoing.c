@@ -41,7 +41,8 @@ static void put_number(struct buf *out, const char *before, size_t number)
     json_writer_digits(out, number);
 }
 
-/* Writes nothing if [value] is NULL. No value has a line's end, since the parser lets none in. */
+/* Writes nothing if [value] is NULL. No value contains a line break, since the parser rejects
+ * those. */
 static void put_header(struct buf *out, const char *before, const char *value)
 {
     if (value != NULL) {
@@ -50,11 +51,16 @@ static void put_header(struct buf *out, const char *before, const char *value)
     }
 }
 
+/* The value of the Date header. It is formatted at most once per second. */
 static const char *date_of(struct port *port)
 {
     time_t now = clock_wall_ms() / 1000;
+    if (now == port->date_s) {
+        return port->date;
+    }
+
     struct tm parts;
-    if (now != port->date_s && gmtime_r(&now, &parts) != NULL) {
+    if (gmtime_r(&now, &parts) != NULL) {
         port->date_s = now;
         strftime(port->date, sizeof port->date, "%a, %d %b %Y %H:%M:%S GMT", &parts);
     }
@@ -63,9 +69,13 @@ static const char *date_of(struct port *port)
 
 static void put_challenges(struct buf *out, const struct config_listener *listener)
 {
-    put(out, listener->has_sasl ? "\r\nWWW-Authenticate: Basic realm=\"Roster\", charset=\"UTF-8\""
-                                  "\r\nWWW-Authenticate: Bearer realm=\"Roster\""
-                                : "\r\nWWW-Authenticate: Certificate realm=\"Roster\"");
+    if (listener->has_sasl) {
+        put(out,
+            "\r\nWWW-Authenticate: Basic realm=\"Roster\", charset=\"UTF-8\""
+            "\r\nWWW-Authenticate: Bearer realm=\"Roster\"");
+    } else {
+        put(out, "\r\nWWW-Authenticate: Certificate realm=\"Roster\"");
+    }
 }
 
 /* llhttp_status_name() returns identifiers, and aborts on an unknown status. A reason phrase may be
@@ -124,6 +134,8 @@ static void put_head(struct buf *out, const struct exchange *exchange)
     if (exchange->retry_later || exchange->error == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
         put_number(out, "\r\nRetry-After: ", (size_t)exchange->req.throttle_ms / 1000 + 1);
     }
+
+    /* For a forwarded request, the follower decides whether the connection ends. */
     if (exchange->is_last && !exchange->conn->is_remote) {
         put(out, "\r\nConnection: close");
     }
@@ -135,32 +147,52 @@ static void put_head(struct buf *out, const struct exchange *exchange)
 
 /* ---- The response ---- */
 
-/* While the port is full, only a heartbeat keeps its connection. Otherwise anybody could keep all
- * of them with a probe now and then, and nobody else would come in. */
+/* Whether the server closes the connection after this response. */
 static bool must_be_last(const struct exchange *exchange)
 {
-    bool is_heartbeat = exchange->status < HTTP_STATUS_BAD_REQUEST && exchange->route != NULL &&
-                        exchange->route->kind == ROUTE_HEARTBEAT;
     if (authn_needs_new_connection(exchange)) {
         return true;
     }
-    return exchange->conn->is_excess || exchange->conn->is_over_rate ||
-           *exchange->env->stop_phase != STOP_RUNNING ||
-           (exchange->port->listener.is_paused && !is_heartbeat);
+    bool is_over_limit = exchange->conn->is_excess || exchange->conn->is_over_rate;
+    if (is_over_limit || *exchange->env->stop_phase != STOP_RUNNING) {
+        return true;
+    }
+
+    /* While the port is full, only a successful heartbeat keeps its connection. Otherwise anybody
+     * could occupy all connections with an occasional probe. */
+    if (exchange->port->listener.is_paused) {
+        bool is_heartbeat = exchange->route != NULL && exchange->route->kind == ROUTE_HEARTBEAT;
+        return !is_heartbeat || exchange->status >= HTTP_STATUS_BAD_REQUEST;
+    }
+    return false;
 }
 
+static bool ends_with_json_object(const struct exchange *exchange)
+{
+    const struct buf *text = &exchange->text;
+    if (exchange->tail.len > 0 || text->len == 0) {
+        return false;
+    }
+    return strcmp(exchange->type, "application/json") == 0 && text->data[text->len - 1] == '}';
+}
+
+/* Makes the last changes to the response, then counts and logs it. */
 static void finish(struct exchange *exchange)
 {
-    if (!exchange_charge(exchange) && exchange->text.len > HTTP_CHUNK_BYTES) {
+    /* A large response holds memory until the client has read it. Over the limit, an error replaces
+     * it. */
+    bool is_within_limit = exchange_charge(exchange);
+    if (!is_within_limit && exchange->text.len > HTTP_CHUNK_BYTES) {
         exchange->has_responded = false;
         reject_memory_limit(exchange);
     }
-    if (exchange->tail.len == 0 && exchange->text.len > 0 &&
-        strcmp(exchange->type, "application/json") == 0 &&
-        exchange->text.data[exchange->text.len - 1] == '}') {
+    if (ends_with_json_object(exchange)) {
         buf_put_u8(&exchange->text, '\n'); /* for whoever asks from a shell */
     }
-    exchange->is_last |= must_be_last(exchange);
+    if (must_be_last(exchange)) {
+        exchange->is_last = true;
+    }
+
     count_response(&exchange->port->counters, exchange);
     access_log_write(exchange);
 }
@@ -168,11 +200,15 @@ static void finish(struct exchange *exchange)
 /* Appends what is left of [text], which begins at [offset] of the body, until [out] is full. */
 static void put_body(struct buf *out, struct exchange *exchange, struct span text, size_t offset)
 {
+    if (exchange->sent_bytes < offset) {
+        return;
+    }
+
+    bool is_forwarded_backup = exchange->has_backup && exchange->conn->is_remote;
+    size_t chunk_bytes = is_forwarded_backup ? HTTP_BACKUP_CHUNK_BYTES : HTTP_CHUNK_BYTES;
     size_t at = exchange->sent_bytes - offset;
-    size_t max = exchange->has_backup && exchange->conn->is_remote ? HTTP_BACKUP_CHUNK_BYTES
-                                                                   : HTTP_CHUNK_BYTES;
-    if (exchange->sent_bytes >= offset && at < text.len && out->len < max) {
-        size_t room = max - out->len;
+    if (at < text.len && out->len < chunk_bytes) {
+        size_t room = chunk_bytes - out->len;
         size_t len = min(text.len - at, room);
         buf_append(out, text.data + at, len);
         exchange->sent_bytes += len;
@@ -183,14 +219,18 @@ struct span outgoing_next(struct exchange *exchange)
 {
     struct buf *out = &exchange->port->scratch;
     out->len = 0;
-    if (!exchange->is_logged) {
+    bool is_first = !exchange->is_logged;
+    if (is_first) {
         finish(exchange);
         put_head(out, exchange);
     }
     exchange_on_progress(exchange);
-    exchange->is_sent =
+
+    bool has_no_body =
         strcmp(exchange->method, "HEAD") == 0 || exchange->status == HTTP_STATUS_NO_CONTENT;
-    if (!exchange->is_sent) {
+    if (has_no_body) {
+        exchange->is_sent = true;
+    } else {
         put_body(out, exchange, buf_span(&exchange->text), 0);
         put_body(out, exchange, exchange->tail, exchange->text.len);
         exchange->is_sent = exchange->sent_bytes == exchange->text.len + exchange->tail.len;
@@ -208,12 +248,18 @@ struct span outgoing_relay(struct exchange *exchange)
     if (!is_first) {
         return chunk;
     }
+
     count_response(&exchange->port->counters, exchange);
-    exchange->is_last |= must_be_last(exchange);
+    if (must_be_last(exchange)) {
+        exchange->is_last = true;
+    }
     const uint8_t *line_end = memchr(chunk.data, '\r', chunk.len);
     if (!exchange->is_last || line_end == NULL) {
         return chunk;
     }
+
+    /* The leader cannot know that this connection ends, so its head lacks the header. It is
+     * inserted after the status line. */
     out->len = 0;
     buf_append(out, chunk.data, (size_t)(line_end - chunk.data));
     put(out, "\r\nConnection: close");

@@ -55,8 +55,7 @@ static void on_established(void *ctx)
         SSL_get0_peer_certificate(tls_session_ssl(transport->session)) != NULL;
 }
 
-/* Returns NULL if the port has no TLS. Health probes have no certificate, so the handshake only
- * requests one, and authn.c requires it. */
+/* Returns NULL if the port has no TLS. */
 static struct tls_session *begin_tls(struct http_conn *conn)
 {
     struct port *port = conn->port;
@@ -65,6 +64,7 @@ static struct tls_session *begin_tls(struct http_conn *conn)
         tls_listeners_log_unexpected(config, &port->tls_mismatches, conn->source->host);
         return NULL;
     }
+
     struct tls_handshake *handshake = &conn->transport.handshake;
     *handshake = (struct tls_handshake){.listener = &port->env.tls->listener[config->index],
                                         .source = conn->source,
@@ -73,6 +73,9 @@ static struct tls_session *begin_tls(struct http_conn *conn)
                                         .ctx = conn};
     bool is_flood = conn->source->network->handshakes_count >= HTTP_FEW_CONNECTIONS;
     struct tls_session *session = tls_handshake_begin(handshake, is_flood, on_stepped);
+
+    /* Health probes have no certificate, so the handshake only requests one. It is authn.c that
+     * requires it. */
     SSL *ssl = tls_session_ssl(session);
     SSL_set_verify(ssl, SSL_get_verify_mode(ssl) & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                    SSL_get_verify_callback(ssl));
@@ -81,23 +84,36 @@ static struct tls_session *begin_tls(struct http_conn *conn)
 
 /* ---- In ---- */
 
-/* A short read has drained the socket, and epoll reports further bytes. It does not report again an
- * EOF that arrived with these. */
+/* Reads at most [max] bytes from the socket into [room]. */
 static struct span receive(struct http_conn *conn, struct buf *room, size_t max)
 {
     struct http_transport *transport = &conn->transport;
     room->len = 0;
-    ssize_t count = recv(transport->fd, buf_reserve(room, max), max, 0);
-    transport->may_read = count > 0 && ((size_t)count == max || conn->has_hung_up);
-    transport->is_at_end = count == 0 || (count < 0 && errno != EAGAIN);
-    return span_of(room->data, count > 0 ? (size_t)count : 0);
+    uint8_t *to = buf_reserve(room, max);
+    ssize_t count = recv(transport->fd, to, max, 0);
+    if (count <= 0) {
+        transport->may_read = false;
+        transport->is_at_end = count == 0 || errno != EAGAIN;
+        return span_of(room->data, 0);
+    }
+
+    /* A short read has drained the socket, and epoll will report further bytes. It will not report
+     * an EOF again that arrived together with these. */
+    transport->may_read = (size_t)count == max || conn->has_hung_up;
+    transport->is_at_end = false;
+    return span_of(room->data, (size_t)count);
 }
 
-/* TLS responds to some records itself, so a client that never reads must not go on sending. */
 static bool may_receive(const struct http_transport *transport)
 {
-    return transport->may_read && !transport->is_at_end && transport->unsent.len == 0 &&
-           (transport->session == NULL || !tls_session_is_full(transport->session));
+    if (!transport->may_read || transport->is_at_end) {
+        return false;
+    }
+    /* TLS responds to some records itself, so a client that never reads must not go on sending. */
+    if (transport->unsent.len > 0) {
+        return false;
+    }
+    return transport->session == NULL || !tls_session_is_full(transport->session);
 }
 
 static struct span decrypt(struct http_conn *conn, struct span cipher)
@@ -106,6 +122,7 @@ static struct span decrypt(struct http_conn *conn, struct span cipher)
     transport->has_stepped = false;
     struct span plain = tls_handshake_read(&transport->handshake, transport->session, cipher,
                                            &conn->port->decrypted);
+    /* Reading may have produced output, such as the next handshake message or an alert. */
     transport_write(conn, SPAN_EMPTY);
     return plain;
 }
@@ -118,12 +135,19 @@ struct span transport_read(struct http_conn *conn, size_t max)
         max = min(max, TLS_READ_BYTES);
         bytes = receive(conn, &conn->port->received, max);
     }
+
+    /* The first bytes show whether the client speaks TLS. If the port does not, the connection
+     * ends. */
     if (!transport->has_begun && tls_record_begins(bytes, TLS_RECORD_HANDSHAKE)) {
         transport->session = begin_tls(conn);
         transport->is_at_end = transport->session == NULL;
     }
-    transport->has_begun |= bytes.len > 0;
-    if (transport->session != NULL && (bytes.len > 0 || transport->has_stepped)) {
+    if (bytes.len > 0) {
+        transport->has_begun = true;
+    }
+
+    bool has_input = bytes.len > 0 || transport->has_stepped;
+    if (transport->session != NULL && has_input) {
         return decrypt(conn, bytes);
     }
     return transport->is_at_end ? SPAN_EMPTY : bytes;
@@ -140,9 +164,14 @@ bool transport_has_ended(const struct http_transport *transport)
     if (session == NULL) {
         return transport->is_at_end;
     }
-    return tls_session_state(session) > TLS_OPEN ||
-           (transport->is_at_end && !transport->has_stepped &&
-            !tls_handshake_may_complete(session));
+    if (tls_session_state(session) > TLS_OPEN) {
+        return true; /* shut down by the client, or failed */
+    }
+    if (!transport->is_at_end) {
+        return false;
+    }
+    /* The session may still hold a request that arrived with the end of the handshake. */
+    return !transport->has_stepped && !tls_handshake_may_complete(session);
 }
 
 bool transport_has_hung_up(const struct http_transport *transport)
@@ -154,14 +183,17 @@ bool transport_has_hung_up(const struct http_transport *transport)
 
 static void transmit(struct http_transport *transport, struct span bytes)
 {
+    /* Older bytes must leave first. Usually there are none, and nothing is copied. */
     struct buf before = transport->unsent;
     if (before.len > 0) {
         buf_append(&before, bytes.data, bytes.len);
         bytes = buf_span(&before);
     }
+
     ssize_t count = send(transport->fd, bytes.data, bytes.len, MSG_NOSIGNAL);
     size_t sent = count > 0 ? (size_t)count : 0;
     transport->is_shut = count < 0 && errno != EAGAIN;
+
     transport->unsent = BUF_EMPTY;
     if (sent < bytes.len && !transport->is_shut) {
         buf_append(&transport->unsent, bytes.data + sent, bytes.len - sent);
@@ -190,14 +222,18 @@ bool transport_linger(struct http_conn *conn)
 {
     struct http_transport *transport = &conn->transport;
     transport->has_stepped = false;
-    if (transport->session != NULL && !transport->is_shut && !transport->has_sent_close) {
+    bool needs_close_notify = transport->session != NULL && !transport->has_sent_close;
+    if (needs_close_notify && !transport->is_shut) {
         transport->has_sent_close = true;
         tls_session_shut(transport->session);
         transport_write(conn, SPAN_EMPTY);
     }
+
+    /* Input is read only to discard it. */
     if (transport->may_read && !transport->is_at_end) {
         receive(conn, &conn->port->received, TLS_READ_BYTES);
     }
+
     if (!transport->is_shut && transport->unsent.len == 0) {
         transport->is_shut = true;
         if (!transport->is_at_end) {

@@ -41,12 +41,24 @@ static uint32_t open_stream(struct upstream *upstream, struct exchange *exchange
 {
     uint32_t id = upstream->first_free;
     if (id == upstream->streams_count) {
-        struct stream added = {.next_free = ++upstream->streams_count};
+        upstream->streams_count++;
+        struct stream added = {.next_free = upstream->streams_count};
         buf_append(&upstream->streams, &added, sizeof added);
     }
     upstream->first_free = stream_of(upstream, id)->next_free;
     *stream_of(upstream, id) = (struct stream){.exchange = exchange, .is_open = true};
     return id;
+}
+
+static bool is_stream_open(const struct upstream *upstream, uint32_t id)
+{
+    return id < upstream->streams_count && stream_of(upstream, id)->is_open;
+}
+
+static void free_stream(struct upstream *upstream, uint32_t id)
+{
+    *stream_of(upstream, id) = (struct stream){.next_free = upstream->first_free};
+    upstream->first_free = id;
 }
 
 /* The response is made in the port's time slice, since thousands of streams may end at once. */
@@ -74,12 +86,15 @@ static void cancel(struct exchange *exchange)
 {
     if (exchange->forward.state == FORWARD_OPEN) {
         signal_leader(exchange, ENVELOPE_CANCEL);
+        /* The id stays in use until the leader ends the stream, since a response may be on its way.
+         */
         stream_of(exchange->forward.upstream, exchange->forward.id)->exchange = NULL;
     }
 }
 
 /* ---- The channel ---- */
 
+/* Returns false if the message violates the protocol. */
 static bool on_received(void *ctx, struct span message)
 {
     struct upstream *upstream = ctx;
@@ -87,19 +102,23 @@ static bool on_received(void *ctx, struct span message)
     uint8_t type = reader_u8(&in);
     uint32_t id = reader_be32(&in);
     bool has_data = type == ENVELOPE_DATA || type == ENVELOPE_END;
-    unsigned status = has_data ? reader_be16(&in) : 0;
-    if (reader_is_failed(&in) || id >= upstream->streams_count ||
-        !stream_of(upstream, id)->is_open) {
+    unsigned status = 0;
+    if (has_data) {
+        status = reader_be16(&in);
+    }
+    if (reader_is_failed(&in) || !is_stream_open(upstream, id)) {
         return false;
     }
+
     struct exchange *exchange = stream_of(upstream, id)->exchange;
-    if (type != ENVELOPE_DATA) {
-        *stream_of(upstream, id) = (struct stream){.next_free = upstream->first_free};
-        upstream->first_free = id;
+    bool ends_stream = type != ENVELOPE_DATA;
+    if (ends_stream) {
+        free_stream(upstream, id);
     }
     if (exchange == NULL) {
-        return true;
+        return true; /* the request was cancelled */
     }
+
     if (has_data) {
         exchange->status = status;
         buf_append(&exchange->text, in.at, reader_left(&in));
@@ -140,6 +159,7 @@ static void on_tick(uv_timer_t *timer)
     const struct port *port = upstream->port;
     bool is_deposed =
         port->upstream != upstream || port->env.driver->leader_id != upstream->node_id;
+    /* A deposed leader gets one more tick to respond to the requests that it has. */
     if (is_deposed && upstream->was_deposed) {
         raftlog_channel_close(upstream->channel);
     } else {
@@ -155,6 +175,8 @@ static struct upstream *connect_to_leader(struct port *port)
     if (port->upstream != NULL && port->upstream->node_id == driver->leader_id) {
         return port->upstream;
     }
+
+    /* A channel to a former leader is closed by its own timer. */
     struct upstream *upstream = memory_alloc(sizeof *upstream);
     *upstream = (struct upstream){.port = port, .node_id = driver->leader_id};
     upstream->channel = raftlog_channel_dial(driver->log, driver->leader_id, &events, upstream);
@@ -162,6 +184,7 @@ static struct upstream *connect_to_leader(struct port *port)
         free(upstream);
         return NULL;
     }
+
     ensure(uv_timer_init(port->env.loop, &upstream->timer) == 0);
     upstream->timer.data = upstream;
     ensure(uv_timer_start(&upstream->timer, on_tick, HTTP_DEPOSED_MS, HTTP_DEPOSED_MS) == 0);
@@ -171,24 +194,32 @@ static struct upstream *connect_to_leader(struct port *port)
 
 /* ---- The request ---- */
 
-/* A long poll would delay the shutdown. */
 static bool may_forward(const struct exchange *exchange)
 {
     const struct driver *driver = exchange->env->driver;
+    bool has_other_leader = driver->leader_id != driver->node_id && driver->leader_id != 0;
+    if (!has_other_leader || exchange->conn->is_remote) {
+        return false;
+    }
+
+    /* Heartbeats stop earlier than other requests, because a long poll would delay the shutdown. */
     enum stop_phase last = exchange->route->kind == ROUTE_HEARTBEAT ? STOP_RUNNING : STOP_LINGERING;
-    return driver->leader_id != driver->node_id && driver->leader_id != 0 &&
-           !exchange->conn->is_remote && *exchange->env->stop_phase <= last;
+    return *exchange->env->stop_phase <= last;
 }
 
 bool forward_request(struct exchange *exchange)
 {
-    struct upstream *upstream = may_forward(exchange) ? connect_to_leader(exchange->port) : NULL;
+    if (!may_forward(exchange)) {
+        return false;
+    }
+    struct upstream *upstream = connect_to_leader(exchange->port);
     if (upstream == NULL) {
         return false;
     }
     if (reject_if_abandoned(exchange)) {
         return true;
     }
+
     struct envelope envelope = {
         .port = span_from_cstr(exchange->port->options.name),
         .address = exchange->conn->source->address,
@@ -199,9 +230,11 @@ bool forward_request(struct exchange *exchange)
     };
     authn_export(exchange, &envelope);
     uint32_t id = open_stream(upstream, exchange);
-    envelope_encode(&envelope, envelope_begin(upstream->channel, ENVELOPE_REQUEST, id));
+    struct buf *message = envelope_begin(upstream->channel, ENVELOPE_REQUEST, id);
+    envelope_encode(&envelope, message);
     raftlog_channel_send(upstream->channel);
     exchange->port->counters.forwarded++;
+
     exchange->forward = (struct forward){FORWARD_OPEN, upstream, id};
     exchange->on_disconnect = hang_up;
     exchange->ended = cancel;
@@ -224,6 +257,7 @@ void forward_end_waits(struct port *port)
 static void respond_failure(struct exchange *exchange)
 {
     const char *name = exchange->port->options.name;
+    /* The leader may have executed a lost request, so the audit log must not call it failed. */
     exchange->was_suspended = exchange->forward.state == FORWARD_LOST;
     if (exchange->forward.state == FORWARD_NO_PORT) {
         respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_NOT_CONTROLLER,
@@ -246,14 +280,19 @@ struct span forward_next(struct exchange *exchange)
     if (exchange->text.len > 0) {
         exchange->is_sent = exchange->forward.state == FORWARD_ENDED;
         return outgoing_relay(exchange);
-    } else if (exchange->forward.state == FORWARD_OPEN) {
+    }
+    if (exchange->forward.state == FORWARD_OPEN) {
         signal_leader(exchange, ENVELOPE_MORE);
         exchange->is_suspended = true;
-    } else if (exchange->sent_bytes > 0) { /* closing tells the client that it is incomplete */
-        exchange->is_sent = exchange->is_last = true;
-    } else {
-        respond_failure(exchange);
-        return outgoing_next(exchange);
+        return SPAN_EMPTY;
     }
-    return SPAN_EMPTY;
+
+    /* The stream has failed. Once the head is sent, only closing can tell the client. */
+    if (exchange->sent_bytes > 0) {
+        exchange->is_sent = true;
+        exchange->is_last = true;
+        return SPAN_EMPTY;
+    }
+    respond_failure(exchange);
+    return outgoing_next(exchange);
 }

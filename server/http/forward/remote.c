@@ -48,6 +48,8 @@ static void send_chunk(struct remote *remote, struct exchange *exchange)
     buf_put_be16(out, (uint16_t)exchange->status);
     buf_append(out, chunk.data, chunk.len);
     raftlog_channel_send(channel);
+
+    /* The next chunk waits for ENVELOPE_MORE, so a slow client cannot fill the channel. */
     remote->is_blocked = true;
     if (exchange->is_sent) {
         end_stream(remote);
@@ -58,7 +60,8 @@ enum keepalive_need remote_step(struct http_conn *conn)
 {
     struct remote *remote = &conn->remote;
     struct exchange *exchange = conn->keepalive.exchange;
-    if (remote->downstream != NULL && conn->keepalive.phase != KEEPALIVE_RESPONSE) {
+    bool is_first_step = conn->keepalive.phase != KEEPALIVE_RESPONSE;
+    if (remote->downstream != NULL && is_first_step) {
         conn->keepalive.phase = KEEPALIVE_RESPONSE;
         incoming_remote(exchange);
         keepalive_hold_if_suspended(exchange);
@@ -108,6 +111,8 @@ static bool open_stream(struct downstream *downstream, uint32_t id, struct reade
         envelope_signal(downstream->channel, ENVELOPE_NO_PORT, id);
         return true;
     }
+
+    /* The request runs later, in the port's time slice, so it is copied out of the message. */
     struct http_conn *conn = http_conn_open_remote(port, envelope.address);
     struct parser_part head = {.method = envelope.method, .target = envelope.target};
     head.headers[HEADER_USER_AGENT] = envelope.agent;
@@ -119,37 +124,55 @@ static bool open_stream(struct downstream *downstream, uint32_t id, struct reade
     return true;
 }
 
+static void on_signal(struct http_conn *conn, uint8_t type)
+{
+    if (type == ENVELOPE_MORE) {
+        conn->remote.is_blocked = false;
+        http_conn_schedule(conn);
+        return;
+    }
+    if (type == ENVELOPE_CANCEL) {
+        remote_close(conn);
+    }
+    hang_up(conn);
+}
+
+/* Returns false if the message violates the protocol. */
 static bool on_received(void *ctx, struct span message)
 {
     struct downstream *downstream = ctx;
     struct reader in = reader_of(message);
     uint8_t type = reader_u8(&in);
+    /* A node's own calls to the leader (driver/leader_call.h) arrive on such channels, too. */
     if (type == LEADER_CALL_TYPE && downstream->call == NULL) {
         downstream->call =
             leader_call_serve(downstream->targets->calls, downstream->channel, message);
         return downstream->call != NULL;
     }
+
     uint32_t id = reader_be32(&in);
-    if (reader_is_failed(&in) || type > ENVELOPE_CANCEL || id > downstream->streams_count) {
+    if (reader_is_failed(&in) || type > ENVELOPE_CANCEL) {
+        return false;
+    }
+    /* A follower skips no id, so the table grows by one stream at a time. */
+    if (id > downstream->streams_count) {
         return false;
     }
     if (id == downstream->streams_count) {
         buf_append(&downstream->streams, &(struct http_conn *){NULL}, sizeof(struct http_conn *));
         downstream->streams_count++;
     }
+
     struct http_conn *conn = *stream_of(downstream, id);
     if (type == ENVELOPE_REQUEST) {
-        return conn == NULL && open_stream(downstream, id, &in);
-    } else if (conn == NULL) {
-        /* The follower had not yet received the end of the stream. */
-    } else if (type == ENVELOPE_MORE) {
-        conn->remote.is_blocked = false;
-        http_conn_schedule(conn);
-    } else if (type == ENVELOPE_HANG_UP) {
-        hang_up(conn);
-    } else {
-        remote_close(conn);
-        hang_up(conn);
+        if (conn != NULL) {
+            return false;
+        }
+        return open_stream(downstream, id, &in);
+    }
+    /* The follower may have sent the signal before it received the end of the stream. */
+    if (conn != NULL) {
+        on_signal(conn, type);
     }
     return true;
 }

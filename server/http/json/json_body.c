@@ -36,37 +36,63 @@ static bool reject(json_error_t *error, const char *what, int max, const char *u
     return false;
 }
 
-/* The library's own limit of the depth is too high for the stack of a task, and it has no other.
- * What is no JSON may pass, since the library stops where that begins. */
+/* The position of is_within_limits() in the structure of a text. */
+struct scan {
+    int depth;
+    int commas[HTTP_JSON_DEPTH + 1]; /* of each open array or object, by depth */
+    size_t value_bytes;              /* of the current string or number */
+};
+
+/* Counts a byte that is not part of a string. Returns false if it exceeds a limit. */
+static bool scan_outside_string(struct scan *scan, uint8_t ch, json_error_t *error)
+{
+    if (ch == '[' || ch == '{') {
+        if (scan->depth == HTTP_JSON_DEPTH) {
+            return reject(error, "its depth is", HTTP_JSON_DEPTH, "arrays and objects");
+        }
+        scan->depth++;
+        scan->commas[scan->depth] = 0;
+    } else if (ch == ']' || ch == '}') {
+        if (scan->depth > 0) {
+            scan->depth--;
+        }
+    } else if (ch == ',') {
+        scan->commas[scan->depth]++;
+        if (scan->commas[scan->depth] == HTTP_JSON_ITEMS) {
+            return reject(error, "an array or an object has", HTTP_JSON_ITEMS, "items");
+        }
+        scan->value_bytes = 0;
+    } else if (ch == ':' || ch <= ' ') {
+        scan->value_bytes = 0;
+    } else {
+        scan->value_bytes++;
+    }
+    return true;
+}
+
+/* Jansson's depth limit is too high for the stack of a task, and it has no other limits. Invalid
+ * JSON may pass this check, since Jansson stops at the first error. */
 static bool is_within_limits(struct span text, struct yield *yield, json_error_t *error)
 {
-    int commas[HTTP_JSON_DEPTH + 1] = {0};
-    int depth = 0;
-    size_t value_bytes = 0;
+    struct scan scan = {0};
     bool is_in_string = false;
     for (size_t i = 0; i < text.len; i++) {
         uint8_t ch = text.data[i];
-        yield_steps(yield, i % YIELD_STEP_BYTES < 2);
-        is_in_string ^= ch == '"';
-        if (is_in_string || ch == '"') {
-            size_t escaped = ch == '\\';
-            i += escaped;
-            value_bytes += ch == '"' ? 0 : 1 + escaped;
-        } else if (ch == '[' || ch == '{') {
-            if (depth == HTTP_JSON_DEPTH) {
-                return reject(error, "its depth is", HTTP_JSON_DEPTH, "arrays and objects");
-            }
-            commas[++depth] = 0;
-        } else if (ch == ']' || ch == '}') {
-            if (depth > 0) {
-                depth--;
-            }
-        } else if (ch == ',' && ++commas[depth] == HTTP_JSON_ITEMS) {
-            return reject(error, "an array or an object has", HTTP_JSON_ITEMS, "items");
-        } else {
-            value_bytes = ch == ',' || ch == ':' || ch <= ' ' ? 0 : value_bytes + 1;
+        /* Two adjacent positions count, because an escape sequence can skip one of them. */
+        bool counts_step = i % YIELD_STEP_BYTES < 2;
+        yield_steps(yield, counts_step ? 1 : 0);
+
+        if (ch == '"') {
+            is_in_string = !is_in_string;
+        } else if (is_in_string && ch == '\\') {
+            i++; /* the escaped byte may be a quote */
+            scan.value_bytes += 2;
+        } else if (is_in_string) {
+            scan.value_bytes++;
+        } else if (!scan_outside_string(&scan, ch, error)) {
+            return false;
         }
-        if (value_bytes > HTTP_JSON_VALUE_BYTES) {
+        if (scan.value_bytes > HTTP_JSON_VALUE_BYTES) {
             return reject(error, "a string or a number has", HTTP_JSON_VALUE_BYTES, "bytes");
         }
     }
@@ -82,9 +108,13 @@ static size_t read_more(void *to, size_t max, void *ctx)
 {
     struct input *input = ctx;
     size_t len = min(input->rest.len, max);
+
+    /* Other code uses Jansson while this task yields, and must not allocate in this arena. */
     current = NULL;
     yield_steps(input->exchange->yield, (int64_t)len / STEP_BYTES);
     current = &input->exchange->json_arena;
+
+    /* Ending the input stops the parser. */
     if (!exchange_charge(input->exchange)) {
         return 0;
     }

@@ -9,22 +9,29 @@
 
 void json_writer_separate(struct buf *out)
 {
-    uint8_t last = out->len == 0 ? '[' : out->data[out->len - 1];
-    if (last != '[' && last != '{' && last != ':') {
+    if (out->len == 0) {
+        return;
+    }
+    uint8_t last = out->data[out->len - 1];
+    bool is_first_item = last == '[' || last == '{';
+    if (!is_first_item && last != ':') {
         buf_put_u8(out, ',');
     }
 }
 
 static void put_escaped(struct buf *out, struct span text)
 {
-    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt",
-                      hex[] = "0123456789ABCDEF";
+    static const char special[] = "\"\\\b\f\n\r\t";
+    static const char letters[] = "\"\\bfnrt"; /* the escape of each special character */
+    static const char hex[] = "0123456789ABCDEF";
+    static const char replacement[] = "\xef\xbf\xbd"; /* U+FFFD */
+
     for (size_t i = 0, len; i < text.len; i += len) {
         uint8_t ch = text.data[i];
         const char *found = memchr(special, ch, sizeof special - 1);
         len = utf8_sequence_len(text.data + i, text.len - i);
         if (len == 0) {
-            buf_append(out, "\xef\xbf\xbd", 3);
+            buf_append(out, replacement, sizeof replacement - 1);
             len = 1;
         } else if (found != NULL) {
             buf_append(out, (char[]){'\\', letters[found - special]}, 2);
@@ -36,6 +43,21 @@ static void put_escaped(struct buf *out, struct span text)
     }
 }
 
+/* Whether [text] can be copied without escaping or validating it, as most texts can. */
+static bool is_plain(struct span text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t ch = text.data[i];
+        if (ch < ' ' || ch > '~') {
+            return false;
+        }
+        if (ch == '"' || ch == '\\') {
+            return false;
+        }
+    }
+    return true;
+}
+
 void json_writer_text(struct buf *out, struct span text)
 {
     json_writer_separate(out);
@@ -43,13 +65,9 @@ void json_writer_text(struct buf *out, struct span text)
         buf_append(out, "null", 4);
         return;
     }
-    bool is_plain = true;
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t ch = text.data[i];
-        is_plain &= ch >= ' ' && ch <= '~' && ch != '"' && ch != '\\';
-    }
+
     buf_put_u8(out, '"');
-    if (is_plain) {
+    if (is_plain(text)) {
         buf_append(out, text.data, text.len);
     } else {
         put_escaped(out, text);
@@ -63,7 +81,8 @@ void json_writer_digits(struct buf *out, uint64_t number)
     size_t at = sizeof digits;
     do {
         digits[--at] = (char)('0' + number % 10);
-    } while ((number /= 10) > 0);
+        number /= 10;
+    } while (number > 0);
     buf_append(out, digits + at, sizeof digits - at);
 }
 
@@ -155,13 +174,16 @@ void json_writer_set_real(struct buf *out, const char *name, double number)
 
 void json_writer_set_time(struct buf *out, const char *name, int64_t wall_ms)
 {
-    char text[40];
+    enum { TM_YEAR_MAX = 9999 - 1900 }; /* the format has four digits for the year */
     struct tm parts;
     time_t seconds = (time_t)(wall_ms / 1000);
-    if (wall_ms < 0 || gmtime_r(&seconds, &parts) == NULL || parts.tm_year > 8099) {
+    bool is_known = wall_ms >= 0 && gmtime_r(&seconds, &parts) != NULL;
+    if (!is_known || parts.tm_year > TM_YEAR_MAX) {
         json_writer_set_null(out, name);
         return;
     }
+
+    char text[40];
     size_t len = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
     snprintf(text + len, sizeof text - len, ".%03dZ", (int)(wall_ms % 1000));
     json_writer_set_string(out, name, text);

@@ -32,5 +32,5 @@ void page_respond(struct exchange *exchange, bool has_more, uint64_t major, uint
     json_writer_end_array(&exchange->text);
     json_writer_set_string(&exchange->text, "next", has_more ? cursor : NULL);
     count_steps(exchange);
-    respond_end_json(exchange, 200);
+    respond_end_json(exchange, HTTP_STATUS_OK);
 }
