@@ -28,23 +28,29 @@ void alter_users_digest(struct request *req, struct yield *yield)
     struct user_change *changes =
         arena_alloc_yielding(req->arena, (size_t)count * sizeof *changes, yield);
     *request = (struct change_users_request){.changes = changes, .count = count};
+
     for (int32_t i = 0; i < from->deletions_count; i++) {
-        *changes++ = (struct user_change){.name = from->deletions[i].name,
+        changes[i] = (struct user_change){.name = from->deletions[i].name,
                                           .is_removal = true,
                                           .credential.mechanism = from->deletions[i].mechanism};
         yield_steps(yield, 1);
     }
-    for (int32_t i = 0; i < from->upsertions_count; i++, changes++) {
+
+    /* The core rejects a request with too many changes, so deriving its keys would waste time. */
+    bool needs_keys = count <= LIMIT_USER_CHANGES;
+    for (int32_t i = 0; i < from->upsertions_count; i++) {
         const struct alter_users_request_upsertion *upsertion = &from->upsertions[i];
-        *changes = (struct user_change){.name = upsertion->name,
-                                        .credential = {.mechanism = upsertion->mechanism,
-                                                       .rounds = upsertion->iterations,
-                                                       .salt = upsertion->salt}};
-        if (count <= LIMIT_USER_CHANGES) {
-            add_keys(req->arena, upsertion->salted_password, &changes->credential);
+        struct user_change *change = &changes[from->deletions_count + i];
+        *change = (struct user_change){.name = upsertion->name,
+                                       .credential = {.mechanism = upsertion->mechanism,
+                                                      .rounds = upsertion->iterations,
+                                                      .salt = upsertion->salt}};
+        if (needs_keys) {
+            add_keys(req->arena, upsertion->salted_password, &change->credential);
         }
-        yield_steps(yield, count <= LIMIT_USER_CHANGES ? DIGEST_STEPS : 1);
+        yield_steps(yield, needs_keys ? DIGEST_STEPS : 1);
     }
+
     req->api_key = REQUEST_CHANGE_USERS;
     req->body = request;
 }

@@ -39,20 +39,21 @@ void auth_cache_close(struct auth_cache *auth_cache)
     }
 }
 
-/* No digest leaves the process, so a key in front does what HMAC would. Each request over HTTP
- * needs one, and to set up a hasher costs OpenSSL several times as much as to use it. */
+/* No digest leaves the process, so a key prefix is as good as an HMAC. The hasher is reused: every
+ * HTTP request needs a digest, and setting up a hasher costs several times as much as using it. */
 static void digest_of(const struct auth_cache *auth_cache,
                       const struct login_credentials *credentials,
                       uint8_t *digest)
 {
     EVP_MD_CTX *hasher = auth_cache->hasher;
+    /* Without the name's length, "ab" with the password "c" would equal "a" with "bc". */
     uint32_t frame[] = {credentials->kind, (uint32_t)credentials->name.len};
-    ensure(EVP_DigestInit_ex2(hasher, NULL, NULL) &&
-           EVP_DigestUpdate(hasher, auth_cache->key, sizeof auth_cache->key) &&
-           EVP_DigestUpdate(hasher, frame, sizeof frame) &&
-           EVP_DigestUpdate(hasher, credentials->name.data, credentials->name.len) &&
-           EVP_DigestUpdate(hasher, credentials->secret.data, credentials->secret.len) &&
-           EVP_DigestFinal_ex(hasher, digest, NULL));
+    ensure(EVP_DigestInit_ex2(hasher, NULL, NULL));
+    ensure(EVP_DigestUpdate(hasher, auth_cache->key, sizeof auth_cache->key));
+    ensure(EVP_DigestUpdate(hasher, frame, sizeof frame));
+    ensure(EVP_DigestUpdate(hasher, credentials->name.data, credentials->name.len));
+    ensure(EVP_DigestUpdate(hasher, credentials->secret.data, credentials->secret.len));
+    ensure(EVP_DigestFinal_ex(hasher, digest, NULL));
 }
 
 static bool has_digest(const void *item, const void *key)
@@ -78,20 +79,25 @@ void auth_cache_put(struct auth_cache *auth_cache,
 {
     if (auth_cache->hasher == NULL) {
         auth_cache->hasher = EVP_MD_CTX_new();
-        ensure(auth_cache->hasher != NULL &&
-               EVP_DigestInit_ex2(auth_cache->hasher, EVP_sha256(), NULL));
+        ensure(auth_cache->hasher != NULL);
+        ensure(EVP_DigestInit_ex2(auth_cache->hasher, EVP_sha256(), NULL));
     }
+
+    /* The name follows the entry in the same allocation. */
     struct cached_login *cached_login = memory_new(sizeof *cached_login + result->name.len);
     cached_login->grant = result->grant;
     cached_login->basis = basis;
-    cached_login->name =
-        span_of(memcpy(cached_login + 1, result->name.data, result->name.len), result->name.len);
+    memcpy(cached_login + 1, result->name.data, result->name.len);
+    cached_login->name = span_of(cached_login + 1, result->name.len);
     digest_of(auth_cache, credentials, cached_login->digest);
+
     uint64_t hash = hash_of(cached_login->digest);
     struct cached_login *old =
         table_find(&auth_cache->by_digest, hash, has_digest, cached_login->digest);
-    if (old != NULL || auth_cache->by_digest.count == LOGIN_CACHE_ENTRIES) {
-        forget(auth_cache, old != NULL ? old : TAILQ_FIRST(&auth_cache->by_age));
+    if (old != NULL) {
+        forget(auth_cache, old);
+    } else if (auth_cache->by_digest.count == LOGIN_CACHE_ENTRIES) {
+        forget(auth_cache, TAILQ_FIRST(&auth_cache->by_age));
     }
     table_put(&auth_cache->by_digest, hash, cached_login);
     TAILQ_INSERT_TAIL(&auth_cache->by_age, cached_login, link);

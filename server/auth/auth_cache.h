@@ -23,7 +23,7 @@ struct auth_cache {
     struct table by_digest;
     TAILQ_HEAD(, cached_login) by_age;
     uint8_t key[AUTH_CACHE_DIGEST_BYTES];
-    EVP_MD_CTX *hasher; /* NULL: no claim was put yet */
+    EVP_MD_CTX *hasher; /* NULL: nothing was cached yet */
 };
 
 void auth_cache_init(struct auth_cache *auth_cache);

@@ -1,6 +1,7 @@
 #include "server/auth/authenticator.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/auth/sasl_session.h"
 #include "server/driver/driver.h"
 #include "server/system/entropy.h"
@@ -19,7 +20,7 @@ static void on_alarm(void *ctx)
         bootstrap_users_propose(&auth->bootstrap_users, auth->driver);
     }
     int64_t next_ms = deadlines_next(&auth->deadlines);
-    alarm_schedule(&auth->alarm, next_ms > now_ms ? next_ms : now_ms + 1);
+    alarm_schedule(&auth->alarm, max(next_ms, now_ms + 1));
 }
 
 /* The state may have changed in this iteration. */
@@ -41,9 +42,11 @@ void authenticator_expire_all(void *ctx)
 void authenticator_close(void *ctx)
 {
     struct authenticator *auth = ctx;
+    /* Closing the pool waits for a download, so that is cancelled first and freed afterwards. */
     jwks_fetcher_stop(&auth->jwks_fetcher);
     thread_pool_close(&auth->threads);
     jwks_fetcher_close(&auth->jwks_fetcher);
+
     uv_close((uv_handle_t *)&auth->prepare, NULL);
     alarm_close(&auth->alarm);
     read_waits_close(&auth->read_waits);
@@ -65,8 +68,10 @@ bool authenticator_open(struct authenticator *auth,
     auth->jwks_fetcher.config = config;
     auth->jwks_fetcher.arrived = login_keys_arrived;
     auth->jwks_fetcher.ctx = auth;
+
     thread_pool_init(&auth->threads, driver->loop, THREADS);
-    read_waits_init(&auth->read_waits, driver, config->bootstrap_file[0] != '\0');
+    bool awaits_users = config->bootstrap_file[0] != '\0';
+    read_waits_init(&auth->read_waits, driver, awaits_users);
     auth_cache_init(&auth->auth_cache);
     entropy_fill(auth->own_secret, sizeof auth->own_secret);
     fair_queue_init(&auth->queue);
@@ -76,8 +81,11 @@ bool authenticator_open(struct authenticator *auth,
     alarm_init(&auth->alarm, driver->loop, on_alarm, auth);
     ensure(uv_prepare_init(driver->loop, &auth->prepare) == 0);
     ensure(uv_prepare_start(&auth->prepare, on_prepare) == 0);
-    return bootstrap_users_init(&auth->bootstrap_users, config, message, message_len) &&
-           jwks_fetcher_open(&auth->jwks_fetcher, message, message_len);
+
+    if (!bootstrap_users_init(&auth->bootstrap_users, config, message, message_len)) {
+        return false;
+    }
+    return jwks_fetcher_open(&auth->jwks_fetcher, message, message_len);
 }
 
 void authenticator_check(const struct config *config, struct buf *errors)

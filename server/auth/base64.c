@@ -8,12 +8,13 @@ void base64_append(struct buf *out, struct span bytes)
     out->len += (size_t)EVP_EncodeBlock(to, bytes.data, (int)bytes.len);
 }
 
-/* OpenSSL skips blanks and decodes the padding as zeroes, so the result is encoded once more. */
 bool base64_read(struct buf *out, struct span text)
 {
     if (text.len == 0 || text.len % 4 != 0) {
         return false;
     }
+
+    /* OpenSSL decodes the padding as zero bytes, and counts them. */
     uint8_t *to = buf_reserve(out, text.len);
     int len = EVP_DecodeBlock(to, text.data, (int)text.len);
     if (text.data[text.len - 1] == '=') {
@@ -25,6 +26,9 @@ bool base64_read(struct buf *out, struct span text)
     if (len <= 0) {
         return false;
     }
+
+    /* OpenSSL also skips blanks. Encoding the result again detects any text that is not canonical.
+     */
     struct buf again = BUF_EMPTY;
     base64_append(&again, span_of(to, (size_t)len));
     bool is_exact = span_equal(buf_span(&again), text);

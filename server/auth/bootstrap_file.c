@@ -27,8 +27,9 @@ struct loader {
     struct buf bytes; /* of base64 */
 };
 
-/* All functions with such a result return NULL, or what is wrong. They never quote the line. */
-static const char *read_fields(struct span rest, struct entry *entry)
+/* Removes the prefix "name=" or the like from [text], and returns the field that it names, or NULL.
+ */
+static struct span *take_field_name(struct span *text, struct entry *entry)
 {
     const struct {
         const char *prefix;
@@ -38,30 +39,46 @@ static const char *read_fields(struct span rest, struct entry *entry)
                   {"iterations=", &entry->iterations},
                   {"salt=", &entry->salt},
                   {"saltedpassword=", &entry->salted_password}};
-    const size_t count = sizeof fields / sizeof fields[0];
-    if (rest.len == 0 || rest.data[--rest.len] != ']') {
-        return FORMS;
-    }
-    while (!span_is_null(rest)) {
-        struct span text = endpoint_trim(sasl_parse_field(&rest, ','));
-        size_t i = 0;
-        while (i < count && !sasl_parse_prefix(&text, fields[i].prefix)) {
-            i++;
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (sasl_parse_prefix(text, fields[i].prefix)) {
+            return fields[i].value;
         }
-        if (i == count) {
-            return "the fields are name, password, iterations, salt and saltedpassword, and a "
-                   "value must not contain a comma";
-        }
-        bool is_quoted = text.len >= 2 && text.data[0] == '"' && text.data[text.len - 1] == '"';
-        *fields[i].value = is_quoted ? span_of(text.data + 1, text.len - 2) : text;
     }
     return NULL;
 }
 
+/* The functions below return NULL, or what is wrong. They never quote the line, which has a
+ * password. */
+
+static const char *read_fields(struct span rest, struct entry *entry)
+{
+    if (rest.len == 0 || rest.data[rest.len - 1] != ']') {
+        return FORMS;
+    }
+    rest.len--;
+
+    while (!span_is_null(rest)) {
+        struct span text = sasl_parse_field(&rest, ',');
+        text = endpoint_trim(text);
+        struct span *field = take_field_name(&text, entry);
+        if (field == NULL) {
+            return "the fields are name, password, iterations, salt and saltedpassword, and a "
+                   "value must not contain a comma";
+        }
+        bool is_quoted = text.len >= 2 && text.data[0] == '"' && text.data[text.len - 1] == '"';
+        *field = is_quoted ? span_of(text.data + 1, text.len - 2) : text;
+    }
+    return NULL;
+}
+
+/* The bytes of base64 [text], valid until the next call. They are empty if it is malformed. */
 static struct span decode(struct loader *loader, struct span text)
 {
     loader->bytes.len = 0;
-    return base64_read(&loader->bytes, text) ? buf_span(&loader->bytes) : SPAN_EMPTY;
+    if (!base64_read(&loader->bytes, text)) {
+        return SPAN_EMPTY;
+    }
+    return buf_span(&loader->bytes);
 }
 
 static const char *make_salt(struct loader *loader,
@@ -74,11 +91,13 @@ static const char *make_salt(struct loader *loader,
         int len = snprintf(digits, sizeof digits, "%.*s", (int)entry->iterations.len,
                            (const char *)entry->iterations.data);
         keys->rounds = (int32_t)strtol(digits, &end, 10);
-        if (end - digits != len || keys->rounds < LIMIT_ROUNDS_MIN ||
-            keys->rounds > LIMIT_ROUNDS_MAX) {
+        bool is_number = end - digits == len;
+        bool is_in_range = keys->rounds >= LIMIT_ROUNDS_MIN && keys->rounds <= LIMIT_ROUNDS_MAX;
+        if (!is_number || !is_in_range) {
             return "iterations must be 4096 to 16384";
         }
     }
+
     if (!span_is_null(entry->salt)) {
         struct span salt = decode(loader, entry->salt);
         if (salt.len < LIMIT_SALT_BYTES_MIN || salt.len > LIMIT_SALT_BYTES_MAX) {
@@ -101,9 +120,10 @@ static const char *make_keys(struct loader *loader,
         scram_keys_from_password(keys, entry->password);
         return NULL;
     }
+
     struct span salted = decode(loader, entry->salted_password);
-    if (salted.len != user_key_bytes(keys->mechanism) || span_is_null(entry->salt) ||
-        !span_is_null(entry->password)) {
+    bool has_right_fields = !span_is_null(entry->salt) && span_is_null(entry->password);
+    if (salted.len != user_key_bytes(keys->mechanism) || !has_right_fields) {
         return "saltedpassword must be base64 of the hash's length; it requires salt and excludes "
                "password";
     }
@@ -126,35 +146,61 @@ static const char *add(struct loader *loader, const struct entry *entry, int8_t 
             return "an earlier line has the same user and mechanism";
         }
     }
+
     struct scram_keys *keys = arena_alloc(loader->arena, sizeof *keys);
     *keys = scram_keys_random_salt(mechanism);
     const char *error = make_salt(loader, entry, keys);
-    error = error != NULL ? error : make_keys(loader, entry, keys);
+    if (error == NULL) {
+        error = make_keys(loader, entry, keys);
+    }
     request->changes[request->count++] = (struct user_change){
         .name = arena_copy(loader->arena, entry->name), .credential = scram_keys_credential(keys)};
     return error;
 }
 
-static const char *read_line(struct loader *loader, struct span line)
+/* [fields] is what follows "SCRAM-SHA-256=[". */
+static const char *read_kafka_form(struct loader *loader, struct span fields, int8_t mechanism)
 {
     struct entry entry = {0};
+    const char *error = read_fields(fields, &entry);
+    if (error != NULL) {
+        return error;
+    }
+    return add(loader, &entry, mechanism);
+}
+
+/* NAME:PASSWORD sets both mechanisms. */
+static const char *read_short_form(struct loader *loader, struct span line)
+{
+    struct entry entry = {0};
+    entry.name = sasl_parse_field(&line, ':');
+    entry.password = line;
+    if (span_is_null(entry.password)) {
+        return FORMS;
+    }
+
+    const char *error = add(loader, &entry, USER_SHA_256);
+    if (error != NULL) {
+        return error;
+    }
+    return add(loader, &entry, USER_SHA_512);
+}
+
+static const char *read_line(struct loader *loader, struct span line)
+{
     if (line.len == 0 || line.data[0] == '#') {
         return NULL;
     }
-    int8_t mechanism = sasl_parse_prefix(&line, "SCRAM-SHA-256=[")   ? USER_SHA_256
-                       : sasl_parse_prefix(&line, "SCRAM-SHA-512=[") ? USER_SHA_512
-                                                                     : 0;
-    if (mechanism != 0) {
-        const char *error = read_fields(line, &entry);
-        return error != NULL ? error : add(loader, &entry, mechanism);
+    if (sasl_parse_prefix(&line, "SCRAM-SHA-256=[")) {
+        return read_kafka_form(loader, line, USER_SHA_256);
     }
-    entry.name = sasl_parse_field(&line, ':');
-    entry.password = line;
-    const char *error = span_is_null(line) ? FORMS : add(loader, &entry, USER_SHA_256);
-    return error != NULL ? error : add(loader, &entry, USER_SHA_512);
+    if (sasl_parse_prefix(&line, "SCRAM-SHA-512=[")) {
+        return read_kafka_form(loader, line, USER_SHA_512);
+    }
+    return read_short_form(loader, line);
 }
 
-/* A group may read the file, since Kubernetes mounts a secret so for a pod with an fsGroup. */
+/* [bytes] has room for one byte over the limit, to detect a longer file. */
 static const char *load(const char *path, uint8_t *bytes, struct span *text)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -162,13 +208,19 @@ static const char *load(const char *path, uint8_t *bytes, struct span *text)
         return strerror(errno);
     }
     struct stat status;
-    ssize_t len = fstat(fd, &status) == 0 ? read(fd, bytes, LOGIN_BOOTSTRAP_FILE_BYTES + 1) : -1;
+    ssize_t len = -1;
+    if (fstat(fd, &status) == 0) {
+        len = read(fd, bytes, LOGIN_BOOTSTRAP_FILE_BYTES + 1);
+    }
     const char *error = len < 0 ? strerror(errno) : NULL;
     close(fd);
     if (error != NULL) {
         return error;
     }
     *text = span_of(bytes, (size_t)len);
+
+    /* The group may read the file, since Kubernetes mounts a secret that way for a pod with an
+     * fsGroup. */
     if ((status.st_mode & (S_IWGRP | S_IRWXO)) != 0) {
         return "it is accessible to other users; run chmod 600 on it";
     }
@@ -187,15 +239,18 @@ bool bootstrap_file_read(const char *path,
     char where[32] = "";
     *request = (struct change_users_request){
         .changes = arena_alloc(arena, LOGIN_BOOTSTRAP_CREDENTIALS * sizeof *request->changes)};
+
     const char *error = load(path, bytes, &rest);
     for (int number = 1; error == NULL && !span_is_null(rest); number++) {
-        error = read_line(&loader, endpoint_trim(sasl_parse_field(&rest, '\n')));
+        struct span line = sasl_parse_field(&rest, '\n');
+        error = read_line(&loader, endpoint_trim(line));
         if (error != NULL) {
             snprintf(where, sizeof where, ":%d", number);
         }
     }
     OPENSSL_cleanse(bytes, sizeof bytes);
     buf_close(&loader.bytes);
+
     if (error == NULL && request->count == 0) {
         error = "it contains no users; " FORMS;
     }

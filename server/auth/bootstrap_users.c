@@ -17,8 +17,10 @@ bool bootstrap_users_init(struct bootstrap_users *bootstrap,
         (struct bootstrap_users){.overwrites = strcmp(config->bootstrap_overwrite, "true") == 0};
     arena_init(&bootstrap->file_arena, SIZE_MAX);
     arena_init(&bootstrap->call_arena, SIZE_MAX);
-    return config->bootstrap_file[0] == '\0' ||
-           bootstrap_file_read(config->bootstrap_file, &bootstrap->file_arena, &bootstrap->request,
+    if (config->bootstrap_file[0] == '\0') {
+        return true;
+    }
+    return bootstrap_file_read(config->bootstrap_file, &bootstrap->file_arena, &bootstrap->request,
                                message, message_len);
 }
 
@@ -30,9 +32,13 @@ void bootstrap_users_close(struct bootstrap_users *bootstrap)
 
 bool bootstrap_users_are_due(const struct bootstrap_users *bootstrap, const struct driver *driver)
 {
-    const struct state *state = driver_state(driver);
-    return bootstrap->request.count > 0 && (bootstrap->overwrites || user_count(state) == 0) &&
-           driver_is_leading(driver) && driver_now_ms(driver) >= bootstrap->next_ms;
+    if (bootstrap->request.count == 0) {
+        return false;
+    }
+    if (!bootstrap->overwrites && user_count(driver_state(driver)) != 0) {
+        return false;
+    }
+    return driver_is_leading(driver) && driver_now_ms(driver) >= bootstrap->next_ms;
 }
 
 static void on_responded(struct request *req, const void *response)

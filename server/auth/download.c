@@ -9,14 +9,19 @@
 /* NULL: the URL names no file. Kafka's documents write file:/path, and others file:///path. */
 static const char *path_of(const char *url)
 {
-    return strncmp(url, "file:", 5) == 0 ? url + 5 : NULL;
+    size_t len = strlen("file:");
+    return strncmp(url, "file:", len) == 0 ? url + len : NULL;
 }
 
 const char *download_prepare(const struct download *download)
 {
-    return path_of(download->url) != NULL ? NULL : libcurl_load();
+    if (path_of(download->url) != NULL) {
+        return NULL;
+    }
+    return libcurl_load();
 }
 
+/* libcurl's write callback. Returning 0 ends the transfer. */
 static size_t take(char *bytes, size_t size, size_t count, void *ctx)
 {
     struct download *download = ctx;
@@ -33,31 +38,50 @@ static void reset(struct download *download)
 {
     download->text.len = 0;
     download->why[0] = '\0';
-    buf_reserve(&download->text, 1);
+    buf_reserve(&download->text, 1); /* so that an empty document is not a null span */
+}
+
+static void set_file_error(struct download *download, const char *path)
+{
+    snprintf(download->why, sizeof download->why, "%.200s: %s", path, strerror(errno));
 }
 
 bool download_file(struct download *download, const char *path)
 {
     reset(download);
     FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        set_file_error(download, path);
+        return false;
+    }
+
     char chunk[4096];
-    size_t len = 0;
-    while (file != NULL && (len = fread(chunk, 1, sizeof chunk, file)) > 0 &&
-           take(chunk, 1, len, download) > 0) {
+    size_t len;
+    while ((len = fread(chunk, 1, sizeof chunk, file)) > 0) {
+        if (take(chunk, 1, len, download) == 0) {
+            break;
+        }
     }
-    if (file == NULL || ferror(file)) {
-        snprintf(download->why, sizeof download->why, "%.200s: %s", path, strerror(errno));
+    if (ferror(file)) {
+        set_file_error(download, path);
     }
-    if (file != NULL) {
-        fclose(file);
-    }
+    fclose(file);
     return download->why[0] == '\0';
 }
 
-static int is_cancelled(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+/* libcurl's progress callback. Any result but 0 ends the transfer. */
+static int is_cancelled(void *ctx,
+                        curl_off_t to_receive,
+                        curl_off_t received,
+                        curl_off_t to_send,
+                        curl_off_t sent)
 {
-    (void)a, (void)b, (void)c, (void)d;
-    return atomic_load(&((struct download *)ctx)->is_cancelled);
+    struct download *download = ctx;
+    (void)to_receive;
+    (void)received;
+    (void)to_send;
+    (void)sent;
+    return atomic_load(&download->is_cancelled);
 }
 
 /* It follows no redirection, which could lead from https to http. */
@@ -84,6 +108,7 @@ static bool read_http(struct download *download)
         libcurl.setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
         libcurl.setopt(easy, CURLOPT_XOAUTH2_BEARER, download->token);
     }
+
     CURLcode code = libcurl.perform(easy);
     libcurl.cleanup(easy);
     if (code != CURLE_OK && download->why[0] == '\0') {
@@ -95,5 +120,8 @@ static bool read_http(struct download *download)
 bool download_run(struct download *download)
 {
     const char *path = path_of(download->url);
-    return path != NULL ? download_file(download, path) : read_http(download);
+    if (path != NULL) {
+        return download_file(download, path);
+    }
+    return read_http(download);
 }

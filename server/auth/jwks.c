@@ -24,14 +24,42 @@ static cjose_jwk_t *import(json_t *json)
 {
     bool is_rsa = is_text(json, "kty", "RSA") && has_texts(json, "n", "e");
     bool is_curve = is_text(json, "kty", "EC") && has_texts(json, "x", "y");
+    if (!is_rsa && !is_curve) {
+        return NULL;
+    }
     bool signs = json_object_get(json, "use") == NULL || is_text(json, "use", "sig");
-    cjose_jwk_t *key = signs && (is_rsa || is_curve) ? cjose_jwk_import_json(json, NULL) : NULL;
-    size_t bits = key != NULL && is_rsa ? cjose_jwk_get_keysize(key, NULL) : RSA_BITS_MIN;
+    if (!signs) {
+        return NULL;
+    }
+
+    cjose_jwk_t *key = cjose_jwk_import_json(json, NULL);
+    if (key == NULL || !is_rsa) {
+        return key;
+    }
+    size_t bits = cjose_jwk_get_keysize(key, NULL);
     if (bits < RSA_BITS_MIN || bits > RSA_BITS_MAX) {
         cjose_jwk_release(key);
         return NULL;
     }
     return key;
+}
+
+/* Returns what is wrong with [keys], or NULL. Unusable keys are skipped. */
+static const char *import_all(struct jwks *set, json_t *keys)
+{
+    if (!json_is_array(keys)) {
+        return "it is not a JSON object with an array named keys";
+    }
+    if (json_array_size(keys) > LOGIN_KEYS) {
+        return "it has too many keys";
+    }
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        cjose_jwk_t *key = import(json_array_get(keys, i));
+        if (key != NULL) {
+            set->keys[set->count++] = key;
+        }
+    }
+    return NULL;
 }
 
 struct jwks *jwks_new(struct span text, const char **why)
@@ -41,15 +69,7 @@ struct jwks *jwks_new(struct span text, const char **why)
     struct jwks *set = memory_new(sizeof *set);
     set->hash = key_hash(text);
     set->refs = 1;
-    *why = !json_is_array(keys)                 ? "it is not a JSON object with an array named keys"
-           : json_array_size(keys) > LOGIN_KEYS ? "it has too many keys"
-                                                : NULL;
-    for (size_t i = 0; *why == NULL && i < json_array_size(keys); i++) {
-        cjose_jwk_t *key = import(json_array_get(keys, i));
-        if (key != NULL) {
-            set->keys[set->count++] = key;
-        }
-    }
+    *why = import_all(set, keys);
     json_decref(json);
     if (*why != NULL) {
         jwks_release(set);
@@ -66,7 +86,11 @@ struct jwks *jwks_hold(struct jwks *set)
 
 void jwks_release(struct jwks *set)
 {
-    if (set == NULL || --set->refs > 0) {
+    if (set == NULL) {
+        return;
+    }
+    set->refs--;
+    if (set->refs > 0) {
         return;
     }
     for (size_t i = 0; i < set->count; i++) {

@@ -14,9 +14,9 @@
 
 enum { RETRY_MS = 10000 };
 
-static int64_t now_of(const struct jwks_fetcher *source)
+static int64_t now_of(const struct jwks_fetcher *fetcher)
 {
-    return (int64_t)uv_now(source->threads->loop);
+    return (int64_t)uv_now(fetcher->threads->loop);
 }
 
 /* The name depends on the URL, so that the keys of a previous provider are never used. */
@@ -27,17 +27,19 @@ static void saved_path(const struct config *config, const char *suffix, char pat
              suffix);
 }
 
-static void save(struct jwks_fetcher *source)
+static void save(struct jwks_fetcher *fetcher)
 {
     char path[PATH_MAX];
     char part[PATH_MAX];
-    saved_path(source->config, "", path);
-    saved_path(source->config, ".part", part);
+    saved_path(fetcher->config, "", path);
+    saved_path(fetcher->config, ".part", part);
     unlink(part); /* a crash may have left it */
-    source->save_error = atomic_file_write(path, part, buf_span(&source->download.text));
-    source->saved_hash = source->save_error == 0 ? source->fetched->hash : 0;
-    if (source->save_error != 0) {
-        unlink(path); /* it may have withdrawn keys */
+    fetcher->save_error = atomic_file_write(path, part, buf_span(&fetcher->download.text));
+    if (fetcher->save_error == 0) {
+        fetcher->saved_hash = fetcher->fetched->hash;
+    } else {
+        fetcher->saved_hash = 0;
+        unlink(path); /* the old copy may have keys that the provider has withdrawn */
     }
 }
 
@@ -56,7 +58,10 @@ static struct jwks *load_saved(const struct config *config)
     char path[PATH_MAX];
     struct download file = {0};
     saved_path(config, "", path);
-    struct jwks *keys = download_file(&file, path) ? parse(&file) : NULL;
+    struct jwks *keys = NULL;
+    if (download_file(&file, path)) {
+        keys = parse(&file);
+    }
     buf_close(&file.text);
     return keys;
 }
@@ -73,8 +78,13 @@ static char *read_identity(struct download *download, const struct config *confi
         const char *text = (const char *)download->text.data;
         *token = strndup(text, strcspn(text, "\r\n"));
     }
-    char *issuer = config->token_issuer[0] != '\0' ? strdup(config->token_issuer)
-                                                   : jwt_issuer(span_from_cstr(*token));
+
+    char *issuer;
+    if (config->token_issuer[0] != '\0') {
+        issuer = strdup(config->token_issuer);
+    } else {
+        issuer = jwt_issuer(span_from_cstr(*token));
+    }
     if (issuer == NULL) {
         snprintf(download->why, sizeof download->why,
                  "%.200s has no JWT with an issuer; set sasl.oauthbearer.expected.issuer",
@@ -83,127 +93,152 @@ static char *read_identity(struct download *download, const struct config *confi
     return issuer;
 }
 
+/* Sets [fetched] to the provider's keys or, failing that, perhaps to the saved ones. */
+static void fetch_keys(struct jwks_fetcher *fetcher)
+{
+    struct download *download = &fetcher->download;
+    if (download_run(download)) {
+        fetcher->fetched = parse(download);
+    }
+    fetcher->has_failed = fetcher->fetched == NULL;
+    if (fetcher->has_failed) {
+        /* The saved copy is only for a node that starts while the provider is down. */
+        if (fetcher->keys == NULL) {
+            fetcher->fetched = load_saved(fetcher->config);
+        }
+        return;
+    }
+
+    bool is_remote = strncmp(download->url, "http", strlen("http")) == 0;
+    if (is_remote && fetcher->fetched->hash != fetcher->saved_hash) {
+        save(fetcher);
+    }
+}
+
+/* Runs in a thread. */
 static void fetch(struct thread_pool_job *job)
 {
-    struct jwks_fetcher *source = container_of(job, struct jwks_fetcher, job);
-    struct download *download = &source->download;
-    bool is_remote = strncmp(download->url, "http", 4) == 0;
+    struct jwks_fetcher *fetcher = container_of(job, struct jwks_fetcher, job);
+    fetcher->fetched = NULL;
+    fetcher->save_error = 0;
+
     char *token = NULL;
-    char *issuer = read_identity(download, source->config, &token);
-    download->token = token;
-    source->fetched = issuer != NULL && download_run(download) ? parse(download) : NULL;
-    source->has_failed = source->fetched == NULL;
-    source->save_error = 0;
-    free(token);
-    if (source->has_failed && issuer != NULL && source->keys == NULL) {
-        source->fetched = load_saved(source->config);
-    } else if (!source->has_failed && is_remote && source->fetched->hash != source->saved_hash) {
-        save(source);
+    char *issuer = read_identity(&fetcher->download, fetcher->config, &token);
+    fetcher->download.token = token;
+    if (issuer != NULL) {
+        fetch_keys(fetcher);
+    } else {
+        fetcher->has_failed = true;
     }
-    if (source->fetched == NULL) {
+    free(token);
+    if (fetcher->fetched == NULL) {
         free(issuer);
         return;
     }
-    source->fetched->issuer = issuer;
-    source->fetched->hash ^= key_hash(span_from_cstr(issuer));
+
+    /* Cached logins depend on the hash, so a new issuer invalidates them like new keys. */
+    fetcher->fetched->issuer = issuer;
+    fetcher->fetched->hash ^= key_hash(span_from_cstr(issuer));
 }
 
-static void log_failure(struct jwks_fetcher *source)
+static void log_failure(struct jwks_fetcher *fetcher)
 {
     struct log_sentence why;
-    source->failures++;
-    log_limited(&source->failure_log, LOG_LEVEL_WARN,
+    fetcher->failures++;
+    log_limited(&fetcher->failure_log, LOG_LEVEL_WARN,
                 "token_keys_not_loaded key=sasl.oauthbearer.jwks.endpoint.url reason=\"%s\" "
                 "effect=\"%s\"",
-                log_sentence(&why, span_from_cstr(source->download.why)),
-                source->keys != NULL ? "the previous keys remain in use" : "no token is accepted");
+                log_sentence(&why, span_from_cstr(fetcher->download.why)),
+                fetcher->keys != NULL ? "the previous keys remain in use" : "no token is accepted");
 }
 
 /* A set without any usable key is taken, too: the provider may have withdrawn them. */
-static void take(struct jwks_fetcher *source)
+static void take(struct jwks_fetcher *fetcher)
 {
-    struct jwks *keys = source->fetched;
+    struct jwks *keys = fetcher->fetched;
     struct log_sentence issuer;
-    if (source->keys == NULL || source->keys->hash != keys->hash) {
+    if (fetcher->keys == NULL || fetcher->keys->hash != keys->hash) {
         log_event(keys->count > 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
                   "token_keys_loaded usable=%zu issuer=\"%s\"", keys->count,
                   log_sentence(&issuer, span_from_cstr(keys->issuer)));
         audit_log_node("token_keys_loaded", "setting", "sasl.oauthbearer.jwks.endpoint.url", NULL);
     }
-    jwks_release(source->keys);
-    source->keys = keys;
-    source->keys_ms = source->has_failed ? 0 : source->began_ms;
-    source->arrived(source->ctx);
+
+    jwks_release(fetcher->keys);
+    fetcher->keys = keys;
+    fetcher->keys_ms = fetcher->has_failed ? 0 : fetcher->began_ms;
+    fetcher->arrived(fetcher->ctx);
 }
 
 static void on_fetched(struct thread_pool_job *job)
 {
-    struct jwks_fetcher *source = container_of(job, struct jwks_fetcher, job);
-    int64_t pause_ms = source->config->jwks_refresh_ms;
-    source->is_fetching = false;
-    if (source->fetched != NULL) {
-        take(source);
+    struct jwks_fetcher *fetcher = container_of(job, struct jwks_fetcher, job);
+    int64_t pause_ms = fetcher->config->jwks_refresh_ms;
+    fetcher->is_fetching = false;
+    if (fetcher->fetched != NULL) {
+        take(fetcher);
     }
-    if (source->save_error != 0) {
-        log_limited(&source->failure_log, LOG_LEVEL_WARN,
-                    "token_keys_not_saved dir=%s reason=\"%s\"", source->config->data_dir,
-                    strerror(source->save_error));
+    if (fetcher->save_error != 0) {
+        log_limited(&fetcher->failure_log, LOG_LEVEL_WARN,
+                    "token_keys_not_saved dir=%s reason=\"%s\"", fetcher->config->data_dir,
+                    strerror(fetcher->save_error));
     }
-    if (source->has_failed && !atomic_load(&source->download.is_cancelled)) {
-        log_failure(source);
+    if (fetcher->has_failed && !atomic_load(&fetcher->download.is_cancelled)) {
+        log_failure(fetcher);
         pause_ms = min(pause_ms, RETRY_MS);
     }
-    alarm_schedule(&source->alarm, now_of(source) + pause_ms);
+    alarm_schedule(&fetcher->alarm, now_of(fetcher) + pause_ms);
 }
 
 static void on_due(void *ctx)
 {
-    struct jwks_fetcher *source = ctx;
-    if (source->is_fetching) {
-        alarm_schedule(&source->alarm, now_of(source) + LOGIN_FETCH_PAUSE_MS);
+    struct jwks_fetcher *fetcher = ctx;
+    if (fetcher->is_fetching) {
+        alarm_schedule(&fetcher->alarm, now_of(fetcher) + LOGIN_FETCH_PAUSE_MS);
         return;
     }
-    source->is_fetching = true;
-    source->began_ms = now_of(source);
-    thread_pool_submit(source->threads, &source->job);
+    fetcher->is_fetching = true;
+    fetcher->began_ms = now_of(fetcher);
+    thread_pool_submit(fetcher->threads, &fetcher->job);
 }
 
-bool jwks_fetcher_open(struct jwks_fetcher *source, char *message, size_t message_len)
+bool jwks_fetcher_open(struct jwks_fetcher *fetcher, char *message, size_t message_len)
 {
-    source->job = (struct thread_pool_job){.run = fetch, .done = on_fetched};
-    source->download.url = source->config->jwks_url;
-    source->download.ca_file = source->config->jwks_ca_file;
-    alarm_init(&source->alarm, source->threads->loop, on_due, source);
-    if (source->download.url[0] == '\0') {
+    fetcher->job = (struct thread_pool_job){.run = fetch, .done = on_fetched};
+    fetcher->download.url = fetcher->config->jwks_url;
+    fetcher->download.ca_file = fetcher->config->jwks_ca_file;
+    alarm_init(&fetcher->alarm, fetcher->threads->loop, on_due, fetcher);
+    if (fetcher->download.url[0] == '\0') {
         return true;
     }
-    const char *error = download_prepare(&source->download);
+
+    const char *error = download_prepare(&fetcher->download);
     if (error != NULL) {
         snprintf(message, message_len, "sasl.oauthbearer.jwks.endpoint.url: %s", error);
         return false;
     }
-    if (strncmp(source->download.url, "http:", 5) == 0) {
+    if (strncmp(fetcher->download.url, "http:", strlen("http:")) == 0) {
         log_event(LOG_LEVEL_WARN,
                   "token_keys_unprotected key=sasl.oauthbearer.jwks.endpoint.url effect=\"anyone "
                   "who can modify this traffic can log in as any user\" hint=\"use https\"");
     }
-    alarm_schedule(&source->alarm, now_of(source));
+    alarm_schedule(&fetcher->alarm, now_of(fetcher));
     return true;
 }
 
-void jwks_fetcher_stop(struct jwks_fetcher *source)
+void jwks_fetcher_stop(struct jwks_fetcher *fetcher)
 {
-    atomic_store(&source->download.is_cancelled, true);
-    alarm_close(&source->alarm);
+    atomic_store(&fetcher->download.is_cancelled, true);
+    alarm_close(&fetcher->alarm);
 }
 
-void jwks_fetcher_close(struct jwks_fetcher *source)
+void jwks_fetcher_close(struct jwks_fetcher *fetcher)
 {
-    jwks_release(source->keys);
-    buf_close(&source->download.text);
+    jwks_release(fetcher->keys);
+    buf_close(&fetcher->download.text);
 }
 
-void jwks_fetcher_refresh(struct jwks_fetcher *source)
+void jwks_fetcher_refresh(struct jwks_fetcher *fetcher)
 {
-    alarm_schedule(&source->alarm, source->began_ms + LOGIN_FETCH_PAUSE_MS);
+    alarm_schedule(&fetcher->alarm, fetcher->began_ms + LOGIN_FETCH_PAUSE_MS);
 }

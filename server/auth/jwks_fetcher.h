@@ -32,12 +32,12 @@ struct jwks_fetcher {
 
 /* The caller has set [threads], [config], [arrived] and [ctx]. False: [message] says why the node
  * cannot start. */
-bool jwks_fetcher_open(struct jwks_fetcher *source, char *message, size_t message_len);
+bool jwks_fetcher_open(struct jwks_fetcher *fetcher, char *message, size_t message_len);
 /* Ends a fetch soon. Call this before thread_pool_close(), and jwks_fetcher_close() after it. */
-void jwks_fetcher_stop(struct jwks_fetcher *source);
-void jwks_fetcher_close(struct jwks_fetcher *source);
+void jwks_fetcher_stop(struct jwks_fetcher *fetcher);
+void jwks_fetcher_close(struct jwks_fetcher *fetcher);
 
 /* Fetches as soon as LOGIN_FETCH_PAUSE_MS allows. */
-void jwks_fetcher_refresh(struct jwks_fetcher *source);
+void jwks_fetcher_refresh(struct jwks_fetcher *fetcher);
 
 #endif

@@ -21,7 +21,10 @@ static bool fits(const char *algorithm, const cjose_jwk_t *key)
 {
     static const char *const known[] = {"RS256", "RS384", "RS512", "PS256", "PS384",
                                         "PS512", "ES256", "ES384", "ES512"};
-    for (size_t i = 0; algorithm != NULL && i < sizeof known / sizeof known[0]; i++) {
+    if (algorithm == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         if (strcmp(algorithm, known[i]) == 0) {
             cjose_jwk_kty_t kind = algorithm[0] == 'E' ? CJOSE_JWK_KTY_EC : CJOSE_JWK_KTY_RSA;
             return key == NULL || cjose_jwk_get_kty(key, NULL) == kind;
@@ -37,9 +40,11 @@ static const char *check_signature(cjose_jws_t *jws, const struct jwks *keys, bo
     if (!fits(json_string_value(json_object_get(header, "alg")), key)) {
         return "algorithm";
     }
+    /* "crit" lists extensions that the verifier must understand, and none is supported. */
     if (json_object_get(header, "crit") != NULL) {
         return "critical-header";
     }
+    /* This comes last, so that a token that is invalid anyway causes no fetch of the keys. */
     if (key == NULL) {
         *lacks_key = true;
         return "unknown-key";
@@ -58,6 +63,7 @@ static bool is_listed(const char *audiences, const json_t *audience)
     return false;
 }
 
+/* The claim is an array of audiences, or a single one. */
 static bool is_for_us(const char *audiences, const json_t *claim)
 {
     for (size_t i = 0; i < json_array_size(claim); i++) {
@@ -71,13 +77,19 @@ static bool is_for_us(const char *audiences, const json_t *claim)
 static int64_t time_ms_of(const json_t *claim)
 {
     double seconds = json_number_value(claim);
-    return (int64_t)((seconds < 0 ? 0 : min(seconds, SECONDS_MAX)) * 1000);
+    if (seconds < 0) {
+        return 0;
+    }
+    return (int64_t)(min(seconds, SECONDS_MAX) * 1000);
 }
 
 /* A time that is missing counts as past. */
 static bool is_past(const json_t *claim, int64_t now_ms)
 {
-    return claim == NULL || (json_is_number(claim) && time_ms_of(claim) <= now_ms);
+    if (claim == NULL) {
+        return true;
+    }
+    return json_is_number(claim) && time_ms_of(claim) <= now_ms;
 }
 
 static const char *check_claims(const json_t *claims,
@@ -90,9 +102,11 @@ static const char *check_claims(const json_t *claims,
     if (!user_name_is_legal(name)) {
         return "subject";
     }
+    /* The name is set first, so that the log shows it even if another claim is wrong. */
     memcpy(token_result->name, name.data, name.len);
     token_result->name_len = name.len;
     token_result->ends_ms = time_ms_of(end) + rules->skew_ms;
+
     if (!span_equal(text_of(json_object_get(claims, "iss")), span_from_cstr(rules->issuer))) {
         return "issuer";
     }
@@ -103,7 +117,19 @@ static const char *check_claims(const json_t *claims,
         !is_past(json_object_get(claims, "iat"), now_ms + rules->skew_ms)) {
         return "not-yet-valid";
     }
-    return !json_is_number(end) ? "no-expiry" : token_result->ends_ms <= now_ms ? "expired" : NULL;
+    if (!json_is_number(end)) {
+        return "no-expiry";
+    }
+    return token_result->ends_ms <= now_ms ? "expired" : NULL;
+}
+
+/* Returns false if [jws] is NULL or has no payload. The payload borrows from it. */
+static bool get_payload(const cjose_jws_t *jws, uint8_t **payload, size_t *len)
+{
+    if (jws == NULL) {
+        return false;
+    }
+    return cjose_jws_get_plaintext(jws, payload, len, NULL);
 }
 
 struct jwt_result jwt_check(struct span token,
@@ -115,7 +141,8 @@ struct jwt_result jwt_check(struct span token,
     cjose_jws_t *jws = cjose_jws_import((const char *)token.data, token.len, NULL);
     uint8_t *payload;
     size_t len;
-    if (jws != NULL && cjose_jws_get_plaintext(jws, &payload, &len, NULL)) {
+    if (get_payload(jws, &payload, &len)) {
+        /* The claims are parsed only after the signature has shown who wrote them. */
         token_result.why = check_signature(jws, keys, &token_result.lacks_key);
         if (token_result.why == NULL) {
             json_t *claims = json_loadb((const char *)payload, len, JSON_REJECT_DUPLICATES, NULL);
@@ -134,10 +161,12 @@ char *jwt_issuer(struct span token)
     char *issuer = NULL;
     uint8_t *payload;
     size_t len;
-    if (jws != NULL && cjose_jws_get_plaintext(jws, &payload, &len, NULL)) {
+    if (get_payload(jws, &payload, &len)) {
         json_t *claims = json_loadb((const char *)payload, len, JSON_REJECT_DUPLICATES, NULL);
         const json_t *claim = json_object_get(claims, "iss");
-        issuer = json_string_length(claim) > 0 ? strdup(json_string_value(claim)) : NULL;
+        if (json_string_length(claim) > 0) {
+            issuer = strdup(json_string_value(claim));
+        }
         json_decref(claims);
     }
     cjose_jws_release(jws);

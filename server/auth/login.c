@@ -34,7 +34,7 @@ struct login {
     bool is_in_thread;
     bool is_cancelled;
     struct scram_keys keys[USER_MECHANISMS];
-    bool fits;
+    bool password_matches;
     struct jwks *jwks;
     struct jwt_rules rules;
     struct jwt_result token_result;
@@ -42,8 +42,10 @@ struct login {
 
 bool login_is_valid(const struct authenticator *auth, const struct login_grant *grant)
 {
-    return grant->user != 0 ? user_find_by_id(driver_state(auth->driver), grant->user) != NULL
-                            : clock_wall_ms() < grant->ends_ms;
+    if (grant->user != 0) {
+        return user_find_by_id(driver_state(auth->driver), grant->user) != NULL;
+    }
+    return clock_wall_ms() < grant->ends_ms;
 }
 
 /* The current hash of the user or key set behind a grant; 0 if the user was deleted. */
@@ -66,10 +68,17 @@ bool login_from_cache(struct authenticator *auth,
                       const struct login_credentials *credentials,
                       struct login_result *result)
 {
-    const struct cached_login *known =
-        is_too_long(credentials) ? NULL : auth_cache_find(&auth->auth_cache, credentials);
-    if (known == NULL || known->basis != basis_of(auth, &known->grant) ||
-        !login_is_valid(auth, &known->grant)) {
+    if (is_too_long(credentials)) {
+        return false;
+    }
+    const struct cached_login *known = auth_cache_find(&auth->auth_cache, credentials);
+    if (known == NULL) {
+        return false;
+    }
+
+    /* Entries stay in the cache when a password or the key set changes, so each hit is checked. */
+    bool is_outdated = known->basis != basis_of(auth, &known->grant);
+    if (is_outdated || !login_is_valid(auth, &known->grant)) {
         return false;
     }
     *result = (struct login_result){LOGIN_ACCEPTED, known->name, known->grant, NULL};
@@ -91,6 +100,7 @@ void login_cancel(struct login *login)
 {
     dequeue(login);
     login->is_cancelled = true;
+    /* While the thread uses the login, freeing it is left to on_run(). */
     if (!login->is_in_thread) {
         OPENSSL_cleanse(
             login, sizeof *login + login->credentials.name.len + login->credentials.secret.len);
@@ -98,6 +108,7 @@ void login_cancel(struct login *login)
     }
 }
 
+/* Delivers the result, and frees the login. */
 static void complete(struct login *login)
 {
     dequeue(login);
@@ -139,7 +150,7 @@ static void succeed(struct login *login)
 static void enqueue(struct login *login)
 {
     struct authenticator *auth = login->auth;
-    login->result.why = "busy";
+    login->result.why = "busy"; /* in case the deadline passes in the queue */
     fair_queue_push(&auth->queue, login->address, &login->in_queue);
     alarm_schedule(&auth->alarm, driver_now_ms(auth->driver));
 }
@@ -154,7 +165,8 @@ static void await_keys(struct login *login)
 void login_keys_arrived(void *ctx)
 {
     struct authenticator *auth = ctx;
-    for (struct fair_queue_entry *place; (place = fair_queue_pop(&auth->keyless)) != NULL;) {
+    struct fair_queue_entry *place;
+    while ((place = fair_queue_pop(&auth->keyless)) != NULL) {
         enqueue(container_of(place, struct login, in_keyless));
     }
 }
@@ -167,7 +179,7 @@ static void run(struct thread_pool_job *job)
             scram_keys_from_password(&login->keys[i], login->credentials.secret);
         }
     } else if (login->credentials.kind == LOGIN_PASSWORD) {
-        login->fits = scram_keys_verify(&login->keys[0], login->credentials.secret);
+        login->password_matches = scram_keys_verify(&login->keys[0], login->credentials.secret);
     } else {
         login->token_result =
             jwt_check(login->credentials.secret, login->jwks, &login->rules, clock_wall_ms());
@@ -179,11 +191,12 @@ static void on_password_checked(struct login *login)
     bool is_user = login->result.grant.user != 0;
     if (is_user && login->basis != basis_of(login->auth, &login->result.grant)) {
         enqueue(login); /* the user has changed meanwhile */
-    } else if (is_user && login->fits) {
+    } else if (is_user && login->password_matches) {
         succeed(login);
     } else if (login->is_current) {
         fail(login, LOGIN_REJECTED, is_user ? "wrong-password" : "unknown-user");
     } else {
+        /* The password may be a new one that this node has not applied yet. */
         fail(login, LOGIN_UNDECIDED, "no-leader");
     }
 }
@@ -191,10 +204,12 @@ static void on_password_checked(struct login *login)
 static void on_token_checked(struct login *login)
 {
     const struct jwt_result *token_result = &login->token_result;
+    /* The provider may have rotated its keys. Only a fetch that began after this login can tell. */
     if (token_result->lacks_key && !login->is_current) {
         await_keys(login);
         return;
     }
+
     login->result.name = span_of(token_result->name, token_result->name_len);
     login->result.grant.ends_ms = token_result->ends_ms;
     if (token_result->why == NULL) {
@@ -208,10 +223,12 @@ static void on_run(struct thread_pool_job *job)
 {
     struct login *login = container_of(job, struct login, job);
     struct authenticator *auth = login->auth;
-    auth->is_checking = login->is_in_thread = false;
+    auth->is_checking = false;
+    login->is_in_thread = false;
     auth->counters.checks++;
     jwks_release(login->jwks);
     login->jwks = NULL;
+
     if (login->is_cancelled) {
         login_cancel(login);
     } else if (login->salted != NULL) {
@@ -227,33 +244,44 @@ static void on_run(struct thread_pool_job *job)
 struct scram_keys login_decoy(const struct authenticator *auth, int8_t mechanism, struct span name)
 {
     const struct config_secrets *shared = &auth->config->secrets;
-    struct span secret = shared->count > 0 ? span_of(shared->bytes[0], shared->len[0])
-                                           : span_of(auth->own_secret, sizeof auth->own_secret);
+    /* With the cluster's secret, all nodes show the same salt, as they do for a real user. */
+    struct span secret = span_of(auth->own_secret, sizeof auth->own_secret);
+    if (shared->count > 0) {
+        secret = span_of(shared->bytes[0], shared->len[0]);
+    }
     return scram_keys_decoy(driver_state(auth->driver), secret, mechanism, name);
 }
 
-/* An unknown user is checked against decoy keys with the parameters of the oldest user. */
+/* Copies the keys, since the thread must not read the state. */
 static void prepare_password(struct login *login)
 {
     const struct state *state = driver_state(login->auth->driver);
     const struct user *user = user_find(state, login->credentials.name);
+    if (user != NULL) {
+        login->keys[0] = scram_keys_copy(&user->credentials[0]);
+        login->result.grant.user = user->id;
+        login->basis = user->hash;
+        return;
+    }
+
+    /* An unknown user is checked against decoy keys with the parameters of the oldest user, so that
+     * the time does not reveal which names exist. */
     uint64_t at = 0;
     const struct user *oldest = user_next(state, &at);
     int8_t mechanism = oldest != NULL ? oldest->credentials[0].mechanism : USER_SHA_256;
-    login->keys[0] = user != NULL ? scram_keys_copy(&user->credentials[0])
-                                  : login_decoy(login->auth, mechanism, login->credentials.name);
-    login->result.grant.user = user != NULL ? user->id : 0;
-    login->basis = user != NULL ? user->hash : 0;
+    login->keys[0] = login_decoy(login->auth, mechanism, login->credentials.name);
+    login->result.grant.user = 0;
+    login->basis = 0;
 }
 
 static void prepare_token(struct login *login)
 {
-    const struct jwks_fetcher *source = &login->auth->jwks_fetcher;
+    const struct jwks_fetcher *fetcher = &login->auth->jwks_fetcher;
     const struct config *config = login->auth->config;
-    login->jwks = jwks_hold(source->keys);
-    login->basis = source->keys->hash;
-    login->is_current = source->keys_ms > login->began_ms;
-    login->rules = (struct jwt_rules){.issuer = source->keys->issuer,
+    login->jwks = jwks_hold(fetcher->keys);
+    login->basis = fetcher->keys->hash;
+    login->is_current = fetcher->keys_ms > login->began_ms;
+    login->rules = (struct jwt_rules){.issuer = fetcher->keys->issuer,
                                       .audiences = config->token_audience,
                                       .name_claim = config->token_name_claim,
                                       .skew_ms = config->token_skew_s * 1000};
@@ -261,16 +289,16 @@ static void prepare_token(struct login *login)
 
 static bool complete_if_cached(struct login *login)
 {
-    bool is_known =
-        login->salted == NULL && login_from_cache(login->auth, &login->credentials, &login->result);
+    if (login->salted != NULL) {
+        return false;
+    }
+    bool is_known = login_from_cache(login->auth, &login->credentials, &login->result);
     if (is_known) {
         complete(login);
     }
     return is_known;
 }
 
-/* After a failover, thousands of clients present the same password. All but the first hit the
- * cache. */
 void login_next(struct authenticator *auth)
 {
     for (int i = 0; !auth->is_checking; i++) {
@@ -283,15 +311,20 @@ void login_next(struct authenticator *auth)
             return;
         }
         struct login *login = container_of(place, struct login, in_queue);
+
+        /* After a failover, thousands of clients present the same password. All but the first hit
+         * the cache here. */
         if (complete_if_cached(login)) {
             continue;
         }
+
         if (login->credentials.kind == LOGIN_TOKEN) {
             prepare_token(login);
         } else if (login->salted == NULL) {
             prepare_password(login);
         }
-        auth->is_checking = login->is_in_thread = true;
+        auth->is_checking = true;
+        login->is_in_thread = true;
         thread_pool_submit(&auth->threads, &login->job);
     }
 }
@@ -300,7 +333,10 @@ void login_next(struct authenticator *auth)
 
 static struct span keep(uint8_t *to, struct span from)
 {
-    return span_of(from.len > 0 ? memcpy(to, from.data, from.len) : to, from.len);
+    if (from.len > 0) {
+        memcpy(to, from.data, from.len);
+    }
+    return span_of(to, from.len);
 }
 
 static struct login *new_login(struct authenticator *auth,
@@ -312,17 +348,21 @@ static struct login *new_login(struct authenticator *auth,
         memory_new(sizeof *login + credentials->name.len + credentials->secret.len);
     uint8_t *bytes = (uint8_t *)(login + 1);
     login->auth = auth;
-    login->credentials =
-        (struct login_credentials){credentials->kind, keep(bytes, credentials->name),
-                                   keep(bytes + credentials->name.len, credentials->secret)};
+    login->credentials.kind = credentials->kind;
+    login->credentials.name = keep(bytes, credentials->name);
+    login->credentials.secret = keep(bytes + credentials->name.len, credentials->secret);
     memcpy(login->address, address, sizeof login->address);
     login->began_ms = driver_now_ms(auth->driver);
     login->ctx = ctx;
     login->job = (struct thread_pool_job){.run = run, .done = on_run};
-    login->result = (struct login_result){LOGIN_UNDECIDED,
-                                          login->credentials.name,
-                                          {.ends_ms = INT64_MAX},
-                                          read_waits_reason(&auth->read_waits)};
+
+    /* This result is delivered if the deadline passes first. */
+    login->result = (struct login_result){
+        .outcome = LOGIN_UNDECIDED,
+        .name = login->credentials.name,
+        .grant.ends_ms = INT64_MAX,
+        .why = read_waits_reason(&auth->read_waits),
+    };
     deadline_init(&login->end, on_end);
     authenticator_set_deadline(auth, &login->end, login->began_ms + LOGIN_WAIT_MS);
     return login;
@@ -371,7 +411,8 @@ struct login *login_salt(struct authenticator *auth,
     struct login *login = new_login(auth, address, &credentials, ctx);
     login->salted = done;
     for (int8_t i = 0; i < USER_MECHANISMS; i++) {
-        login->keys[i] = scram_keys_random_salt((int8_t)(i + 1));
+        int8_t mechanism = (int8_t)(i + 1); /* Kafka numbers them from 1 */
+        login->keys[i] = scram_keys_random_salt(mechanism);
     }
     enqueue(login);
     return login;

@@ -32,8 +32,7 @@ struct login_credentials {
 
 /* What the validity of a successful login depends on. */
 struct login_grant {
-    uint64_t
-        user; /* the id of the user (core/state/security/user.h); 0: a token has named the client */
+    uint64_t user;   /* the user's id (core/state/security/user.h); 0 for a token */
     int64_t ends_ms; /* by the wall clock; INT64_MAX: never */
 };
 

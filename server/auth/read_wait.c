@@ -7,6 +7,16 @@
 
 enum { POLL_MS = 1, SLOW_POLL_MS = 20 };
 
+static bool has_loaded_users(const struct read_waits *read_waits)
+{
+    const struct driver *driver = read_waits->driver;
+    if (driver->log == NULL || !driver_has_caught_up(driver)) {
+        return false;
+    }
+    /* A new cluster must not reject the first user before its leader has created it. */
+    return !read_waits->awaits_users || user_count(driver_state(driver)) != 0;
+}
+
 /* Returns false if a login that began at [since_ms] has to go on waiting. */
 static bool find_end(const struct read_waits *read_waits,
                      int64_t since_ms,
@@ -14,28 +24,38 @@ static bool find_end(const struct read_waits *read_waits,
 {
     struct driver *driver = read_waits->driver;
     int64_t waited_ms = driver_now_ms(driver) - since_ms;
-    if (driver->log == NULL || !driver_has_caught_up(driver) ||
-        (read_waits->awaits_users && user_count(driver_state(driver)) == 0)) {
+    if (!has_loaded_users(read_waits)) {
         *end = READ_WAIT_UNAVAILABLE;
         return waited_ms >= LOGIN_WAIT_MS;
     }
-    *end =
-        raftlog_is_current(driver->log, (uint64_t)since_ms) ? READ_WAIT_CURRENT : READ_WAIT_STALE;
-    return *end == READ_WAIT_CURRENT || waited_ms >= LOGIN_READ_INDEX_MS;
+    if (raftlog_is_current(driver->log, (uint64_t)since_ms)) {
+        *end = READ_WAIT_CURRENT;
+        return true;
+    }
+    *end = READ_WAIT_STALE;
+    return waited_ms >= LOGIN_READ_INDEX_MS;
 }
 
 static void poll_waiters(void *ctx)
 {
     struct read_waits *read_waits = ctx;
     int64_t now_ms = driver_now_ms(read_waits->driver);
-    struct read_wait *read_wait;
-    for (int i = 0; (read_wait = TAILQ_FIRST(&read_waits->waiting)) != NULL; i++) {
-        enum read_wait_result end;
-        if (i == LOGIN_BATCH || !find_end(read_waits, read_wait->since_ms, &end)) {
-            bool is_slow = i < LOGIN_BATCH && end == READ_WAIT_UNAVAILABLE;
-            alarm_schedule(&read_waits->alarm, now_ms + (is_slow ? SLOW_POLL_MS : POLL_MS));
+    for (int i = 0; !TAILQ_EMPTY(&read_waits->waiting); i++) {
+        if (i == LOGIN_BATCH) {
+            alarm_schedule(&read_waits->alarm, now_ms + POLL_MS);
             return;
         }
+
+        /* If the oldest login must go on waiting, so must all others. */
+        struct read_wait *read_wait = TAILQ_FIRST(&read_waits->waiting);
+        enum read_wait_result end;
+        if (!find_end(read_waits, read_wait->since_ms, &end)) {
+            int64_t pause_ms = end == READ_WAIT_UNAVAILABLE ? SLOW_POLL_MS : POLL_MS;
+            alarm_schedule(&read_waits->alarm, now_ms + pause_ms);
+            return;
+        }
+
+        /* The callback may free the waiter, so it leaves the list first. */
         void (*ended)(struct read_wait *, enum read_wait_result) = read_wait->ended;
         read_wait_cancel(read_waits, read_wait);
         ended(read_wait, end);

@@ -7,12 +7,17 @@
 
 enum { NONCE_RANDOM_BYTES = 24 };
 
-/* A client retries after a disconnect, but may treat a rejection as fatal. */
 static void fail(struct sasl_session *session, const struct login_result *result, int64_t delay_ms)
 {
     sasl_response_log_failure(session, result);
-    sasl_respond_and_close(
-        session, result->outcome == LOGIN_REJECTED ? sasl_response_error(session) : NULL, delay_ms);
+
+    /* An undecided login gets no response. A client retries after a disconnect, but may treat an
+     * error as fatal. */
+    const void *response = NULL;
+    if (result->outcome == LOGIN_REJECTED) {
+        response = sasl_response_error(session);
+    }
+    sasl_respond_and_close(session, response, delay_ms);
 }
 
 static void fail_for(struct sasl_session *session,
@@ -27,6 +32,7 @@ static void fail_for(struct sasl_session *session,
 void sasl_mechanism_fail(struct sasl_session *session, const struct login_result *result)
 {
     if (result->outcome == LOGIN_REJECTED && session->mechanism == CONFIG_OAUTHBEARER) {
+        /* RFC 7628 sends the error as a challenge, which the client must acknowledge. */
         session->is_token_rejected = true;
         sasl_response_log_failure(session, result);
         sasl_response_challenge(session, SPAN_LITERAL("{\"status\":\"invalid_token\"}"));
@@ -43,22 +49,26 @@ static void on_checked(void *ctx, const struct login_result *result)
     struct sasl_session *session = ctx;
     struct span authzid = buf_span(&session->authzid);
     session->login = NULL;
-    if (result->outcome == LOGIN_ACCEPTED && authzid.len > 0 &&
-        !span_equal(authzid, result->name)) {
-        fail_for(session, LOGIN_REJECTED, result->name, "other-authzid");
-    } else if (result->outcome == LOGIN_ACCEPTED) {
-        sasl_response_success(session, result, SPAN_EMPTY);
-    } else {
+    if (result->outcome != LOGIN_ACCEPTED) {
         sasl_mechanism_fail(session, result);
+    } else if (authzid.len > 0 && !span_equal(authzid, result->name)) {
+        /* The client asks to act as another user, which is not supported. */
+        fail_for(session, LOGIN_REJECTED, result->name, "other-authzid");
+    } else {
+        sasl_response_success(session, result, SPAN_EMPTY);
     }
 }
 
 static void on_credentials(struct sasl_session *session, struct span message)
 {
     struct login_credentials credentials = {0};
-    const char *why = session->mechanism == CONFIG_PLAIN
-                          ? sasl_parse_plain(message, &credentials)
-                          : sasl_parse_bearer(message, &credentials, &session->authzid);
+    const char *why;
+    if (session->mechanism == CONFIG_PLAIN) {
+        why = sasl_parse_plain(message, &credentials);
+    } else {
+        why = sasl_parse_bearer(message, &credentials, &session->authzid);
+    }
+
     if (why != NULL) {
         fail_for(session, LOGIN_REJECTED, credentials.name, why);
     } else {
@@ -91,18 +101,24 @@ static void challenge(struct read_wait *read_wait, enum read_wait_result end)
         fail_for(session, LOGIN_UNDECIDED, name, read_waits_reason(&session->auth->read_waits));
         return;
     }
+
+    /* An unknown user gets a decoy's salt. It is computed for every name, so that neither the
+     * challenge nor its time reveals which users exist. */
     const struct user *user = user_of(session);
     struct scram_keys keys = login_decoy(session->auth, hash_of(session), name);
     if (user != NULL) {
         keys = scram_keys_copy(user_credential(user, hash_of(session)));
     }
+
     uint8_t random[NONCE_RANDOM_BYTES];
     struct buf nonce = BUF_EMPTY;
     entropy_fill(random, sizeof random);
     base64_append(&nonce, span_of(random, sizeof random));
+
     session->user_hash = user != NULL ? user->hash : 0;
     session->is_current = end == READ_WAIT_CURRENT;
-    sasl_response_challenge(session, scram_challenge(session->scram, &keys, buf_span(&nonce)));
+    struct span server_first = scram_challenge(session->scram, &keys, buf_span(&nonce));
+    sasl_response_challenge(session, server_first);
     buf_close(&nonce);
 }
 
@@ -119,9 +135,8 @@ static void on_client_first(struct sasl_session *session, struct span message)
 
 static const char *why_no_user(const struct sasl_session *session, struct span name)
 {
-    return user_find(driver_state(session->auth->driver), name) != NULL
-               ? "no-credential-for-mechanism"
-               : "unknown-user";
+    bool exists = user_find(driver_state(session->auth->driver), name) != NULL;
+    return exists ? "no-credential-for-mechanism" : "unknown-user";
 }
 
 static void on_client_final(struct sasl_session *session, struct span message)
@@ -130,15 +145,21 @@ static void on_client_final(struct sasl_session *session, struct span message)
     struct span name = buf_span(&session->scram->name);
     struct buf signature = BUF_EMPTY;
     const char *why = scram_finish(session->scram, message, &signature);
-    if (session->user_hash != (user != NULL ? user->hash : 0)) {
+
+    uint64_t user_hash = user != NULL ? user->hash : 0;
+    if (session->user_hash != user_hash) {
+        /* The proof is for the keys at the time of the challenge, so it decides nothing. */
         fail_for(session, LOGIN_UNDECIDED, name, "user-changed");
     } else if (why == NULL && user != NULL) {
         struct login_result result = {LOGIN_ACCEPTED, name, {user->id, INT64_MAX}, NULL};
         sasl_response_success(session, &result, buf_span(&signature));
     } else if (!session->is_current) {
+        /* The password may be a new one that this node has not applied yet. */
         fail_for(session, LOGIN_UNDECIDED, name, "no-leader");
+    } else if (user == NULL) {
+        fail_for(session, LOGIN_REJECTED, name, why_no_user(session, name));
     } else {
-        fail_for(session, LOGIN_REJECTED, name, user != NULL ? why : why_no_user(session, name));
+        fail_for(session, LOGIN_REJECTED, name, why);
     }
     buf_close(&signature);
 }
@@ -147,8 +168,10 @@ void sasl_mechanism_step(struct sasl_session *session, struct span message)
 {
     const struct authenticator *auth = session->auth;
     if (session->is_token_rejected) {
-        sasl_respond_and_close(session, sasl_response_error(session), 0);
-    } else if (auth->config->gateway.ports[session->conn->listener->index].count > 0) {
+        /* The message only acknowledges the error of sasl_mechanism_fail(). */
+        const void *response = sasl_response_error(session);
+        sasl_respond_and_close(session, response, 0);
+    } else if (sasl_session_is_relayed(session)) {
         auth->relay.take(auth->relay.ctx, session, message);
     } else if (session->mechanism == CONFIG_PLAIN || session->mechanism == CONFIG_OAUTHBEARER) {
         on_credentials(session, message);

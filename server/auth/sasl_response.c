@@ -1,6 +1,7 @@
 /* Sends the responses of a SASL exchange, and applies its outcome to the connection. */
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "server/auth/limits.h"
 #include "server/auth/sasl_session.h"
 #include "server/net/conn.h"
@@ -34,6 +35,7 @@ static void respond(struct sasl_session *session, struct span message, int64_t l
     struct conn_request *request = session->request;
     struct sasl_authenticate_response response = {.auth_bytes = message,
                                                   .session_lifetime_ms = lifetime_ms};
+    /* After SaslHandshake v0 a message has only a length prefix, and [response] is not encoded. */
     if (session->is_bare) {
         buf_put_be32(&request->encoded, (uint32_t)message.len);
         buf_append(&request->encoded, message.data, message.len);
@@ -50,11 +52,12 @@ void sasl_response_challenge(struct sasl_session *session, struct span message)
 static void audit(const struct sasl_session *session, const struct login_result *result)
 {
     bool is_accepted = result->outcome == LOGIN_ACCEPTED;
+    struct span claimed = is_accepted ? SPAN_NULL : result->name;
     audit_log_write(&(struct audit_event){
         .kind = AUDIT_LOGIN,
         .outcome = is_accepted ? AUDIT_DONE : AUDIT_FAILED,
         .who = session->conn->principal,
-        .claimed = is_accepted ? SPAN_NULL : result->name,
+        .claimed = claimed,
         .listener = span_from_cstr(session->conn->listener->name),
         .client = session->request->req.client_id,
         .action = span_from_cstr(config_mechanism_name(session->mechanism)),
@@ -66,10 +69,17 @@ void sasl_response_log_failure(struct sasl_session *session, const struct login_
 {
     struct authenticator *auth = session->auth;
     bool is_rejected = result->outcome == LOGIN_REJECTED;
+    struct log_rate *rate;
+    if (is_rejected) {
+        auth->counters.rejected++;
+        rate = &auth->rates.rejected;
+    } else {
+        auth->counters.undecided++;
+        rate = &auth->rates.undecided;
+    }
+
     struct log_text name;
-    ++*(is_rejected ? &auth->counters.rejected : &auth->counters.undecided);
-    log_limited(is_rejected ? &auth->rates.rejected : &auth->rates.undecided, LOG_LEVEL_WARN,
-                "%s client=%s listener=%s user=\"%s\" mechanism=%s why=%s",
+    log_limited(rate, LOG_LEVEL_WARN, "%s client=%s listener=%s user=\"%s\" mechanism=%s why=%s",
                 is_rejected ? "login_rejected" : "login_undecided", session->conn->client_host,
                 session->conn->listener->name, log_text(&name, result->name),
                 config_mechanism_name(session->mechanism), result->why);
@@ -83,8 +93,37 @@ static int64_t lifetime_of(const struct sasl_session *session, const struct logi
     if (grant->ends_ms == INT64_MAX) {
         return most_ms;
     }
-    int64_t left_ms = grant->ends_ms - clock_wall_ms();
-    return most_ms != 0 && most_ms < left_ms ? most_ms : left_ms > 0 ? left_ms : 1;
+
+    /* A token that has just expired must not yield 0, which would mean no end. */
+    int64_t left_ms = max(grant->ends_ms - clock_wall_ms(), 1);
+    if (most_ms == 0) {
+        return left_ms;
+    }
+    return min(most_ms, left_ms);
+}
+
+static void reject_other_user(struct sasl_session *session, struct span name)
+{
+    struct login_result result = {.outcome = LOGIN_REJECTED, .name = name, .why = "other-user"};
+    sasl_response_log_failure(session, &result);
+    const void *response = sasl_response_error(session);
+    sasl_respond_and_close(session, response, session->auth->config->failed_delay_ms);
+}
+
+/* Gives the connection its user, at its first login. */
+static void set_principal(struct sasl_session *session, struct span name)
+{
+    struct conn *conn = session->conn;
+    principal_release(conn->principal);
+    if (sasl_session_is_relayed(session)) {
+        conn->principal = principal_new_relayed(name, conn->address.bytes);
+    } else {
+        conn->principal = principal_new(name, conn->address.bytes);
+    }
+    conn->principal->listener = span_from_cstr(conn->listener->name);
+    session->has_logged_in = true;
+    conn->has_logged_in = true;
+    conn_user_attach(conn);
 }
 
 void sasl_response_success(struct sasl_session *session,
@@ -92,33 +131,26 @@ void sasl_response_success(struct sasl_session *session,
                            struct span message)
 {
     struct authenticator *auth = session->auth;
-    struct conn *conn = session->conn;
-    if (session->has_logged_in &&
-        !span_equal(result->name, principal_login_name(conn->principal))) {
-        sasl_response_log_failure(
-            session, &(struct login_result){
-                         .outcome = LOGIN_REJECTED, .name = result->name, .why = "other-user"});
-        sasl_respond_and_close(session, sasl_response_error(session),
-                               auth->config->failed_delay_ms);
-        return;
-    }
     if (session->has_logged_in) {
+        /* Re-authentication must not change the connection's user (KIP-368). */
+        if (!span_equal(result->name, principal_login_name(session->conn->principal))) {
+            reject_other_user(session, result->name);
+            return;
+        }
         TAILQ_REMOVE(&auth->sessions, session, link);
     } else {
-        principal_release(conn->principal);
-        conn->principal = auth->config->gateway.ports[conn->listener->index].count > 0
-                              ? principal_new_relayed(result->name, conn->address.bytes)
-                              : principal_new(result->name, conn->address.bytes);
-        conn->principal->listener = span_from_cstr(conn->listener->name);
-        conn->has_logged_in = session->has_logged_in = true;
-        conn_user_attach(conn);
+        set_principal(session, result->name);
     }
+
+    /* The list is ordered by [deletions], and this session now has the highest value. */
     int64_t lifetime_ms = lifetime_of(session, &result->grant);
     TAILQ_INSERT_TAIL(&auth->sessions, session, link);
     session->state = SASL_SESSION_OPEN;
     session->grant = result->grant;
     session->deletions = user_deletions(driver_state(auth->driver));
     session->ends_ms = lifetime_ms == 0 ? INT64_MAX : driver_now_ms(auth->driver) + lifetime_ms;
+
+    /* The audit needs the request, which responding releases. Cleaning up may free the name. */
     auth->counters.accepted++;
     audit(session, result);
     respond(session, message, lifetime_ms);
@@ -161,6 +193,8 @@ void sasl_response_on_deadline(void *ctx, struct deadline *deadline)
         conn_end(session->conn);
         return;
     }
+
+    /* The connection closes at a second deadline, so that the client reads the response first. */
     session->request = NULL;
     sasl_respond_and_close(session, NULL, LOGIN_LINGER_MS);
     conn_response(request, final_response);

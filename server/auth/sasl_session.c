@@ -62,8 +62,10 @@ static const void *decode(struct conn_request *request, struct reader body, size
     const struct kafka_schema *schema = request->api->request();
     struct request *req = &request->req;
     void *decoded = arena_alloc(req->arena, schema->size);
-    if (reader_left(&body) > max ||
-        codec_decode(schema, req->api_version, &body, req->arena, decoded) != CODEC_OK) {
+    if (reader_left(&body) > max) {
+        return NULL;
+    }
+    if (codec_decode(schema, req->api_version, &body, req->arena, decoded) != CODEC_OK) {
         return NULL;
     }
     req->body = decoded;
@@ -74,16 +76,22 @@ static const void *decode(struct conn_request *request, struct reader body, size
 static const void *make_illegal(struct conn_request *request, struct reader body)
 {
     struct request *req = &request->req;
-    const struct request_handler *kind = coordinator_find_handler(req->api_key);
+    const struct request_handler *handler = coordinator_find_handler(req->api_key);
     if (req->api_key == API_SaslHandshake) {
         struct sasl_handshake_response *response =
             codec_new(req->arena, sasl_handshake_response_schema(), 1);
         response->error_code = KAFKA_ILLEGAL_SASL_STATE;
         return response;
     }
-    return kind != NULL && decode(request, body, LOGIN_EARLY_REQUEST_BYTES) != NULL
-               ? kind->error(req, KAFKA_ILLEGAL_SASL_STATE)
-               : NULL;
+
+    if (handler == NULL) {
+        return NULL;
+    }
+    /* An error response may repeat parts of the request, such as its topics. */
+    if (decode(request, body, LOGIN_EARLY_REQUEST_BYTES) == NULL) {
+        return NULL;
+    }
+    return handler->error(req, KAFKA_ILLEGAL_SASL_STATE);
 }
 
 /* The request only waits for the end. It must not look like a join, which net/ may abandon. */
@@ -111,7 +119,9 @@ static enum config_mechanism offer(const struct config_listener *listener,
         struct span name = span_from_cstr(config_mechanism_name(i));
         if ((listener->mechanisms >> i & 1) != 0) {
             response->mechanisms[response->mechanisms_count++] = name;
-            found = span_equal(name, asked->mechanism) ? i : found;
+            if (span_equal(name, asked->mechanism)) {
+                found = i;
+            }
         }
     }
     return found;
@@ -123,8 +133,11 @@ static void on_handshake(struct sasl_session *session, struct conn_request *requ
     struct sasl_handshake_response *response =
         codec_new(req->arena, sasl_handshake_response_schema(), 1);
     enum config_mechanism mechanism = offer(session->conn->listener, req, response);
-    if (mechanism == CONFIG_MECHANISMS ||
-        (session->has_logged_in && mechanism != session->mechanism)) {
+
+    /* Re-authentication must use the mechanism of the first login. */
+    bool is_offered = mechanism != CONFIG_MECHANISMS;
+    bool has_changed = session->has_logged_in && mechanism != session->mechanism;
+    if (!is_offered || has_changed) {
         session->request = request;
         session->mechanism = mechanism;
         response->error_code = KAFKA_UNSUPPORTED_SASL_MECHANISM;
@@ -133,6 +146,7 @@ static void on_handshake(struct sasl_session *session, struct conn_request *requ
         sasl_respond_and_close(session, response, session->auth->config->failed_delay_ms);
         return;
     }
+
     session->state = SASL_SESSION_EXCHANGING;
     session->mechanism = mechanism;
     session->is_bare = req->api_version == 0;
@@ -146,6 +160,7 @@ static size_t frame_bytes_max(const struct sasl_session *session)
 
 /* ---- The states ---- */
 
+/* Returns false if the request is left to the ordinary dispatch. */
 static bool take_new(struct sasl_session *session,
                      struct conn_request *request,
                      enum codec_error error,
@@ -155,8 +170,12 @@ static bool take_new(struct sasl_session *session,
     if (key == API_ApiVersions) {
         return false;
     }
-    if (key == API_SaslHandshake && error == CODEC_OK &&
-        decode(request, body, frame_bytes_max(session)) != NULL) {
+
+    const void *handshake = NULL;
+    if (key == API_SaslHandshake && error == CODEC_OK) {
+        handshake = decode(request, body, frame_bytes_max(session));
+    }
+    if (handshake != NULL) {
         on_handshake(session, request);
     } else {
         reject(session, request, NULL);
@@ -169,7 +188,6 @@ static void take_exchanging(struct sasl_session *session,
                             enum codec_error error,
                             struct reader body)
 {
-    const struct sasl_authenticate_request *step = NULL;
     if (session->is_bare) {
         request->api = api_find(API_SaslAuthenticate); /* what looked like a header is none */
         request->req.api_key = API_SaslAuthenticate;
@@ -177,19 +195,28 @@ static void take_exchanging(struct sasl_session *session,
         session->request = request;
         sasl_mechanism_step(session, span_of(request->frame.data + FRAME_PREFIX_BYTES,
                                              request->frame.len - FRAME_PREFIX_BYTES));
-    } else if (error != CODEC_OK) {
-        reject(session, request, NULL);
-    } else if (request->api->key != API_SaslAuthenticate ||
-               (step = decode(request, body, frame_bytes_max(session))) == NULL) {
-        reject(session, request, make_illegal(request, body));
-    } else {
-        session->request = request;
-        sasl_mechanism_step(session, step->auth_bytes);
+        return;
     }
+    if (error != CODEC_OK) {
+        reject(session, request, NULL);
+        return;
+    }
+
+    const struct sasl_authenticate_request *step = NULL;
+    if (request->api->key == API_SaslAuthenticate) {
+        step = decode(request, body, frame_bytes_max(session));
+    }
+    if (step == NULL) {
+        const void *response = make_illegal(request, body);
+        reject(session, request, response);
+        return;
+    }
+    session->request = request;
+    sasl_mechanism_step(session, step->auth_bytes);
 }
 
-/* Looks for the user only if one may have been deleted. */
-static bool has_user(struct sasl_session *session)
+/* Returns false if the session's user was deleted. It is looked up only after some deletion. */
+static bool confirm_user(struct sasl_session *session)
 {
     struct authenticator *auth = session->auth;
     uint64_t deletions = user_deletions(driver_state(auth->driver));
@@ -199,6 +226,8 @@ static bool has_user(struct sasl_session *session)
     if (session->grant.user != 0 && !login_is_valid(auth, &session->grant)) {
         return false;
     }
+
+    /* The sessions that the sweep has yet to check stay at the front of the list. */
     session->deletions = deletions;
     TAILQ_REMOVE(&auth->sessions, session, link);
     TAILQ_INSERT_TAIL(&auth->sessions, session, link);
@@ -208,26 +237,37 @@ static bool has_user(struct sasl_session *session)
 static bool may_reauthenticate(const struct sasl_session *session,
                                const struct conn_request *request)
 {
-    return session->ends_ms != INT64_MAX && request->req.api_version > 0 &&
-           (session->renewed_ms == 0 ||
-            request->arrived_ms - session->renewed_ms >= LOGIN_REAUTH_MS);
+    /* Only a session with an end can be renewed, and not with the bare messages of version 0. */
+    if (session->ends_ms == INT64_MAX || request->req.api_version <= 0) {
+        return false;
+    }
+    return session->renewed_ms == 0 || request->arrived_ms - session->renewed_ms >= LOGIN_REAUTH_MS;
 }
 
-/* kafka/ responds to a SaslHandshake that is not taken. */
+/* Returns false if the request is left to the ordinary dispatch. That also rejects a SaslHandshake
+ * which may not renew the session. */
 static bool take_open(struct sasl_session *session,
                       struct conn_request *request,
                       enum codec_error error,
                       struct reader body)
 {
     bool is_handshake = error == CODEC_OK && request->api->key == API_SaslHandshake;
-    bool is_over = request->arrived_ms >= session->ends_ms && !is_handshake;
-    if (is_over || !has_user(session)) {
-        log_session_end(session, is_over ? "not-renewed" : "user-deleted");
+    /* An idle client may renew its session even after the end. */
+    if (request->arrived_ms >= session->ends_ms && !is_handshake) {
+        log_session_end(session, "not-renewed");
         conn_response_reject(request);
         return true;
     }
-    if (!is_handshake || !may_reauthenticate(session, request) ||
-        decode(request, body, frame_bytes_max(session)) == NULL) {
+    if (!confirm_user(session)) {
+        log_session_end(session, "user-deleted");
+        conn_response_reject(request);
+        return true;
+    }
+
+    if (!is_handshake || !may_reauthenticate(session, request)) {
+        return false;
+    }
+    if (decode(request, body, frame_bytes_max(session)) == NULL) {
         return false;
     }
     session->renewed_ms = request->arrived_ms;
@@ -266,7 +306,7 @@ void sasl_session_sweep(struct authenticator *auth)
     for (int steps = 0; steps < LOGIN_BATCH * CHECKS_PER_CLOSE && sasl_session_sweep_is_due(auth);
          steps++) {
         struct sasl_session *session = TAILQ_FIRST(&auth->sessions);
-        if (!has_user(session)) {
+        if (!confirm_user(session)) {
             log_session_end(session, "user-deleted");
             conn_close(session->conn);
             steps += CHECKS_PER_CLOSE;

@@ -19,7 +19,7 @@
 #include "server/auth/scram.h"
 #include "server/net/conn_state.h"
 
-/* dispatch_auth.intercept (kafka/dispatch.h). [ctx] is the logins. */
+/* dispatch_auth.intercept (kafka/dispatch.h). [ctx] is the struct authenticator. */
 bool sasl_session_intercept(void *ctx,
                             struct conn_request *request,
                             enum codec_error error,
@@ -63,7 +63,13 @@ struct sasl_session {
     TAILQ_ENTRY(sasl_session) link;
 };
 
-/* sasl_mechanism.c: takes the next message of the mechanism. One of the functions below responds
+/* Whether the connection is on a gateway listener, where Kafka authenticates the client. */
+static inline bool sasl_session_is_relayed(const struct sasl_session *session)
+{
+    return session->auth->config->gateway.ports[session->conn->listener->index].count > 0;
+}
+
+/* sasl_mechanism.c: takes the next message of the mechanism. One of the functions below responds to
  * session->request, now or later. */
 void sasl_mechanism_step(struct sasl_session *session, struct span message);
 /* Ends a login that is not accepted, as its mechanism demands, and without a delay. */

@@ -31,15 +31,30 @@ static bool is_nonce(struct span nonce)
     return nonce.len > 0 && nonce.len <= LOGIN_NONCE_BYTES;
 }
 
+/* Takes the next attribute off [rest]. Returns its value, or null unless it begins with [prefix].
+ */
+static struct span take_attribute(struct span *rest, const char *prefix)
+{
+    struct span value = sasl_parse_field(rest, ',');
+    if (!sasl_parse_prefix(&value, prefix)) {
+        return SPAN_NULL;
+    }
+    return value;
+}
+
+/* Reads client-first after its header: "n=NAME,r=NONCE", and any extensions. */
 static const char *read_bare(struct scram *scram, struct span rest)
 {
-    struct span name = sasl_parse_field(&rest, ',');
-    struct span nonce = sasl_parse_field(&rest, ',');
-    if (!sasl_parse_prefix(&name, "n=") || !sasl_parse_name(name, &scram->name) ||
-        !sasl_parse_prefix(&nonce, "r=") || !is_nonce(nonce)) {
+    struct span name = take_attribute(&rest, "n=");
+    if (!sasl_parse_name(name, &scram->name)) {
+        return "malformed";
+    }
+    struct span nonce = take_attribute(&rest, "r=");
+    if (!is_nonce(nonce)) {
         return "malformed";
     }
     append(&scram->nonce, nonce);
+
     while (!span_is_null(rest)) {
         struct span extension = sasl_parse_field(&rest, ',');
         if (span_equal(extension, SPAN_LITERAL("tokenauth=true"))) {
@@ -57,6 +72,7 @@ const char *scram_begin(struct scram *scram, struct span client_first)
     if (client_first.len > LOGIN_SCRAM_BYTES) {
         return "too-long";
     }
+
     struct span bare = client_first;
     struct buf authzid = BUF_EMPTY;
     const char *why = sasl_parse_header(&bare, &authzid);
@@ -65,7 +81,9 @@ const char *scram_begin(struct scram *scram, struct span client_first)
         append(&scram->transcript, bare);
         why = read_bare(scram, bare);
     }
-    if (why == NULL && authzid.len > 0 && !span_equal(buf_span(&authzid), buf_span(&scram->name))) {
+
+    bool acts_as_other = authzid.len > 0 && !span_equal(buf_span(&authzid), buf_span(&scram->name));
+    if (why == NULL && acts_as_other) {
         why = "other-authzid";
     }
     buf_close(&authzid);
@@ -74,6 +92,7 @@ const char *scram_begin(struct scram *scram, struct span client_first)
 
 struct span scram_challenge(struct scram *scram, const struct scram_keys *keys, struct span nonce)
 {
+    /* The message is built inside the transcript, where a comma precedes it. */
     struct buf *transcript = &scram->transcript;
     size_t start = transcript->len + 1;
     char rounds[32];
@@ -93,20 +112,29 @@ struct span scram_challenge(struct scram *scram, const struct scram_keys *keys, 
 static bool is_our_nonce(const struct scram *scram, struct span nonce)
 {
     struct span whole = buf_span(&scram->nonce);
-    size_t more = nonce.len - whole.len;
-    return nonce.len >= whole.len && more < whole.len &&
-           span_equal(span_of(nonce.data + more, whole.len), whole) &&
-           span_equal(span_of(nonce.data, more), span_of(whole.data, more));
+    if (nonce.len < whole.len) {
+        return false;
+    }
+    size_t repeated_len = nonce.len - whole.len;
+    if (repeated_len >= whole.len) {
+        return false;
+    }
+
+    struct span repeated = span_of(nonce.data, repeated_len);
+    struct span rest = span_of(nonce.data + repeated_len, whole.len);
+    return span_equal(rest, whole) && span_equal(repeated, span_of(whole.data, repeated_len));
 }
 
-/* franz-go always names the header "n,,", which is "biws". */
+/* Checks that client-final repeats the header of client-first, and the nonce. */
 static const char *check_final(const struct scram *scram, struct span rest)
 {
-    struct span binding = sasl_parse_field(&rest, ',');
-    struct span nonce = sasl_parse_field(&rest, ',');
-    if (!sasl_parse_prefix(&binding, "c=") || !sasl_parse_prefix(&nonce, "r=")) {
+    struct span binding = take_attribute(&rest, "c=");
+    struct span nonce = take_attribute(&rest, "r=");
+    if (span_is_null(binding) || span_is_null(nonce)) {
         return "malformed";
     }
+
+    /* franz-go always sends "biws", which is the header "n,," in base64. */
     if (!span_equal(binding, buf_span(&scram->binding)) &&
         !span_equal(binding, SPAN_LITERAL("biws"))) {
         return "other-header";
@@ -123,6 +151,9 @@ static bool is_proved(const struct scram *scram, struct span proof)
     if (proof.len != len) {
         return false;
     }
+
+    /* The proof is ClientKey XOR HMAC(StoredKey, transcript). A second XOR recovers ClientKey,
+     * whose hash must be StoredKey (RFC 5802, section 3). */
     scram_keys_hmac(keys->mechanism, span_of(keys->stored_key, len), buf_span(&scram->transcript),
                     client_key);
     for (size_t i = 0; i < len; i++) {
@@ -143,22 +174,37 @@ static void sign(const struct scram *scram, struct buf *server_final)
     base64_append(server_final, span_of(signature, len));
 }
 
+/* [text] is ",p=" and the proof in base64. */
+static bool read_proof(struct span text, struct buf *proof)
+{
+    if (!sasl_parse_prefix(&text, ",p=")) {
+        return false;
+    }
+    return base64_read(proof, text);
+}
+
 const char *scram_finish(struct scram *scram, struct span client_final, struct buf *server_final)
 {
     if (client_final.len > LOGIN_SCRAM_BYTES) {
         return "too-long";
     }
-    const uint8_t *comma =
-        client_final.len == 0 ? NULL : memrchr(client_final.data, ',', client_final.len);
+    if (client_final.len == 0) {
+        return "malformed";
+    }
+
+    /* The proof is the last attribute, and signs everything before it. */
+    const uint8_t *comma = memrchr(client_final.data, ',', client_final.len);
     if (comma == NULL) {
         return "malformed";
     }
     struct span without_proof = span_of(client_final.data, (size_t)(comma - client_final.data));
     struct span text = span_of(comma, client_final.len - without_proof.len);
     struct buf proof = BUF_EMPTY;
-    const char *why = sasl_parse_prefix(&text, ",p=") && base64_read(&proof, text)
-                          ? check_final(scram, without_proof)
-                          : "malformed";
+    const char *why = "malformed";
+    if (read_proof(text, &proof)) {
+        why = check_final(scram, without_proof);
+    }
+
     buf_put_u8(&scram->transcript, ',');
     append(&scram->transcript, without_proof);
     if (why == NULL && !is_proved(scram, buf_span(&proof))) {

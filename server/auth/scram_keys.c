@@ -74,13 +74,17 @@ struct scram_keys scram_keys_decoy(const struct state *state,
 {
     uint64_t at = 0;
     const struct user *oldest = user_next(state, &at);
+    struct span user_key =
+        oldest != NULL ? oldest->credentials[0].server_key : SPAN_LITERAL("none");
+
     uint8_t key[USER_KEY_BYTES_MAX];
     uint8_t random[USER_KEY_BYTES_MAX];
-    scram_keys_hmac(USER_SHA_512, secret,
-                    oldest != NULL ? oldest->credentials[0].server_key : SPAN_LITERAL("none"), key);
+    scram_keys_hmac(USER_SHA_512, secret, user_key, key);
     scram_keys_hmac(mechanism, span_of(key, sizeof key), name, random);
     struct scram_keys decoy = with_salt(mechanism, random);
-    decoy.rounds = oldest != NULL ? oldest->credentials[0].rounds : decoy.rounds;
+    if (oldest != NULL) {
+        decoy.rounds = oldest->credentials[0].rounds;
+    }
     return decoy;
 }
 
