@@ -16,6 +16,7 @@ struct addresses_entry {
 
 enum { CAP_MIN = 64 };
 
+/* The prefix of an IPv4-mapped IPv6 address. */
 static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
 struct address address_of(const struct sockaddr *from)
@@ -25,7 +26,7 @@ struct address address_of(const struct sockaddr *from)
         struct sockaddr_in v4;
         memcpy(&v4, from, sizeof v4);
         memcpy(address.bytes, mapped, sizeof mapped);
-        memcpy(address.bytes + sizeof mapped, &v4.sin_addr, 4);
+        memcpy(address.bytes + sizeof mapped, &v4.sin_addr, sizeof v4.sin_addr);
     } else if (from->sa_family == AF_INET6) {
         struct sockaddr_in6 v6;
         memcpy(&v6, from, sizeof v6);
@@ -102,7 +103,10 @@ static void erase(struct addresses *addresses, size_t gap)
     entries[gap].count = 0;
     for (size_t at = (gap + 1) & mask; entries[at].count != 0; at = (at + 1) & mask) {
         size_t home = place_of(addresses, &entries[at].address);
-        if (((at - home) & mask) >= ((at - gap) & mask)) {
+        /* An entry may move back only as far as its home, where find() begins. */
+        size_t from_home = (at - home) & mask;
+        size_t from_gap = (at - gap) & mask;
+        if (from_home >= from_gap) {
             entries[gap] = entries[at];
             entries[at].count = 0;
             gap = at;
@@ -116,12 +120,16 @@ void addresses_remove(struct addresses *addresses, const struct address *address
     ensure(addresses->cap > 0);
     struct addresses_entry *entry = find(addresses, address);
     ensure(entry->count > 0);
-    if (--entry->count == 0) {
+    entry->count--;
+    if (entry->count == 0) {
         erase(addresses, (size_t)(entry - addresses->entries));
     }
 }
 
 uint32_t addresses_count(const struct addresses *addresses, const struct address *address)
 {
-    return addresses->cap == 0 ? 0 : find(addresses, address)->count;
+    if (addresses->cap == 0) {
+        return 0;
+    }
+    return find(addresses, address)->count;
 }

@@ -45,12 +45,14 @@ struct conn *conn_open(struct conns *conns, const struct listener_conn *accepted
     ensure(uv_tcp_init(conns->loop, &conn->socket.tcp) == 0);
     ensure(uv_tcp_open(&conn->socket.tcp, accepted->fd) == 0);
     conn->socket.tcp.data = conn;
+
     conn->conns = conns;
     conn->listener = accepted->config;
     conn->last = &conn->first;
     conn->active_ms = (int64_t)uv_now(conns->loop);
     inbox_init(&conn->inbox);
     outbox_init(&conn->outbox);
+
     conn->address = accepted->address;
     conn->principal = principal_new(span_from_cstr(PRINCIPAL_ANONYMOUS), conn->address.bytes);
     conn->principal->listener = span_from_cstr(conn->listener->name);
@@ -78,6 +80,8 @@ void conn_close(struct conn *conn)
     if (conn->is_closed) {
         return;
     }
+
+    /* From here on, nothing can queue the connection again. */
     struct conns *conns = conn->conns;
     conn->is_closed = true;
     conns->counters.closed++;
@@ -86,6 +90,8 @@ void conn_close(struct conn *conn)
     conn_user_detach(conn);
     deadline_clear(&conns->holds, &conn->mute);
     conn_input_unpause(conn);
+
+    /* This calls the handlers of running requests, so the connection must still be intact. */
     drop_requests(conn);
     if (conn->is_reading) {
         read_poller_remove(&conn->socket);
@@ -93,12 +99,15 @@ void conn_close(struct conn *conn)
     conn_queue_remove_ready(conn);
     conn_queue_remove_dirty(conn);
     conn_queue_remove_waiting(conn);
+
+    /* A TLS handshake counts against the source, so it ends before that is removed. */
     conn_input_drop(conn);
     if (conn->tls != NULL) {
         conn_tls_close(conn);
     }
     sources_remove(&conns->sources, conn->source);
     conn->source = NULL;
+
     outbox_close(&conn->outbox, &conns->outbufs);
     memory_budget_subtract(&conns->budget, conn->charged);
     conn->charged = 0;
@@ -121,6 +130,8 @@ void conn_end(struct conn *conn)
     if (conn->is_closed || conn->is_ending) {
         return;
     }
+
+    /* Finished responses move to the outbox first, or they would be dropped with the requests. */
     while (conn_response_is_due(conn)) {
         conn_response_send_due(conn);
     }
@@ -196,31 +207,48 @@ void conn_start(struct conn *conn)
     update_reading(conn);
 }
 
+static void on_eof(struct conn *conn)
+{
+    if (conn->tls == NULL) {
+        shut(conn);
+        return;
+    }
+    enum conn_tls_status status = conn_tls_end(conn);
+    on_tls_status(conn, status, SPAN_EMPTY);
+}
+
+static bool looks_like_tls(struct span first_bytes)
+{
+    return first_bytes.len > 1 && tls_record_begins(first_bytes, TLS_RECORD_HANDSHAKE);
+}
+
 void conn_read(struct conn *conn, ssize_t got)
 {
-    if (got == UV_EOF && conn->tls != NULL) {
-        on_tls_status(conn, conn_tls_end(conn), SPAN_EMPTY);
-    } else if (got == UV_EOF) {
-        shut(conn);
-    } else if (got < 0) {
+    if (got == UV_EOF) {
+        on_eof(conn);
+        return;
+    }
+    if (got < 0) {
         conn_close(conn);
+        return;
+    }
+
+    struct span bytes = span_of(conn->conns->read_buffer, (size_t)got);
+    bool is_first = !conn->has_received;
+    conn->has_received = true;
+    conn->active_ms = (int64_t)uv_now(conn->conns->loop);
+    if (conn->tls != NULL) {
+        decrypt(conn, bytes);
+    } else if (is_first && looks_like_tls(bytes)) {
+        reject_tls(conn); /* Read as a Kafka frame, it would claim 369 MB. */
     } else {
-        struct span bytes = span_of(conn->conns->read_buffer, (size_t)got);
-        bool is_first = !conn->has_received;
-        conn->has_received = true;
-        conn->active_ms = (int64_t)uv_now(conn->conns->loop);
-        if (conn->tls != NULL) {
-            decrypt(conn, bytes);
-        } else if (is_first && got > 1 && tls_record_begins(bytes, TLS_RECORD_HANDSHAKE)) {
-            reject_tls(conn); /* Read as a Kafka frame, it would claim 369 MB. */
-        } else {
-            take_requests(conn, bytes);
-        }
+        take_requests(conn, bytes);
     }
 }
 
 void conn_resume(struct conn *conn)
 {
+    /* Responses go first, because they are what later requests wait for. */
     conn_pipeline_send_due(conn);
     if (conn_response_is_rejected(conn)) {
         conn_end(conn);
@@ -230,12 +258,17 @@ void conn_resume(struct conn *conn)
     if (conn->is_ready) {
         return; /* conns.c makes room in the budget, then calls this function again */
     }
+
+    /* Requests that backpressure has left in the inbox cause no further event on the socket. */
     if (inbox_is_empty(&conn->inbox)) {
         update_reading(conn);
     } else {
         take_requests(conn, SPAN_EMPTY);
     }
-    if (conn->is_shut && conn->first == NULL && !conn_input_has_request(conn)) {
+
+    /* After a half-close, the connection ends only when all its requests have been served. */
+    bool is_drained = conn->is_shut && conn->first == NULL;
+    if (is_drained && !conn_input_has_request(conn)) {
         conn_end(conn);
     }
 }
@@ -266,7 +299,10 @@ static void on_written(uv_write_t *write, int status)
         outbox_pool_release(&conns->outbufs, outbox_of_write(write));
         return;
     }
-    account_sent(conn, outbox_written(wire_of(conn), &conns->outbufs));
+
+    size_t written = outbox_written(wire_of(conn), &conns->outbufs);
+    account_sent(conn, written);
+    /* After a half-close, the client's requests must be carried out even if it is gone. */
     if (status < 0 && !conn->is_shut) {
         conn_close(conn);
         return;
@@ -284,16 +320,15 @@ static void close_out_of_memory(struct conn *conn)
     conn_close(conn);
 }
 
-void conn_flush(struct conn *conn)
+/* Writes what the socket takes of the next chunk. Returns false if the connection is broken. */
+static bool write_chunk(struct conn *conn)
 {
-    if (conn->is_out_of_memory) {
-        close_out_of_memory(conn);
-        return;
+    if (conn->tls != NULL) {
+        if (!conn_tls_write(conn)) {
+            return false;
+        }
     }
-    if (conn->tls != NULL && !conn_tls_write(conn)) {
-        conn_close(conn);
-        return;
-    }
+
     struct outbox *wire = wire_of(conn);
     ssize_t sent =
         outbox_flush(wire, &conn->conns->outbufs, (uv_stream_t *)&conn->socket.tcp, on_written);
@@ -301,19 +336,45 @@ void conn_flush(struct conn *conn)
         /* The client is gone, but its requests must still be carried out. */
         sent = (ssize_t)outbox_drop(wire, &conn->conns->outbufs);
     }
-    if (sent < 0) {
-        conn_close(conn);
-        return;
-    }
     if (sent > 0) {
         account_sent(conn, (size_t)sent);
     }
-    if (outbox_can_flush(wire) || (conn->tls != NULL && conn_tls_can_write(conn))) {
+    return sent >= 0;
+}
+
+static bool can_write_more(struct conn *conn)
+{
+    if (outbox_can_flush(wire_of(conn))) {
+        return true;
+    }
+    return conn->tls != NULL && conn_tls_can_write(conn);
+}
+
+static bool has_sent_all(struct conn *conn)
+{
+    return outbox_is_empty(&conn->outbox) && outbox_is_empty(wire_of(conn));
+}
+
+void conn_flush(struct conn *conn)
+{
+    if (conn->is_out_of_memory) {
+        close_out_of_memory(conn);
+        return;
+    }
+    if (!write_chunk(conn)) {
+        conn_close(conn);
+        return;
+    }
+
+    /* The next chunk waits behind other connections, so that a large response does not delay them.
+     */
+    if (can_write_more(conn)) {
         conn_queue_add_dirty(conn);
     }
-    if (conn->is_ending && outbox_is_empty(&conn->outbox) && outbox_is_empty(wire)) {
+    if (conn->is_ending && has_sent_all(conn)) {
         conn_close(conn);
     } else if (conn->todo != NULL || !conn->is_reading) {
+        /* Unsent responses may be what has stopped the connection. */
         conn_queue_add_ready(conn);
     }
 }

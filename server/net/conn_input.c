@@ -23,12 +23,14 @@ static size_t request_bytes_max(const struct conn *conn)
 
 void conn_input_unpause(struct conn *conn)
 {
-    conn->conns->paused -= conn->is_paused ? 1 : 0;
-    conn->is_paused = false;
+    if (conn->is_paused) {
+        conn->conns->paused--;
+        conn->is_paused = false;
+    }
 }
 
-/* Decides whether the budget prevents reading from this connection. */
-static bool is_paused(struct conn *conn)
+/* Pauses or unpauses the connection as the memory budget demands. Returns whether it is paused. */
+static bool update_paused(struct conn *conn)
 {
     struct conns *conns = conn->conns;
     bool pause =
@@ -47,28 +49,40 @@ static bool is_paused(struct conn *conn)
     return pause;
 }
 
+/* Whether the connection may take another request. It may be paused or unpaused as a result. */
 static bool may_read(struct conn *conn)
 {
     struct conns *conns = conn->conns;
-    if (conn->is_ending || conn->is_out_of_memory || is_paused(conn) || conn->is_rejecting) {
+    if (conn->is_ending || conn->is_out_of_memory) {
         return false;
     }
+    bool is_paused = update_paused(conn);
+    if (is_paused || conn->is_rejecting) {
+        return false;
+    }
+
     if (must_log_in(conn)) {
-        return conn->pending == 0 && !conn->is_held && conn->unsent < request_bytes_max(conn);
+        bool is_busy = conn->pending > 0 || conn->is_held;
+        return !is_busy && conn->unsent < request_bytes_max(conn);
     }
     size_t pending = conn->pending;
     return pending < conns->limits.pipeline_max && conn->unsent < conns->limits.unsent_bytes_max;
 }
 
-/* Counts the limit because of which reading stops. is_paused() counts the budget's. If the
- * connection only waits for an iteration that has time for it, it has reached no limit. */
+/* Counts the limit because of which reading stops. */
 static void count_stop(const struct conn *conn)
 {
     struct conns *conns = conn->conns;
-    if (conn->is_ending || conn->is_rejecting || conn->is_out_of_memory || conn->is_paused ||
-        conn->is_waiting || conn->is_shut || must_log_in(conn)) {
+    bool will_close =
+        conn->is_ending || conn->is_rejecting || conn->is_out_of_memory || conn->is_shut;
+    if (will_close || must_log_in(conn)) {
         return;
     }
+    /* update_paused() counts the memory budget, and waiting for a later iteration is no limit. */
+    if (conn->is_paused || conn->is_waiting) {
+        return;
+    }
+
     if (conn->unsent >= conns->limits.unsent_bytes_max) {
         conns->counters.limit_unsent++;
         log_limited(&conns->rates.limit_unsent, LOG_LEVEL_INFO,
@@ -99,11 +113,13 @@ static bool start_reading(struct conn *conn)
 bool conn_input_update(struct conn *conn)
 {
     bool is_handshaking = conn->tls != NULL && !conn_tls_may_read(conn);
-    bool may = may_read(conn) && !conn->is_shut && !is_handshaking;
-    if (may && !conn->is_reading) {
+    bool has_room = may_read(conn);
+    bool should_read = has_room && !conn->is_shut && !is_handshaking;
+
+    if (should_read && !conn->is_reading) {
         return start_reading(conn);
     }
-    if (!may && conn->is_reading) {
+    if (!should_read && conn->is_reading) {
         if (!is_handshaking) {
             count_stop(conn);
         }
@@ -119,12 +135,13 @@ bool conn_input_update(struct conn *conn)
  * empty. */
 static int32_t claimed(const struct conn *conn, struct span chunk)
 {
-    struct span from = inbox_is_empty(&conn->inbox)
-                           ? chunk
-                           : span_of(conn->inbox.kept.data + conn->inbox.at,
-                                     conn->inbox.kept.len - conn->inbox.at);
-    struct reader r = reader_of(from);
-    return (int32_t)reader_be32(&r);
+    const struct inbox *inbox = &conn->inbox;
+    struct span frame = chunk;
+    if (!inbox_is_empty(inbox)) {
+        frame = span_of(inbox->kept.data + inbox->at, inbox->kept.len - inbox->at);
+    }
+    struct reader prefix = reader_of(frame);
+    return (int32_t)reader_be32(&prefix);
 }
 
 /* Whether the length is the first four bytes of a request of HTTP. */
@@ -187,7 +204,10 @@ static enum frame_status take_request(struct conn *conn, struct span *chunk)
 
 bool conn_input_take(struct conn *conn, struct span chunk)
 {
-    while (may_read(conn) && !(chunk.len == 0 && inbox_is_empty(&conn->inbox))) {
+    while (may_read(conn)) {
+        if (chunk.len == 0 && inbox_is_empty(&conn->inbox)) {
+            break;
+        }
         enum frame_status status = take_request(conn, &chunk);
         if (status == FRAME_INVALID) {
             count_oversized(conn, claimed(conn, chunk));
@@ -201,6 +221,8 @@ bool conn_input_take(struct conn *conn, struct span chunk)
             break;
         }
     }
+
+    /* The next read overwrites the chunk. Nothing after a rejected request will be needed. */
     if (!conn->is_rejecting) {
         inbox_keep(&conn->inbox, chunk);
         charge_inbox(conn);

@@ -11,7 +11,8 @@ void conn_pending_push(struct conn *conn, struct conn_request *request)
     *conn->last = request;
     conn->last = &request->next;
     conn->pending++;
-    request->arrival = ++conn->conns->counters.requests;
+    conn->conns->counters.requests++;
+    request->arrival = conn->conns->counters.requests;
     if (conn->todo == NULL) {
         conn->todo = request;
     }
@@ -64,11 +65,13 @@ static void drop_response(struct conn *conn, struct conn_request *request)
 
 void conn_pending_drop(struct conn *conn)
 {
+    /* The list is emptied first, because abandoning a request calls its handler. */
     struct conn_request *request = conn->first;
     conn->first = NULL;
     conn->last = &conn->first;
     conn->todo = NULL;
     conn->pending = 0;
+
     while (request != NULL) {
         struct conn_request *next = request->next;
         if (request->state == CONN_REQUEST_HELD) {

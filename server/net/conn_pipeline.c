@@ -5,17 +5,36 @@
 #include "server/net/conn_queue.h"
 #include "server/net/conn_response.h"
 
-/* R12 (order on a connection): commits do not wait for each other. All other requests wait for
- * those before them. */
+/* Whether something other than the order of requests keeps the next one from starting. */
+static bool is_blocked(const struct conn *conn)
+{
+    if (conn->is_out_of_memory || conn->is_rejecting) {
+        return true; /* the connection is about to close */
+    }
+    if (conn->is_held || deadline_is_set(&conn->mute)) {
+        return true;
+    }
+    return conn->unsent >= conn->conns->limits.unsent_bytes_max;
+}
+
+static bool is_commit(const struct conn_request *request)
+{
+    return conn_request_peek_key(request) == API_OffsetCommit;
+}
+
 static bool may_start(struct conn *conn)
 {
     const struct conn_request *next = conn->todo;
-    if (next == NULL || conn->is_held || conn->is_out_of_memory || conn->is_rejecting ||
-        deadline_is_set(&conn->mute) || conn->unsent >= conn->conns->limits.unsent_bytes_max) {
+    if (next == NULL || is_blocked(conn)) {
         return false;
     }
-    return conn->first == next || (conn_request_peek_key(conn->first) == API_OffsetCommit &&
-                                   conn_request_peek_key(next) == API_OffsetCommit);
+    if (conn->first == next) {
+        return true;
+    }
+
+    /* R12 (order on a connection): only commits do not wait for each other. If the first request is
+     * a commit, so are all that have started after it. */
+    return is_commit(conn->first) && is_commit(next);
 }
 
 bool conn_pipeline_has_time(struct conn *conn)
@@ -42,10 +61,15 @@ static bool is_join(const struct request *req)
  * abandoned. */
 static void abandon_join(struct conn *conn)
 {
-    const struct conn_request *first = conn->first;
-    if (conn->is_shut && !conn->is_held && first != NULL && first->state == CONN_REQUEST_RUNNING &&
-        is_join(&first->req)) {
-        conn_pending_abandon(conn, conn_pending_take_first(conn));
+    /* While the connection is held, the handler may not have decoded the request yet. */
+    if (!conn->is_shut || conn->is_held) {
+        return;
+    }
+    struct conn_request *first = conn->first;
+    bool is_running = first != NULL && first->state == CONN_REQUEST_RUNNING;
+    if (is_running && is_join(&first->req)) {
+        conn_pending_take_first(conn);
+        conn_pending_abandon(conn, first);
     }
 }
 
@@ -57,6 +81,7 @@ static void begin(struct conn *conn)
     conn->begun++;
     conn->todo = request->next;
     request->state = CONN_REQUEST_RUNNING;
+
     if (!conn->is_excess) {
         conns->events.request(conns->events_ctx, request);
     } else {
@@ -97,10 +122,21 @@ void conn_pipeline_send_due(struct conn *conn)
         conn->begun++;
         conn_response_send_due(conn);
     }
+
+    /* Time is up. If the connection stayed ready, this iteration would resume it without end. */
     if (conn_response_is_due(conn)) {
         conn_queue_remove_ready(conn);
         conn_queue_add_waiting(conn);
     }
+}
+
+/* A held response (of Fetch) must not delay a later request, or the end of the connection. */
+static bool must_release_first(const struct conn *conn)
+{
+    if (conn->first == NULL || conn->first->state != CONN_REQUEST_HELD) {
+        return false;
+    }
+    return conn->todo != NULL || conn->is_shut;
 }
 
 void conn_pipeline_run(struct conn *conn)
@@ -109,11 +145,11 @@ void conn_pipeline_run(struct conn *conn)
         return;
     }
     conn->is_beginning = true;
-    if (conn->first != NULL && conn->first->state == CONN_REQUEST_HELD &&
-        (conn->todo != NULL || conn->is_shut)) {
+    if (must_release_first(conn)) {
         conn_response_release(conn->first);
     }
     abandon_join(conn);
+
     while (may_start(conn)) {
         if (!conn_pipeline_has_time(conn)) {
             conn_queue_add_waiting(conn);
@@ -121,7 +157,7 @@ void conn_pipeline_run(struct conn *conn)
         }
         begin(conn);
         if (memory_budget_is_far_over(&conn->conns->budget)) {
-            conn_queue_add_ready(conn);
+            conn_queue_add_ready(conn); /* conns.c makes room, then the connection continues */
             break;
         }
     }

@@ -49,6 +49,7 @@ struct conn_request *conn_request_acquire(struct conn_request_pool *pool)
         pool->count--;
     }
     pool->in_use++;
+
     request->next = NULL;
     request->conn = NULL;
     request->api = NULL;
@@ -72,6 +73,8 @@ void conn_request_release(struct conn_request_pool *pool, struct conn_request *r
     pool->in_use--;
     principal_release(request->req.principal);
     request->req.principal = NULL;
+
+    /* Freeing much memory at once would stall the loop. */
     if (conn_request_bytes(request) >= LAZY_FREE_BYTES || request->encoded.cap > 0) {
         conn_request_empty(pool, request);
     }
@@ -79,6 +82,8 @@ void conn_request_release(struct conn_request_pool *pool, struct conn_request *r
         free_request(request);
         return;
     }
+
+    /* Small buffers stay, so that the next small request allocates nothing. */
     arena_reset(&request->arena, CONN_REQUEST_KEEP_BYTES);
     request->frame.len = 0;
     if (request->frame.cap > CONN_REQUEST_KEEP_BYTES) {

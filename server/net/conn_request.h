@@ -52,7 +52,7 @@ struct conn_request {
     struct deadline hold;    /* HELD: when the response leaves */
     struct request_quotas shares;
     size_t charged;       /* bytes that the request holds of the budget */
-    char client_host[48]; /* the text of call.client_host, which must outlive the connection */
+    char client_host[48]; /* the text of req.client_host, which must outlive the connection */
 };
 
 enum {

@@ -9,31 +9,41 @@
 
 /* ---- Responses in order ---- */
 
+static bool is_first_done(const struct conn *conn)
+{
+    return conn->first != NULL && conn->first->state == CONN_REQUEST_DONE;
+}
+
 bool conn_response_is_rejected(const struct conn *conn)
 {
-    return conn->first != NULL && conn->first->state == CONN_REQUEST_DONE &&
-           conn->first->is_rejected;
+    return is_first_done(conn) && conn->first->is_rejected;
 }
 
 bool conn_response_is_due(const struct conn *conn)
 {
-    return conn->first != NULL && conn->first->state == CONN_REQUEST_DONE &&
-           !conn->first->is_rejected;
+    return is_first_done(conn) && !conn->first->is_rejected;
+}
+
+/* Has the outbox flushed at the end of the iteration, and any finished request dealt with. */
+static void schedule_output(struct conn *conn)
+{
+    conn_queue_add_dirty(conn);
+    if (is_first_done(conn)) {
+        conn_queue_add_ready(conn);
+    }
 }
 
 /* Moves up to [max] responses that waited for those before them to the outbox. */
 static void send_done(struct conn *conn, int max)
 {
     struct conns *conns = conn->conns;
-    for (; max > 0 && conn_response_is_due(conn); max--) {
-        outbox_add(&conn->outbox, &conns->outbufs, conn->first->response);
-        conn->first->response = NULL;
-        conn_pending_release(conns, conn, conn_pending_take_first(conn));
+    for (int i = 0; i < max && conn_response_is_due(conn); i++) {
+        struct conn_request *request = conn_pending_take_first(conn);
+        outbox_add(&conn->outbox, &conns->outbufs, request->response);
+        request->response = NULL;
+        conn_pending_release(conns, conn, request);
     }
-    conn_queue_add_dirty(conn);
-    if (conn->first != NULL && conn->first->state == CONN_REQUEST_DONE) {
-        conn_queue_add_ready(conn);
-    }
+    schedule_output(conn);
 }
 
 void conn_response_send_due(struct conn *conn)
@@ -54,8 +64,12 @@ static void count(const struct conn_request *request, int16_t error)
 /* Returns [response], or a copy with the throttle time, if the API has a field for it. */
 static const void *with_throttle(const struct conn_request *request, const void *response)
 {
+    if (request->req.throttle_ms <= 0) {
+        return response;
+    }
+
     const struct kafka_schema *schema = request->api->response();
-    for (unsigned i = 0; request->req.throttle_ms > 0 && i < schema->field_count; i++) {
+    for (unsigned i = 0; i < schema->field_count; i++) {
         if (strcmp(schema->fields[i].name, "throttle_time_ms") == 0) {
             uint8_t *copy = arena_alloc(request->req.arena, schema->size);
             memcpy(copy, response, schema->size);
@@ -73,8 +87,9 @@ static void encode(const struct conn_request *request,
 {
     size_t start =
         frame_begin_response(out, request->api, request->req.api_version, request->correlation_id);
+    response = with_throttle(request, response);
     int16_t error = codec_encode_yielding(request->api->response(), request->req.api_version,
-                                          with_throttle(request, response), out, yield);
+                                          response, out, yield);
     frame_end_response(out, start);
     count(request, error);
 }
@@ -109,7 +124,10 @@ static void keep_response(struct conn_request *request, const void *response)
  * caller may still work on it. */
 static void after_response(struct conn *conn)
 {
-    if (!conn->is_beginning && (conn->todo != NULL || !conn->is_reading)) {
+    if (conn->is_beginning) {
+        return; /* conn_pipeline_run() continues by itself */
+    }
+    if (conn->todo != NULL || !conn->is_reading) {
         conn_queue_add_ready(conn);
     }
 }
@@ -136,6 +154,8 @@ static size_t put_response(struct conn *conn, struct conn_request *request, cons
         request->response = NULL;
         return bytes;
     }
+
+    /* A response that is not encoded yet is written straight into the outbox. */
     struct buf *out = outbox_buf(&conn->outbox, &conn->conns->outbufs);
     size_t before = out->len;
     encode(request, response, out, NULL);
@@ -151,15 +171,18 @@ void conn_response(struct conn_request *request, const void *response)
         conn_pending_release(request->conns, NULL, request);
         return;
     }
+    /* Responses leave in the order of their requests, so this one may have to wait. */
     if (conn->first != request) {
         keep_response(request, response);
         request->state = CONN_REQUEST_DONE;
         return;
     }
+
     size_t bytes = put_response(conn, request, response);
-    conn_pending_release(conn->conns, conn, conn_pending_take_first(conn));
+    conn_pending_take_first(conn);
+    conn_pending_release(conn->conns, conn, request);
     drop_if_over_budget(conn, bytes);
-    send_done(conn, 0);
+    schedule_output(conn);
     after_response(conn);
 }
 
@@ -179,7 +202,7 @@ void conn_response_reject(struct conn_request *request)
     request->state = CONN_REQUEST_DONE;
     request->is_rejected = true;
     conn->is_rejecting = true;
-    send_done(conn, 0); /* a rejected commit waits for the responses to the commits before it */
+    schedule_output(conn); /* a rejected commit waits for the responses to earlier commits */
 }
 
 /* ---- Held responses ---- */
@@ -208,7 +231,9 @@ void conn_respond_later(struct conn_request *request, const void *response, int3
     keep_response(request, response);
     request->state = CONN_REQUEST_HELD;
     deadline_set(&conns->holds, &request->hold, (int64_t)uv_now(conns->loop) + hold_ms);
-    if (request->next != NULL || conns->is_stopping || conn->is_shut) {
+
+    bool is_closing = conns->is_stopping || conn->is_shut;
+    if (request->next != NULL || is_closing) {
         conn_response_release(request);
     } else {
         shrink(request);

@@ -12,11 +12,12 @@
 /* Encodes a response that may be large. The next two functions then send these bytes. */
 void conn_response_encode(struct conn_request *request, const void *response, struct yield *yield);
 /* Sends a response. [response] is the struct <api>_response of request->api, encoded in version
- * call.api_version. Afterwards neither the request nor its arena may be used. */
+ * req.api_version. Afterwards neither the request nor its arena may be used. */
 void conn_response(struct conn_request *request, const void *response);
 /* The same for a response that is encoded already, with its prefix. Takes the buffer. The request
  * may be of an API that rpc/ does not know. The response is not counted. */
 void conn_response_frame(struct conn_request *request, struct buf *frame);
+/* Counts a response by its error. An unknown code counts as UNKNOWN_SERVER_ERROR. */
 static inline void conn_response_count(struct conns *conns, const struct api *api, int16_t error)
 {
     unsigned row = (unsigned)(error - KAFKA_UNKNOWN_SERVER_ERROR);

@@ -208,13 +208,12 @@ struct conn {
     char client_host[ADDRESS_TEXT_BYTES];
     uint8_t client_host_len;
 
-    bool has_received; /* a byte has come */
-    bool
-        is_group_member; /* has sent a coordinator request, so probably belongs to a group member */
-    bool has_logged_in;  /* by SASL */
-    bool is_counted;     /* by conn_user.h */
-    bool is_excess;      /* exceeds a per-user limit */
-    bool is_unauth;      /* conn_unauth.h */
+    bool has_received;    /* a byte has come */
+    bool is_group_member; /* probably, since it has sent a coordinator request */
+    bool has_logged_in;   /* by SASL */
+    bool is_counted;      /* by conn_user.h */
+    bool is_excess;       /* exceeds a per-user limit */
+    bool is_unauth;       /* conn_unauth.h */
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */

@@ -19,18 +19,24 @@ void conn_tls_open(struct conn *conn, void (*stepped)(void *conn))
     conn->socket.room = TLS_READ_BYTES;
 }
 
+static void try_send_close(struct conn *conn)
+{
+    struct buf last = BUF_EMPTY;
+    tls_session_shut(conn->tls->session);
+    tls_session_write(conn->tls->session, SPAN_EMPTY, &last);
+    if (last.len > 0) {
+        uv_buf_t chunk = {.base = (char *)last.data, .len = last.len};
+        uv_try_write((uv_stream_t *)&conn->socket.tcp, &chunk, 1);
+    }
+    buf_close(&last);
+}
+
 void conn_tls_close(struct conn *conn)
 {
     struct conn_tls *tls = conn->tls;
+    /* The client could not decrypt an alert that overtakes unsent records. */
     if (tls->handshake.is_done && outbox_is_empty(&tls->wire)) {
-        struct buf last = BUF_EMPTY;
-        tls_session_shut(tls->session);
-        tls_session_write(tls->session, SPAN_EMPTY, &last);
-        if (last.len > 0) {
-            uv_buf_t chunk = {.base = (char *)last.data, .len = last.len};
-            uv_try_write((uv_stream_t *)&conn->socket.tcp, &chunk, 1);
-        }
-        buf_close(&last);
+        try_send_close(conn);
     }
     if (tls->session != NULL) {
         tls_handshake_close(&tls->handshake, tls->session);
@@ -43,8 +49,12 @@ void conn_tls_close(struct conn *conn)
 void conn_tls_charge(struct conn *conn)
 {
     struct conn_tls *tls = conn->tls;
-    size_t wire = outbox_is_empty(&tls->wire) ? 0 : tls->wire_bytes;
-    size_t bytes = tls->handshake.is_done ? tls_session_buffered(tls->session) + wire : 0;
+    size_t bytes = 0;
+    /* A handshake is not charged, or unauthenticated clients could exhaust the budget. */
+    if (tls->handshake.is_done) {
+        size_t wire = outbox_is_empty(&tls->wire) ? 0 : tls->wire_bytes;
+        bytes = tls_session_buffered(tls->session) + wire;
+    }
     conn_memory_subtract(conn, tls->charged);
     conn_memory_add(conn, bytes);
     tls->charged = bytes;
@@ -81,6 +91,7 @@ static void report_broken(struct conn *conn)
 enum conn_tls_status conn_tls_read(struct conn *conn, struct span *bytes)
 {
     struct conn_tls *tls = conn->tls;
+    /* The session begins with the first byte, so a silent connection costs no TLS memory. */
     if (tls->session == NULL) {
         tls->handshake = (struct tls_handshake){.listener = listener_of(conn),
                                                 .source = conn->source,
@@ -90,18 +101,22 @@ enum conn_tls_status conn_tls_read(struct conn *conn, struct span *bytes)
         tls->session =
             tls_handshake_begin(&tls->handshake, conn_unauth_is_flood(conn), tls->stepped);
     }
+
     *bytes = tls_handshake_read(&tls->handshake, tls->session, *bytes, &conn->conns->plain);
     enum tls_state state = tls_session_state(tls->session);
     if (state == TLS_FAILED || state == TLS_NOT_TLS) {
+        /* A failed handshake has been reported already. */
         if (tls->handshake.is_established) {
             report_broken(conn);
         }
         return CONN_TLS_BROKEN;
     }
+
     conn_tls_charge(conn);
     if (tls_session_has_output(tls->session)) {
         conn_queue_add_dirty(conn);
     }
+    /* An EOF that arrived while a thread had the handshake takes effect now. */
     if (tls->has_ended) {
         return conn_tls_end(conn);
     }
@@ -123,7 +138,10 @@ enum conn_tls_status conn_tls_end(struct conn *conn)
 bool conn_tls_may_read(const struct conn *conn)
 {
     const struct conn_tls *tls = conn->tls;
-    return !tls->has_ended && (tls->session == NULL || !tls_session_is_full(tls->session));
+    if (tls->has_ended) {
+        return false;
+    }
+    return tls->session == NULL || !tls_session_is_full(tls->session);
 }
 
 /* ---- Out ---- */
@@ -131,8 +149,10 @@ bool conn_tls_may_read(const struct conn *conn)
 bool conn_tls_can_write(const struct conn *conn)
 {
     const struct conn_tls *tls = conn->tls;
-    return tls->session != NULL && outbox_is_empty(&tls->wire) &&
-           (!outbox_is_empty(&conn->outbox) || tls_session_has_output(tls->session));
+    if (tls->session == NULL || !outbox_is_empty(&tls->wire)) {
+        return false;
+    }
+    return !outbox_is_empty(&conn->outbox) || tls_session_has_output(tls->session);
 }
 
 bool conn_tls_write(struct conn *conn)
@@ -142,10 +162,13 @@ bool conn_tls_write(struct conn *conn)
     if (!conn_tls_can_write(conn)) {
         return true;
     }
+
     struct span chunk = outbox_peek(&conn->outbox, CONN_TLS_CHUNK_BYTES);
     struct buf *wire = outbox_buf(&tls->wire, pool);
     tls_session_write(tls->session, chunk, wire);
     tls->wire_bytes = wire->len;
+
+    /* The plaintext counts as sent, and the budget is charged for the encrypted chunk instead. */
     outbox_skip(&conn->outbox, pool, chunk.len);
     conn_memory_sent(conn, chunk.len);
     conn_tls_charge(conn);

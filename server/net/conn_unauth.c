@@ -2,10 +2,12 @@
 
 #include "rpc/base/ensure.h"
 
+/* The deadline heap serves as a priority queue: the network with the most unauthenticated
+ * connections has the earliest "time". */
 static void rank(struct conns_unauth *unauth, struct source_network *network)
 {
-    deadline_clear(&unauth->ranks, &network->rank); /* otherwise the heap reorders it only when
-                                                     * due */
+    /* Without clearing it, the heap would reorder a postponed entry only when that is due. */
+    deadline_clear(&unauth->ranks, &network->rank);
     deadline_set(&unauth->ranks, &network->rank, INT32_MAX - network->unauth_count);
 }
 
@@ -41,11 +43,12 @@ void conn_unauth_remove(struct conn *conn)
     TAILQ_REMOVE(&network->unauth, conn, in_network);
     TAILQ_REMOVE(&unauth->all, conn, unauth);
     unauth->count--;
-    if (--network->unauth_count > 0) {
+    network->unauth_count--;
+    if (network->unauth_count > 0) {
         rank(unauth, network);
-        return;
+    } else {
+        deadline_clear(&unauth->ranks, &network->rank);
     }
-    deadline_clear(&unauth->ranks, &network->rank);
 }
 
 bool conn_unauth_is_flood(const struct conn *conn)
@@ -64,6 +67,7 @@ struct conn *conn_unauth_oldest_of_address(const struct conn *conn)
 
 struct conn *conn_unauth_victim(struct conns *conns)
 {
+    /* Running one deadline takes the top network off the heap, so it is put back afterwards. */
     struct source_network *largest = NULL;
     deadlines_run(&conns->unauth.ranks, &largest, INT32_MAX, 1);
     if (largest == NULL) {

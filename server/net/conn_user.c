@@ -30,17 +30,22 @@ const char *conn_user_add(struct conns *conns, const struct principal *who, bool
     }
     struct address key = conn_user_key(who);
     size_t max = conns->limits.connections_per_user_max;
-    size_t rate = conns->limits.connection_rate_per_user_max;
     if (max > 0 && addresses_count(&conns->users, &key) >= max) {
         conns->counters.limit_per_user++;
         return reject(&conns->rates.limit_per_user, "max.connections.per.user", who);
     }
-    if (is_new && rate > 0 &&
-        token_buckets_take(&conns->logins, key_hash(who->name), (int64_t)uv_now(conns->loop),
-                           (double)rate, BURST_MS) > 0) {
-        conns->counters.limit_user_rate++;
-        return reject(&conns->rates.limit_user_rate, "max.connection.creation.rate.per.user", who);
+
+    size_t rate = conns->limits.connection_rate_per_user_max;
+    if (is_new && rate > 0) {
+        int64_t wait_ms = token_buckets_take(&conns->logins, key_hash(who->name),
+                                             (int64_t)uv_now(conns->loop), (double)rate, BURST_MS);
+        if (wait_ms > 0) {
+            conns->counters.limit_user_rate++;
+            return reject(&conns->rates.limit_user_rate, "max.connection.creation.rate.per.user",
+                          who);
+        }
     }
+
     addresses_add(&conns->users, &key);
     return NULL;
 }
@@ -55,7 +60,8 @@ void conn_user_remove(struct conns *conns, const struct principal *who)
 
 void conn_user_attach(struct conn *conn)
 {
-    conn->is_counted = conn_user_add(conn->conns, conn->principal, true) == NULL;
+    const char *exceeded_limit = conn_user_add(conn->conns, conn->principal, true);
+    conn->is_counted = exceeded_limit == NULL;
     conn->is_excess = !conn->is_counted;
     if (conn->is_counted) {
         conn_unauth_remove(conn);

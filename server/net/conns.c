@@ -12,6 +12,8 @@
 
 enum {
     RELEASES_PER_ITERATION = 10000,
+    ACCEPTS_BUCKET = 1, /* the key of the only bucket in conns->accepts */
+    ACCEPTS_BURST_MS = 1000,
     WAITING_REQUESTS = LOOP_BUDGET_REQUESTS / 2 /* the part for connections that had to wait */
 };
 
@@ -25,8 +27,7 @@ static int64_t now_of(const struct conns *conns)
 static void on_hold_over(void *ctx, struct deadline *deadline)
 {
     (void)ctx;
-    conn_response_release(
-        (struct conn_request *)(void *)((char *)deadline - offsetof(struct conn_request, hold)));
+    conn_response_release(container_of(deadline, struct conn_request, hold));
 }
 
 static void release_due(void *ctx)
@@ -39,7 +40,9 @@ void conns_stop_holding(struct conns *conns)
 {
     conns->is_stopping = true;
     /* At this time all deadlines are due that are set; INT64_MAX stands for those that are not. */
-    while (deadlines_run(&conns->holds, NULL, INT64_MAX - 1, RELEASES_PER_ITERATION)) {
+    bool has_more = true;
+    while (has_more) {
+        has_more = deadlines_run(&conns->holds, NULL, INT64_MAX - 1, RELEASES_PER_ITERATION);
     }
 }
 
@@ -80,6 +83,7 @@ void conns_init(struct conns *conns,
     conns->limits = *limits;
     conns->events = *events;
     conns->events_ctx = events_ctx;
+
     memory_budget_init(&conns->budget, limits->queued_bytes_max);
     static const struct read_poller_events poller = {may_read, on_read};
     read_poller_init(&conns->poller, loop, &poller, conns, conns->read_buffer, CONNS_READ_BYTES);
@@ -103,6 +107,7 @@ void conns_close(struct conns *conns)
     ensure(TAILQ_EMPTY(&conns->ready) && TAILQ_EMPTY(&conns->dirty));
     ensure(TAILQ_EMPTY(&conns->waiting));
     ensure(conns->budget.used == 0);
+
     read_poller_close(&conns->poller);
     alarm_close(&conns->hold_alarm);
     alarm_close(&conns->sweep_alarm);
@@ -146,11 +151,16 @@ static const char *find_limit(struct conns *conns, const struct conn *conn, stru
 }
 
 /* Counts a connection for max.connection.creation.rate. Returns false if it has to wait. */
-static bool is_within_rate(struct conns *conns)
+static bool take_accept_token(struct conns *conns)
 {
     size_t rate = conns->limits.connection_rate_max;
-    int64_t wait_ms =
-        rate == 0 ? 0 : token_buckets_take(&conns->accepts, 1, now_of(conns), (double)rate, 1000);
+    if (rate == 0) {
+        return true;
+    }
+
+    int64_t wait_ms = token_buckets_take(&conns->accepts, ACCEPTS_BUCKET, now_of(conns),
+                                         (double)rate, ACCEPTS_BURST_MS);
+    /* Every iteration offers the deferred connection again. Only a new wake-up counts as a wait. */
     if (wait_ms > 0 && conns->wakeup.at_ms > now_of(conns) + wait_ms) {
         conns->counters.limit_accept_rate++;
         log_limited(&conns->rates.limit_accept_rate, LOG_LEVEL_WARN,
@@ -163,6 +173,8 @@ static bool is_within_rate(struct conns *conns)
 static void admit(struct conns *conns, struct conn *conn)
 {
     conns->counters.accepted++;
+
+    /* Eviction comes before the limits, so that unauthenticated connections lock nobody out. */
     conns_reaper_make_room(conn);
     struct log_rate *rate;
     const char *limit = find_limit(conns, conn, &rate);
@@ -172,10 +184,13 @@ static void admit(struct conns *conns, struct conn *conn)
         conn_close(conn);
         return;
     }
-    if (conns->events.admits != NULL && !conns->events.admits(conns->events_ctx, conn)) {
-        conn_close(conn);
-        return;
+    if (conns->events.admits != NULL) {
+        if (!conns->events.admits(conns->events_ctx, conn)) {
+            conn_close(conn);
+            return;
+        }
     }
+
     if (conn->listener->has_tls || conn->listener->has_sasl) {
         conns_reaper_watch(conn);
     }
@@ -186,11 +201,15 @@ static void admit(struct conns *conns, struct conn *conn)
 static bool on_accept(void *ctx, const struct listener_conn *accepted)
 {
     struct conns *conns = ctx;
-    if (!loop_budget_has_time(&conns->loop_budget, LOOP_WORK_ACCEPT) || !is_within_rate(conns)) {
+    if (!loop_budget_has_time(&conns->loop_budget, LOOP_WORK_ACCEPT)) {
+        return false;
+    }
+    if (!take_accept_token(conns)) {
         return false;
     }
     loop_budget_count(&conns->loop_budget, LOOP_WORK_ACCEPT);
-    admit(conns, conn_open(conns, accepted));
+    struct conn *conn = conn_open(conns, accepted);
+    admit(conns, conn);
     return true;
 }
 
@@ -210,6 +229,7 @@ bool conns_listen(struct conns *conns,
         }
         listener_log_open(spec.config, spec.at, &config->advertised[i].at);
     }
+
     struct listener_protocol protocol = {on_accept, conns,
                                          &conns->counters.file_descriptors_exhausted,
                                          &conns->counters.accept_failed};
@@ -229,11 +249,16 @@ static void run_ready(struct conns *conns)
     }
 }
 
+static bool may_flush(struct conns *conns)
+{
+    return !TAILQ_EMPTY(&conns->dirty) &&
+           loop_budget_has_time(&conns->loop_budget, LOOP_WORK_WRITE);
+}
+
 static void run_dirty(struct conns *conns)
 {
-    struct conn *conn;
-    while ((conn = TAILQ_FIRST(&conns->dirty)) != NULL &&
-           loop_budget_has_time(&conns->loop_budget, LOOP_WORK_WRITE)) {
+    while (may_flush(conns)) {
+        struct conn *conn = TAILQ_FIRST(&conns->dirty);
         loop_budget_count(&conns->loop_budget, LOOP_WORK_WRITE);
         conn_queue_remove_dirty(conn);
         conn_flush(conn);
@@ -243,9 +268,11 @@ static void run_dirty(struct conns *conns)
 static void run_waiting(struct conns *conns)
 {
     struct conn *conn;
-    while ((conn = TAILQ_FIRST(&conns->waiting)) != NULL &&
-           conns->loop_budget.done[LOOP_WORK_REQUEST] < WAITING_REQUESTS &&
-           conn_pipeline_has_time(conn)) {
+    while ((conn = TAILQ_FIRST(&conns->waiting)) != NULL) {
+        bool has_used_share = conns->loop_budget.done[LOOP_WORK_REQUEST] >= WAITING_REQUESTS;
+        if (has_used_share || !conn_pipeline_has_time(conn)) {
+            return;
+        }
         conn_queue_remove_waiting(conn);
         conn_resume(conn);
         conns_reaper_shed(conns);
@@ -267,18 +294,19 @@ void conns_end_iteration(struct conns *conns)
     if (conns->paused > 0 && !memory_budget_is_over(&conns->budget)) {
         wake_paused(conns);
     }
+
+    /* Resuming a connection produces responses, and sending those may let it resume again. */
     do {
         run_ready(conns);
         run_dirty(conns);
-    } while (!TAILQ_EMPTY(&conns->ready) ||
-             (!TAILQ_EMPTY(&conns->dirty) &&
-              loop_budget_has_time(&conns->loop_budget, LOOP_WORK_WRITE)));
+    } while (!TAILQ_EMPTY(&conns->ready) || may_flush(conns));
     alarm_schedule(&conns->hold_alarm, deadlines_next(&conns->holds));
 }
 
 void conns_begin_iteration(struct conns *conns)
 {
     loop_budget_begin(&conns->loop_budget);
+    /* No socket event announces work that is left over, so the loop must not block. */
     if (!TAILQ_EMPTY(&conns->waiting) || !TAILQ_EMPTY(&conns->dirty)) {
         alarm_schedule(&conns->wakeup, now_of(conns));
     }

@@ -4,7 +4,7 @@
 #include "server/net/conn.h"
 #include "server/net/conn_unauth.h"
 
-enum { SWEEP_MS_MAX = 1000, SWEEP_MS_MIN = 50 };
+enum { SWEEP_MS_MAX = 1000, SWEEP_MS_MIN = 50, SWEEPS_PER_IDLE_TIMEOUT = 8 };
 
 static int64_t now_of(const struct conns *conns)
 {
@@ -28,6 +28,7 @@ static bool close_idle(struct conns *conns)
     if (now_ms - conns->active_ms < conns->limits.idle_ms) {
         return true;
     }
+
     for (struct conn *conn = LIST_FIRST(&conns->all), *next; conn != NULL; conn = next) {
         next = LIST_NEXT(conn, link);
         if (!is_idle(conn, now_ms)) {
@@ -52,13 +53,14 @@ static bool close_idle(struct conns *conns)
 static void close_timed_out(void *ctx)
 {
     struct conns *conns = ctx;
-    for (struct conn *conn; (conn = TAILQ_FIRST(&conns->unauth.all)) != NULL;) {
+    struct conn *conn;
+    while ((conn = TAILQ_FIRST(&conns->unauth.all)) != NULL) {
         int64_t due_ms = conn->accepted_ms + conns->limits.unauth_timeout_ms;
         if (due_ms > now_of(conns) || !loop_budget_has_time(&conns->loop_budget, LOOP_WORK_CLOSE)) {
-            alarm_schedule(&conns->unauth.alarm,
-                           due_ms > now_of(conns) ? due_ms : now_of(conns) + 1);
+            alarm_schedule(&conns->unauth.alarm, max(due_ms, now_of(conns) + 1));
             return;
         }
+
         loop_budget_count(&conns->loop_budget, LOOP_WORK_CLOSE);
         conns->counters.limit_unauthenticated_ms++;
         log_limited(&conns->rates.limit_unauthenticated_ms, LOG_LEVEL_INFO,
@@ -109,11 +111,12 @@ void conns_reaper_watch(struct conn *unauth)
 static struct conn *find_largest(const struct conns *conns)
 {
     struct conn *largest = NULL;
+    size_t most_bytes = MEMORY_BUDGET_ALLOWANCE_BYTES; /* smaller connections are never closed */
     struct conn *conn;
     LIST_FOREACH (conn, &conns->all, link) {
-        if (conn->charged > MEMORY_BUDGET_ALLOWANCE_BYTES &&
-            (largest == NULL || conn->charged > largest->charged)) {
+        if (conn->charged > most_bytes) {
             largest = conn;
+            most_bytes = conn->charged;
         }
     }
     return largest;
@@ -146,7 +149,7 @@ void conns_reaper_shed(struct conns *conns)
 
 static void schedule_sweep(struct conns *conns)
 {
-    int64_t wait_ms = conns->limits.idle_ms / 8;
+    int64_t wait_ms = conns->limits.idle_ms / SWEEPS_PER_IDLE_TIMEOUT;
     wait_ms = min(wait_ms, SWEEP_MS_MAX);
     wait_ms = max(wait_ms, SWEEP_MS_MIN);
     alarm_schedule(&conns->sweep_alarm, now_of(conns) + wait_ms);

@@ -92,6 +92,9 @@ enum frame_status inbox_next(struct inbox *inbox,
     if (inbox_is_empty(inbox)) {
         return next_of_chunk(inbox, chunk, size_max, frame);
     }
+
+    /* Only the missing bytes move from the chunk, first those of the length prefix and then those
+     * of the body. Later frames can thus be taken straight from the chunk. */
     for (;;) {
         struct frame found;
         enum frame_status status = frame_parse(unused(inbox), size_max, &found);

@@ -60,8 +60,10 @@ static int bind_wildcard(struct listener *listener, const struct listener_spec *
     ensure(uv_ip6_addr("::", spec->at->port, &v6) == 0);
     ensure(uv_ip4_addr("0.0.0.0", spec->at->port, &v4) == 0);
     int error = bind_address(listener, spec, (const struct sockaddr *)&v6);
-    return is_unavailable(error) ? bind_address(listener, spec, (const struct sockaddr *)&v4)
-                                 : error;
+    if (is_unavailable(error)) {
+        error = bind_address(listener, spec, (const struct sockaddr *)&v4);
+    }
+    return error;
 }
 
 /* Skips unavailable addresses, because "localhost" may resolve to ::1 even without IPv6. */
@@ -75,9 +77,10 @@ static int bind_resolved(struct listener *listener,
         error = bind_address(listener, spec, found->ai_addr);
         if (error != 0 && !is_unavailable(error)) {
             while (listener->count > before) {
-                listen_socket_close(listener->sockets[--listener->count].fd);
+                listener->count--;
+                listen_socket_close(listener->sockets[listener->count].fd);
             }
-            break;
+            return error;
         }
     }
     return listener->count > before ? 0 : error;
@@ -89,23 +92,27 @@ bool listener_bind(struct listener *listener,
                    size_t message_len)
 {
     const char *host = spec->at->host;
-    struct addrinfo hints = {.ai_family = AF_UNSPEC,
-                             .ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    struct addrinfo *found;
     char port[8];
-    int error;
     snprintf(port, sizeof port, "%u", spec->at->port);
+
+    int error;
     if (host[0] == '\0') {
         error = bind_wildcard(listener, spec);
-    } else if ((error = getaddrinfo(host, port, &hints, &found)) != 0) {
-        snprintf(message, message_len, "%s%s:%s: cannot resolve the host: %s; %s", spec->label,
-                 host, port, gai_strerror(error), spec->hint);
-        return false;
     } else {
+        struct addrinfo hints = {.ai_family = AF_UNSPEC,
+                                 .ai_socktype = SOCK_STREAM,
+                                 .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
+        struct addrinfo *found;
+        int resolve_error = getaddrinfo(host, port, &hints, &found);
+        if (resolve_error != 0) {
+            snprintf(message, message_len, "%s%s:%s: cannot resolve the host: %s; %s", spec->label,
+                     host, port, gai_strerror(resolve_error), spec->hint);
+            return false;
+        }
         error = bind_resolved(listener, spec, found);
         freeaddrinfo(found);
     }
+
     if (error != 0) {
         snprintf(message, message_len, "%s%s:%s: %s%s; %s", spec->label, host, port,
                  uv_strerror(error), advice(error), spec->hint);
@@ -128,15 +135,19 @@ static void on_readable(uv_poll_t *poll, int status, int events);
 
 static void update_polling(struct listener *listener)
 {
-    bool must_poll = !listener->is_paused && listener->retry.at_ms == INT64_MAX;
+    bool awaits_retry = listener->retry.at_ms != INT64_MAX;
+    bool must_poll = !listener->is_paused && !awaits_retry;
     if (must_poll == listener->is_polling) {
         return;
     }
     listener->is_polling = must_poll;
     for (size_t i = 0; i < listener->count; i++) {
         uv_poll_t *poll = &listener->sockets[i].poll;
-        ensure((must_poll ? uv_poll_start(poll, UV_READABLE, on_readable) : uv_poll_stop(poll)) ==
-               0);
+        if (must_poll) {
+            ensure(uv_poll_start(poll, UV_READABLE, on_readable) == 0);
+        } else {
+            ensure(uv_poll_stop(poll) == 0);
+        }
     }
 }
 
@@ -187,13 +198,16 @@ static bool handle_error(struct listener *listener, const struct listener_socket
                     socket->config->name, strerror(error));
         error = reject_with_spare(listener, socket);
     }
-    if (error == 0 || error == ECONNABORTED || error == EINTR) {
+
+    bool is_transient = error == ECONNABORTED || error == EINTR;
+    if (error == 0 || is_transient) {
         return true;
     }
     if (error != EAGAIN) {
         ++*listener->protocol.accept_failed;
         log_limited(&listener->errors, LOG_LEVEL_ERROR, "accept_failed listener=%s error=\"%s\"",
                     socket->config->name, strerror(error));
+        /* The socket stays readable, so polling it now would make the loop spin. */
         alarm_schedule(&listener->retry, (int64_t)uv_now(socket->poll.loop) + RETRY_MS);
         update_polling(listener);
     }
@@ -202,7 +216,8 @@ static bool handle_error(struct listener *listener, const struct listener_socket
 
 static void offer(struct listener *listener, struct listener_conn conn)
 {
-    listener->has_deferred = !listener->protocol.accept(listener->protocol.ctx, &conn);
+    bool is_taken = listener->protocol.accept(listener->protocol.ctx, &conn);
+    listener->has_deferred = !is_taken;
     if (listener->has_deferred) {
         listener->deferred = conn;
         listener_pause(listener);
@@ -233,7 +248,11 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     int accepted = 0;
     (void)status;
     (void)events;
-    while (listener->is_polling && drained < listener->count && accepted < LOOP_BUDGET_ACCEPTS) {
+
+    while (drained < listener->count && accepted < LOOP_BUDGET_ACCEPTS) {
+        if (!listener->is_polling) {
+            return; /* the protocol has paused the listener, or an accept has failed */
+        }
         size_t i = listener->next;
         listener->next = (i + 1) % listener->count;
         if (is_drained[i]) {
@@ -291,7 +310,8 @@ void listener_start(struct listener *listener, uv_loop_t *loop, struct listener_
 void listener_stop(struct listener *listener)
 {
     while (listener->count > 0) {
-        struct listener_socket *socket = &listener->sockets[--listener->count];
+        listener->count--;
+        struct listener_socket *socket = &listener->sockets[listener->count];
         uv_close((uv_handle_t *)&socket->poll, NULL);
         listen_socket_close(socket->fd);
     }

@@ -10,7 +10,8 @@ static const int32_t limits[LOOP_WORK_KINDS] = {
 
 static void restart_cpu_time(struct loop_budget *budget)
 {
-    budget->restarted_us = budget->sampled_us = budget->clocks.monotonic_us();
+    budget->sampled_us = budget->clocks.monotonic_us();
+    budget->restarted_us = budget->sampled_us;
     budget->began_us = budget->clocks.cpu_us();
     budget->used_us = 0;
 }
@@ -32,8 +33,13 @@ void loop_budget_begin(struct loop_budget *budget)
 
 static bool is_spent(struct loop_budget *budget)
 {
-    if (budget->used_us < LOOP_BUDGET_US &&
-        budget->used_us + budget->now_us - budget->sampled_us >= LOOP_BUDGET_US) {
+    if (budget->used_us >= LOOP_BUDGET_US) {
+        return true;
+    }
+
+    /* CPU time cannot exceed elapsed time, which usually saves the system call that reads it. */
+    int64_t upper_bound_us = budget->used_us + budget->now_us - budget->sampled_us;
+    if (upper_bound_us >= LOOP_BUDGET_US) {
         budget->sampled_us = budget->now_us;
         budget->used_us = budget->clocks.cpu_us() - budget->began_us;
     }
@@ -50,6 +56,8 @@ bool loop_budget_has_time(struct loop_budget *budget, enum loop_work work)
         budget->has_worked = false;
         budget->now_us = budget->clocks.monotonic_us();
     }
+
+    /* A few units are allowed even if other work has spent the budget, so that no kind starves. */
     if (done < LOOP_BUDGET_MIN_UNITS && budget->now_us - budget->first_us[work] < LOOP_BUDGET_US) {
         return true;
     }
@@ -59,7 +67,8 @@ bool loop_budget_has_time(struct loop_budget *budget, enum loop_work work)
 void loop_budget_count(struct loop_budget *budget, enum loop_work work)
 {
     budget->has_worked = true;
-    if (budget->done[work]++ == 0) {
+    if (budget->done[work] == 0) {
         budget->first_us[work] = budget->clocks.monotonic_us();
     }
+    budget->done[work]++;
 }

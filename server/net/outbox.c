@@ -77,11 +77,21 @@ static struct outbuf *take_first(struct outbox *outbox)
     return buffer;
 }
 
+static void release_first(struct outbox *outbox, struct outbox_pool *pool)
+{
+    struct outbuf *buffer = take_first(outbox);
+    outbox_pool_release(pool, buffer);
+}
+
 static void push(struct outbox *outbox, struct outbuf *buffer)
 {
     buffer->next = NULL;
     buffer->sent = 0;
-    *(outbox->last == NULL ? &outbox->first : &outbox->last->next) = buffer;
+    if (outbox->last == NULL) {
+        outbox->first = buffer;
+    } else {
+        outbox->last->next = buffer;
+    }
     outbox->last = buffer;
 }
 
@@ -90,7 +100,7 @@ size_t outbox_drop(struct outbox *outbox, struct outbox_pool *pool)
     size_t len = 0;
     while (outbox->first != NULL) {
         len += outbox->first->bytes.len - outbox->first->sent;
-        outbox_pool_release(pool, take_first(outbox));
+        release_first(outbox, pool);
     }
     return len;
 }
@@ -98,7 +108,8 @@ size_t outbox_drop(struct outbox *outbox, struct outbox_pool *pool)
 struct buf *outbox_buf(struct outbox *outbox, struct outbox_pool *pool)
 {
     if (outbox->last == NULL || outbox->last->bytes.len >= OUTBOX_CHUNK_BYTES) {
-        push(outbox, outbox_pool_acquire(pool));
+        struct outbuf *buffer = outbox_pool_acquire(pool);
+        push(outbox, buffer);
     }
     return &outbox->last->bytes;
 }
@@ -109,7 +120,10 @@ void outbox_add(struct outbox *outbox, struct outbox_pool *pool, struct outbuf *
         push(outbox, buffer);
         return;
     }
-    buf_append(outbox_buf(outbox, pool), buffer->bytes.data, buffer->bytes.len);
+
+    /* Small responses are copied together, so that they leave in one write. */
+    struct buf *out = outbox_buf(outbox, pool);
+    buf_append(out, buffer->bytes.data, buffer->bytes.len);
     outbox_pool_release(pool, buffer);
 }
 
@@ -131,8 +145,12 @@ struct span outbox_peek(const struct outbox *outbox, size_t max)
 void outbox_skip(struct outbox *outbox, struct outbox_pool *pool, size_t len)
 {
     struct outbuf *buffer = outbox->first;
-    if (buffer != NULL && (buffer->sent += len) == buffer->bytes.len) {
-        outbox_pool_release(pool, take_first(outbox));
+    if (buffer == NULL) {
+        return;
+    }
+    buffer->sent += len;
+    if (buffer->sent == buffer->bytes.len) {
+        release_first(outbox, pool);
     }
 }
 
@@ -144,22 +162,26 @@ ssize_t outbox_flush(struct outbox *outbox,
     if (!outbox_can_flush(outbox)) {
         return 0;
     }
+
     struct outbuf *buffer = outbox->first;
     uv_buf_t chunk = next_chunk(buffer, OUTBOX_CHUNK_BYTES);
     int taken = uv_try_write(stream, &chunk, 1);
     if (taken < 0 && taken != UV_EAGAIN) {
         return taken;
     }
+
     size_t done = taken < 0 ? 0 : (size_t)taken;
     buffer->sent += done;
     if (buffer->sent == buffer->bytes.len) {
-        outbox_pool_release(pool, take_first(outbox));
+        release_first(outbox, pool);
     } else if (done < chunk.len) {
+        /* The socket is full. libuv gets a small piece, whose callback tells when there is room
+         * again. */
         chunk = next_chunk(buffer, OUTBOX_WAITING_BYTES);
         buffer->write.data = stream->data;
         int failed = uv_write(&buffer->write, stream, &chunk, 1, written);
         if (failed != 0) {
-            buffer->sent -= done;
+            buffer->sent -= done; /* the caller will not count these bytes as sent */
             return failed;
         }
         buffer->sent += chunk.len;
@@ -177,9 +199,12 @@ size_t outbox_written(struct outbox *outbox, struct outbox_pool *pool)
     if (buffer->sent == buffer->bytes.len) {
         outbox_pool_release(pool, buffer);
     } else {
+        /* The rest of the buffer goes back to the front, ahead of later responses. */
         buffer->next = outbox->first;
         outbox->first = buffer;
-        outbox->last = outbox->last == NULL ? buffer : outbox->last;
+        if (outbox->last == NULL) {
+            outbox->last = buffer;
+        }
     }
     outbox->writing = NULL;
     return left;

@@ -41,6 +41,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     if (!poller->events.may_read(poller->ctx)) {
         return;
     }
+
     int count = epoll_wait(poller->set, ready, READ_POLLER_SOCKETS, 0);
     int first = find(ready, count, poller->next);
     poller->next = NULL;
@@ -101,6 +102,8 @@ void read_poller_remove(struct read_poller_socket *socket)
 {
     struct read_poller *poller = socket->poller;
     ensure(epoll_ctl(poller->set, EPOLL_CTL_DEL, socket->fd, NULL) == 0);
-    poller->next = poller->next == socket ? NULL : poller->next;
+    if (poller->next == socket) {
+        poller->next = NULL;
+    }
     socket->poller = NULL;
 }

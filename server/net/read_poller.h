@@ -29,8 +29,8 @@ struct read_poller {
     void *ctx;
     uint8_t *buffer;
     size_t room;
-    struct read_poller_socket
-        *next; /* the last iteration had no time for it and those after it, or NULL */
+    /* The first socket for which the last iteration had no time, or NULL. */
+    struct read_poller_socket *next;
 };
 
 /* Part of a struct of its owner, who opens and closes the socket. */

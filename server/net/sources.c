@@ -55,11 +55,14 @@ struct source *sources_add(struct sources *sources, struct address address)
 void sources_remove(struct sources *sources, struct source *source)
 {
     struct source_network *network = source->network;
-    if (--network->conns_count == 0) {
+    network->conns_count--;
+    if (network->conns_count == 0) {
         table_remove(&sources->networks, hash_of(&network->address), network);
         free(network);
     }
-    if (--source->conns_count == 0) {
+
+    source->conns_count--;
+    if (source->conns_count == 0) {
         table_remove(&sources->addresses, hash_of(&source->address), source);
         free(source);
     }

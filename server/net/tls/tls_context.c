@@ -10,6 +10,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/config/config.h"
 #include "server/core/request/principal.h"
 #include "server/net/tls/tls_mapping.h"
@@ -31,7 +32,11 @@ static int mapping_index;
 static void free_mapping(void *context, void *data, CRYPTO_EX_DATA *all, int i, long a, void *b)
 {
     struct user_mapping *user_mapping = data;
-    (void)context, (void)all, (void)i, (void)a, (void)b;
+    (void)context;
+    (void)all;
+    (void)i;
+    (void)a;
+    (void)b;
     if (user_mapping != NULL) {
         tls_mapping_free(user_mapping->rules);
         free(user_mapping);
@@ -63,19 +68,34 @@ static bool map_subject(const struct user_mapping *mapping, struct span subject,
     return is_mapped;
 }
 
+/* Appends the subject of a verified certificate, and the user to which that maps. */
+static bool map_peer(const struct user_mapping *mapping,
+                     const SSL *ssl,
+                     struct buf *subject,
+                     struct buf *user)
+{
+    if (SSL_get_verify_result(ssl) != X509_V_OK) {
+        return false;
+    }
+    const X509 *peer = SSL_get0_peer_certificate(ssl);
+    if (!tls_subject_print(X509_get_subject_name(peer), subject)) {
+        return false;
+    }
+    return map_subject(mapping, buf_span(subject), user);
+}
+
 bool tls_context_user(const SSL *ssl, struct buf *user)
 {
     const struct user_mapping *user_mapping =
         SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), index_of_mapping());
-    const X509 *peer = SSL_get0_peer_certificate(ssl);
-    if (user_mapping == NULL || peer == NULL || !SSL_is_server(ssl)) {
+    bool has_client_certificate = SSL_is_server(ssl) && SSL_get0_peer_certificate(ssl) != NULL;
+    if (user_mapping == NULL || !has_client_certificate) {
         return true;
     }
+
     struct buf subject = BUF_EMPTY;
-    bool is_good = (SSL_get_verify_result(ssl) == X509_V_OK &&
-                    tls_subject_print(X509_get_subject_name(peer), &subject) &&
-                    map_subject(user_mapping, buf_span(&subject), user)) ||
-                   user_mapping->is_optional;
+    bool is_mapped = map_peer(user_mapping, ssl, &subject, user);
+    bool is_good = is_mapped || user_mapping->is_optional;
     if (!is_good) {
         buf_append(user, subject.data, subject.len);
     }
@@ -91,10 +111,15 @@ SSL *tls_context_connect(SSL_CTX *context, const char *host, bool checks_host)
     SSL_set_connect_state(ssl);
     SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
     SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+
+    /* Server Name Indication may carry a name, but no address (RFC 6066, section 3). */
     if (address == NULL) {
         char name[ENDPOINT_HOST_BYTES];
         snprintf(name, sizeof name, "%s", host);
-        ensure(SSL_set_tlsext_host_name(ssl, name) && (!checks_host || SSL_set1_host(ssl, host)));
+        ensure(SSL_set_tlsext_host_name(ssl, name));
+        if (checks_host) {
+            ensure(SSL_set1_host(ssl, host));
+        }
     } else if (checks_host) {
         ensure(X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host));
     }
@@ -114,11 +139,13 @@ struct builder {
     char *message;
 };
 
-__attribute__((format(printf, 2, 3))) static bool fail(struct builder *m, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static bool fail(struct builder *builder,
+                                                       const char *format,
+                                                       ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(m->message, TLS_MESSAGE_BYTES, format, arguments);
+    vsnprintf(builder->message, TLS_MESSAGE_BYTES, format, arguments);
     va_end(arguments);
     return false;
 }
@@ -126,7 +153,10 @@ __attribute__((format(printf, 2, 3))) static bool fail(struct builder *m, const 
 static int64_t seconds_of(const ASN1_TIME *time)
 {
     struct tm fields;
-    return ASN1_TIME_to_tm(time, &fields) ? timegm(&fields) : 0;
+    if (!ASN1_TIME_to_tm(time, &fields)) {
+        return 0;
+    }
+    return timegm(&fields);
 }
 
 const char *tls_context_date(int64_t seconds, char text[TLS_DATE_BYTES])
@@ -140,25 +170,24 @@ const char *tls_context_date(int64_t seconds, char text[TLS_DATE_BYTES])
     return text;
 }
 
-static bool check_dates(struct builder *m)
+static bool check_dates(struct builder *builder)
 {
-    m->info->chain_expires_s = INT64_MAX;
-    for (int i = 0; i < sk_X509_num(m->own.certificates); i++) {
-        const X509 *certificate = sk_X509_value(m->own.certificates, i);
+    builder->info->chain_expires_s = INT64_MAX;
+    for (int i = 0; i < sk_X509_num(builder->own.certificates); i++) {
+        const X509 *certificate = sk_X509_value(builder->own.certificates, i);
         int64_t begins_s = seconds_of(X509_get0_notBefore(certificate));
         int64_t ends_s = seconds_of(X509_get0_notAfter(certificate));
         char date[TLS_DATE_BYTES];
-        if (ends_s <= m->now_s) {
-            return fail(m, "%s: certificate %d expired on %s; renew it", m->own.origin, i + 1,
-                        tls_context_date(ends_s, date));
+        if (ends_s <= builder->now_s) {
+            return fail(builder, "%s: certificate %d expired on %s; renew it", builder->own.origin,
+                        i + 1, tls_context_date(ends_s, date));
         }
-        if (begins_s > m->now_s) {
-            return fail(m, "%s: certificate %d is not valid before %s; check this machine's clock",
-                        m->own.origin, i + 1, tls_context_date(begins_s, date));
+        if (begins_s > builder->now_s) {
+            return fail(builder,
+                        "%s: certificate %d is not valid before %s; check this machine's clock",
+                        builder->own.origin, i + 1, tls_context_date(begins_s, date));
         }
-        if (ends_s < m->info->chain_expires_s) {
-            m->info->chain_expires_s = ends_s;
-        }
+        builder->info->chain_expires_s = min(builder->info->chain_expires_s, ends_s);
     }
     return true;
 }
@@ -166,152 +195,233 @@ static bool check_dates(struct builder *m)
 /* Clients look only at the alternative names, and for an address only at the addresses there. */
 bool tls_context_matches_host(X509 *certificate, const char *host)
 {
-    int as_address = X509_check_ip_asc(certificate, host, 0);
-    return as_address == 1 ||
-           (as_address == -2 &&
-            X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1);
+    enum { NOT_AN_ADDRESS = -2, MATCH = 1 };
+    int result = X509_check_ip_asc(certificate, host, 0);
+    if (result == NOT_AN_ADDRESS) {
+        result = X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL);
+    }
+    return result == MATCH;
 }
 
-static void describe(struct builder *m, X509 *certificate)
+static void describe(struct builder *builder, X509 *certificate)
 {
-    struct tls_info *info = m->info;
+    struct tls_info *info = builder->info;
     struct buf subject = BUF_EMPTY;
     tls_subject_print(X509_get_subject_name(certificate), &subject);
     buf_put_u8(&subject, '\0');
     snprintf(info->subject, sizeof info->subject, "%.255s", (const char *)subject.data);
     buf_close(&subject);
+
+    /* Each byte takes two hexadecimal digits. */
     const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
-    for (int i = 0; i < ASN1_STRING_length(serial) && 2 * i + 2 < (int)sizeof info->serial; i++) {
+    int shown_bytes = min(ASN1_STRING_length(serial), ((int)sizeof info->serial - 1) / 2);
+    for (int i = 0; i < shown_bytes; i++) {
         snprintf(info->serial + 2 * i, 3, "%02X", ASN1_STRING_get0_data(serial)[i]);
     }
-    info->lacks_host =
-        m->listener->host != NULL && !tls_context_matches_host(certificate, m->listener->host);
+
+    info->lacks_host = builder->listener->host != NULL &&
+                       !tls_context_matches_host(certificate, builder->listener->host);
 }
 
-static bool use_own(struct builder *m)
+/* The gateway is Kafka's client, peers have both roles, and all other listeners are servers. */
+static bool check_usage(struct builder *builder, X509 *certificate)
 {
-    X509 *first = sk_X509_value(m->own.certificates, 0);
-    if (!X509_check_private_key(first, m->own.key)) {
-        return fail(m, "%s: the private key does not match the first certificate", m->own.origin);
+    uint32_t usage = X509_get_extended_key_usage(certificate);
+    bool allows_client = (usage & XKU_SSL_CLIENT) != 0;
+    bool allows_server = (usage & XKU_SSL_SERVER) != 0;
+    bool is_client = builder->listener->index == CONFIG_LISTENER_KAFKA;
+    if (is_client && !allows_client) {
+        return fail(builder,
+                    "%s: the certificate is not valid for clients; it needs the usage clientAuth",
+                    builder->own.origin);
     }
-    if (m->listener->index == CONFIG_LISTENER_KAFKA) {
-        if ((X509_get_extended_key_usage(first) & XKU_SSL_CLIENT) == 0) {
-            return fail(
-                m, "%s: the certificate is not valid for clients; it needs the usage clientAuth",
-                m->own.origin);
-        }
-    } else if ((X509_get_extended_key_usage(first) & XKU_SSL_SERVER) == 0) {
-        return fail(m,
+    if (!is_client && !allows_server) {
+        return fail(builder,
                     "%s: the certificate is not valid for servers; it needs the usage serverAuth",
-                    m->own.origin);
+                    builder->own.origin);
     }
-    if (m->listener->index == CONFIG_LISTENER_PEERS &&
-        (X509_get_extended_key_usage(first) & XKU_SSL_CLIENT) == 0) {
-        return fail(m,
+    if (builder->listener->index == CONFIG_LISTENER_PEERS && !allows_client) {
+        return fail(builder,
                     "%s: nodes also connect to each other, so the certificate needs the usage "
                     "clientAuth",
-                    m->own.origin);
+                    builder->own.origin);
     }
+    return true;
+}
+
+/* On failure, OpenSSL's error queue has the reason. */
+static bool install_chain(SSL_CTX *context, const struct tls_store *own)
+{
     ERR_clear_error();
-    bool is_used = SSL_CTX_use_certificate(m->context, first) &&
-                   SSL_CTX_use_PrivateKey(m->context, m->own.key);
-    for (int i = 1; is_used && i < sk_X509_num(m->own.certificates); i++) {
-        is_used = SSL_CTX_add1_chain_cert(m->context, sk_X509_value(m->own.certificates, i));
+    if (!SSL_CTX_use_certificate(context, sk_X509_value(own->certificates, 0))) {
+        return false;
     }
-    if (!is_used) {
+    if (!SSL_CTX_use_PrivateKey(context, own->key)) {
+        return false;
+    }
+    for (int i = 1; i < sk_X509_num(own->certificates); i++) {
+        if (!SSL_CTX_add1_chain_cert(context, sk_X509_value(own->certificates, i))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool use_own(struct builder *builder)
+{
+    X509 *first = sk_X509_value(builder->own.certificates, 0);
+    if (!X509_check_private_key(first, builder->own.key)) {
+        return fail(builder, "%s: the private key does not match the first certificate",
+                    builder->own.origin);
+    }
+    if (!check_usage(builder, first)) {
+        return false;
+    }
+    if (!install_chain(builder->context, &builder->own)) {
         const char *reason = ERR_reason_error_string(ERR_peek_error());
-        return fail(m, "%s: OpenSSL rejects the certificate: %s", m->own.origin,
+        return fail(builder, "%s: OpenSSL rejects the certificate: %s", builder->own.origin,
                     reason == NULL ? "unknown error" : reason);
     }
-    describe(m, first);
+    describe(builder, first);
     return true;
 }
 
 /* Only the gateway, as Kafka's client, may do without a certificate. */
-static bool load_own(struct builder *m)
+static bool load_own(struct builder *builder)
 {
-    if (m->listener->index == CONFIG_LISTENER_KAFKA &&
-        m->listener->ssl_keystore_location[0] == '\0') {
-        m->info->chain_expires_s = INT64_C(253402300799); /* RFC 5280's date for "never" */
+    if (builder->listener->index == CONFIG_LISTENER_KAFKA &&
+        builder->listener->ssl_keystore_location[0] == '\0') {
+        builder->info->chain_expires_s = INT64_C(253402300799); /* RFC 5280's date for "never" */
         return true;
     }
-    return tls_store_read_keystore(&m->own, m->listener, m->message, TLS_MESSAGE_BYTES) &&
-           check_dates(m) && use_own(m);
+
+    if (!tls_store_read_keystore(&builder->own, builder->listener, builder->message,
+                                 TLS_MESSAGE_BYTES)) {
+        return false;
+    }
+    if (!check_dates(builder)) {
+        return false;
+    }
+    return use_own(builder);
 }
 
 /* As in Java, each certificate of the store is trusted, whether it is a root or not. A store may
  * keep authorities that have expired. */
-static bool use_trusted(struct builder *m)
+static bool use_trusted(struct builder *builder)
 {
-    X509_STORE *store = SSL_CTX_get_cert_store(m->context);
-    int64_t *earliest_s = &m->info->trust_expires_s;
-    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(m->context), X509_V_FLAG_PARTIAL_CHAIN);
-    int count = sk_X509_num(m->trusted.certificates);
-    if (count == 0 && m->listener->index == CONFIG_LISTENER_KAFKA) {
-        ensure(SSL_CTX_set_default_verify_paths(m->context));
+    X509_STORE *store = SSL_CTX_get_cert_store(builder->context);
+    int64_t *earliest_s = &builder->info->trust_expires_s;
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(builder->context), X509_V_FLAG_PARTIAL_CHAIN);
+    int count = sk_X509_num(builder->trusted.certificates);
+    /* Without a trust store, the gateway verifies Kafka with the machine's authorities. */
+    if (count == 0 && builder->listener->index == CONFIG_LISTENER_KAFKA) {
+        ensure(SSL_CTX_set_default_verify_paths(builder->context));
     }
+
     for (int i = 0; i < count; i++) {
-        X509 *certificate = sk_X509_value(m->trusted.certificates, i);
+        X509 *certificate = sk_X509_value(builder->trusted.certificates, i);
         int64_t ends_s = seconds_of(X509_get0_notAfter(certificate));
         ensure(X509_STORE_add_cert(store, certificate));
         if (count <= TLS_CA_NAMES_MAX) {
-            ensure(SSL_CTX_add_client_CA(m->context, certificate));
+            ensure(SSL_CTX_add_client_CA(builder->context, certificate));
         }
-        if (ends_s > m->now_s && (*earliest_s == 0 || ends_s < *earliest_s)) {
+        bool is_earliest = *earliest_s == 0 || ends_s < *earliest_s;
+        if (ends_s > builder->now_s && is_earliest) {
             *earliest_s = ends_s;
         }
     }
-    return count == 0 || *earliest_s != 0 ||
-           fail(m, "%s: all its certificates have expired", m->trusted.origin);
+
+    if (count != 0 && *earliest_s == 0) {
+        return fail(builder, "%s: all its certificates have expired", builder->trusted.origin);
+    }
+    return true;
 }
 
-static bool set_client_auth(struct builder *m)
+static bool set_client_auth(struct builder *builder)
 {
-    const char *asks = m->listener->ssl_client_auth;
-    bool is_required = m->info->requires_certificate = strcasecmp(asks, "required") == 0;
-    m->info->asks_for_certificate = is_required || strcasecmp(asks, "requested") == 0;
-    if (m->info->asks_for_certificate) {
-        if (sk_X509_num(m->trusted.certificates) == 0) {
-            return fail(m,
-                        "ssl.client.auth=%s: set ssl.truststore.location to a file with the CAs "
-                        "that sign client certificates",
-                        asks);
-        }
-        SSL_CTX_set_verify(m->context,
-                           SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
-                           NULL);
+    const char *setting = builder->listener->ssl_client_auth;
+    bool is_required = strcasecmp(setting, "required") == 0;
+    builder->info->requires_certificate = is_required;
+    builder->info->asks_for_certificate = is_required || strcasecmp(setting, "requested") == 0;
+    if (!builder->info->asks_for_certificate) {
+        return true;
     }
+
+    if (sk_X509_num(builder->trusted.certificates) == 0) {
+        return fail(builder,
+                    "ssl.client.auth=%s: set ssl.truststore.location to a file with the CAs "
+                    "that sign client certificates",
+                    setting);
+    }
+    int mode = SSL_VERIFY_PEER;
+    if (is_required) {
+        mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    }
+    SSL_CTX_set_verify(builder->context, mode, NULL);
+    return true;
+}
+
+static bool set_user_mapping(struct builder *builder)
+{
+    const struct config_listener *listener = builder->listener;
+    struct user_mapping *mapping = memory_new(sizeof *mapping);
+    ensure(SSL_CTX_set_ex_data(builder->context, index_of_mapping(), mapping));
+    /* A SASL client can log in instead, and a peer needs no user name. */
+    mapping->is_optional = listener->has_sasl || listener->index == CONFIG_LISTENER_PEERS;
+
     char invalid[400];
-    struct user_mapping *user_mapping = memory_new(sizeof *user_mapping);
-    ensure(SSL_CTX_set_ex_data(m->context, index_of_mapping(), user_mapping));
-    user_mapping->is_optional =
-        m->listener->has_sasl || m->listener->index == CONFIG_LISTENER_PEERS;
-    user_mapping->rules =
-        tls_mapping_new(span_from_cstr(m->listener->ssl_mapping_rules), invalid, sizeof invalid);
-    return user_mapping->rules != NULL || fail(m, "ssl.principal.mapping.rules: %s", invalid);
+    mapping->rules =
+        tls_mapping_new(span_from_cstr(listener->ssl_mapping_rules), invalid, sizeof invalid);
+    if (mapping->rules == NULL) {
+        return fail(builder, "ssl.principal.mapping.rules: %s", invalid);
+    }
+    return true;
+}
+
+static bool build(struct builder *builder)
+{
+    if (builder->context == NULL) {
+        return fail(builder, "cannot initialize OpenSSL; check openssl.cnf");
+    }
+    if (!tls_policy_set(builder->context, builder->listener, builder->message, TLS_MESSAGE_BYTES)) {
+        return false;
+    }
+    if (!load_own(builder)) {
+        return false;
+    }
+
+    /* The trust store comes first, because asking for client certificates requires one. */
+    if (!tls_store_read_truststore(&builder->trusted, builder->listener, builder->message,
+                                   TLS_MESSAGE_BYTES)) {
+        return false;
+    }
+    if (!use_trusted(builder)) {
+        return false;
+    }
+    if (!set_client_auth(builder)) {
+        return false;
+    }
+    return set_user_mapping(builder);
 }
 
 SSL_CTX *tls_context_new(const struct config_listener *listener,
                          struct tls_info *info,
                          char message[TLS_MESSAGE_BYTES])
 {
-    struct builder m = {.context = SSL_CTX_new(TLS_method()),
-                        .listener = listener,
-                        .info = info,
-                        .now_s = clock_wall_ms() / 1000,
-                        .message = message};
+    struct builder builder = {.context = SSL_CTX_new(TLS_method()),
+                              .listener = listener,
+                              .info = info,
+                              .now_s = clock_wall_ms() / 1000,
+                              .message = message};
     *info = (struct tls_info){0};
-    bool is_good =
-        (m.context != NULL || fail(&m, "cannot initialize OpenSSL; check openssl.cnf")) &&
-        tls_policy_set(m.context, listener, message, TLS_MESSAGE_BYTES) && load_own(&m) &&
-        tls_store_read_truststore(&m.trusted, listener, message, TLS_MESSAGE_BYTES) &&
-        use_trusted(&m) && set_client_auth(&m);
-    tls_store_close(&m.own);
-    tls_store_close(&m.trusted);
+    bool is_good = build(&builder);
+
+    tls_store_close(&builder.own);
+    tls_store_close(&builder.trusted);
     ERR_clear_error();
     if (!is_good) {
-        SSL_CTX_free(m.context);
+        SSL_CTX_free(builder.context);
         return NULL;
     }
-    return m.context;
+    return builder.context;
 }

@@ -76,6 +76,27 @@ static char **text_of(struct config_listener *config, const struct config_row *r
     return is_text ? (char **)(void *)((char *)config + row->listener_offset) : NULL;
 }
 
+/* A configuration reload may free the strings while the thread reads them, so a job has copies. */
+static void copy_texts(struct config_listener *config)
+{
+    for (size_t i = 0; i < config_rows_count; i++) {
+        char **text = text_of(config, &config_rows[i]);
+        if (text != NULL && *text != NULL) {
+            *text = memory_strdup(*text);
+        }
+    }
+}
+
+static void free_texts(struct config_listener *config)
+{
+    for (size_t i = 0; i < config_rows_count; i++) {
+        char **text = text_of(config, &config_rows[i]);
+        if (text != NULL) {
+            free(*text);
+        }
+    }
+}
+
 static void run_reload(struct thread_pool_job *job)
 {
     struct tls_reload *reload = (struct tls_reload *)job;
@@ -99,6 +120,7 @@ static void take_result(struct tls_listener *listener, struct tls_reload *reload
         listener->is_stale = 0;
         log_loaded(listener, "certificate_reloaded");
     } else if (reload->has_changed) {
+        /* Only new files are reported, and not each retry of the same ones. */
         struct log_sentence reason;
         listener->reloads_failed++;
         listener->is_stale = 1;
@@ -118,12 +140,11 @@ static void end_reload(struct thread_pool_job *job)
         listener->reload = NULL;
         take_result(listener, reload);
     }
-    for (size_t i = 0; i < config_rows_count; i++) {
-        char **text = text_of(&reload->config, &config_rows[i]);
-        free(text == NULL ? NULL : *text);
-    }
+    free_texts(&reload->config);
     SSL_CTX_free(reload->context);
     free(reload);
+
+    /* The configuration was reloaded while this job worked with the old one. */
     if (listener != NULL && listener->must_load) {
         start_reload(listener);
     }
@@ -134,7 +155,8 @@ static void start_reload(struct tls_listener *listener)
     if (listener->context == NULL || listener->reload != NULL) {
         return;
     }
-    struct tls_reload *reload = listener->reload = memory_alloc(sizeof *reload);
+
+    struct tls_reload *reload = memory_alloc(sizeof *reload);
     /* A continuation job does not wait behind a flood of new handshakes. */
     *reload =
         (struct tls_reload){.job = {.run = run_reload, .done = end_reload, .is_continuation = true},
@@ -143,12 +165,8 @@ static void start_reload(struct tls_listener *listener)
                             .must_load = listener->must_load,
                             .has_failed_before = listener->is_stale != 0,
                             .stamp = listener->stamp};
-    for (size_t i = 0; i < config_rows_count; i++) {
-        char **text = text_of(&reload->config, &config_rows[i]);
-        if (text != NULL && *text != NULL) {
-            *text = memory_strdup(*text);
-        }
-    }
+    copy_texts(&reload->config);
+    listener->reload = reload;
     listener->must_load = false;
     thread_pool_submit(listener->listeners->threads, &reload->job);
 }
@@ -196,6 +214,7 @@ bool tls_listeners_open(struct tls_listeners *listeners,
         log_loaded(listener, "certificate_loaded");
         listeners->has_any = true;
     }
+
     if (listeners->has_any) {
         alarm_init(&listeners->alarm, threads->loop, check_all, listeners);
         /* This also starts the threads, while there are descriptors and memory for them. */
@@ -222,8 +241,8 @@ void tls_listeners_close(struct tls_listeners *listeners)
 
 void tls_listeners_check(const struct config *config, struct buf *errors, FILE *warnings)
 {
-    for (const struct config_listener *listener = config->listener;
-         listener < config->listener + CONFIG_LISTENER_SLOTS; listener++) {
+    for (size_t i = 0; i < CONFIG_LISTENER_SLOTS; i++) {
+        const struct config_listener *listener = &config->listener[i];
         struct tls_info info;
         char error[TLS_MESSAGE_BYTES];
         if (!listener->has_tls) {
@@ -260,10 +279,11 @@ void tls_listeners_audit(const struct tls_listener *listener,
                          const struct principal *who,
                          const char *failure)
 {
+    const char *why = failure == NULL ? "" : failure;
     audit_log_write(&(struct audit_event){.kind = AUDIT_LOGIN,
                                           .outcome = failure == NULL ? AUDIT_DONE : AUDIT_FAILED,
                                           .who = who,
                                           .listener = span_from_cstr(listener->config->name),
                                           .action = SPAN_LITERAL("TLS"),
-                                          .why = span_from_cstr(failure == NULL ? "" : failure)});
+                                          .why = span_from_cstr(why)});
 }

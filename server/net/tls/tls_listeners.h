@@ -18,7 +18,7 @@ struct principal;
 
 /* The files of a listener as stat() shows them. */
 struct tls_stamp {
-    int64_t numbers[3][4];
+    int64_t numbers[3][4]; /* for each file: inode, size, and ctime in seconds and nanoseconds */
 };
 
 struct tls_listener {

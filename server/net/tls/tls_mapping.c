@@ -9,7 +9,10 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 
-enum { NO_GROUP = -1, HEAP_KIB = 1024, NAME_BYTES = 64 };
+enum { HEAP_KIB = 1024, NAME_BYTES = 64, ERROR_BYTES = 256 };
+
+/* What a '$' in a replacement can mean, other than the number of a group. */
+enum { LITERAL_DOLLAR = -1, INVALID_GROUP = -2 };
 
 struct rule {
     struct rule *next;
@@ -34,35 +37,61 @@ static bool take(struct span *text, const char *word)
 {
     size_t len = strlen(word);
     bool has = text->len >= len && memcmp(text->data, word, len) == 0;
-    skip(text, has ? len : 0);
+    if (has) {
+        skip(text, len);
+    }
     return has;
 }
 
 /* ---- Replacements ---- */
 
-/* Takes what follows a '$'. Returns the group's number, or less than NO_GROUP after a mistake. As
- * in Kafka, a number that no group has is text, and "$12" is "$1" and "2" if there are fewer. */
+/* Takes "name}". Returns the group's number, or INVALID_GROUP. */
+static int take_named_group(const struct rule *rule, struct span *text)
+{
+    char name[NAME_BYTES] = "";
+    for (size_t i = 0; i + 1 < sizeof name; i++) {
+        if (text->len == 0 || !isalnum(text->data[0])) {
+            break;
+        }
+        name[i] = (char)text->data[0];
+        skip(text, 1);
+    }
+    if (!take(text, "}")) {
+        return INVALID_GROUP;
+    }
+    int group = pcre2_substring_number_from_name(rule->pattern, (PCRE2_SPTR)name);
+    return group < 0 ? INVALID_GROUP : group;
+}
+
+static bool begins_with_digit(struct span text)
+{
+    return text.len > 0 && isdigit(text.data[0]);
+}
+
+/* Takes what follows a '$'. Returns the group's number, LITERAL_DOLLAR or INVALID_GROUP. */
 static int take_group(const struct rule *rule, struct span *text)
 {
     if (take(text, "{")) {
-        char name[NAME_BYTES] = "";
-        for (size_t i = 0; i + 1 < sizeof name && text->len > 0 && isalnum(text->data[0]); i++) {
-            name[i] = (char)text->data[0];
-            skip(text, 1);
-        }
-        return take(text, "}") ? pcre2_substring_number_from_name(rule->pattern, (PCRE2_SPTR)name)
-                               : NO_GROUP - 1;
+        return take_named_group(rule, text);
     }
-    if (text->len == 0 || !isdigit(text->data[0]) || (rule->groups == 0 && text->data[0] != '0')) {
-        return NO_GROUP - 1;
+    if (!begins_with_digit(*text)) {
+        return INVALID_GROUP;
     }
-    int group = NO_GROUP;
-    for (int longer = 0; text->len > 0 && isdigit(text->data[0]); skip(text, 1)) {
-        longer = longer * 10 + (text->data[0] - '0');
-        if (longer > (int)rule->groups) {
+    if (rule->groups == 0 && text->data[0] != '0') {
+        return INVALID_GROUP;
+    }
+
+    /* As in Kafka, digits count only as long as they name a group. With three groups, "$12" is "$1"
+     * and "2", and "$7" is text. */
+    int group = LITERAL_DOLLAR;
+    int number = 0;
+    while (begins_with_digit(*text)) {
+        number = number * 10 + (text->data[0] - '0');
+        if (number > (int)rule->groups) {
             break;
         }
-        group = longer;
+        group = number;
+        skip(text, 1);
     }
     return group;
 }
@@ -76,20 +105,25 @@ static bool replace(const struct rule *rule,
     struct span text = buf_span(&rule->replacement);
     while (text.len > 0) {
         if (!take(&text, "$")) {
-            take(&text, "\\");
+            take(&text, "\\"); /* take_part() guarantees that a byte follows a backslash */
             buf_append(out, text.data, 1);
             skip(&text, 1);
             continue;
         }
+
         int group = take_group(rule, &text);
-        if (group < NO_GROUP) {
+        if (group == INVALID_GROUP) {
             return false;
         }
-        if (group == NO_GROUP) {
+        if (group == LITERAL_DOLLAR) {
             buf_put_u8(out, '$');
-        } else if (match != NULL && match[2 * group] < match[2 * group + 1]) {
-            size_t from = match[2 * group];
-            buf_append(out, subject.data + from, match[2 * group + 1] - from);
+        } else if (match != NULL) {
+            /* PCRE2 gives two offsets for each group. They are equal if it has matched nothing. */
+            size_t start = match[2 * group];
+            size_t end = match[2 * group + 1];
+            if (start < end) {
+                buf_append(out, subject.data + start, end - start);
+            }
         }
     }
     return true;
@@ -125,28 +159,48 @@ static bool take_part(struct span *text, struct span *part)
     return true;
 }
 
+/* Takes "RULE:pattern/replacement/". */
+static bool take_parts(struct span *text, struct span *pattern, struct span *replacement)
+{
+    if (!take(text, "RULE:")) {
+        return false;
+    }
+    if (!take_part(text, pattern)) {
+        return false;
+    }
+    return take_part(text, replacement);
+}
+
 /* Returns NULL, or what is wrong, which may stand in [words]. */
-static const char *take_rule(struct rule *rule, struct span *text, char words[256])
+static const char *take_rule(struct rule *rule, struct span *text, char words[ERROR_BYTES])
 {
     struct span pattern;
     struct span replacement;
     if (take(text, "DEFAULT")) {
         return NULL;
     }
-    if (!take(text, "RULE:") || !take_part(text, &pattern) || !take_part(text, &replacement)) {
+    if (!take_parts(text, &pattern, &replacement)) {
         return "expected DEFAULT or RULE:pattern/replacement/";
     }
-    rule->recase = take(text, "L") ? "\\L$0" : take(text, "U") ? "\\U$0" : NULL;
+    if (take(text, "L")) {
+        rule->recase = "\\L$0";
+    } else if (take(text, "U")) {
+        rule->recase = "\\U$0";
+    }
+
+    /* PCRE2 would accept such a pattern, but with another meaning. */
     if (memmem(pattern.data, pattern.len, "&&", 2) != NULL) {
         return "Java's intersection of classes, &&, is not supported";
     }
     int error;
     rule->pattern = compile(pattern, 0, &error);
     if (rule->pattern == NULL) {
-        pcre2_get_error_message(error, (PCRE2_UCHAR *)words, 256);
+        pcre2_get_error_message(error, (PCRE2_UCHAR *)words, ERROR_BYTES);
         return words;
     }
     pcre2_pattern_info(rule->pattern, PCRE2_INFO_CAPTURECOUNT, &rule->groups);
+
+    /* A dry run finds a bad replacement now, and not at a client's handshake. */
     buf_append(&rule->replacement, replacement.data, replacement.len);
     struct buf unused = BUF_EMPTY;
     bool is_good = replace(rule, SPAN_EMPTY, NULL, &unused);
@@ -158,8 +212,13 @@ static const char *take_rule(struct rule *rule, struct span *text, char words[25
 static bool take_gap(struct span *text)
 {
     bool has_comma = false;
-    for (; text->len > 0 && (isspace(text->data[0]) || text->data[0] == ','); skip(text, 1)) {
-        has_comma |= text->data[0] == ',';
+    while (text->len > 0) {
+        if (text->data[0] == ',') {
+            has_comma = true;
+        } else if (!isspace(text->data[0])) {
+            break;
+        }
+        skip(text, 1);
     }
     return has_comma || text->len == 0;
 }
@@ -173,14 +232,21 @@ struct tls_mapping *tls_mapping_new(struct span text, char *message, size_t mess
     ensure(rules->everything != NULL && rules->limits != NULL);
     pcre2_set_match_limit(rules->limits, TLS_MAPPING_STEPS_MAX);
     pcre2_set_heap_limit(rules->limits, HEAP_KIB);
+
+    /* There must be at least one rule, so an empty text fails as rule 1. */
     take_gap(&text);
     struct rule **link = &rules->first;
-    for (int number = 1; text.len > 0 || number == 1; number++, link = &(*link)->next) {
-        char words[256];
-        *link = memory_new(sizeof **link);
-        const char *invalid = take_rule(*link, &text, words);
-        if (invalid == NULL && !take_gap(&text)) {
-            invalid = "only L, U or a comma may follow; use \\/ for a / within the rule";
+    for (int number = 1; text.len > 0 || number == 1; number++) {
+        struct rule *rule = memory_new(sizeof *rule);
+        *link = rule;
+        link = &rule->next;
+
+        char words[ERROR_BYTES];
+        const char *invalid = take_rule(rule, &text, words);
+        if (invalid == NULL) {
+            if (!take_gap(&text)) {
+                invalid = "only L, U or a comma may follow; use \\/ for a / within the rule";
+            }
         }
         if (invalid != NULL) {
             snprintf(message, message_len, "rule %d: %s", number, invalid);
@@ -209,6 +275,11 @@ void tls_mapping_free(struct tls_mapping *rules)
 
 /* ---- Applying them ---- */
 
+static bool is_utf8_continuation(uint8_t byte)
+{
+    return (byte & 0xc0) == 0x80;
+}
+
 /* As Java's replaceAll(): after an empty match, the search goes on one character later. */
 static bool replace_all(const struct tls_mapping *rules,
                         const struct rule *rule,
@@ -224,14 +295,19 @@ static bool replace_all(const struct tls_mapping *rules,
         if (found == PCRE2_ERROR_NOMATCH) {
             break;
         }
-        if (found < 0 || count == TLS_MAPPING_MATCHES_MAX || name->len > TLS_USER_BYTES_MAX) {
+        bool is_over_limit = count == TLS_MAPPING_MATCHES_MAX || name->len > TLS_USER_BYTES_MAX;
+        if (found < 0 || is_over_limit) {
             return false;
         }
-        buf_append(name, subject.data + copied, match[0] - copied);
+
+        size_t start = match[0];
+        size_t end = match[1];
+        buf_append(name, subject.data + copied, start - copied);
         replace(rule, subject, match, name);
-        copied = match[1];
-        from = match[0] < match[1] ? match[1] : match[1] + 1;
-        while (from < subject.len && (subject.data[from] & 0xc0) == 0x80) {
+        copied = end;
+
+        from = start < end ? end : end + 1;
+        while (from < subject.len && is_utf8_continuation(subject.data[from])) {
             from++;
         }
     }
@@ -239,6 +315,7 @@ static bool replace_all(const struct tls_mapping *rules,
     return true;
 }
 
+/* Appends [name] to [user] in the rule's letter case. Returns false if it is empty or too long. */
 static bool finish(const struct tls_mapping *rules,
                    const struct rule *rule,
                    struct span name,
@@ -259,22 +336,41 @@ static bool finish(const struct tls_mapping *rules,
     return true;
 }
 
+/* For a rule whose pattern matches the whole subject. */
+static bool apply_rule(const struct tls_mapping *rules,
+                       const struct rule *rule,
+                       struct span subject,
+                       pcre2_match_data *data,
+                       struct buf *user)
+{
+    struct buf name = BUF_EMPTY;
+    bool has_name = replace_all(rules, rule, subject, data, &name);
+    if (has_name) {
+        has_name = finish(rules, rule, buf_span(&name), user);
+    }
+    buf_close(&name);
+    return has_name;
+}
+
 /* A rule that reaches a limit ends the search. Otherwise a client could choose a later rule. */
 bool tls_mapping_apply(const struct tls_mapping *rules, struct span subject, struct buf *user)
 {
-    subject = subject.len == 0 ? SPAN_LITERAL("") : subject;
+    if (subject.len == 0) {
+        subject = SPAN_EMPTY; /* a null span has no data to point into */
+    }
     for (const struct rule *rule = rules->first; rule != NULL; rule = rule->next) {
         if (rule->pattern == NULL) {
             return finish(rules, rule, subject, user);
         }
+
         pcre2_match_data *data = pcre2_match_data_create_from_pattern(rule->pattern, NULL);
         ensure(data != NULL);
         int found = pcre2_match(rule->pattern, subject.data, subject.len, 0,
                                 PCRE2_ANCHORED | PCRE2_ENDANCHORED, data, rules->limits);
-        struct buf name = BUF_EMPTY;
-        bool has_name = found > 0 && replace_all(rules, rule, subject, data, &name) &&
-                        finish(rules, rule, buf_span(&name), user);
-        buf_close(&name);
+        bool has_name = false;
+        if (found > 0) {
+            has_name = apply_rule(rules, rule, subject, data, user);
+        }
         pcre2_match_data_free(data);
         if (found != PCRE2_ERROR_NOMATCH) {
             return has_name;

@@ -8,7 +8,7 @@
 
 /* A pre-shared key is bound to one digest, and so to the suites that use it. */
 #define KEYED_SUITES "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256"
-static const uint8_t keyed_suite[2] = {0x13, 0x01};
+static const uint8_t keyed_suite[2] = {0x13, 0x01}; /* TLS_AES_128_GCM_SHA256 */
 static const uint8_t key_name[] = "roster peer";
 static const char binding_label[] = "EXPERIMENTAL roster peer hello";
 
@@ -24,13 +24,18 @@ static int key_index;
 
 static void free_key(void *ssl, void *key, CRYPTO_EX_DATA *all, int i, long a, void *b)
 {
-    (void)ssl, (void)all, (void)i, (void)a, (void)b;
+    (void)ssl;
+    (void)all;
+    (void)i;
+    (void)a;
+    (void)b;
     SSL_SESSION_free(key);
 }
 
 static int find_key(SSL *ssl, const unsigned char *name, size_t name_len, SSL_SESSION **key)
 {
-    (void)name, (void)name_len; /* there is only one */
+    (void)name;
+    (void)name_len; /* there is only one */
     *key = SSL_SESSION_dup(SSL_get_ex_data(ssl, key_index));
     return *key != NULL;
 }
@@ -52,10 +57,10 @@ static SSL *new_keyed(struct tls_peers *peers, const uint8_t *bytes)
     SSL *ssl = SSL_new(peers->keyed);
     SSL_SESSION *key = SSL_SESSION_new();
     ensure(ssl != NULL && key != NULL);
-    ensure(SSL_SESSION_set1_master_key(key, bytes, RAFTLOG_KEY_LEN) == 1 &&
-           SSL_SESSION_set_cipher(key, SSL_CIPHER_find(ssl, keyed_suite)) == 1 &&
-           SSL_SESSION_set_protocol_version(key, TLS1_3_VERSION) == 1 &&
-           SSL_set_ex_data(ssl, key_index, key) == 1);
+    ensure(SSL_SESSION_set1_master_key(key, bytes, RAFTLOG_KEY_LEN) == 1);
+    ensure(SSL_SESSION_set_cipher(key, SSL_CIPHER_find(ssl, keyed_suite)) == 1);
+    ensure(SSL_SESSION_set_protocol_version(key, TLS1_3_VERSION) == 1);
+    ensure(SSL_set_ex_data(ssl, key_index, key) == 1);
     return ssl;
 }
 
@@ -66,10 +71,24 @@ static void become_dialer(SSL *ssl, const char *host)
 {
     X509_VERIFY_PARAM *wanted = SSL_get0_param(ssl);
     X509_VERIFY_PARAM_set_hostflags(wanted, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-    ensure(X509_VERIFY_PARAM_set1_ip_asc(wanted, host) == 1 ||
-           X509_VERIFY_PARAM_set1_host(wanted, host, 0) == 1);
+    bool is_address = X509_VERIFY_PARAM_set1_ip_asc(wanted, host) == 1;
+    if (!is_address) {
+        ensure(X509_VERIFY_PARAM_set1_host(wanted, host, 0) == 1);
+    }
     SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
     SSL_set_connect_state(ssl);
+}
+
+static enum raftlog_tls_step step_of(enum tls_state state)
+{
+    switch (state) {
+        case TLS_HANDSHAKING:
+            return RAFTLOG_TLS_MORE;
+        case TLS_OPEN:
+            return RAFTLOG_TLS_DONE;
+        default:
+            return RAFTLOG_TLS_FAILED;
+    }
 }
 
 static void report_step(void *ctx)
@@ -77,10 +96,7 @@ static void report_step(void *ctx)
     struct peer_session *peer = ctx;
     struct buf wire = BUF_EMPTY;
     tls_session_write(peer->session, SPAN_EMPTY, &wire);
-    enum tls_state state = tls_session_state(peer->session);
-    enum raftlog_tls_step step = state == TLS_HANDSHAKING ? RAFTLOG_TLS_MORE
-                                 : state == TLS_OPEN      ? RAFTLOG_TLS_DONE
-                                                          : RAFTLOG_TLS_FAILED;
+    enum raftlog_tls_step step = step_of(tls_session_state(peer->session));
     peer->stepped(peer->arg, step, buf_span(&wire)); /* may free [peer] */
     buf_close(&wire);
 }
@@ -88,8 +104,15 @@ static void report_step(void *ctx)
 static void *open_session(void *ctx, const char *host, const uint8_t *key)
 {
     struct tls_peers *peers = ctx;
-    SSL *ssl = key != NULL ? new_keyed(peers, key) : SSL_new(peers->listener->context);
-    ensure(ssl != NULL && SSL_set_num_tickets(ssl, 0) == 1);
+    SSL *ssl;
+    if (key != NULL) {
+        ssl = new_keyed(peers, key);
+    } else {
+        ssl = SSL_new(peers->listener->context);
+    }
+    ensure(ssl != NULL);
+    ensure(SSL_set_num_tickets(ssl, 0) == 1); /* peers never resume a session */
+
     if (host != NULL) {
         become_dialer(ssl, host);
     } else {
@@ -112,6 +135,7 @@ static void shake(void *session, struct span wire, raftlog_tls_stepped stepped, 
     peer->stepped = stepped;
     peer->arg = arg;
     tls_session_read(peer->session, wire, &none);
+    /* If no thread has taken a step, no callback will report one. */
     if (!tls_session_is_busy(peer->session)) {
         report_step(peer);
     }
@@ -142,9 +166,10 @@ static void encrypt(void *peer, struct span plain, struct buf *wire)
 
 static const char *failure(void *peer)
 {
-    bool is_shut = tls_session_state(session_of(peer)) == TLS_SHUT;
-    return is_shut ? "the other side closed the TLS session"
-                   : tls_session_failure(session_of(peer));
+    if (tls_session_state(session_of(peer)) == TLS_SHUT) {
+        return "the other side closed the TLS session";
+    }
+    return tls_session_failure(session_of(peer));
 }
 
 static void close_session(void *peer)
@@ -168,10 +193,11 @@ void tls_peers_init(struct tls_peers *peers, uv_loop_t *loop, const struct tls_l
                                 .keyed = SSL_CTX_new(TLS_method())};
     key_index = SSL_get_ex_new_index(0, NULL, NULL, NULL, free_key);
     ensure(peers->keyed != NULL && key_index >= 0);
+
     /* The machine's openssl.cnf may have said otherwise. */
-    ensure(SSL_CTX_set_min_proto_version(peers->keyed, TLS1_3_VERSION) == 1 &&
-           SSL_CTX_set_max_proto_version(peers->keyed, TLS1_3_VERSION) == 1 &&
-           SSL_CTX_set_ciphersuites(peers->keyed, KEYED_SUITES) == 1);
+    ensure(SSL_CTX_set_min_proto_version(peers->keyed, TLS1_3_VERSION) == 1);
+    ensure(SSL_CTX_set_max_proto_version(peers->keyed, TLS1_3_VERSION) == 1);
+    ensure(SSL_CTX_set_ciphersuites(peers->keyed, KEYED_SUITES) == 1);
     SSL_CTX_clear_options(peers->keyed, SSL_OP_ALLOW_NO_DHE_KEX);
     SSL_CTX_set_session_cache_mode(peers->keyed, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_psk_use_session_callback(peers->keyed, use_key);

@@ -22,11 +22,13 @@ static bool read_versions(const char *text, struct versions *versions)
     struct span item;
     *versions = (struct versions){false, false};
     while (endpoint_next_item(&list, &item)) {
-        bool is_12 = span_equal(item, SPAN_LITERAL("TLSv1.2"));
-        if (!is_12 && !span_equal(item, SPAN_LITERAL("TLSv1.3"))) {
+        if (span_equal(item, SPAN_LITERAL("TLSv1.2"))) {
+            versions->has_12 = true;
+        } else if (span_equal(item, SPAN_LITERAL("TLSv1.3"))) {
+            versions->has_13 = true;
+        } else {
             return false;
         }
-        *(is_12 ? &versions->has_12 : &versions->has_13) = true;
     }
     return versions->has_12 || versions->has_13;
 }
@@ -37,43 +39,67 @@ static const SSL_CIPHER *find_suite(const SSL_CTX *context, struct span name)
     for (int i = 0; i < sk_SSL_CIPHER_num(known); i++) {
         const SSL_CIPHER *suite = sk_SSL_CIPHER_value(known, i);
         const char *standard_name = SSL_CIPHER_standard_name(suite);
-        if (span_equal(name, span_from_cstr(SSL_CIPHER_get_name(suite))) ||
-            (standard_name != NULL && span_equal(name, span_from_cstr(standard_name)))) {
+        bool has_openssl_name = span_equal(name, span_from_cstr(SSL_CIPHER_get_name(suite)));
+        bool has_standard_name =
+            standard_name != NULL && span_equal(name, span_from_cstr(standard_name));
+        if (has_openssl_name || has_standard_name) {
             return suite;
         }
     }
     return NULL;
 }
 
-/* OpenSSL skips names that it does not know, and has a list for each version. As in Java, a version
- * of which no suite is named is off. Returns the name that is wrong, or null. */
-static struct span choose_suites(SSL_CTX *context, const char *text, struct versions *versions)
+/* Appends "NAME:" for each suite of [text] to the list of its version. OpenSSL would silently skip
+ * a name that it does not know, so this returns the first such name, or null. */
+static struct span sort_suites(SSL_CTX *context,
+                               const char *text,
+                               struct buf *list_12,
+                               struct buf *list_13)
 {
-    struct buf lists[2] = {BUF_EMPTY, BUF_EMPTY};
     struct span list = span_from_cstr(text);
     struct span item;
-    struct span invalid = SPAN_NULL;
-    ensure(SSL_CTX_set_cipher_list(context, "HIGH:!aNULL:!eNULL:!PSK:!SRP"));
-    while (span_is_null(invalid) && endpoint_next_item(&list, &item)) {
+    while (endpoint_next_item(&list, &item)) {
         const SSL_CIPHER *suite = find_suite(context, item);
         if (suite == NULL) {
-            invalid = item;
-        } else {
-            struct buf *to = &lists[SSL_CIPHER_get_kx_nid(suite) == NID_kx_any];
-            buf_append(to, SSL_CIPHER_get_name(suite), strlen(SSL_CIPHER_get_name(suite)));
-            buf_put_u8(to, ':');
+            return item;
         }
+        /* Only the suites of TLS 1.3 leave the key exchange open. */
+        struct buf *to = SSL_CIPHER_get_kx_nid(suite) == NID_kx_any ? list_13 : list_12;
+        const char *name = SSL_CIPHER_get_name(suite);
+        buf_append(to, name, strlen(name));
+        buf_put_u8(to, ':');
     }
-    bool *has[2] = {&versions->has_12, &versions->has_13};
-    int (*set[2])(SSL_CTX *, const char *) = {SSL_CTX_set_cipher_list, SSL_CTX_set_ciphersuites};
-    for (int i = 0; i < 2; i++) {
-        *has[i] &= lists[i].len > 0;
-        if (*has[i]) {
-            lists[i].data[lists[i].len - 1] = '\0';
-            *has[i] = set[i](context, (const char *)lists[i].data) == 1;
-        }
-        buf_close(&lists[i]);
+    return SPAN_NULL;
+}
+
+/* Returns false if the list is empty, or OpenSSL rejects it. */
+static bool set_suites(SSL_CTX *context, int (*set)(SSL_CTX *, const char *), struct buf *list)
+{
+    if (list->len == 0) {
+        return false;
     }
+    list->data[list->len - 1] = '\0'; /* replaces the last colon */
+    return set(context, (const char *)list->data) == 1;
+}
+
+/* Enables only the suites of [text]. Returns a name that is unknown or weak, or null. */
+static struct span choose_suites(SSL_CTX *context, const char *text, struct versions *versions)
+{
+    /* Names are looked up in the context, so it first gets all suites that may be chosen. */
+    ensure(SSL_CTX_set_cipher_list(context, "HIGH:!aNULL:!eNULL:!PSK:!SRP"));
+    struct buf list_12 = BUF_EMPTY;
+    struct buf list_13 = BUF_EMPTY;
+    struct span invalid = sort_suites(context, text, &list_12, &list_13);
+
+    /* As in Java, a version of which no suite is named is off. */
+    if (versions->has_12) {
+        versions->has_12 = set_suites(context, SSL_CTX_set_cipher_list, &list_12);
+    }
+    if (versions->has_13) {
+        versions->has_13 = set_suites(context, SSL_CTX_set_ciphersuites, &list_13);
+    }
+    buf_close(&list_12);
+    buf_close(&list_13);
     return invalid;
 }
 
@@ -92,16 +118,22 @@ static int stamp_ticket(SSL *ssl, void *ctx)
 {
     (void)ctx;
     STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl);
+    if (chain == NULL) {
+        return 1;
+    }
+
     time_t end_s = 0;
     for (int i = 0; i < sk_X509_num(chain); i++) {
         struct tm fields;
         if (!ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &fields)) {
             return 0;
         }
-        end_s = i == 0 || timegm(&fields) < end_s ? timegm(&fields) : end_s;
+        time_t expires_s = timegm(&fields);
+        if (i == 0 || expires_s < end_s) {
+            end_s = expires_s;
+        }
     }
-    return chain == NULL ||
-           SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &end_s, sizeof end_s);
+    return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &end_s, sizeof end_s);
 }
 
 static SSL_TICKET_RETURN check_ticket(SSL *ssl,
@@ -111,10 +143,15 @@ static SSL_TICKET_RETURN check_ticket(SSL *ssl,
                                       SSL_TICKET_STATUS status,
                                       void *ctx)
 {
-    (void)ssl, (void)key_name, (void)key_name_len, (void)ctx;
+    (void)ssl;
+    (void)key_name;
+    (void)key_name_len;
+    (void)ctx;
     if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     }
+
+    /* Ignoring the ticket forces a full handshake, which checks the certificates again. */
     void *stamp;
     size_t len;
     time_t end_s = 0;
@@ -150,6 +187,7 @@ bool tls_policy_set(SSL_CTX *context,
                  listener->ssl_protocols);
         return false;
     }
+
     struct span invalid = SPAN_NULL;
     if (listener->ssl_cipher_suites[0] == '\0') {
         ensure(SSL_CTX_set_cipher_list(context, STRONG_SUITES));
@@ -167,6 +205,7 @@ bool tls_policy_set(SSL_CTX *context,
         snprintf(message, message_len, "ssl.cipher.suites: no suite matches ssl.enabled.protocols");
         return false;
     }
+
     SSL_CTX_set_min_proto_version(context, versions.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_max_proto_version(context, versions.has_13 ? TLS1_3_VERSION : TLS1_2_VERSION);
     SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);

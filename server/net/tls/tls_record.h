@@ -9,6 +9,7 @@
 enum {
     TLS_RECORD_ALERT = 21,
     TLS_RECORD_HANDSHAKE = 22,
+    TLS_RECORD_MAJOR_VERSION = 3, /* in every version of TLS */
     TLS_RECORD_HEAD_BYTES = 5,
     TLS_RECORD_PLAIN_BYTES = 16384,
     TLS_RECORD_BODY_BYTES_MAX = TLS_RECORD_PLAIN_BYTES + 2048
@@ -17,7 +18,10 @@ enum {
 /* Whether these first bytes of a connection can be the beginning of a record of this type. */
 static inline bool tls_record_begins(struct span bytes, uint8_t type)
 {
-    return bytes.len > 0 && bytes.data[0] == type && (bytes.len < 2 || bytes.data[1] == 3);
+    if (bytes.len == 0 || bytes.data[0] != type) {
+        return false;
+    }
+    return bytes.len < 2 || bytes.data[1] == TLS_RECORD_MAJOR_VERSION;
 }
 
 /* The length of the first record, or 0 if it is not whole yet. Of one that claims too much, this is
@@ -28,7 +32,10 @@ static inline size_t tls_record_length(struct span bytes)
         return 0;
     }
     size_t body = (size_t)bytes.data[3] << 8 | bytes.data[4];
-    size_t len = TLS_RECORD_HEAD_BYTES + (body > TLS_RECORD_BODY_BYTES_MAX ? 0 : body);
+    if (body > TLS_RECORD_BODY_BYTES_MAX) {
+        return TLS_RECORD_HEAD_BYTES;
+    }
+    size_t len = TLS_RECORD_HEAD_BYTES + body;
     return len <= bytes.len ? len : 0;
 }
 

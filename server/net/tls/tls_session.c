@@ -44,7 +44,9 @@ static int write_bytes(BIO *bio, const char *from, size_t len, size_t *taken)
 
 static long control(BIO *bio, int command, long number, void *pointer)
 {
-    (void)bio, (void)number, (void)pointer;
+    (void)bio;
+    (void)number;
+    (void)pointer;
     return command == BIO_CTRL_FLUSH;
 }
 
@@ -53,8 +55,10 @@ static BIO_METHOD *method;
 static void make_method(void)
 {
     method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pipe");
-    ensure(method != NULL && BIO_meth_set_read_ex(method, read_bytes) &&
-           BIO_meth_set_write_ex(method, write_bytes) && BIO_meth_set_ctrl(method, control));
+    ensure(method != NULL);
+    ensure(BIO_meth_set_read_ex(method, read_bytes));
+    ensure(BIO_meth_set_write_ex(method, write_bytes));
+    ensure(BIO_meth_set_ctrl(method, control));
 }
 
 /* [buffers] must outlive [ssl]. */
@@ -72,7 +76,7 @@ static void tls_bio_attach(struct tls_bio *buffers, SSL *ssl)
 /* An open session produces output of its own only if the peer misbehaves. */
 enum { OUTPUT_BYTES_MAX = 16384 };
 
-/* While the session is busy, this belongs to a thread, together with the SSL and the pipe. */
+/* While the session is busy, this belongs to a thread, together with the SSL and its buffers. */
 struct step {
     struct buf in, out;
     enum tls_state state;
@@ -99,7 +103,7 @@ struct tls_session {
 
 static enum tls_state fail(struct step *step, const char *reason, struct span detail)
 {
-    struct buf text = BUF_EMPTY; /* [detail] may be the old note */
+    struct buf text = BUF_EMPTY; /* [detail] may borrow from step->text */
     buf_append(&text, reason, strlen(reason));
     if (detail.len > 0) {
         buf_append(&text, ": ", 2);
@@ -116,9 +120,15 @@ static enum tls_state fail_with_openssl_error(struct tls_session *session)
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
     long verified = SSL_get_verify_result(session->ssl);
     ERR_clear_error();
-    return fail(&session->step, reason == NULL ? "the other side closed the TLS session" : reason,
-                verified == X509_V_OK ? SPAN_EMPTY
-                                      : span_from_cstr(X509_verify_cert_error_string(verified)));
+
+    if (reason == NULL) {
+        reason = "the other side closed the TLS session";
+    }
+    struct span detail = SPAN_EMPTY;
+    if (verified != X509_V_OK) {
+        detail = span_from_cstr(X509_verify_cert_error_string(verified));
+    }
+    return fail(&session->step, reason, detail);
 }
 
 /* ---- The handshake ---- */
@@ -129,10 +139,11 @@ static enum tls_state shake(struct tls_session *session)
     ERR_clear_error();
     int result = SSL_do_handshake(session->ssl);
     if (result == 1) {
-        return tls_context_user(session->ssl, &step->text)
-                   ? TLS_OPEN
-                   : fail(step, "ssl.principal.mapping.rules yield no user name for this subject",
-                          buf_span(&step->text));
+        if (tls_context_user(session->ssl, &step->text)) {
+            return TLS_OPEN;
+        }
+        return fail(step, "ssl.principal.mapping.rules yield no user name for this subject",
+                    buf_span(&step->text));
     }
     if (SSL_get_error(session->ssl, result) != SSL_ERROR_WANT_READ) {
         return fail_with_openssl_error(session);
@@ -178,11 +189,13 @@ static void end_step(struct thread_pool_job *job)
     struct tls_session *session = (struct tls_session *)job;
     struct step *step = &session->step;
     if (session->stepped == NULL) {
-        destroy(session);
+        destroy(session); /* it was freed while the thread had it */
         return;
     }
+
     session->is_busy = false;
     session->state = step->state;
+    /* What the step has not read is older than what has arrived meanwhile. */
     keep(session, session->buffers.in, buf_span(&session->kept));
     if (step->out.len > 0) {
         session->has_sent = true;
@@ -193,39 +206,63 @@ static void end_step(struct thread_pool_job *job)
     session->stepped(session->ctx);
 }
 
+/* The length of the complete records at the start of [bytes]. */
 static size_t whole_records(struct span bytes)
 {
     size_t whole = 0;
-    for (size_t len = 1; len > 0 && whole < bytes.len; whole += len) {
-        len = tls_record_length(span_of(bytes.data + whole, bytes.len - whole));
+    while (whole < bytes.len) {
+        size_t len = tls_record_length(span_of(bytes.data + whole, bytes.len - whole));
+        if (len == 0) {
+            break;
+        }
+        whole += len;
     }
     return whole;
+}
+
+static bool may_be_tls(const struct tls_session *session, struct span first_bytes)
+{
+    if (first_bytes.len == 0 || tls_record_begins(first_bytes, TLS_RECORD_HANDSHAKE)) {
+        return true;
+    }
+    /* A server may respond to our hello with an alert. */
+    return !session->is_server && tls_record_begins(first_bytes, TLS_RECORD_ALERT);
 }
 
 static void begin_step(struct tls_session *session)
 {
     struct span kept = buf_span(&session->kept);
-    if (!session->has_received && kept.len > 0 && !tls_record_begins(kept, TLS_RECORD_HANDSHAKE) &&
-        (session->is_server || !tls_record_begins(kept, TLS_RECORD_ALERT))) {
+    if (!session->has_received && !may_be_tls(session, kept)) {
         fail(&session->step, "the other side does not use TLS", SPAN_EMPTY);
         session->state = TLS_NOT_TLS;
         return;
     }
+
+    /* Only the step that makes the client's hello needs no input. */
     size_t whole = whole_records(kept);
-    if (whole == 0 && (session->is_server || session->steps > 0)) {
+    bool makes_hello = !session->is_server && session->steps == 0;
+    if (whole == 0 && !makes_hello) {
         return;
     }
-    if (session->steps++ == TLS_STEPS_MAX) {
+    session->steps++;
+    if (session->steps > TLS_STEPS_MAX) {
         session->state = fail(&session->step, "the handshake has too many steps", SPAN_EMPTY);
         return;
     }
-    session->has_received |= whole > 0;
+    if (whole > 0) {
+        session->has_received = true;
+    }
+
+    /* The thread takes the buffer. A partial record at its end is copied back, since the loop
+     * appends to it meanwhile. */
     session->step.in = session->kept;
     session->kept = BUF_EMPTY;
     if (whole < kept.len) {
         buf_append(&session->kept, kept.data + whole, kept.len - whole);
     }
     session->buffers = (struct tls_bio){span_of(kept.data, whole), &session->step.out};
+
+    /* A handshake that is under way does not wait behind new ones. */
     session->job.is_continuation = session->has_sent;
     session->is_busy = true;
     thread_pool_submit(session->threads, &session->job);
@@ -243,9 +280,11 @@ static bool decrypt_record(struct tls_session *session, struct span record, stru
         plain->len += got;
         return true;
     }
+
     /* SSL_get_error() would also report what other code has left in this thread's errors. */
     bool is_shut = (SSL_get_shutdown(session->ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
-    if (SSL_in_init(session->ssl) || (!is_shut && !SSL_want_read(session->ssl))) {
+    bool is_harmless = is_shut || SSL_want_read(session->ssl);
+    if (SSL_in_init(session->ssl) || !is_harmless) {
         session->state = fail_with_openssl_error(session);
     } else if (is_shut) {
         session->state = TLS_SHUT;
@@ -257,14 +296,24 @@ static bool decrypt_record(struct tls_session *session, struct span record, stru
 static struct span decrypt(struct tls_session *session, struct span bytes, struct buf *plain)
 {
     int idle = 0;
-    for (size_t len; session->state == TLS_OPEN && (len = tls_record_length(bytes)) > 0;) {
-        idle += decrypt_record(session, span_of(bytes.data, len), plain) ? 0 : 1;
+    while (session->state == TLS_OPEN) {
+        size_t len = tls_record_length(bytes);
+        if (len == 0) {
+            return bytes;
+        }
+        bool has_data = decrypt_record(session, span_of(bytes.data, len), plain);
         bytes = span_of(bytes.data + len, bytes.len - len);
+
+        /* Records without data, such as key updates, cost time that no limit on requests would see.
+         */
+        if (!has_data) {
+            idle++;
+        }
         if (idle > TLS_IDLE_RECORDS_MAX || session->output.len > OUTPUT_BYTES_MAX) {
             session->state = fail(&session->step, "too many empty records", SPAN_EMPTY);
         }
     }
-    return session->state == TLS_OPEN ? bytes : SPAN_EMPTY;
+    return SPAN_EMPTY;
 }
 
 /* Decrypts the record whose beginning is kept, so that the rest of a long read need not be copied.
@@ -273,31 +322,46 @@ static struct span finish_record(struct tls_session *session, struct span cipher
 {
     _Static_assert(TLS_READ_BYTES >= TLS_RECORD_HEAD_BYTES + TLS_RECORD_BODY_BYTES_MAX, "it fits");
     buf_append(&session->kept, cipher.data, TLS_READ_BYTES);
-    size_t used = TLS_READ_BYTES - decrypt(session, buf_span(&session->kept), plain).len;
+    struct span partial = decrypt(session, buf_span(&session->kept), plain);
+    size_t used = TLS_READ_BYTES - partial.len;
     buf_close(&session->kept);
     return span_of(cipher.data + used, cipher.len - used);
 }
 
-void tls_session_read(struct tls_session *session, struct span cipher, struct buf *plain)
+static void read_data(struct tls_session *session, struct span cipher, struct buf *plain)
 {
     struct buf *kept = &session->kept;
-    if (session->state != TLS_HANDSHAKING && session->state != TLS_OPEN) {
-        return;
-    }
-    if (session->state == TLS_OPEN && kept->len > 0 && cipher.len > TLS_READ_BYTES) {
+    if (kept->len > 0 && cipher.len > TLS_READ_BYTES) {
         cipher = finish_record(session, cipher, plain);
     }
+
+    /* Usually nothing is kept, and the records are decrypted where they are. */
     if (session->state == TLS_OPEN && kept->len == 0) {
-        keep(session, decrypt(session, cipher, plain), SPAN_EMPTY);
+        struct span partial = decrypt(session, cipher, plain);
+        keep(session, partial, SPAN_EMPTY);
         return;
     }
+
     if (cipher.len > 0) {
         buf_append(kept, cipher.data, cipher.len);
     }
     if (session->state == TLS_OPEN && tls_record_length(buf_span(kept)) > 0) {
-        keep(session, decrypt(session, buf_span(kept), plain), SPAN_EMPTY);
-    } else if (session->state == TLS_HANDSHAKING && !session->is_busy) {
-        begin_step(session);
+        struct span partial = decrypt(session, buf_span(kept), plain);
+        keep(session, partial, SPAN_EMPTY);
+    }
+}
+
+void tls_session_read(struct tls_session *session, struct span cipher, struct buf *plain)
+{
+    if (session->state == TLS_OPEN) {
+        read_data(session, cipher, plain);
+    } else if (session->state == TLS_HANDSHAKING) {
+        if (cipher.len > 0) {
+            buf_append(&session->kept, cipher.data, cipher.len);
+        }
+        if (!session->is_busy) {
+            begin_step(session);
+        }
     }
 }
 
@@ -307,9 +371,11 @@ void tls_session_write(struct tls_session *session, struct span plain, struct bu
         buf_append(cipher, session->output.data, session->output.len);
         buf_close(&session->output);
     }
-    if (plain.len == 0 || session->state == TLS_FAILED || session->state == TLS_NOT_TLS) {
+    bool has_failed = session->state == TLS_FAILED || session->state == TLS_NOT_TLS;
+    if (plain.len == 0 || has_failed) {
         return;
     }
+
     size_t taken;
     ensure(session->state != TLS_HANDSHAKING);
     session->buffers = (struct tls_bio){SPAN_EMPTY, cipher};
@@ -356,9 +422,12 @@ void tls_session_set_low_priority(struct tls_session *session)
 void tls_session_free(struct tls_session *session)
 {
     session->stepped = NULL;
-    if (!session->is_busy || thread_pool_cancel(session->threads, &session->job)) {
-        destroy(session);
+    if (session->is_busy) {
+        if (!thread_pool_cancel(session->threads, &session->job)) {
+            return; /* a thread has the session, so end_step() destroys it */
+        }
     }
+    destroy(session);
 }
 
 enum tls_state tls_session_state(const struct tls_session *session)
@@ -400,7 +469,10 @@ const char *tls_session_failure(const struct tls_session *session)
 struct span tls_session_user(const struct tls_session *session)
 {
     bool is_open = session->state == TLS_OPEN || session->state == TLS_SHUT;
-    return is_open && session->step.text.len > 0 ? buf_span(&session->step.text) : SPAN_NULL;
+    if (!is_open || session->step.text.len == 0) {
+        return SPAN_NULL;
+    }
+    return buf_span(&session->step.text);
 }
 
 SSL *tls_session_ssl(const struct tls_session *session)

@@ -15,6 +15,8 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 
+enum { DER_SEQUENCE = 0x30 }; /* the first byte of a PKCS#12 file */
+
 struct loader {
     struct tls_store *store;
     const char *kind; /* "keystore" or "truststore", as in the keys */
@@ -26,100 +28,138 @@ struct loader {
     size_t message_len;
 };
 
-__attribute__((format(printf, 2, 3))) static bool fail(struct loader *r, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static bool fail(struct loader *loader,
+                                                       const char *format,
+                                                       ...)
 {
     char text[700];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    const char *origin = r->store->origin;
-    snprintf(r->message, r->message_len, "%s%s%s", origin, origin[0] == '\0' ? "" : ": ", text);
+    const char *origin = loader->store->origin;
+    snprintf(loader->message, loader->message_len, "%s%s%s", origin, origin[0] == '\0' ? "" : ": ",
+             text);
     return false;
 }
 
 /* ---- Bytes ---- */
 
-static void forget_bytes(struct loader *r)
+static void forget_bytes(struct loader *loader)
 {
-    OPENSSL_cleanse(r->bytes.data, r->bytes.len);
-    buf_close(&r->bytes);
+    OPENSSL_cleanse(loader->bytes.data, loader->bytes.len);
+    buf_close(&loader->bytes);
 }
 
-static bool reject_jks(struct loader *r)
+static bool reject_jks(struct loader *loader)
 {
     return fail(
-        r,
+        loader,
         "JKS is not supported; convert it with: keytool -importkeystore -srckeystore %.200s "
         "-destkeystore %s.p12 -deststoretype PKCS12, and set ssl.%s.type=PKCS12",
-        r->path[0] == '\0' ? "FILE" : r->path, r->kind, r->kind);
+        loader->path[0] == '\0' ? "FILE" : loader->path, loader->kind, loader->kind);
 }
 
-static bool read_open_file(struct loader *r, int fd)
+/* Whether the file begins with the magic number of JKS or of JCEKS. */
+static bool is_java_keystore(struct span file)
+{
+    enum { MAGIC_BYTES = 4 };
+    if (file.len < MAGIC_BYTES) {
+        return false;
+    }
+    return memcmp(file.data, "\xfe\xed\xfe\xed", MAGIC_BYTES) == 0 ||
+           memcmp(file.data, "\xce\xce\xce\xce", MAGIC_BYTES) == 0;
+}
+
+static bool read_open_file(struct loader *loader, int fd)
 {
     struct stat status;
     if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-        return fail(r, "not a regular file");
+        return fail(loader, "not a regular file");
     }
     if (status.st_size > TLS_STORE_BYTES_MAX) {
-        return fail(r, "the file is longer than %d bytes", TLS_STORE_BYTES_MAX);
+        return fail(loader, "the file is longer than %d bytes", TLS_STORE_BYTES_MAX);
     }
+
     size_t len = (size_t)status.st_size;
-    uint8_t *room = buf_reserve(&r->bytes, len);
-    for (ssize_t got = 1; got > 0 && r->bytes.len < len; r->bytes.len += (size_t)got) {
-        got = read(fd, room + r->bytes.len, len - r->bytes.len);
+    uint8_t *room = buf_reserve(&loader->bytes, len);
+    while (loader->bytes.len < len) {
+        ssize_t got = read(fd, room + loader->bytes.len, len - loader->bytes.len);
         if (got < 0) {
-            return fail(r, "cannot read the file: %s", strerror(errno));
+            return fail(loader, "cannot read the file: %s", strerror(errno));
         }
-    }
-    bool is_jks = r->bytes.len >= 4 && (memcmp(room, "\xfe\xed\xfe\xed", 4) == 0 ||
-                                        memcmp(room, "\xce\xce\xce\xce", 4) == 0);
-    return !is_jks || reject_jks(r);
-}
-
-static bool read_file(struct loader *r, const char *key, const char *path)
-{
-    forget_bytes(r);
-    r->path = path;
-    snprintf(r->store->origin, sizeof r->store->origin, "%s=%.250s", key, path);
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* A pipe must not hold the thread. */
-    if (fd < 0) {
-        return fail(r, "cannot open the file: %s", strerror(errno));
-    }
-    bool is_read = read_open_file(r, fd);
-    close(fd);
-    return is_read;
-}
-
-/* A value is one line. This gives PEM its lines back, whether they were joined by nothing, by
- * blanks, or by a backslash and an n. */
-static bool read_value(struct loader *r, const char *key, const char *value)
-{
-    forget_bytes(r);
-    r->path = "";
-    snprintf(r->store->origin, sizeof r->store->origin, "%s", key);
-    buf_reserve(&r->bytes, 2 * strlen(value)); /* It never moves, so no copy of a key stays. */
-    while (*value != '\0') {
-        const char *end = strncmp(value, "-----", 5) == 0 ? strstr(value + 5, "-----") : NULL;
-        if (end != NULL) {
-            bool is_in_line = r->bytes.len > 0 && r->bytes.data[r->bytes.len - 1] != '\n';
-            buf_append(&r->bytes, "\n", is_in_line ? 1 : 0);
-            buf_append(&r->bytes, value, (size_t)(end + 5 - value));
-            buf_put_u8(&r->bytes, '\n');
-            value = end + 5;
-        } else if (strncmp(value, "\\n", 2) == 0) {
-            value += 2;
-        } else {
-            buf_append(&r->bytes, value, strchr(" \t\r\n", *value) == NULL ? 1 : 0);
-            value++;
+        if (got == 0) {
+            break;
         }
+        loader->bytes.len += (size_t)got;
+    }
+
+    if (is_java_keystore(buf_span(&loader->bytes))) {
+        return reject_jks(loader);
     }
     return true;
 }
 
-static BIO *open_bytes(const struct loader *r)
+static bool read_file(struct loader *loader, const char *key, const char *path)
 {
-    BIO *bio = BIO_new_mem_buf(r->bytes.data, (int)r->bytes.len);
+    forget_bytes(loader);
+    loader->path = path;
+    snprintf(loader->store->origin, sizeof loader->store->origin, "%s=%.250s", key, path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* A pipe must not hold the thread. */
+    if (fd < 0) {
+        return fail(loader, "cannot open the file: %s", strerror(errno));
+    }
+    bool is_read = read_open_file(loader, fd);
+    close(fd);
+    return is_read;
+}
+
+/* The length of the "-----BEGIN X-----" or "-----END X-----" at the start of [text], or 0. */
+static size_t pem_boundary_len(const char *text)
+{
+    static const char dashes[] = "-----";
+    size_t len = sizeof dashes - 1;
+    if (strncmp(text, dashes, len) != 0) {
+        return 0;
+    }
+    const char *closing = strstr(text + len, dashes);
+    return closing == NULL ? 0 : (size_t)(closing - text) + len;
+}
+
+/* A value is one line. This gives PEM its lines back, whether they were joined by nothing, by
+ * blanks, or by a backslash and an n. */
+static void read_value(struct loader *loader, const char *key, const char *value)
+{
+    forget_bytes(loader);
+    loader->path = "";
+    snprintf(loader->store->origin, sizeof loader->store->origin, "%s", key);
+
+    /* With enough room the buffer never moves, so no copy of a key stays in freed memory. */
+    struct buf *pem = &loader->bytes;
+    buf_reserve(pem, 2 * strlen(value));
+    while (*value != '\0') {
+        size_t boundary_len = pem_boundary_len(value);
+        if (boundary_len > 0) {
+            if (pem->len > 0 && pem->data[pem->len - 1] != '\n') {
+                buf_put_u8(pem, '\n');
+            }
+            buf_append(pem, value, boundary_len);
+            buf_put_u8(pem, '\n');
+            value += boundary_len;
+        } else if (strncmp(value, "\\n", 2) == 0) {
+            value += 2;
+        } else {
+            if (strchr(" \t\r\n", *value) == NULL) {
+                buf_append(pem, value, 1);
+            }
+            value++;
+        }
+    }
+}
+
+static BIO *open_bytes(const struct loader *loader)
+{
+    BIO *bio = BIO_new_mem_buf(loader->bytes.data, (int)loader->bytes.len);
     ensure(bio != NULL);
     return bio;
 }
@@ -145,142 +185,201 @@ static int give_password(char *room, int size, int is_writing, void *ctx)
     return (int)len;
 }
 
-static bool parse_pem_certificates(struct loader *r)
+static bool parse_pem_certificates(struct loader *loader)
 {
     struct password none = {"", false};
-    BIO *bio = open_bytes(r);
+    BIO *bio = open_bytes(loader);
     ERR_clear_error();
-    for (X509 *next; (next = PEM_read_bio_X509_AUX(bio, NULL, give_password, &none)) != NULL;) {
-        ensure(sk_X509_push(r->store->certificates, next) > 0);
+    X509 *next;
+    while ((next = PEM_read_bio_X509_AUX(bio, NULL, give_password, &none)) != NULL) {
+        ensure(sk_X509_push(loader->store->certificates, next) > 0);
     }
     BIO_free(bio);
-    int count = sk_X509_num(r->store->certificates);
+
+    /* OpenSSL reports the regular end of the input as a missing start line. */
+    int count = sk_X509_num(loader->store->certificates);
     if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        return fail(r, "certificate %d is damaged or truncated", count + 1);
+        return fail(loader, "certificate %d is damaged or truncated", count + 1);
     }
-    if (count == 0 && r->bytes.len > 0 && r->bytes.data[0] == 0x30) {
-        return fail(r, "not in PEM format; if it is PKCS#12, set ssl.%s.type=PKCS12", r->kind);
+    if (count > 0) {
+        return true;
     }
-    return count > 0 || fail(r, "no -----BEGIN CERTIFICATE----- found");
+    if (loader->bytes.len > 0 && loader->bytes.data[0] == DER_SEQUENCE) {
+        return fail(loader, "not in PEM format; if it is PKCS#12, set ssl.%s.type=PKCS12",
+                    loader->kind);
+    }
+    return fail(loader, "no -----BEGIN CERTIFICATE----- found");
 }
 
-static bool parse_pem_key(struct loader *r, const char *text)
+static bool parse_pem_key(struct loader *loader, const char *text)
 {
     struct password password = {text, false};
-    BIO *bio = open_bytes(r);
-    r->store->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, &password);
+    BIO *bio = open_bytes(loader);
+    loader->store->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, &password);
     BIO_free(bio);
-    if (r->store->key == NULL && password.is_needed) {
-        return fail(r, "the private key is encrypted, and ssl.key.password is %s",
+    if (loader->store->key != NULL) {
+        return true;
+    }
+    if (password.is_needed) {
+        return fail(loader, "the private key is encrypted, and ssl.key.password is %s",
                     text[0] == '\0' ? "not set" : "incorrect");
     }
-    return r->store->key != NULL ||
-           fail(r, "no complete private key found; add the key, or set ssl.key.location");
+    return fail(loader, "no complete private key found; add the key, or set ssl.key.location");
 }
 
-static bool parse_pkcs12(struct loader *r)
+static bool parse_pkcs12(struct loader *loader)
 {
-    struct tls_store *store = r->store;
-    BIO *bio = open_bytes(r);
+    struct tls_store *store = loader->store;
+    BIO *bio = open_bytes(loader);
     PKCS12 *bundle = d2i_PKCS12_bio(bio, NULL);
     BIO_free(bio);
     if (bundle == NULL) {
-        return fail(r, "not in PKCS#12 format, or truncated; if it is PEM, set ssl.%s.type=PEM",
-                    r->kind);
+        return fail(loader,
+                    "not in PKCS#12 format, or truncated; if it is PEM, set ssl.%s.type=PEM",
+                    loader->kind);
     }
+
     X509 *own = NULL;
     ERR_clear_error();
-    bool is_open = PKCS12_parse(bundle, r->password, &store->key, &own, &store->certificates);
+    bool is_open = PKCS12_parse(bundle, loader->password, &store->key, &own, &store->certificates);
     PKCS12_free(bundle);
     if (!is_open && ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE) {
-        return fail(r, "ssl.%s.password is incorrect", r->kind);
+        return fail(loader, "ssl.%s.password is incorrect", loader->kind);
     }
     if (!is_open) {
-        return fail(r,
+        return fail(loader,
                     "its key has another password, or its cipher is too old; convert it to PEM "
                     "with: openssl pkcs12 -legacy -nodes -in %.200s",
-                    r->path);
+                    loader->path);
     }
-    ensure(own == NULL || sk_X509_unshift(store->certificates, own) > 0);
-    return sk_X509_num(store->certificates) > 0 || fail(r, "no certificate found");
-}
 
-static bool is_pem(const struct loader *r)
-{
-    return strcasecmp(r->type, "PEM") == 0;
-}
-
-static bool begin(struct loader *r)
-{
-    *r->store = (struct tls_store){.certificates = sk_X509_new_null()};
-    ensure(r->store->certificates != NULL);
-    if (strcasecmp(r->type, "JKS") == 0) {
-        return reject_jks(r);
+    /* The key's own certificate must be the first of the chain. */
+    if (own != NULL) {
+        ensure(sk_X509_unshift(store->certificates, own) > 0);
     }
-    if (!is_pem(r) && strcasecmp(r->type, "PKCS12") != 0) {
-        return fail(r, "ssl.%s.type=%.60s: must be PEM or PKCS12", r->kind, r->type);
+    if (sk_X509_num(store->certificates) <= 0) {
+        return fail(loader, "no certificate found");
     }
     return true;
 }
 
-/* Call this when the bytes are read: for JKS or PKCS#12 without its type, that is the mistake. */
-static bool parse_certificates(struct loader *r)
+static bool is_pem(const struct loader *loader)
 {
-    if (!is_pem(r) && r->path[0] != '\0') {
-        return parse_pkcs12(r);
+    return strcasecmp(loader->type, "PEM") == 0;
+}
+
+static bool begin(struct loader *loader)
+{
+    *loader->store = (struct tls_store){.certificates = sk_X509_new_null()};
+    ensure(loader->store->certificates != NULL);
+    if (strcasecmp(loader->type, "JKS") == 0) {
+        return reject_jks(loader);
     }
-    return parse_pem_certificates(r) &&
-           (r->password[0] == '\0' ||
-            fail(r,
-                 "ssl.%s.password does not apply to PEM; use ssl.key.password for an encrypted key",
-                 r->kind));
+    if (!is_pem(loader) && strcasecmp(loader->type, "PKCS12") != 0) {
+        return fail(loader, "ssl.%s.type=%.60s: must be PEM or PKCS12", loader->kind, loader->type);
+    }
+    return true;
+}
+
+/* Only a file can be PKCS#12. A value of the configuration is always PEM. */
+static bool parse_certificates(struct loader *loader)
+{
+    if (!is_pem(loader) && loader->path[0] != '\0') {
+        return parse_pkcs12(loader);
+    }
+    if (!parse_pem_certificates(loader)) {
+        return false;
+    }
+
+    /* This check is last, because a password more likely means that the store's type is wrong. */
+    if (loader->password[0] != '\0') {
+        return fail(
+            loader,
+            "ssl.%s.password does not apply to PEM; use ssl.key.password for an encrypted key",
+            loader->kind);
+    }
+    return true;
 }
 
 /* ---- The two stores ---- */
 
-static bool read_own(struct loader *r, const struct config_listener *listener)
+/* The certificates need exactly one source, and the key may have one of its own. */
+static bool check_own_sources(struct loader *loader, const struct config_listener *listener)
 {
     bool has_file = listener->ssl_keystore_location[0] != '\0';
-    bool has_key_file = listener->ssl_key_location[0] != '\0';
-    bool has_key = listener->ssl_keystore_key[0] != '\0';
-    if (has_file == (listener->ssl_keystore_chain[0] != '\0')) {
-        return fail(r, has_file ? "set only one of ssl.keystore.location and "
-                                  "ssl.keystore.certificate.chain"
-                                : "set ssl.keystore.location to a file with the node's private "
-                                  "key and certificate");
+    bool has_value = listener->ssl_keystore_chain[0] != '\0';
+    if (has_file && has_value) {
+        return fail(loader,
+                    "set only one of ssl.keystore.location and ssl.keystore.certificate.chain");
     }
-    if (has_key && has_key_file) {
-        return fail(r, "set only one of ssl.keystore.key and ssl.key.location");
+    if (!has_file && !has_value) {
+        return fail(
+            loader,
+            "set ssl.keystore.location to a file with the node's private key and certificate");
     }
-    if (!(has_file
-              ? read_file(r, "ssl.keystore.location", listener->ssl_keystore_location)
-              : read_value(r, "ssl.keystore.certificate.chain", listener->ssl_keystore_chain)) ||
-        !parse_certificates(r)) {
-        return false;
+    if (listener->ssl_keystore_key[0] != '\0' && listener->ssl_key_location[0] != '\0') {
+        return fail(loader, "set only one of ssl.keystore.key and ssl.key.location");
     }
-    if (r->store->key != NULL) {
-        return true;
-    }
-    char origin[sizeof r->store->origin];
-    memcpy(origin, r->store->origin, sizeof origin);
-    bool has = (!has_key_file || read_file(r, "ssl.key.location", listener->ssl_key_location)) &&
-               (!has_key || read_value(r, "ssl.keystore.key", listener->ssl_keystore_key)) &&
-               parse_pem_key(r, listener->ssl_key_password);
-    memcpy(r->store->origin, origin, sizeof origin);
-    return has;
+    return true;
 }
 
-static bool read_trusted(struct loader *r, const struct config_listener *listener)
+/* Without a source of its own, the key is among the bytes that held the certificates. */
+static bool read_key(struct loader *loader, const struct config_listener *listener)
 {
-    const char *value = listener->ssl_truststore_certificates;
-    if (r->path[0] != '\0' && value[0] != '\0') {
-        return fail(r, "set only one of ssl.truststore.location and ssl.truststore.certificates");
+    if (listener->ssl_key_location[0] != '\0') {
+        if (!read_file(loader, "ssl.key.location", listener->ssl_key_location)) {
+            return false;
+        }
+    } else if (listener->ssl_keystore_key[0] != '\0') {
+        read_value(loader, "ssl.keystore.key", listener->ssl_keystore_key);
     }
-    if (r->path[0] != '\0') {
-        return read_file(r, "ssl.truststore.location", r->path) && parse_certificates(r);
+    return parse_pem_key(loader, listener->ssl_key_password);
+}
+
+static bool read_own(struct loader *loader, const struct config_listener *listener)
+{
+    if (!check_own_sources(loader, listener)) {
+        return false;
     }
-    return value[0] == '\0' ||
-           (read_value(r, "ssl.truststore.certificates", value) && parse_certificates(r));
+
+    if (listener->ssl_keystore_location[0] == '\0') {
+        read_value(loader, "ssl.keystore.certificate.chain", listener->ssl_keystore_chain);
+    } else if (!read_file(loader, "ssl.keystore.location", listener->ssl_keystore_location)) {
+        return false;
+    }
+    if (!parse_certificates(loader)) {
+        return false;
+    }
+    if (loader->store->key != NULL) {
+        return true; /* a PKCS#12 file has both */
+    }
+
+    /* Later messages are about the certificates, so the store keeps their origin. */
+    char origin[sizeof loader->store->origin];
+    memcpy(origin, loader->store->origin, sizeof origin);
+    bool has_key = read_key(loader, listener);
+    memcpy(loader->store->origin, origin, sizeof origin);
+    return has_key;
+}
+
+static bool read_trusted(struct loader *loader, const struct config_listener *listener)
+{
+    bool has_file = loader->path[0] != '\0';
+    bool has_value = listener->ssl_truststore_certificates[0] != '\0';
+    if (has_file && has_value) {
+        return fail(loader,
+                    "set only one of ssl.truststore.location and ssl.truststore.certificates");
+    }
+    if (!has_file && !has_value) {
+        return true;
+    }
+
+    if (has_value) {
+        read_value(loader, "ssl.truststore.certificates", listener->ssl_truststore_certificates);
+    } else if (!read_file(loader, "ssl.truststore.location", loader->path)) {
+        return false;
+    }
+    return parse_certificates(loader);
 }
 
 bool tls_store_read_keystore(struct tls_store *store,
@@ -288,16 +387,20 @@ bool tls_store_read_keystore(struct tls_store *store,
                              char *message,
                              size_t message_len)
 {
-    struct loader r = {store,
-                       "keystore",
-                       listener->ssl_keystore_type,
-                       listener->ssl_keystore_password,
-                       listener->ssl_keystore_location,
-                       BUF_EMPTY,
-                       message,
-                       message_len};
-    bool is_read = begin(&r) && read_own(&r, listener);
-    forget_bytes(&r);
+    struct loader loader = {
+        .store = store,
+        .kind = "keystore",
+        .type = listener->ssl_keystore_type,
+        .password = listener->ssl_keystore_password,
+        .path = listener->ssl_keystore_location,
+        .message = message,
+        .message_len = message_len,
+    };
+    bool is_read = begin(&loader);
+    if (is_read) {
+        is_read = read_own(&loader, listener);
+    }
+    forget_bytes(&loader);
     return is_read;
 }
 
@@ -306,16 +409,20 @@ bool tls_store_read_truststore(struct tls_store *store,
                                char *message,
                                size_t message_len)
 {
-    struct loader r = {store,
-                       "truststore",
-                       listener->ssl_truststore_type,
-                       listener->ssl_truststore_password,
-                       listener->ssl_truststore_location,
-                       BUF_EMPTY,
-                       message,
-                       message_len};
-    bool is_read = begin(&r) && read_trusted(&r, listener);
-    forget_bytes(&r);
+    struct loader loader = {
+        .store = store,
+        .kind = "truststore",
+        .type = listener->ssl_truststore_type,
+        .password = listener->ssl_truststore_password,
+        .path = listener->ssl_truststore_location,
+        .message = message,
+        .message_len = message_len,
+    };
+    bool is_read = begin(&loader);
+    if (is_read) {
+        is_read = read_trusted(&loader, listener);
+    }
+    forget_bytes(&loader);
     return is_read;
 }
 

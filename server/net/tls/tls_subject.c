@@ -27,9 +27,16 @@ static const char *keyword_of(const ASN1_OBJECT *attribute)
 
 static bool is_text(const ASN1_STRING *value)
 {
-    int type = ASN1_STRING_type(value);
-    return type == V_ASN1_UTF8STRING || type == V_ASN1_PRINTABLESTRING ||
-           type == V_ASN1_IA5STRING || type == V_ASN1_T61STRING || type == V_ASN1_BMPSTRING;
+    switch (ASN1_STRING_type(value)) {
+        case V_ASN1_UTF8STRING:
+        case V_ASN1_PRINTABLESTRING:
+        case V_ASN1_IA5STRING:
+        case V_ASN1_T61STRING:
+        case V_ASN1_BMPSTRING:
+            return true;
+        default:
+            return false;
+    }
 }
 
 static bool is_blank(uint8_t byte)
@@ -47,13 +54,15 @@ static void escape(struct span text, struct buf *out)
     while (end > first && is_blank(text.data[end - 1])) {
         end--;
     }
+
     for (size_t i = 0; i < text.len; i++) {
         uint8_t byte = text.data[i];
         if (byte == '\0') {
             buf_append(out, "\\00", 3);
             continue;
         }
-        if (i < first || i >= end || strchr(",=+<>#;\"\\", byte) != NULL) {
+        bool is_outer_blank = i < first || i >= end;
+        if (is_outer_blank || strchr(",=+<>#;\"\\", byte) != NULL) {
             buf_put_u8(out, '\\');
         }
         buf_put_u8(out, byte);
@@ -65,9 +74,11 @@ static bool print_text(const ASN1_STRING *value, struct buf *out)
     int type = ASN1_STRING_type(value);
     uint8_t *text = NULL;
     int len = ASN1_STRING_to_UTF8(&text, value);
-    bool is_ascii = len == ASN1_STRING_length(value);
-    bool is_good =
-        len >= 0 && (is_ascii || (type != V_ASN1_PRINTABLESTRING && type != V_ASN1_IA5STRING));
+
+    /* These two types allow only ASCII. Any other byte has grown in the conversion to UTF-8. */
+    bool must_be_ascii = type == V_ASN1_PRINTABLESTRING || type == V_ASN1_IA5STRING;
+    bool has_illegal_byte = must_be_ascii && len != ASN1_STRING_length(value);
+    bool is_good = len >= 0 && !has_illegal_byte;
     if (is_good) {
         escape(span_of(text, (size_t)len), out);
     }
@@ -99,10 +110,14 @@ static bool print_entry(const X509_NAME_ENTRY *entry, struct buf *out)
     if (len <= 0 || len >= (int)sizeof number) {
         return false;
     }
+
     const char *name = keyword != NULL ? keyword : number;
     buf_append(out, name, strlen(name));
     buf_put_u8(out, '=');
-    return keyword != NULL && is_text(value) ? print_text(value, out) : print_encoded(value, out);
+    if (keyword != NULL && is_text(value)) {
+        return print_text(value, out);
+    }
+    return print_encoded(value, out);
 }
 
 static int part_of(const X509_NAME *name, int entry)
@@ -110,23 +125,37 @@ static int part_of(const X509_NAME *name, int entry)
     return X509_NAME_ENTRY_set(X509_NAME_get_entry(name, entry));
 }
 
-/* The last part comes first, but the values within a part keep their order. */
+/* Prints the entries from [first] to before [end], which form one part. */
+static bool print_part(const X509_NAME *name, int first, int end, struct buf *out)
+{
+    for (int i = first; i < end; i++) {
+        if (i > first) {
+            buf_put_u8(out, '+');
+        }
+        if (!print_entry(X509_NAME_get_entry(name, i), out)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A part is a relative distinguished name. The last one comes first, but the values within a part
+ * keep their order. */
 bool tls_subject_print(const X509_NAME *name, struct buf *out)
 {
-    int count = X509_NAME_entry_count(name);
-    for (int end = count, first; end > 0; end = first) {
-        first = end - 1;
+    int end = X509_NAME_entry_count(name);
+    while (end > 0) {
+        int first = end - 1;
         while (first > 0 && part_of(name, first - 1) == part_of(name, first)) {
             first--;
         }
-        for (int i = first; i < end; i++) {
-            if (i > first || end < count) {
-                buf_put_u8(out, i > first ? '+' : ',');
-            }
-            if (!print_entry(X509_NAME_get_entry(name, i), out)) {
-                return false;
-            }
+        if (!print_part(name, first, end, out)) {
+            return false;
         }
+        if (first > 0) {
+            buf_put_u8(out, ',');
+        }
+        end = first;
     }
     return true;
 }
