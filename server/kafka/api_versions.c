@@ -8,10 +8,8 @@
  *       REBOOTSTRAP_REQUIRED if they are others, INVALID_REQUEST if only one of them is named */
 #include "server/kafka/api_versions.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/kafka/api.h"
@@ -33,8 +31,11 @@ static const struct api_versions_response *all_versions(const struct request *re
         codec_new(req->arena, api_versions_response_schema(), 1);
     int32_t count = 0;
     for (const struct api *api = api_next(NULL); api != NULL; api = api_next(api)) {
-        count += api->is_advertised ? 1 : 0;
+        if (api->is_advertised) {
+            count++;
+        }
     }
+
     response->api_keys = arena_alloc(req->arena, (size_t)count * sizeof *response->api_keys);
     response->api_keys_count = 0;
     for (const struct api *api = api_next(NULL); api != NULL; api = api_next(api)) {
@@ -49,11 +50,15 @@ static const struct api_versions_response *all_versions(const struct request *re
  * ends. */
 static bool is_software_text(struct span text)
 {
-    if (text.len == 0 || !isalnum(text.data[0]) || !isalnum(text.data[text.len - 1])) {
+    if (text.len == 0) {
+        return false;
+    }
+    if (!isalnum(text.data[0]) || !isalnum(text.data[text.len - 1])) {
         return false;
     }
     for (size_t i = 0; i < text.len; i++) {
-        if (!isalnum(text.data[i]) && text.data[i] != '.' && text.data[i] != '-') {
+        bool is_separator = text.data[i] == '.' || text.data[i] == '-';
+        if (!isalnum(text.data[i]) && !is_separator) {
             return false;
         }
     }
@@ -66,13 +71,20 @@ static int16_t check_peer(const struct local_context *ctx,
                           const struct api_versions_request *request)
 {
     bool has_cluster = !span_is_null(request->cluster_id);
-    if (has_cluster != (request->node_id != -1)) {
+    bool has_node = request->node_id != -1;
+    if (has_cluster != has_node) {
         return KAFKA_INVALID_REQUEST;
     }
-    bool is_other =
-        has_cluster && (!span_equal(request->cluster_id, span_from_cstr(ctx->cluster_id)) ||
-                        (int64_t)request->node_id != ctx->id_base + (int64_t)ctx->node_id);
-    return is_other ? KAFKA_REBOOTSTRAP_REQUIRED : KAFKA_NONE;
+    if (!has_cluster) {
+        return KAFKA_NONE;
+    }
+
+    bool is_this_cluster = span_equal(request->cluster_id, span_from_cstr(ctx->cluster_id));
+    bool is_this_node = (int64_t)request->node_id == ctx->id_base + (int64_t)ctx->node_id;
+    if (!is_this_cluster || !is_this_node) {
+        return KAFKA_REBOOTSTRAP_REQUIRED;
+    }
+    return KAFKA_NONE;
 }
 
 static bool contains(struct span text, struct span part)
@@ -93,7 +105,8 @@ static bool is_librdkafka(const struct api_versions_request *request)
            contains(request->client_software_version, SPAN_LITERAL("rdkafka"));
 }
 
-/* [version] is such as "2.0.2". A binding may put its own first: "1.4.0-librdkafka-2.10.1". */
+/* Whether [version], such as "2.0.2", is before 2.10 or cannot be read. A binding may put its own
+ * version first: "1.4.0-librdkafka-2.10.1". */
 static bool is_old_librdkafka(struct span version)
 {
     static const char marker[] = "rdkafka-";
@@ -104,13 +117,17 @@ static bool is_old_librdkafka(struct span version)
     memcpy(text, version.data, version.len);
     const char *found = strstr(text, marker);
     const char *release = found == NULL ? text : found + strlen(marker);
+
     char *rest;
     long major = strtol(release, &rest, 10);
     if (*rest != '.') {
         return true;
     }
     long minor = strtol(rest + 1, NULL, 10);
-    return major < 2 || (major == 2 && minor < 10);
+    if (major != 2) {
+        return major < 2;
+    }
+    return minor < 10;
 }
 
 enum client_library api_versions_library(const struct api_versions_request *request)
@@ -132,33 +149,52 @@ enum client_library api_versions_library(const struct api_versions_request *requ
     return span_is_empty(name) ? LIBRARY_UNNAMED : LIBRARY_OTHER;
 }
 
+static int16_t check_request(const struct local_context *ctx, const struct request *req)
+{
+    const struct api_versions_request *request = req->body;
+    if (req->api_version >= 3) {
+        if (!is_software_text(request->client_software_name) ||
+            !is_software_text(request->client_software_version)) {
+            return KAFKA_INVALID_REQUEST;
+        }
+    }
+    if (span_equal(request->client_software_name, API_VERSIONS_GATEWAY)) {
+        return KAFKA_POLICY_VIOLATION;
+    }
+    return check_peer(ctx, request);
+}
+
+/* R20 (follower responses): whether a node that has not caught up disconnects this client. */
+static bool needs_current_state(const struct local_context *ctx, const struct request *req)
+{
+    /* Without a leader, no node may be able to catch up, and a gateway must still serve Kafka's
+     * topics. */
+    bool is_gateway = ctx->id_base != 0;
+    if (is_gateway && ctx->leader_id == 0) {
+        return false;
+    }
+    /* After this response, librdkafka may choose this node for the Metadata that precedes a join.
+     * It retries only there, and then waits five minutes. Other clients, such as kafka-python 2.1,
+     * would take a disconnect for an old broker. */
+    return req->api_version >= 3 && is_librdkafka(req->body);
+}
+
 void api_versions_handle(const struct local_context *ctx,
                          const struct request *req,
                          struct local_response *out)
 {
-    const struct api_versions_request *request = req->body;
-    int16_t error = check_peer(ctx, request);
-    if (req->api_version >= 3 && (!is_software_text(request->client_software_name) ||
-                                  !is_software_text(request->client_software_version))) {
-        error = KAFKA_INVALID_REQUEST;
-    } else if (span_equal(request->client_software_name, API_VERSIONS_GATEWAY)) {
-        error = KAFKA_POLICY_VIOLATION;
-    }
+    int16_t error = check_request(ctx, req);
     if (error != KAFKA_NONE) {
         struct api_versions_response *response =
             codec_new(req->arena, api_versions_response_schema(), 1);
         response->error_code = error;
         out->response = response;
-    } else {
-        ctx->memo->library = api_versions_library(request);
-        out->response = all_versions(req);
-        /* R20 (follower responses). After this response, librdkafka may choose this node for the
-         * Metadata that precedes a join. It retries only there, and then waits five minutes. Other
-         * clients, such as kafka-python 2.1, take a disconnect for an old broker. Without a leader,
-         * no node may be able to catch up, and a gateway must still serve Kafka's topics. */
-        out->needs_current_state = req->api_version >= 3 && is_librdkafka(request) &&
-                                   (ctx->id_base == 0 || ctx->leader_id != 0);
+        return;
     }
+
+    ctx->memo->library = api_versions_library(req->body);
+    out->response = all_versions(req);
+    out->needs_current_state = needs_current_state(ctx, req);
 }
 
 const struct api_versions_response *api_versions_unsupported(const struct request *req)

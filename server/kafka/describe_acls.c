@@ -10,28 +10,47 @@ struct found {
     int32_t count;
 };
 
+static void append(struct found *found, struct arena *arena, const struct acl *acl)
+{
+    /* The array grows whenever the count is zero or a power of two, so it needs no capacity field.
+     */
+    bool must_grow = (found->count & (found->count - 1)) == 0;
+    if (must_grow) {
+        size_t size = (size_t)found->count * sizeof *acl;
+        struct acl *larger = arena_alloc_raw(arena, 2 * size + sizeof *acl);
+        if (found->count > 0) {
+            memcpy(larger, found->acls, size);
+        }
+        found->acls = larger;
+    }
+    found->acls[found->count++] = acl_copy(arena, acl);
+}
+
 static struct found find(const struct local_context *ctx,
                          const struct request *req,
                          const struct acl *filter)
 {
     struct found found = {0};
     struct acls_cursor walk = {0};
-    for (const struct acl *acl; (acl = acls_next(acls_of(ctx->state), &walk)) != NULL;) {
+    const struct acl *acl;
+    while ((acl = acls_next(acls_of(ctx->state), &walk)) != NULL) {
+        /* [acl] is the cursor's own copy, so it survives a yield. */
         yield_step(req->yield, acl->name.len + acl->principal.len);
-        if (!acl_matches(filter, acl)) {
-            continue;
+        if (acl_matches(filter, acl)) {
+            append(&found, req->arena, acl);
         }
-        if ((found.count & (found.count - 1)) == 0) { /* a power of two is full */
-            size_t size = (size_t)found.count * sizeof *acl;
-            struct acl *more = arena_alloc_raw(req->arena, 2 * size + sizeof *acl);
-            found.acls = found.count == 0 ? more : memcpy(more, found.acls, size);
-        }
-        found.acls[found.count++] = acl_copy(req->arena, acl);
     }
     return found;
 }
 
-/* The ACLs of a resource follow each other. */
+static bool is_of_resource(const struct acl *acl,
+                           const struct describe_acls_response_resource *resource)
+{
+    return resource->resource_type == acl->resource && resource->pattern_type == acl->pattern &&
+           span_equal(resource->resource_name, acl->name);
+}
+
+/* The ACLs of a resource are adjacent, so each resource gets a slice of one array of rows. */
 static void fill(const struct request *req,
                  struct found found,
                  struct describe_acls_response *response)
@@ -43,8 +62,7 @@ static void fill(const struct request *req,
                                              found.count, req->yield);
     for (int32_t i = 0; i < found.count; i++) {
         const struct acl *acl = &found.acls[i];
-        if (last == NULL || last->resource_type != acl->resource ||
-            last->pattern_type != acl->pattern || !span_equal(last->resource_name, acl->name)) {
+        if (last == NULL || !is_of_resource(acl, last)) {
             last = &response->resources[response->resources_count++];
             *last = (struct describe_acls_response_resource){.resource_type = acl->resource,
                                                              .resource_name = acl->name,
@@ -73,7 +91,8 @@ void describe_acls_handle(const struct local_context *ctx,
         response->error_code = KAFKA_INVALID_REQUEST;
         response->error_message = span_from_cstr(fault);
     } else {
-        fill(req, find(ctx, req, &filter), response);
+        struct found found = find(ctx, req, &filter);
+        fill(req, found, response);
         out->needs_current_state = true;
     }
 }

@@ -20,11 +20,14 @@ static const char *read_filter(const struct request *req, struct filter *filter)
     *filter = (struct filter){.is_strict = request->strict};
     for (int32_t i = 0; i < request->components_count; i++) {
         const struct describe_client_quotas_request_component *part = &request->components[i];
-        if (part->match_type < MATCH_EXACT || part->match_type > MATCH_ANY ||
-            span_is_null(part->match) == (part->match_type == MATCH_EXACT)) {
+        bool is_known_type = part->match_type >= MATCH_EXACT && part->match_type <= MATCH_ANY;
+        bool needs_name = part->match_type == MATCH_EXACT;
+        bool has_name = !span_is_null(part->match);
+        if (!is_known_type || has_name != needs_name) {
             return "The match type must be 0 with a name, or 1 (the default) or 2 (any) without "
                    "one.";
         }
+
         const char *fault =
             quota_entity_add(&filter->entity, part->entity_type, part->match, req->arena);
         if (fault != NULL) {
@@ -33,17 +36,31 @@ static const char *read_filter(const struct request *req, struct filter *filter)
         filter->takes_any[quota_entity_find_type(part->entity_type)] =
             part->match_type == MATCH_ANY;
     }
-    return filter->entity.types > 1 << QUOTA_IP ? quota_entity_validate(&filter->entity) : NULL;
+
+    /* A filter may be empty, but like an entity it must not combine an ip with another type. */
+    bool combines_ip = filter->entity.types > (1 << QUOTA_IP);
+    if (combines_ip) {
+        return quota_entity_validate(&filter->entity);
+    }
+    return NULL;
+}
+
+static bool matches_type(const struct filter *filter, const struct quota_entity *entity, int type)
+{
+    if (!quota_entity_has(&filter->entity, type)) {
+        /* A strict filter excludes entities with a type that it does not mention. */
+        return !filter->is_strict || !quota_entity_has(entity, type);
+    }
+    if (!quota_entity_has(entity, type)) {
+        return false;
+    }
+    return filter->takes_any[type] || span_equal(filter->entity.names[type], entity->names[type]);
 }
 
 static bool matches(const struct filter *filter, const struct quota_entity *entity)
 {
     for (int type = 0; type < QUOTA_TYPES; type++) {
-        bool is_named =
-            filter->takes_any[type] || span_equal(filter->entity.names[type], entity->names[type]);
-        if (quota_entity_has(&filter->entity, type)
-                ? !quota_entity_has(entity, type) || !is_named
-                : quota_entity_has(entity, type) && filter->is_strict) {
+        if (!matches_type(filter, entity, type)) {
             return false;
         }
     }
@@ -79,12 +96,17 @@ void describe_client_quotas_handle(const struct local_context *ctx,
         response->entries_count = -1;
         return;
     }
+
+    /* Quotas may be added during a yield, so the array's size bounds the scan. */
     int32_t max_count = quotas_count(ctx->state);
     response->entries = codec_new_yielding(
         req->arena, describe_client_quotas_response_entry_schema(), max_count, req->yield);
     uint64_t at = 0;
-    const struct quotas_row *row;
-    while (response->entries_count < max_count && (row = quotas_next(ctx->state, &at)) != NULL) {
+    while (response->entries_count < max_count) {
+        const struct quotas_row *row = quotas_next(ctx->state, &at);
+        if (row == NULL) {
+            break;
+        }
         if (matches(&filter, &row->entity)) {
             describe(req->arena, row, &response->entries[response->entries_count++]);
         }

@@ -1,8 +1,8 @@
 /* DescribeCluster (60), v0-2.
  *
  * Version notes
- *   v1  endpoint type: the response describes brokers. Controllers (2) are rejected, as by any
- * broker v2  on request, fenced brokers are also listed. These are the nodes that are away */
+ *   v1  endpoint type: only brokers are described. Controllers (2) are rejected, as by any broker
+ *   v2  on request, fenced brokers are also listed. These are the nodes that are away */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/kafka/local_handler.h"
@@ -11,12 +11,13 @@ enum endpoint_type { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 
 static void reject(int8_t endpoint_type, struct describe_cluster_response *response)
 {
-    bool controllers = endpoint_type == ENDPOINT_CONTROLLERS;
-    response->error_code =
-        controllers ? KAFKA_MISMATCHED_ENDPOINT_TYPE : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
-    response->error_message =
-        controllers ? SPAN_LITERAL("This listener describes brokers, not controllers.")
-                    : SPAN_LITERAL("Unknown endpoint type.");
+    if (endpoint_type == ENDPOINT_CONTROLLERS) {
+        response->error_code = KAFKA_MISMATCHED_ENDPOINT_TYPE;
+        response->error_message = SPAN_LITERAL("This listener describes brokers, not controllers.");
+    } else {
+        response->error_code = KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
+        response->error_message = SPAN_LITERAL("Unknown endpoint type.");
+    }
 }
 
 static void describe(const struct local_context *ctx,

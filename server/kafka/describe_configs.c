@@ -80,18 +80,29 @@ static uint64_t broker_id(const struct builder *builder)
     return (uint64_t)builder->ctx->id_base + builder->ctx->node_id;
 }
 
+/* The value of a broker row that has no constant one. Rows are identified by their name's address.
+ */
+static uint64_t number_of(const struct builder *builder, const struct row *row)
+{
+    const struct coordinator_limits *limits = builder->ctx->limits;
+    if (row->name == node_id_name) {
+        return broker_id(builder);
+    }
+    if (row->name == session_name) {
+        return (uint64_t)limits->consumer_session_timeout_ms;
+    }
+    if (row->name == heartbeat_name) {
+        return (uint64_t)limits->consumer_heartbeat_interval_ms;
+    }
+    return (uint64_t)builder->nodes_count; /* the replication factor */
+}
+
 static struct span value_of(const struct builder *builder, const struct row *row)
 {
     if (row->value != NULL) {
         return span_from_cstr(row->value);
     }
-    const struct coordinator_limits *limits = builder->ctx->limits;
-    uint64_t number = row->name == node_id_name   ? broker_id(builder)
-                      : row->name == session_name ? (uint64_t)limits->consumer_session_timeout_ms
-                      : row->name == heartbeat_name
-                          ? (uint64_t)limits->consumer_heartbeat_interval_ms
-                          : (uint64_t)builder->nodes_count;
-    return format_number(builder->arena, number);
+    return format_number(builder->arena, number_of(builder, row));
 }
 
 static bool is_requested(const struct describe_configs_request_resource *resource,
@@ -186,6 +197,37 @@ static void describe_broker(const struct builder *builder,
     }
 }
 
+/* [slot] is NULL if the group does not exist, which then has the defaults. */
+static struct row group_row(const struct builder *builder,
+                            const struct group_slot *slot,
+                            enum group_setting key,
+                            int32_t default_value)
+{
+    const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
+    struct row row = {.name = info->config_key,
+                      .source = SOURCE_GROUP,
+                      .documentation = "See rosterctl help group set."};
+    int32_t value = -1;
+    if (slot != NULL) {
+        value = group_policy_setting(slot->committed, key, -1);
+    }
+    if (value < 0) {
+        value = default_value;
+        row.source = SOURCE_DEFAULT;
+    }
+
+    char *number = arena_alloc(builder->arena, sizeof "-2147483648");
+    snprintf(number, sizeof "-2147483648", "%d", value);
+    if (info->type == SETTING_BOOLEAN) {
+        row.type = TYPE_BOOL;
+        row.value = value != 0 ? "true" : "false";
+    } else {
+        row.type = TYPE_INT;
+        row.value = number;
+    }
+    return row;
+}
+
 static void describe_group(const struct builder *builder,
                            const struct describe_configs_request_resource *resource,
                            struct describe_configs_response_result *out)
@@ -197,47 +239,48 @@ static void describe_group(const struct builder *builder,
         [GROUP_SETTING_HEARTBEAT_INTERVAL_MS] =
             builder->ctx->limits->consumer_heartbeat_interval_ms,
     };
+
+    /* All values are copied first, because fill_table() yields, which invalidates [slot]. */
     struct row rows[GROUP_SETTINGS];
     int32_t count = 0;
     for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
-        const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
-        if (info->config_key == NULL) {
-            continue;
+        if (GROUP_SETTING_INFO[key].config_key != NULL) {
+            rows[count++] = group_row(builder, slot, key, defaults[key]);
         }
-        int32_t set = slot == NULL ? -1 : group_policy_setting(slot->committed, key, -1);
-        int32_t value = set < 0 ? defaults[key] : set;
-        char *number = arena_alloc(builder->arena, sizeof "-2147483648");
-        snprintf(number, sizeof "-2147483648", "%d", value);
-        rows[count++] =
-            (struct row){info->config_key,
-                         info->type != SETTING_BOOLEAN ? number
-                         : value                       ? "true"
-                                                       : "false",
-                         info->type == SETTING_BOOLEAN ? TYPE_BOOL : TYPE_INT,
-                         set < 0 ? SOURCE_DEFAULT : SOURCE_GROUP, "See rosterctl help group set."};
     }
+
     fill_table(builder, resource, (struct config_table){rows, count}, out);
     for (int32_t i = 0; i < out->configs_count; i++) {
         out->configs[i].read_only = builder->ctx->id_base == 0; /* only a gateway alters them */
     }
 }
 
-static bool is_denied(struct builder *builder,
-                      const struct describe_configs_request_resource *resource,
-                      struct describe_configs_response_result *out)
+static bool reject_unauthorized(struct builder *builder,
+                                const struct describe_configs_request_resource *resource,
+                                struct describe_configs_response_result *out)
 {
     if (builder->req->is_authorized) {
         return false;
     }
-    enum acl_resource type = resource->resource_type == RESOURCE_TOPIC   ? ACL_TOPIC
-                             : resource->resource_type == RESOURCE_GROUP ? ACL_GROUP
-                                                                         : ACL_CLUSTER;
-    out->error_code =
-        local_authorize(builder->ctx, builder->req, ACL_DESCRIBE_CONFIGS, type,
-                        type == ACL_CLUSTER ? ACL_CLUSTER_NAME : resource->resource_name,
-                        KAFKA_LEADER_NOT_AVAILABLE);
-    builder->needs_current_state = builder->needs_current_state || out->error_code != KAFKA_NONE;
-    return out->error_code != KAFKA_NONE;
+
+    enum acl_resource type;
+    struct span name = resource->resource_name;
+    if (resource->resource_type == RESOURCE_TOPIC) {
+        type = ACL_TOPIC;
+    } else if (resource->resource_type == RESOURCE_GROUP) {
+        type = ACL_GROUP;
+    } else {
+        type = ACL_CLUSTER;
+        name = ACL_CLUSTER_NAME;
+    }
+
+    out->error_code = local_authorize(builder->ctx, builder->req, ACL_DESCRIBE_CONFIGS, type, name,
+                                      KAFKA_LEADER_NOT_AVAILABLE);
+    if (out->error_code == KAFKA_NONE) {
+        return false;
+    }
+    builder->needs_current_state = true;
+    return true;
 }
 
 static void describe(struct builder *builder,
@@ -252,7 +295,7 @@ static void describe(struct builder *builder,
         reject(out, KAFKA_INVALID_REQUEST, "Too many resources. Split the request.");
         return;
     }
-    if (is_denied(builder, resource, out)) {
+    if (reject_unauthorized(builder, resource, out)) {
         return;
     }
     switch (resource->resource_type) {
@@ -291,19 +334,27 @@ void describe_configs_handle(const struct local_context *ctx,
     const struct describe_configs_request *request = req->body;
     struct local_cluster cluster;
     local_find_cluster(ctx, req->arena, &cluster);
-    struct builder builder = {ctx,  req, request, req->arena, req->yield, cluster.nodes_count,
-                              false};
+    struct builder builder = {
+        .ctx = ctx,
+        .req = req,
+        .request = request,
+        .arena = req->arena,
+        .yield = req->yield,
+        .nodes_count = cluster.nodes_count,
+    };
     struct describe_configs_response *response =
         codec_new(req->arena, describe_configs_response_schema(), 1);
     response->results = codec_new_yielding(req->arena, describe_configs_response_result_schema(),
                                            request->resources_count, req->yield);
+
     const uint8_t *marks = mark_repeated(req->arena, req->yield, request);
     for (int32_t i = 0; i < request->resources_count; i++) {
         yield_step(req->yield, request->resources[i].resource_name.len);
         if (marks[i] != REPEATED_LATER) {
             struct describe_configs_response_result *result =
                 &response->results[response->results_count++];
-            describe(&builder, &request->resources[i], result, i < LOCAL_RESOURCES_MAX);
+            bool has_room = i < LOCAL_RESOURCES_MAX;
+            describe(&builder, &request->resources[i], result, has_room);
         }
     }
     out->response = response;

@@ -5,6 +5,8 @@
 #include "server/core/state/security/user.h"
 #include "server/kafka/local_handler.h"
 
+enum { USER_STEPS = 4 };
+
 /* This does not yield, so [user] stays valid. */
 static void describe(struct arena *arena,
                      const struct user *user,
@@ -27,13 +29,18 @@ static void describe_all(const struct local_context *ctx,
     int32_t max_count = (int32_t)user_count(ctx->state);
     uint64_t at = 0;
     response->results = arena_alloc(req->arena, (size_t)max_count * sizeof *response->results);
-    for (const struct user *user;
-         response->results_count < max_count && (user = user_next(ctx->state, &at)) != NULL;) {
+
+    /* Users may be added during a yield, so the array's size bounds the scan. */
+    while (response->results_count < max_count) {
+        const struct user *user = user_next(ctx->state, &at);
+        if (user == NULL) {
+            break;
+        }
         struct describe_users_response_result *result =
             &response->results[response->results_count++];
         codec_set_defaults(describe_users_response_result_schema(), result);
         describe(req->arena, user, result);
-        yield_steps(req->yield, 4);
+        yield_steps(req->yield, USER_STEPS);
     }
 }
 
@@ -48,6 +55,7 @@ static void describe_named(const struct local_context *ctx,
         names[i] = request->users[i].name;
     }
     const uint8_t *is_repeated = repeated_names(req->arena, names, count);
+
     response->results = codec_new(req->arena, describe_users_response_result_schema(), count);
     response->results_count = count;
     for (int32_t i = 0; i < count; i++) {
@@ -63,7 +71,7 @@ static void describe_named(const struct local_context *ctx,
         } else {
             describe(req->arena, user, result);
         }
-        yield_steps(req->yield, 4 + (int64_t)names[i].len / YIELD_STEP_BYTES);
+        yield_steps(req->yield, USER_STEPS + (int64_t)names[i].len / YIELD_STEP_BYTES);
     }
 }
 

@@ -35,6 +35,15 @@ static int64_t unbilled_us(const struct dispatch *dispatch)
     return driver_billing_us(dispatch->driver) - dispatch->billed_us;
 }
 
+/* The start of an interval for charge_quota(). Without a quota, the clock is not read. */
+static int64_t begin_charge(const struct dispatch *dispatch, const struct request_quotas *shares)
+{
+    if (!request_quotas_are_set(shares)) {
+        return 0;
+    }
+    return unbilled_us(dispatch);
+}
+
 /* Charges the time since [began_us] to a client that has a quota. Its request may be gone. */
 static inline void charge_quota(struct dispatch *dispatch,
                                 const struct request_quotas *shares,
@@ -47,18 +56,21 @@ static inline void charge_quota(struct dispatch *dispatch,
     }
 }
 
-/* R12 (order on a connection): an abandoned commit must not overwrite a later one. */
 static void submit_to_coordinator(struct dispatch *dispatch, struct conn_request *request)
 {
     struct request *req = &request->req;
-    const struct offset_commit_request *commit = req->body;
-    if (req->api_key == API_OffsetCommit &&
-        commit_order_record(&dispatch->commit_order, commit->group_id, request->arrival) &&
-        request->conn->is_shut) {
-        conn_response_reject(request);
-    } else {
-        driver_request(dispatch->driver, req);
+    if (req->api_key == API_OffsetCommit) {
+        /* R12 (order on a connection): a client that has closed this connection may have committed
+         * again on another. The abandoned commit must not overwrite that one. */
+        const struct offset_commit_request *commit = req->body;
+        bool is_overtaken =
+            commit_order_record(&dispatch->commit_order, commit->group_id, request->arrival);
+        if (is_overtaken && request->conn->is_shut) {
+            conn_response_reject(request);
+            return;
+        }
     }
+    driver_request(dispatch->driver, req);
 }
 
 /* ---- Backpressure ---- */
@@ -66,18 +78,20 @@ static void submit_to_coordinator(struct dispatch *dispatch, struct conn_request
 static void resume_first(struct dispatch *dispatch)
 {
     struct request *req = request_list_pop(&dispatch->deferred);
+    /* A write from dispatch_write() has no Kafka connection. */
     if (req->responded != NULL) {
         driver_request(dispatch->driver, req);
         return;
     }
     struct conn_request *request = conn_request_of_request(req);
     if (request->conn == NULL) {
-        conn_response(request, NULL);
+        conn_response(request, NULL); /* the client is gone, so this only frees the request */
         return;
     }
+
     conn_pipeline_hold(request->conn, false);
-    struct request_quotas shares = request->shares;
-    int64_t began_us = request_quotas_are_set(&shares) ? unbilled_us(dispatch) : 0;
+    struct request_quotas shares = request->shares; /* a response may free the request */
+    int64_t began_us = begin_charge(dispatch, &shares);
     submit_to_coordinator(dispatch, request);
     charge_quota(dispatch, &shares, began_us);
 }
@@ -96,8 +110,12 @@ static void resume_deferred(void *ctx)
     struct dispatch *dispatch = ctx;
     int64_t now_ms = driver_now_ms(dispatch->driver);
     int64_t end_us = clock_monotonic_us() + DISPATCH_RESUME_US;
-    while (dispatch->deferred.count > 0 && clock_monotonic_us() < end_us &&
-           (!is_queue_long(dispatch) || dispatch->deferred.first->deadline_ms <= now_ms)) {
+    while (dispatch->deferred.count > 0 && clock_monotonic_us() < end_us) {
+        /* R11 (deadlines): an overdue write proceeds even if the queue is still long. */
+        bool is_overdue = dispatch->deferred.first->deadline_ms <= now_ms;
+        if (is_queue_long(dispatch) && !is_overdue) {
+            break;
+        }
         resume_first(dispatch);
     }
     if (dispatch->deferred.count > 0) {
@@ -108,9 +126,11 @@ static void resume_deferred(void *ctx)
 /* Returns true if the write has to wait, and has been queued. */
 static bool defer(struct dispatch *dispatch, struct request *req)
 {
+    /* Even with a short queue, a write must not overtake those that already wait. */
     if (dispatch->deferred.count == 0 && !is_queue_long(dispatch)) {
         return false;
     }
+
     int64_t now_ms = driver_now_ms(dispatch->driver);
     req->deadline_ms = now_ms + DISPATCH_DEFER_MS;
     request_list_push(&dispatch->deferred, req);
@@ -210,6 +230,10 @@ struct local_context dispatch_local_context(struct dispatch *dispatch,
                                             const struct config_listener *listener,
                                             struct client_info *memo)
 {
+    int32_t id_base = 0;
+    if (is_gateway(dispatch, listener)) {
+        id_base = (int32_t)dispatch->gateway.config->gateway_node_id_base;
+    }
     return (struct local_context){
         .state = driver_state(dispatch->driver),
         .limits = driver_limits(dispatch->driver),
@@ -218,9 +242,7 @@ struct local_context dispatch_local_context(struct dispatch *dispatch,
         .node_id = dispatch->node_id,
         .leader_id = driver_leader_id(dispatch->driver),
         .has_caught_up = driver_has_caught_up(dispatch->driver),
-        .id_base = is_gateway(dispatch, listener)
-                       ? (int32_t)dispatch->gateway.config->gateway_node_id_base
-                       : 0,
+        .id_base = id_base,
         .listener = span_from_cstr(listener->name),
         .memo = memo,
         .self = dispatch->self,
@@ -284,19 +306,25 @@ static const uint8_t *client_address(const struct dispatch_op *op)
 
 static void begin_task(const struct dispatch_op *op, const struct task_kind *kind)
 {
+    /* [op] is on the caller's stack, which the task outlives. */
     struct dispatch_op *kept = arena_alloc(op->req->arena, sizeof *kept);
     *kept = *op;
+
     struct scheduler *scheduler = &op->dispatch->scheduler;
-    struct conn_request *request = op->request;
     const uint8_t *address = client_address(op);
-    struct scheduler_task *task = address == NULL
-                                      ? scheduler_add(scheduler, kind, kept)
-                                      : scheduler_add_for(scheduler, address, kind, kept);
-    if (request != NULL) {
-        request->task = task;
+    struct scheduler_task *task;
+    if (address == NULL) {
+        task = scheduler_add(scheduler, kind, kept);
+    } else {
+        task = scheduler_add_for(scheduler, address, kind, kept);
     }
-    if (request != NULL && op->req->gone) {
-        scheduler_cancel(scheduler, task);
+
+    if (op->request != NULL) {
+        op->request->task = task;
+        /* A client that has already disconnected will not cancel the task. */
+        if (op->req->gone) {
+            scheduler_cancel(scheduler, task);
+        }
     }
 }
 
@@ -336,11 +364,18 @@ static void check_for_gateway(struct dispatch_op *op, struct yield *yield)
     }
 }
 
+/* Whether Kafka's ACLs decide on this request, because its client has logged in through the
+ * gateway. */
 static bool is_authorized_by_kafka(const struct dispatch_op *op)
 {
-    return op->req->principal->is_relayed && op->error == CODEC_OK &&
-           op->response.response == NULL &&
-           (coordinator_serves(op->req->api_key) || is_for_gateway(op));
+    if (!op->req->principal->is_relayed) {
+        return false;
+    }
+    bool is_settled = op->error != CODEC_OK || op->response.response != NULL;
+    if (is_settled) {
+        return false;
+    }
+    return coordinator_serves(op->req->api_key) || is_for_gateway(op);
 }
 
 /* Decodes the request and, for a local API, builds the response. */
@@ -352,15 +387,19 @@ static void decode_request(struct dispatch_op *op, struct yield *yield)
     req->body = decoded;
     op->error =
         codec_decode_yielding(schema, req->api_version, &op->body, req->arena, decoded, yield);
+    if (op->error != CODEC_OK) {
+        return;
+    }
+
+    /* All work that grows with the request is done here, where a large one can yield. */
     const struct dispatch_auth *login = &op->dispatch->login;
-    if (op->error == CODEC_OK && req->api_key == API_AlterUserScramCredentials &&
-        login->digest != NULL) {
+    if (req->api_key == API_AlterUserScramCredentials && login->digest != NULL) {
         login->digest(req, yield);
     }
-    if (op->error == CODEC_OK && local_serves(req->api_key) && !is_for_gateway(op)) {
-        handle_locally(op, yield);
-    } else if (op->error == CODEC_OK && is_for_gateway(op)) {
+    if (is_for_gateway(op)) {
         check_for_gateway(op, yield);
+    } else if (local_serves(req->api_key)) {
+        handle_locally(op, yield);
     }
     if (is_authorized_by_kafka(op)) {
         op->dispatch->gateway.look_up(op->request, yield);
@@ -373,33 +412,54 @@ static bool is_bulk_write(const struct request *req)
     return req->is_large || req->api_key == API_OffsetCommit;
 }
 
+static void route_to_coordinator(struct dispatch *dispatch, struct conn_request *request)
+{
+    request->conn->is_group_member = true;
+    conn_memory_charge(request);
+    if (is_bulk_write(&request->req)) {
+        if (defer(dispatch, &request->req)) {
+            /* Later requests of the connection must not overtake this one. */
+            conn_pipeline_hold(request->conn, true);
+            return;
+        }
+    }
+    submit_to_coordinator(dispatch, request);
+}
+
+static void send_local_response(struct conn_request *request, const struct local_response *local)
+{
+    if (local->response == NULL) {
+        conn_response_reject(request);
+    } else if (local->hold_ms > 0) {
+        conn_respond_later(request, local->response, local->hold_ms);
+    } else {
+        conn_response(request, local->response);
+    }
+}
+
+/* Follows decode_request(): passes the request on, or sends the response that was built there. */
 static void route_request(const struct dispatch_op *op)
 {
     struct conn_request *request = op->request;
-    if (is_authorized_by_kafka(op) && op->dispatch->gateway.awaits_kafka(request)) {
-        return;
-    }
     if (op->error != CODEC_OK) {
         reject(request, &op->header, codec_error_name(op->error));
-    } else if (coordinator_serves(request->req.api_key)) {
-        request->conn->is_group_member = true;
-        conn_memory_charge(request);
-        if (is_bulk_write(&request->req) && defer(op->dispatch, &request->req)) {
-            conn_pipeline_hold(request->conn, true);
-        } else {
-            submit_to_coordinator(op->dispatch, request);
+        return;
+    }
+    if (is_authorized_by_kafka(op)) {
+        if (op->dispatch->gateway.awaits_kafka(request)) {
+            return; /* the gateway owns the request until Kafka has decided */
         }
+    }
+
+    if (coordinator_serves(request->req.api_key)) {
+        route_to_coordinator(op->dispatch, request);
     } else if (is_for_gateway(op) && op->response.response == NULL) {
         conn_memory_charge(request);
         op->dispatch->gateway.commit(op->dispatch->gateway.ctx, request);
-    } else if (!local_serves(request->req.api_key)) {
-        reject(request, &op->header, "not-served");
-    } else if (op->response.response == NULL) {
-        conn_response_reject(request);
-    } else if (op->response.hold_ms > 0) {
-        conn_respond_later(request, op->response.response, op->response.hold_ms);
+    } else if (local_serves(request->req.api_key)) {
+        send_local_response(request, &op->response);
     } else {
-        conn_response(request, op->response.response);
+        reject(request, &op->header, "not-served");
     }
 }
 
@@ -414,15 +474,31 @@ static void on_decode_done(void *data, bool is_complete)
     struct dispatch_op *op = data;
     charge_task_quota(op);
     op->request->task = NULL;
-    if (is_complete) {
-        struct dispatch *dispatch = op->dispatch;
-        struct request_quotas shares = op->request->shares;
-        int64_t began_us = request_quotas_are_set(&shares) ? unbilled_us(dispatch) : 0;
-        conn_pipeline_hold(op->request->conn, false);
-        route_request(op);
-        charge_quota(dispatch, &shares, began_us);
-    } else {
-        conn_response(op->request, NULL);
+    if (!is_complete) {
+        conn_response(op->request, NULL); /* the client is gone, so this only frees the request */
+        return;
+    }
+
+    /* A response frees the request, and with it [op]. */
+    struct dispatch *dispatch = op->dispatch;
+    struct request_quotas shares = op->request->shares;
+    int64_t began_us = begin_charge(dispatch, &shares);
+    conn_pipeline_hold(op->request->conn, false);
+    route_request(op);
+    charge_quota(dispatch, &shares, began_us);
+}
+
+/* These local APIs can return a large response to a small request. */
+static bool may_have_large_response(const struct api *api)
+{
+    switch (api->key) {
+        case API_Metadata:
+        case API_DescribeUserScramCredentials:
+        case API_DescribeAcls:
+        case API_DescribeClientQuotas:
+            return true;
+        default:
+            return false;
     }
 }
 
@@ -439,10 +515,9 @@ static void begin(struct dispatch_op *op)
         request->shares = shares;
         throttle(dispatch, request);
     }
-    if (request->req.is_large || request->api->key == API_Metadata ||
-        request->api->key == API_DescribeUserScramCredentials ||
-        request->api->key == API_DescribeAcls || request->api->key == API_DescribeClientQuotas) {
-        /* These local APIs can return a large response to a small request. */
+
+    if (request->req.is_large || may_have_large_response(request->api)) {
+        /* Later requests wait, or a small commit would overtake a large one. */
         conn_pipeline_hold(request->conn, true);
         begin_task(op, &decode_task);
     } else {
@@ -459,19 +534,27 @@ void dispatch_request(void *ctx, struct conn_request *request)
         span_of(request->frame.data + FRAME_PREFIX_BYTES, request->frame.len - FRAME_PREFIX_BYTES));
     enum codec_error error = frame_read_header(&op.body, &op.header, &request->api);
     set_up_request(request, &op.header);
-    const struct dispatch_auth *login = &op.dispatch->login;
-    if (request->conn->listener->has_sasl &&
-        login->intercept(login->ctx, request, error, op.body)) {
-        return;
+
+    /* The hooks also see a request whose header is invalid here. A bare SASL message has no header,
+     * and the gateway passes on APIs that Roster does not know. */
+    if (request->conn->listener->has_sasl) {
+        const struct dispatch_auth *login = &op.dispatch->login;
+        if (login->intercept(login->ctx, request, error, op.body)) {
+            return;
+        }
     }
-    const struct dispatch_gateway *gateway = &op.dispatch->gateway;
-    if (is_gateway(op.dispatch, request->conn->listener) &&
-        gateway->intercept(gateway->ctx, request)) {
-        return;
+    if (is_gateway(op.dispatch, request->conn->listener)) {
+        const struct dispatch_gateway *gateway = &op.dispatch->gateway;
+        if (gateway->intercept(gateway->ctx, request)) {
+            return;
+        }
     }
+
     if (error == CODEC_UNSUPPORTED_VERSION && request->api->key == API_ApiVersions) {
+        /* A newer client learns from this response which version to use (KIP-511). */
         request->req.api_version = 0;
-        conn_response(request, api_versions_unsupported(&request->req));
+        const struct api_versions_response *response = api_versions_unsupported(&request->req);
+        conn_response(request, response);
     } else if (error != CODEC_OK) {
         reject(request, &op.header, codec_error_name(error));
     } else {
@@ -545,17 +628,27 @@ void dispatch_response(void *ctx, struct request *req, const void *response)
         req->responded(req, response);
         return;
     }
+
+    /* A read may have met groups or topics on which Kafka has not decided yet. */
     struct conn_request *request = conn_request_of_request(req);
-    if (req->principal->is_relayed && is_read(req) && request->conn != NULL &&
-        dispatch->gateway.awaits_kafka(request)) {
+    bool is_relayed_read = req->principal->is_relayed && is_read(req);
+    if (is_relayed_read && request->conn != NULL) {
+        if (dispatch->gateway.awaits_kafka(request)) {
+            return;
+        }
+    }
+
+    /* A change is audited even if its client is gone. */
+    audit_response_write(request->api, req, response);
+    if (request->conn == NULL) {
+        conn_response(request, response);
         return;
     }
-    audit_response_write(request->api, req, response);
-    if (req->throttle_ms > 0 && req->handler->target == SENT_TO_CONTROLLER &&
-        request->conn != NULL) {
+
+    if (req->throttle_ms > 0 && req->handler->target == SENT_TO_CONTROLLER) {
         conn_pipeline_mute(request->conn, req->throttle_ms); /* for controller_mutation_rate */
     }
-    if (req->drops_connection && request->conn != NULL) {
+    if (req->drops_connection) {
         conn_response_reject(request);
     } else {
         conn_response(request, response);

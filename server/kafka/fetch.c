@@ -17,13 +17,14 @@
 #include "server/kafka/local_handler.h"
 
 enum { READ_COMMITTED = 1 };
+enum { TOPIC_IDS_VERSION = 13 };
 
 static int16_t check(const struct local_context *ctx,
                      const struct topic *topic,
                      int16_t version,
                      const struct fetch_request_partition *asked)
 {
-    if (topic == NULL && version >= 13) {
+    if (topic == NULL && version >= TOPIC_IDS_VERSION) {
         return local_not_found_error(ctx, KAFKA_UNKNOWN_TOPIC_ID, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
     if (local_topic_of(topic, asked->partition) == NULL) {
@@ -50,6 +51,16 @@ static void fill_partition(const struct fetch_request_partition *asked,
     }
 }
 
+static const struct topic *find_topic(const struct local_context *ctx,
+                                      const struct request *req,
+                                      const struct fetch_request_topic *asked)
+{
+    if (req->api_version >= TOPIC_IDS_VERSION) {
+        return state_topic_by_uuid(ctx->state, &asked->topic_id);
+    }
+    return state_topic(ctx->state, asked->topic);
+}
+
 /* Returns the number of partitions that got an error. */
 static int32_t fill_topic(const struct local_context *ctx,
                           const struct request *req,
@@ -63,22 +74,32 @@ static int32_t fill_topic(const struct local_context *ctx,
     out->partitions_count = asked->partitions_count;
     out->partitions = codec_new_yielding(req->arena, fetch_response_partition_schema(),
                                          asked->partitions_count, req->yield);
+
+    bool is_by_id = req->api_version >= TOPIC_IDS_VERSION;
     int32_t errors = 0;
     int16_t denial = KAFKA_NONE;
     for (int32_t p = 0; p < asked->partitions_count; p++) {
-        bool is_unasked = topic == NULL; /* the topic may be created during a yield */
-        if (yield_steps(req->yield, 1) || p == 0) {
-            topic = req->api_version >= 13 ? state_topic_by_uuid(ctx->state, &asked->topic_id)
-                                           : state_topic(ctx->state, asked->topic);
+        /* The topic may be created or deleted during a yield. */
+        bool is_first = p == 0;
+        bool was_missing = topic == NULL;
+        bool has_yielded = yield_steps(req->yield, 1);
+        if (is_first || has_yielded) {
+            topic = find_topic(ctx, req, asked);
         }
-        if (req->api_version < 13 ? p == 0 : is_unasked && topic != NULL) {
-            denial = local_authorize(ctx, req, ACL_READ, ACL_TOPIC,
-                                     topic != NULL ? topic->name : asked->topic,
-                                     KAFKA_NOT_LEADER_OR_FOLLOWER);
+
+        /* ACLs apply to names. A request by id can be authorized only once its topic is found. */
+        bool is_newly_found = was_missing && topic != NULL;
+        bool must_authorize = is_by_id ? is_newly_found : is_first;
+        if (must_authorize) {
+            struct span name = topic != NULL ? topic->name : asked->topic;
+            denial =
+                local_authorize(ctx, req, ACL_READ, ACL_TOPIC, name, KAFKA_NOT_LEADER_OR_FOLLOWER);
         }
-        int16_t error = denial != KAFKA_NONE
-                            ? denial
-                            : check(ctx, topic, req->api_version, &asked->partitions[p]);
+
+        int16_t error = denial;
+        if (error == KAFKA_NONE) {
+            error = check(ctx, topic, req->api_version, &asked->partitions[p]);
+        }
         fill_partition(&asked->partitions[p], error, request->isolation_level, &out->partitions[p]);
         if (error != KAFKA_NONE) {
             errors++;
@@ -102,7 +123,12 @@ static void fill_topics(const struct local_context *ctx,
         errors += fill_topic(ctx, req, &request->topics[i], &response->responses[i]);
         partitions += request->topics[i].partitions_count;
     }
-    if (errors == 0 && partitions > 0 && request->min_bytes > 0 && request->max_wait_ms > 0) {
+
+    /* No record will ever arrive, so an immediate response would make the client poll in a tight
+     * loop. An error is sent at once, so that the client can act on it. */
+    bool has_only_empty_partitions = errors == 0 && partitions > 0;
+    bool client_waits = request->min_bytes > 0 && request->max_wait_ms > 0;
+    if (has_only_empty_partitions && client_waits) {
         out->hold_ms = request->max_wait_ms;
     }
 }

@@ -41,19 +41,38 @@ static void fill_group(const struct local_cluster *cluster,
                : "The cluster has no leader.");
 }
 
+/* Returns false after setting the error. */
+static bool authorize_group(const struct local_context *ctx,
+                            const struct request *req,
+                            struct find_coordinator_response_coordinator *out)
+{
+    /* A denial ends the client, and a follower's ACLs may be stale. */
+    if (ctx->leader_id != ctx->node_id) {
+        return true;
+    }
+    /* If the ACLs cannot decide yet, the client proceeds too. Its next request is checked anyway.
+     */
+    int16_t denial = local_authorize(ctx, req, ACL_DESCRIBE, ACL_GROUP, out->key, KAFKA_NONE);
+    if (denial == KAFKA_NONE) {
+        return true;
+    }
+
+    /* librdkafka shows this text in place of its own, so it begins as Kafka's does. */
+    reject(out, KAFKA_GROUP_AUTHORIZATION_FAILED,
+           "Group authorization failed: this user may not describe the group.");
+    return false;
+}
+
 static void fill_coordinator(const struct local_context *ctx,
                              const struct request *req,
                              const struct local_cluster *cluster,
                              int8_t key_type,
                              struct find_coordinator_response_coordinator *out)
 {
-    if (key_type == KEY_GROUP && ctx->leader_id == ctx->node_id &&
-        local_authorize(ctx, req, ACL_DESCRIBE, ACL_GROUP, out->key, KAFKA_NONE) != KAFKA_NONE) {
-        /* librdkafka shows this text in place of its own, so it begins as Kafka's does. */
-        reject(out, KAFKA_GROUP_AUTHORIZATION_FAILED,
-               "Group authorization failed: this user may not describe the group.");
-    } else if (key_type == KEY_GROUP) {
-        fill_group(cluster, out);
+    if (key_type == KEY_GROUP) {
+        if (authorize_group(ctx, req, out)) {
+            fill_group(cluster, out);
+        }
     } else if (key_type == KEY_TRANSACTION) {
         reject(out, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                "Roster coordinates consumer groups and does not support transactions.");

@@ -27,9 +27,14 @@ static struct summary summarize(const struct list_offsets_request *request, stru
             uint32_t hash = (uint32_t)hash_word(name, (uint32_t)asked->partition_index);
             yield_steps(yield, 1);
             summary.partitions++;
-            summary.has_epoch |= asked->current_leader_epoch >= 0;
-            summary.earliest += asked->timestamp == TIMESTAMP_EARLIEST ? hash : 0;
-            summary.latest += asked->timestamp == TIMESTAMP_LATEST ? hash : 0;
+            if (asked->current_leader_epoch >= 0) {
+                summary.has_epoch = true;
+            }
+            if (asked->timestamp == TIMESTAMP_EARLIEST) {
+                summary.earliest += hash;
+            } else if (asked->timestamp == TIMESTAMP_LATEST) {
+                summary.latest += hash;
+            }
         }
     }
     return summary;
@@ -63,14 +68,22 @@ enum latest_offset_purpose latest_offset_purpose(struct client_info *memo,
 {
     struct summary summary = summarize(req->body, req->yield);
     enum client_library library = library_of(memo, req->client_id);
+
+    /* Before it clamps, Kafka's tool asks for the earliest and then the latest offsets of the same
+     * partitions. */
     bool completes_range = summary.latest == memo->earliest;
     memo->earliest = summary.earliest;
     if (library == LIBRARY_JAVA && !summary.has_epoch) {
         return completes_range ? LATEST_FOR_CLAMP : LATEST_FOR_DISPLAY;
     }
+
+    if (library == LIBRARY_SARAMA) {
+        return LATEST_FOR_RANGE_CHECK;
+    }
     /* kafka-go and old releases of sarama have no name. They ask for each partition by itself. */
-    bool may_check = library == LIBRARY_UNNAMED && summary.partitions == 1 && !summary.has_epoch;
-    return library == LIBRARY_SARAMA || may_check ? LATEST_FOR_RANGE_CHECK : LATEST_FOR_RESET;
+    bool asks_like_sarama = summary.partitions == 1 && !summary.has_epoch;
+    bool may_check = library == LIBRARY_UNNAMED && asks_like_sarama;
+    return may_check ? LATEST_FOR_RANGE_CHECK : LATEST_FOR_RESET;
 }
 
 int64_t latest_offset(const struct topic *topic,

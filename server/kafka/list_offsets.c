@@ -132,11 +132,47 @@ static const uint8_t *mark_repeated(struct arena *arena,
     int32_t at = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct list_offsets_request_topic *topic = &request->topics[i];
-        for (int32_t p = 0; p < topic->partitions_count; p++, at++) {
+        for (int32_t p = 0; p < topic->partitions_count; p++) {
             keys[at] = (struct repeated_key){topic->name, topic->partitions[p].partition_index, at};
+            at++;
         }
     }
     return repeated_mark(arena, keys, count, yield);
+}
+
+/* [marks] are those of this topic's partitions, from mark_repeated(). */
+static void fill_topic(const struct local_context *ctx,
+                       const struct request *req,
+                       const struct list_offsets_request_topic *asked,
+                       const uint8_t *marks,
+                       enum latest_offset_purpose purpose,
+                       struct list_offsets_response_topic *out)
+{
+    int16_t denial = local_authorize(ctx, req, ACL_DESCRIBE, ACL_TOPIC, asked->name,
+                                     KAFKA_NOT_LEADER_OR_FOLLOWER);
+    out->name = asked->name;
+    out->partitions_count = asked->partitions_count;
+    out->partitions = codec_new_yielding(req->arena, list_offsets_response_partition_schema(),
+                                         asked->partitions_count, req->yield);
+
+    const struct topic *topic = NULL;
+    for (int32_t p = 0; p < asked->partitions_count; p++) {
+        /* A yield invalidates pointers into the state. */
+        bool has_yielded = yield_steps(req->yield, 1);
+        if (p == 0 || has_yielded) {
+            topic = state_topic(ctx->state, asked->name);
+        }
+
+        struct list_offsets_response_partition *partition = &out->partitions[p];
+        partition->partition_index = asked->partitions[p].partition_index;
+        if (denial != KAFKA_NONE) {
+            partition->error_code = denial;
+        } else if (marks[p] != REPEATED_NOT) {
+            partition->error_code = KAFKA_INVALID_REQUEST;
+        } else {
+            fill_partition(ctx, req, topic, &asked->partitions[p], purpose, partition);
+        }
+    }
 }
 
 void list_offsets_handle(const struct local_context *ctx,
@@ -149,33 +185,12 @@ void list_offsets_handle(const struct local_context *ctx,
     response->topics = codec_new_yielding(req->arena, list_offsets_response_topic_schema(),
                                           request->topics_count, req->yield);
     response->topics_count = request->topics_count;
+
     enum latest_offset_purpose purpose = latest_offset_purpose(ctx->memo, req);
-    const uint8_t *mark = mark_repeated(req->arena, req->yield, request);
+    const uint8_t *marks = mark_repeated(req->arena, req->yield, request);
     for (int32_t i = 0; i < request->topics_count; i++) {
-        const struct list_offsets_request_topic *asked = &request->topics[i];
-        const struct topic *topic = NULL;
-        struct list_offsets_response_topic *result = &response->topics[i];
-        int16_t denial = local_authorize(ctx, req, ACL_DESCRIBE, ACL_TOPIC, asked->name,
-                                         KAFKA_NOT_LEADER_OR_FOLLOWER);
-        result->name = asked->name;
-        result->partitions_count = asked->partitions_count;
-        result->partitions =
-            codec_new_yielding(req->arena, list_offsets_response_partition_schema(),
-                               asked->partitions_count, req->yield);
-        for (int32_t p = 0; p < asked->partitions_count; p++, mark++) {
-            if (yield_steps(req->yield, 1) || p == 0) {
-                topic = state_topic(ctx->state, asked->name);
-            }
-            result->partitions[p].partition_index = asked->partitions[p].partition_index;
-            if (denial != KAFKA_NONE) {
-                result->partitions[p].error_code = denial;
-            } else if (*mark != REPEATED_NOT) {
-                result->partitions[p].error_code = KAFKA_INVALID_REQUEST;
-            } else {
-                fill_partition(ctx, req, topic, &asked->partitions[p], purpose,
-                               &result->partitions[p]);
-            }
-        }
+        fill_topic(ctx, req, &request->topics[i], marks, purpose, &response->topics[i]);
+        marks += request->topics[i].partitions_count;
     }
     out->response = response;
 }

@@ -44,6 +44,7 @@ static bool reject_unauthorized(const struct local_context *ctx,
     if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED) {
         const struct kafka_schema *schema = api_find(req->api_key)->response();
         uint8_t *response = codec_new(req->arena, schema, 1);
+        /* Each response of these APIs has its error code as the second field (local.def). */
         ensure(schema->fields[1].kind == KIND_i16);
         memcpy(response + schema->fields[1].offset, &error, sizeof error);
         out->response = response;
@@ -58,9 +59,15 @@ void local_handle(const struct local_context *ctx,
     struct row row = find_row(req->api_key);
     ensure(row.handle != NULL);
     *out = (struct local_response){0};
-    if (row.operation == 0 || !reject_unauthorized(ctx, req, row.operation, out)) {
+
+    bool is_rejected = false;
+    if (row.operation != 0) {
+        is_rejected = reject_unauthorized(ctx, req, row.operation, out);
+    }
+    if (!is_rejected) {
         row.handle(ctx, req, out);
     }
+
     if (out->needs_current_state && !ctx->has_caught_up) {
         out->response = NULL;
         local_hint(ctx, "not_caught_up", SPAN_EMPTY,

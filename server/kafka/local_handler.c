@@ -7,9 +7,13 @@
 /* Without a known leader this node may itself be partitioned, so it reports no peer as away. */
 static bool is_away(const struct local_context *ctx, uint64_t node_id)
 {
-    bool can_be_away = ctx->leader_id != 0 && node_id != ctx->leader_id && node_id != ctx->node_id;
-    return can_be_away && ctx->is_reachable != NULL &&
-           !ctx->is_reachable(ctx->reachable_ctx, node_id);
+    if (ctx->leader_id == 0) {
+        return false;
+    }
+    if (node_id == ctx->leader_id || node_id == ctx->node_id) {
+        return false;
+    }
+    return ctx->is_reachable != NULL && !ctx->is_reachable(ctx->reachable_ctx, node_id);
 }
 
 static void add_node(const struct local_context *ctx,
@@ -25,9 +29,13 @@ static void add_node(const struct local_context *ctx,
     } else {
         cluster->present_ids[cluster->present_count++] = id;
     }
+
+    /* A node without the client's listener is still a replica, but it is not listed as a broker. */
     const struct node_listener *listener = node_listener(node, ctx->listener);
     if (listener == NULL) {
-        cluster->leader_lacks_listener |= node->id == ctx->leader_id;
+        if (node->id == ctx->leader_id) {
+            cluster->leader_lacks_listener = true;
+        }
         return;
     }
     struct local_broker *broker = &cluster->brokers[cluster->brokers_count++];
@@ -47,14 +55,17 @@ static void add_node(const struct local_context *ctx,
 /* Returns this node's registration if the registry lacks it, and NULL otherwise. */
 static const struct node *unregistered_self(const struct local_context *ctx)
 {
-    return ctx->self != NULL && state_node(ctx->state, ctx->self->id) == NULL ? ctx->self : NULL;
+    if (ctx->self == NULL || state_node(ctx->state, ctx->self->id) != NULL) {
+        return NULL;
+    }
+    return ctx->self;
 }
 
 void local_find_cluster(const struct local_context *ctx,
                         struct arena *arena,
                         struct local_cluster *cluster)
 {
-    size_t count = 1;
+    size_t count = 1; /* room for this node, if it is not registered */
     uint64_t at = 0;
     while (state_next_node(ctx->state, &at) != NULL) {
         count++;
@@ -65,9 +76,12 @@ void local_find_cluster(const struct local_context *ctx,
         .present_ids = arena_alloc(arena, count * sizeof *cluster->present_ids),
         .away_ids = arena_alloc(arena, count * sizeof *cluster->away_ids),
     };
+
+    /* The registry is sorted by id, and this node is inserted at its place. */
     const struct node *self = unregistered_self(ctx);
+    const struct node *node;
     at = 0;
-    for (const struct node *node; (node = state_next_node(ctx->state, &at)) != NULL;) {
+    while ((node = state_next_node(ctx->state, &at)) != NULL) {
         if (self != NULL && self->id < node->id) {
             add_node(ctx, self, arena, cluster);
             self = NULL;
@@ -83,23 +97,29 @@ void local_find_cluster(const struct local_context *ctx,
 
 const struct topic *local_topic_of(const struct topic *topic, int32_t partition)
 {
-    bool exists = topic != NULL && !topic->is_upstream && partition >= 0 &&
-                  partition < topic->partitions_count;
+    if (topic == NULL || topic->is_upstream) {
+        return NULL;
+    }
+    bool exists = partition >= 0 && partition < topic->partitions_count;
     return exists ? topic : NULL;
 }
 
 int16_t local_not_found_error(const struct local_context *ctx, int16_t error, int16_t retriable)
 {
-    return ctx->has_caught_up && ctx->leader_id != 0 ? error : retriable;
+    bool may_be_stale = !ctx->has_caught_up || ctx->leader_id == 0;
+    return may_be_stale ? retriable : error;
 }
 
 int16_t local_partition_error(const struct local_context *ctx,
                               const struct topic *topic,
                               int16_t error)
 {
-    bool is_elsewhere = ctx->id_base != 0 && topic != NULL && topic->is_upstream;
-    return is_elsewhere ? KAFKA_NOT_LEADER_OR_FOLLOWER
-                        : local_not_found_error(ctx, error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    bool is_gateway = ctx->id_base != 0;
+    bool is_upstream = topic != NULL && topic->is_upstream;
+    if (is_gateway && is_upstream) {
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
+    return local_not_found_error(ctx, error, KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
 /* Returns whether ACLs apply to this principal, and counts the steps of the check. */
@@ -124,33 +144,41 @@ int16_t local_authorize(const struct local_context *ctx,
     if (!needs_acl_check(ctx, req)) {
         return KAFKA_NONE;
     }
+    /* The state may still have an ACL that was deleted long ago. */
     if (!ctx->has_caught_up) {
         return retriable;
     }
+    /* For a relayed login, Kafka may not have decided yet. */
     if (access_decide(ctx->access, req->principal, operation, resource, name) == ACCESS_UNDECIDED) {
         return retriable;
     }
+
+    /* Without a leader this node may lack a new ACL, so a denial is neither final nor audited. */
     if (ctx->leader_id == 0) {
-        return access_allows(ctx->access, req->principal, operation, resource, name) ? KAFKA_NONE
-                                                                                     : retriable;
+        bool is_allowed = access_allows(ctx->access, req->principal, operation, resource, name);
+        return is_allowed ? KAFKA_NONE : retriable;
     }
-    return access_check(ctx->access, req->principal, operation, resource, name)
-               ? KAFKA_NONE
-               : access_error(resource);
+    if (!access_check(ctx->access, req->principal, operation, resource, name)) {
+        return access_error(resource);
+    }
+    return KAFKA_NONE;
 }
 
 bool local_may_describe(const struct local_context *ctx,
                         const struct request *req,
                         struct span topic)
 {
-    return !needs_acl_check(ctx, req) ||
-           access_allows(ctx->access, req->principal, ACL_DESCRIBE, ACL_TOPIC, topic);
+    if (!needs_acl_check(ctx, req)) {
+        return true;
+    }
+    return access_allows(ctx->access, req->principal, ACL_DESCRIBE, ACL_TOPIC, topic);
 }
 
 int32_t local_cluster_operations(const struct local_context *ctx, const struct request *req)
 {
     int32_t set = access_operations(ctx->access, req->principal, ACL_CLUSTER, ACL_CLUSTER_NAME);
-    return (set & 1 << ACL_DESCRIBE) != 0 ? set : 0;
+    bool may_describe = (set & (1 << ACL_DESCRIBE)) != 0;
+    return may_describe ? set : 0;
 }
 
 int16_t local_check_epoch(int32_t current_leader_epoch)

@@ -35,7 +35,7 @@ struct builder {
     struct local_cluster cluster;
     /* The partitions of any topic, which differ in nothing but their number. So all topics share
      * them, and the codec writes them once. */
-    struct partitions own, kafkas;
+    struct partitions own, upstream;
 };
 
 static void fill_brokers(struct builder *builder, struct metadata_response *response)
@@ -73,11 +73,13 @@ static void make_partitions(struct builder *builder, struct partitions *partitio
     partitions->count = count;
     partitions->at = codec_new_yielding(builder->arena, metadata_response_partition_schema(), count,
                                         builder->yield);
+
     for (int32_t i = 0; i < count; i++) {
         struct metadata_response_partition *partition = &partitions->at[i];
         yield_steps(builder->yield, 1);
         partition->partition_index = i;
-        if (partitions == &builder->kafkas) {
+        /* Kafka's topics are listed here only while Kafka is unavailable. */
+        if (partitions == &builder->upstream) {
             partition->error_code = KAFKA_LEADER_NOT_AVAILABLE;
             partition->leader_id = -1;
             continue;
@@ -97,39 +99,50 @@ static void make_partitions(struct builder *builder, struct partitions *partitio
 /* Returns [topic], or NULL if this response must omit it. */
 static const struct topic *visible_topic(const struct builder *builder, const struct topic *topic)
 {
-    return topic != NULL && (!topic->is_upstream || builder->ctx->is_kafka_fallback) ? topic : NULL;
+    bool is_upstream = topic != NULL && topic->is_upstream;
+    if (is_upstream && !builder->ctx->is_kafka_fallback) {
+        return NULL;
+    }
+    return topic;
 }
 
 /* In a fallback response, an unknown topic may still exist in Kafka. */
 static int16_t unknown(const struct builder *builder, int16_t error)
 {
-    return builder->ctx->is_kafka_fallback
-               ? KAFKA_LEADER_NOT_AVAILABLE
-               : local_not_found_error(builder->ctx, error, KAFKA_LEADER_NOT_AVAILABLE);
+    if (builder->ctx->is_kafka_fallback) {
+        return KAFKA_LEADER_NOT_AVAILABLE;
+    }
+    return local_not_found_error(builder->ctx, error, KAFKA_LEADER_NOT_AVAILABLE);
 }
 
 /* Consumers leave these out when they subscribe to a pattern. */
 static bool is_internal(const struct topic *topic)
 {
-    return topic->is_upstream && (span_equal(topic->name, SPAN_LITERAL("__consumer_offsets")) ||
-                                  span_equal(topic->name, SPAN_LITERAL("__transaction_state")) ||
-                                  span_equal(topic->name, SPAN_LITERAL("__share_group_state")));
+    if (!topic->is_upstream) {
+        return false;
+    }
+    return span_equal(topic->name, SPAN_LITERAL("__consumer_offsets")) ||
+           span_equal(topic->name, SPAN_LITERAL("__transaction_state")) ||
+           span_equal(topic->name, SPAN_LITERAL("__share_group_state"));
 }
 
 static void fill_topic(struct builder *builder,
                        const struct topic *topic,
                        struct metadata_response_topic *out)
 {
-    int32_t count = topic->partitions_count;
+    const struct metadata_request *request = builder->req->body;
     out->name = arena_copy(builder->arena, topic->name);
     out->topic_id = topic->uuid;
     out->is_internal = is_internal(topic);
-    struct partitions *partitions = topic->is_upstream ? &builder->kafkas : &builder->own;
-    if (((const struct metadata_request *)builder->req->body)
-            ->include_topic_authorized_operations) {
+    if (request->include_topic_authorized_operations) {
         out->topic_authorized_operations =
             access_operations(builder->ctx->access, builder->req->principal, ACL_TOPIC, out->name);
     }
+
+    /* The partitions come last, because growing their shared array yields, which invalidates
+     * [topic]. */
+    struct partitions *partitions = topic->is_upstream ? &builder->upstream : &builder->own;
+    int32_t count = topic->partitions_count;
     if (count > partitions->count) {
         int32_t twice = 2 * partitions->count;
         make_partitions(builder, partitions, max(count, twice));
@@ -138,19 +151,32 @@ static void fill_topic(struct builder *builder,
     out->partitions_count = count;
 }
 
+static bool may_list(const struct builder *builder, const struct topic *topic)
+{
+    if (visible_topic(builder, topic) == NULL) {
+        return false;
+    }
+    return local_may_describe(builder->ctx, builder->req, topic->name);
+}
+
 /* Topics created during a yield sort last, so they cannot displace older ones. */
 static void fill_all_topics(struct builder *builder, struct metadata_response *response)
 {
     const struct state_totals *totals = state_totals(builder->ctx->state);
-    int32_t count =
-        (int32_t)(totals->topics - (builder->ctx->is_kafka_fallback ? 0 : totals->kafka_topics));
+    int32_t count = (int32_t)totals->topics;
+    if (!builder->ctx->is_kafka_fallback) {
+        count -= (int32_t)totals->kafka_topics;
+    }
     response->topics =
         codec_new_yielding(builder->arena, metadata_response_topic_schema(), count, builder->yield);
+
     uint64_t at = 0;
-    for (const struct topic *topic; response->topics_count < count &&
-                                    (topic = state_next_topic(builder->ctx->state, &at)) != NULL;) {
-        if (visible_topic(builder, topic) == NULL ||
-            !local_may_describe(builder->ctx, builder->req, topic->name)) {
+    while (response->topics_count < count) {
+        const struct topic *topic = state_next_topic(builder->ctx->state, &at);
+        if (topic == NULL) {
+            break;
+        }
+        if (!may_list(builder, topic)) {
             yield_steps(builder->yield, 1);
             continue;
         }
@@ -160,9 +186,9 @@ static void fill_all_topics(struct builder *builder, struct metadata_response *r
     }
 }
 
-static bool is_denied(struct builder *builder,
-                      struct span name,
-                      struct metadata_response_topic *out)
+static bool reject_unauthorized(struct builder *builder,
+                                struct span name,
+                                struct metadata_response_topic *out)
 {
     out->error_code = local_authorize(builder->ctx, builder->req, ACL_DESCRIBE, ACL_TOPIC, name,
                                       KAFKA_LEADER_NOT_AVAILABLE);
@@ -186,7 +212,7 @@ static void fill_by_id(struct builder *builder,
     out->name = SPAN_NULL;
     if (topic == NULL) {
         out->error_code = unknown(builder, KAFKA_UNKNOWN_TOPIC_ID);
-    } else if (!is_denied(builder, topic->name, out)) {
+    } else if (!reject_unauthorized(builder, topic->name, out)) {
         fill_topic(builder, topic, out);
     }
 }
@@ -196,7 +222,9 @@ static void fill_by_name(struct builder *builder,
                          struct metadata_response_topic *out)
 {
     out->name = name;
-    if (is_denied(builder, name, out)) {
+    /* Authorization comes first, so that a denied client does not learn whether the topic exists.
+     */
+    if (reject_unauthorized(builder, name, out)) {
         return;
     }
     const struct topic *topic = visible_topic(builder, state_topic(builder->ctx->state, name));
@@ -204,8 +232,9 @@ static void fill_by_name(struct builder *builder,
         fill_topic(builder, topic, out);
         return;
     }
-    out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
+
     if (!topic_name_is_legal(name)) {
+        out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
         return;
     }
     out->error_code = unknown(builder, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
@@ -221,7 +250,9 @@ static void fill_asked(struct builder *builder,
                        struct metadata_response_topic *out)
 {
     bool by_id = !uuid_is_zero(asked->topic_id);
-    if ((by_id && builder->version < 12) || (!by_id && span_is_null(asked->name))) {
+    bool has_forbidden_id = by_id && builder->version < 12;
+    bool names_nothing = !by_id && span_is_null(asked->name);
+    if (has_forbidden_id || names_nothing) {
         out->error_code = KAFKA_INVALID_REQUEST;
         out->name = asked->name;
         out->topic_id = asked->topic_id;
@@ -266,6 +297,16 @@ static void fill_asked_topics(struct builder *builder,
     }
 }
 
+static bool asks_for_all_topics(const struct request *req)
+{
+    const struct metadata_request *request = req->body;
+    if (request->topics_count < 0) {
+        return true;
+    }
+    /* Version 0 has no null list. */
+    return req->api_version == 0 && request->topics_count == 0;
+}
+
 void metadata_handle(const struct local_context *ctx,
                      const struct request *req,
                      struct local_response *out)
@@ -281,6 +322,7 @@ void metadata_handle(const struct local_context *ctx,
         /* Send no response: clients ignore an empty broker list, or forget all their brokers. */
         return;
     }
+
     struct metadata_response *response = codec_new(req->arena, metadata_response_schema(), 1);
     fill_brokers(&builder, response);
     response->cluster_id = span_from_cstr(ctx->cluster_id);
@@ -288,7 +330,8 @@ void metadata_handle(const struct local_context *ctx,
     if (request->include_cluster_authorized_operations) {
         response->cluster_authorized_operations = local_cluster_operations(ctx, req);
     }
-    bool all = request->topics_count < 0 || (req->api_version == 0 && request->topics_count == 0);
+
+    bool all = asks_for_all_topics(req);
     if (all) {
         fill_all_topics(&builder, response);
     } else {

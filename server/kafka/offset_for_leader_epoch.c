@@ -32,12 +32,41 @@ static int16_t authorize(const struct local_context *ctx,
                          const struct request *req,
                          struct span topic)
 {
-    if (access_allows(ctx->access, req->principal, ACL_CLUSTER_ACTION, ACL_CLUSTER,
-                      ACL_CLUSTER_NAME) &&
-        ctx->has_caught_up) {
+    /* As in Kafka, the permission that brokers have for replication covers all topics. */
+    bool has_cluster_action = access_allows(ctx->access, req->principal, ACL_CLUSTER_ACTION,
+                                            ACL_CLUSTER, ACL_CLUSTER_NAME);
+    if (has_cluster_action && ctx->has_caught_up) {
         return KAFKA_NONE;
     }
     return local_authorize(ctx, req, ACL_DESCRIBE, ACL_TOPIC, topic, KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void fill_topic(const struct local_context *ctx,
+                       const struct request *req,
+                       const struct offset_for_leader_epoch_request_topic *asked,
+                       struct offset_for_leader_epoch_response_topic *out)
+{
+    int16_t denial = authorize(ctx, req, asked->topic);
+    out->topic = asked->topic;
+    out->partitions_count = asked->partitions_count;
+    out->partitions =
+        codec_new_yielding(req->arena, offset_for_leader_epoch_response_partition_schema(),
+                           asked->partitions_count, req->yield);
+
+    const struct topic *topic = NULL;
+    for (int32_t p = 0; p < asked->partitions_count; p++) {
+        /* A yield invalidates pointers into the state. */
+        bool has_yielded = yield_steps(req->yield, 1);
+        if (p == 0 || has_yielded) {
+            topic = state_topic(ctx->state, asked->topic);
+        }
+
+        out->partitions[p].partition = asked->partitions[p].partition;
+        out->partitions[p].error_code = denial;
+        if (denial == KAFKA_NONE) {
+            fill_partition(ctx, topic, &asked->partitions[p], &out->partitions[p]);
+        }
+    }
 }
 
 void offset_for_leader_epoch_handle(const struct local_context *ctx,
@@ -52,25 +81,7 @@ void offset_for_leader_epoch_handle(const struct local_context *ctx,
                            request->topics_count, req->yield);
     response->topics_count = request->topics_count;
     for (int32_t i = 0; i < request->topics_count; i++) {
-        const struct offset_for_leader_epoch_request_topic *asked = &request->topics[i];
-        struct offset_for_leader_epoch_response_topic *result = &response->topics[i];
-        const struct topic *topic = NULL;
-        int16_t denial = authorize(ctx, req, asked->topic);
-        result->topic = asked->topic;
-        result->partitions_count = asked->partitions_count;
-        result->partitions =
-            codec_new_yielding(req->arena, offset_for_leader_epoch_response_partition_schema(),
-                               asked->partitions_count, req->yield);
-        for (int32_t p = 0; p < asked->partitions_count; p++) {
-            if (yield_steps(req->yield, 1) || p == 0) {
-                topic = state_topic(ctx->state, asked->topic);
-            }
-            result->partitions[p].partition = asked->partitions[p].partition;
-            result->partitions[p].error_code = denial;
-            if (denial == KAFKA_NONE) {
-                fill_partition(ctx, topic, &asked->partitions[p], &result->partitions[p]);
-            }
-        }
+        fill_topic(ctx, req, &request->topics[i], &response->topics[i]);
     }
     out->response = response;
 }

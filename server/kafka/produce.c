@@ -20,10 +20,16 @@ static int16_t authorize(const struct local_context *ctx,
                          const struct request *req,
                          const struct produce_request_topic *asked)
 {
-    const struct topic *topic = req->api_version >= 13
-                                    ? state_topic_by_uuid(ctx->state, &asked->topic_id)
-                                    : state_topic(ctx->state, asked->name);
-    if (ctx->id_base != 0 && (topic == NULL || topic->is_upstream)) {
+    const struct topic *topic;
+    if (req->api_version >= 13) {
+        topic = state_topic_by_uuid(ctx->state, &asked->topic_id);
+    } else {
+        topic = state_topic(ctx->state, asked->name);
+    }
+
+    bool is_gateway = ctx->id_base != 0;
+    bool is_own_topic = topic != NULL && !topic->is_upstream;
+    if (is_gateway && !is_own_topic) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER; /* a broker of Kafka takes these records */
     }
     return local_authorize(ctx, req, ACL_WRITE, ACL_TOPIC,
@@ -62,8 +68,9 @@ void produce_handle(const struct local_context *ctx,
     const struct produce_request *request = req->body;
     local_hint(ctx, "produce_rejected", req->client_id, reason);
     if (request->acks == 0) {
-        return;
+        return; /* no response is expected, so only closing the connection can tell the client */
     }
+
     struct produce_response *response = codec_new(req->arena, produce_response_schema(), 1);
     response->responses = codec_new_yielding(req->arena, produce_response_topic_schema(),
                                              request->topic_data_count, req->yield);
