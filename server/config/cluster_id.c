@@ -11,12 +11,15 @@
 
 #define MARK ".restore"
 
+/* The first MARK that a digit follows, or NULL. */
 static const char *find_mark(const char *text)
 {
-    while ((text = strstr(text, MARK)) != NULL && strspn(text + strlen(MARK), "0123456789") == 0) {
-        text++;
+    for (const char *at = strstr(text, MARK); at != NULL; at = strstr(at + 1, MARK)) {
+        if (strspn(at + strlen(MARK), "0123456789") > 0) {
+            return at;
+        }
     }
-    return text;
+    return NULL;
 }
 
 bool cluster_id_parse(const char *text, struct cluster_id *id)
@@ -28,17 +31,23 @@ bool cluster_id_parse(const char *text, struct cluster_id *id)
     if (mark == NULL) {
         return true;
     }
+
     char *rest;
-    struct tm day = {0};
     long restores = strtol(mark + strlen(MARK), &rest, 10);
+    if (restores < 1 || restores > FENCE_RESTORES_MAX) {
+        return false;
+    }
+    struct tm day = {0};
     rest = strptime(rest, "-%Y%m%d-", &day);
-    if (restores < 1 || restores > FENCE_RESTORES_MAX || rest == NULL ||
-        strspn(rest, "0123456789abcdef") != CLUSTER_ID_BACKUP_DIGITS) {
+    if (rest == NULL || strspn(rest, "0123456789abcdef") != CLUSTER_ID_BACKUP_DIGITS) {
         return false;
     }
     id->restores = (int32_t)restores;
     id->day_ms = (int64_t)timegm(&day) * 1000;
     memcpy(id->backup, rest, CLUSTER_ID_BACKUP_DIGITS);
+
+    /* Formatting it again detects what the parsers tolerate: leading zeros, 31 February, or
+     * trailing text. */
     char again[CLUSTER_ID_BYTES_MAX + 1];
     cluster_id_format(id, again);
     return strcmp(again, text) == 0;

@@ -40,11 +40,12 @@ struct config_override *config_override(const struct config *config,
                                         const char *listener,
                                         const struct config_row *row)
 {
-    struct config_override *at = config->overrides;
-    while (at != NULL && (at->row != row || strcasecmp(at->listener, listener) != 0)) {
-        at = at->next;
+    for (struct config_override *at = config->overrides; at != NULL; at = at->next) {
+        if (at->row == row && strcasecmp(at->listener, listener) == 0) {
+            return at;
+        }
     }
-    return at;
+    return NULL;
 }
 
 static char *copy_text(struct span text)
@@ -95,8 +96,9 @@ void config_error(struct buf *errors, const char *format, ...)
     va_start(arguments, format);
     int len = vsnprintf(line, sizeof line - 1, format, arguments);
     va_end(arguments);
-    size_t used = len < 0 ? 0 : (size_t)len;
-    used = used < sizeof line - 1 ? used : sizeof line - 2;
+
+    /* vsnprintf() returns the length before truncation. */
+    size_t used = min((size_t)max(len, 0), sizeof line - 2);
     line[used++] = '\n';
     buf_append(errors, line, used);
 }
@@ -126,6 +128,9 @@ static size_t edit_distance(struct span a, struct span b)
     if (a.len > width || b.len > width) {
         return SIZE_MAX;
     }
+
+    /* After round i, row[j] is the distance between the first i bytes of [a] and the first j of
+     * [b]. */
     for (size_t j = 0; j <= b.len; j++) {
         row[j] = j;
     }
@@ -133,9 +138,11 @@ static size_t edit_distance(struct span a, struct span b)
         size_t diagonal = row[0];
         row[0] = i;
         for (size_t j = 1; j <= b.len; j++) {
-            size_t changed = diagonal + (tolower(a.data[i - 1]) != tolower(b.data[j - 1]));
+            bool is_same = tolower(a.data[i - 1]) == tolower(b.data[j - 1]);
+            size_t by_replacing = is_same ? diagonal : diagonal + 1;
+            size_t by_inserting_or_deleting = min(row[j], row[j - 1]) + 1;
             diagonal = row[j];
-            row[j] = min(changed, min(row[j], row[j - 1]) + 1);
+            row[j] = min(by_replacing, by_inserting_or_deleting);
         }
     }
     return row[b.len];
@@ -143,14 +150,17 @@ static size_t edit_distance(struct span a, struct span b)
 
 const char *config_nearest(struct span key)
 {
+    enum { DISTANCE_MAX = 6 };
+    /* A suggestion may differ in about a third of the key. */
+    size_t allowed = min(key.len / 3 + 1, DISTANCE_MAX);
+    size_t best = SIZE_MAX;
     const char *nearest = NULL;
-    size_t best = min(key.len / 3 + 1, 6);
     for (size_t i = 0; i < config_rows_count; i++) {
         if (config_rows[i].key == NULL) {
             continue;
         }
         size_t distance = edit_distance(key, span_from_cstr(config_rows[i].key));
-        if (distance < best || (distance == best && nearest == NULL)) {
+        if (distance <= allowed && distance < best) {
             best = distance;
             nearest = config_rows[i].key;
         }
@@ -163,7 +173,9 @@ static bool parse_number(const char *text, int64_t *out)
     char *end;
     errno = 0;
     *out = strtoll(text, &end, 10);
-    return errno == 0 && end != text && *end == '\0' && !isspace((unsigned char)text[0]);
+    bool is_whole_text = end != text && *end == '\0';
+    bool has_leading_blank = isspace((unsigned char)text[0]); /* which strtoll() skips */
+    return errno == 0 && is_whole_text && !has_leading_blank;
 }
 
 /* Strips "listener.name.<listener>." from [key], if present, and stores the name in lower case. */
@@ -174,8 +186,14 @@ static void cut_listener(struct span *key, char listener[ENDPOINT_NAME_BYTES])
         return;
     }
     const uint8_t *dot = memchr(key->data + from, '.', key->len - from);
-    size_t len = dot == NULL ? 0 : (size_t)(dot - key->data) - from;
-    if (len == 0 || len >= ENDPOINT_NAME_BYTES || key->data[from] == '\0') {
+    if (dot == NULL) {
+        return;
+    }
+
+    /* A name that begins with a NUL byte would later look like no name at all. */
+    size_t len = (size_t)(dot - key->data) - from;
+    bool has_valid_len = len > 0 && len < ENDPOINT_NAME_BYTES;
+    if (!has_valid_len || key->data[from] == '\0') {
         return;
     }
     for (size_t i = 0; i < len; i++) {
@@ -224,6 +242,19 @@ static void store(struct config *config, struct config_override value)
     }
 }
 
+static void report_unknown_key(struct span key, const char *where, struct buf *errors)
+{
+    enum { BYTES_SHOWN = 100 };
+    int shown = (int)min(key.len, BYTES_SHOWN);
+    const char *nearest = config_nearest(key);
+    if (nearest == NULL) {
+        config_error(errors, "%s: unknown key \"%.*s\"", where, shown, (const char *)key.data);
+    } else {
+        config_error(errors, "%s: unknown key \"%.*s\"; did you mean %s?", where, shown,
+                     (const char *)key.data, nearest);
+    }
+}
+
 bool config_set(struct config *config,
                 struct span key,
                 struct span value,
@@ -232,12 +263,9 @@ bool config_set(struct config *config,
 {
     struct config_override set = {0};
     cut_listener(&key, set.listener);
-    const struct config_row *row = set.row = find_row(key);
+    const struct config_row *row = find_row(key);
     if (row == NULL) {
-        const char *nearest = config_nearest(key);
-        config_error(errors, "%s: unknown key \"%.*s\"%s%s%s", where, (int)min(key.len, 100),
-                     (const char *)key.data, nearest == NULL ? "" : "; did you mean ",
-                     nearest == NULL ? "" : nearest, nearest == NULL ? "" : "?");
+        report_unknown_key(key, where, errors);
         return false;
     }
     if (set.listener[0] != '\0' && row->listener_offset == 0) {
@@ -245,81 +273,91 @@ bool config_set(struct config *config,
                      row->key);
         return false;
     }
-    size_t max_bytes =
-        strncmp(row->key, "ssl.", 4) == 0 ? CONFIG_SSL_VALUE_BYTES : CONFIG_VALUE_BYTES;
+
+    bool may_be_certificate = strncmp(row->key, "ssl.", strlen("ssl.")) == 0;
+    size_t max_bytes = may_be_certificate ? CONFIG_SSL_VALUE_BYTES : CONFIG_VALUE_BYTES;
     if (value.len > max_bytes || memchr(value.data, '\0', value.len) != NULL) {
         config_error(errors, "%s: the value of %s is longer than %zu bytes or contains a NUL byte",
                      where, row->key, max_bytes);
         return false;
     }
+
+    set.row = row;
     set.text = copy_text(value);
-    if (row->text == NULL && !check_number(row, set.text, &set.number, where, errors)) {
-        free(set.text);
-        return false;
+    bool is_number = row->text == NULL;
+    if (is_number) {
+        if (!check_number(row, set.text, &set.number, where, errors)) {
+            free(set.text);
+            return false;
+        }
     }
     store(config, set);
     return true;
 }
 
+enum { MINUTE_MS = 60 * 1000, DAY_MINUTES = 24 * 60 };
+
 /* Offsets from an old backup would expire at once, so retention restarts at the end of the restore
  * date. */
-static int64_t offsets_kept_until_ms(const struct config *c)
+static int64_t offsets_kept_until_ms(const struct config *config)
 {
-    int64_t minutes = 24 * 60 + c->offsets_retention_minutes;
-    return c->cluster.restores == 0 ? 0 : c->cluster.day_ms + minutes * 60000;
+    if (config->cluster.restores == 0) {
+        return 0;
+    }
+    return config->cluster.day_ms + (DAY_MINUTES + config->offsets_retention_minutes) * MINUTE_MS;
 }
 
-struct coordinator_limits config_limits(const struct config *c)
+struct coordinator_limits config_limits(const struct config *config)
 {
     return (struct coordinator_limits){
-        .initial_rebalance_delay_ms = (int32_t)c->initial_rebalance_delay_ms,
-        .initial_rebalance_quiet_ms = (int32_t)c->initial_rebalance_quiet_ms,
-        .session_timeout_min_ms = (int32_t)c->session_timeout_min_ms,
-        .session_timeout_max_ms = (int32_t)c->session_timeout_max_ms,
-        .rebalances_per_minute_max = (int32_t)c->rebalances_per_minute_max,
-        .group_size_max = (int32_t)c->group_size_max,
-        .offset_metadata_bytes_max = (int32_t)c->offset_metadata_bytes_max,
-        .offsets_retention_ms = c->offsets_retention_minutes * 60000,
-        .offsets_kept_until_ms = offsets_kept_until_ms(c),
-        .offsets_check_interval_ms = c->offsets_check_interval_ms,
-        .groups_max = (int32_t)c->groups_max,
-        .topics_max = (int32_t)c->topics_max,
-        .partitions_max = c->partitions_max,
-        .offsets_max = c->offsets_max,
-        .percent_per_ip_max = (int32_t)c->percent_per_ip_max,
-        .percent_per_user_max = (int32_t)c->percent_per_user_max,
-        .groups_per_user_max = (int32_t)c->groups_per_user_max,
-        .offsets_per_user_max = c->offsets_per_user_max,
-        .offsets_per_ip_max = c->offsets_per_ip_max,
-        .first_joins_per_user_max = (int32_t)c->first_joins_per_user_max,
-        .state_bytes_max = c->state_bytes_max,
-        .member_metadata_bytes_max = (int32_t)c->member_metadata_bytes_max,
-        .consumer_metadata_bytes_max = c->consumer_metadata_bytes_max,
-        .group_metadata_bytes_max = c->group_metadata_bytes_max,
-        .consumer_session_timeout_ms = (int32_t)c->consumer_session_timeout_ms,
-        .consumer_heartbeat_interval_ms = (int32_t)c->consumer_heartbeat_interval_ms,
-        .consumer_session_min_ms = (int32_t)c->consumer_session_timeout_min_ms,
-        .consumer_session_max_ms = (int32_t)c->consumer_session_timeout_max_ms,
-        .consumer_heartbeat_min_ms = (int32_t)c->consumer_heartbeat_interval_min_ms,
-        .consumer_heartbeat_max_ms = (int32_t)c->consumer_heartbeat_interval_max_ms,
-        .consumer_group_size_max = (int32_t)c->consumer_group_size_max,
-        .member_topics_max = (int32_t)c->member_topics_max,
-        .member_partitions_max = (int32_t)c->member_partitions_max,
-        .group_partitions_max = (int32_t)c->group_partitions_max,
-        .balance_interval_ms = (int32_t)c->balance_interval_ms,
-        .balance_percent = (int32_t)c->balance_percent,
-        .backoff_max_ms = (int32_t)c->backoff_max_ms,
-        .consumer_assignment_interval_ms = (int32_t)c->consumer_assignment_interval_ms,
-        .worker_session_min_ms = (int32_t)c->worker_session_min_ms,
-        .worker_append_linger_ms = (int32_t)c->worker_append_linger_ms,
-        .consumer_assignors = {c->assignors[0], c->assignors[1]},
-        .consumer_assignors_count = c->assignors_count,
-        .rewind_policy = c->rewind_policy,
-        .propagation_ms = 2 * (int32_t)c->heartbeat_ms,
-        .access = {.is_on = c->authorizer[0] != '\0',
-                   .allows_uncovered = strcmp(c->allow_everyone, "true") == 0,
-                   .super_users = c->super_users},
-        .consumer_migration = c->migration,
-        .election_timeout_ms = (int32_t)c->election_timeout_ms,
+        .initial_rebalance_delay_ms = (int32_t)config->initial_rebalance_delay_ms,
+        .initial_rebalance_quiet_ms = (int32_t)config->initial_rebalance_quiet_ms,
+        .session_timeout_min_ms = (int32_t)config->session_timeout_min_ms,
+        .session_timeout_max_ms = (int32_t)config->session_timeout_max_ms,
+        .rebalances_per_minute_max = (int32_t)config->rebalances_per_minute_max,
+        .group_size_max = (int32_t)config->group_size_max,
+        .offset_metadata_bytes_max = (int32_t)config->offset_metadata_bytes_max,
+        .offsets_retention_ms = config->offsets_retention_minutes * MINUTE_MS,
+        .offsets_kept_until_ms = offsets_kept_until_ms(config),
+        .offsets_check_interval_ms = config->offsets_check_interval_ms,
+        .groups_max = (int32_t)config->groups_max,
+        .topics_max = (int32_t)config->topics_max,
+        .partitions_max = config->partitions_max,
+        .offsets_max = config->offsets_max,
+        .percent_per_ip_max = (int32_t)config->percent_per_ip_max,
+        .percent_per_user_max = (int32_t)config->percent_per_user_max,
+        .groups_per_user_max = (int32_t)config->groups_per_user_max,
+        .offsets_per_user_max = config->offsets_per_user_max,
+        .offsets_per_ip_max = config->offsets_per_ip_max,
+        .first_joins_per_user_max = (int32_t)config->first_joins_per_user_max,
+        .state_bytes_max = config->state_bytes_max,
+        .member_metadata_bytes_max = (int32_t)config->member_metadata_bytes_max,
+        .consumer_metadata_bytes_max = config->consumer_metadata_bytes_max,
+        .group_metadata_bytes_max = config->group_metadata_bytes_max,
+        .consumer_session_timeout_ms = (int32_t)config->consumer_session_timeout_ms,
+        .consumer_heartbeat_interval_ms = (int32_t)config->consumer_heartbeat_interval_ms,
+        .consumer_session_min_ms = (int32_t)config->consumer_session_timeout_min_ms,
+        .consumer_session_max_ms = (int32_t)config->consumer_session_timeout_max_ms,
+        .consumer_heartbeat_min_ms = (int32_t)config->consumer_heartbeat_interval_min_ms,
+        .consumer_heartbeat_max_ms = (int32_t)config->consumer_heartbeat_interval_max_ms,
+        .consumer_group_size_max = (int32_t)config->consumer_group_size_max,
+        .member_topics_max = (int32_t)config->member_topics_max,
+        .member_partitions_max = (int32_t)config->member_partitions_max,
+        .group_partitions_max = (int32_t)config->group_partitions_max,
+        .balance_interval_ms = (int32_t)config->balance_interval_ms,
+        .balance_percent = (int32_t)config->balance_percent,
+        .backoff_max_ms = (int32_t)config->backoff_max_ms,
+        .consumer_assignment_interval_ms = (int32_t)config->consumer_assignment_interval_ms,
+        .worker_session_min_ms = (int32_t)config->worker_session_min_ms,
+        .worker_append_linger_ms = (int32_t)config->worker_append_linger_ms,
+        .consumer_assignors = {config->assignors[0], config->assignors[1]},
+        .consumer_assignors_count = config->assignors_count,
+        .rewind_policy = config->rewind_policy,
+        .propagation_ms = 2 * (int32_t)config->heartbeat_ms,
+        .access = {.is_on = config->authorizer[0] != '\0',
+                   .allows_uncovered = strcmp(config->allow_everyone, "true") == 0,
+                   .super_users = config->super_users},
+        .consumer_migration = config->migration,
+        .election_timeout_ms = (int32_t)config->election_timeout_ms,
     };
 }

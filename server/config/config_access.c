@@ -4,16 +4,26 @@
 #include "server/config/config_check.h"
 #include "server/core/request/access.h"
 
+#define USER_PREFIX "User:"
+
+static bool has_user_prefix(struct span text)
+{
+    size_t len = strlen(USER_PREFIX);
+    return text.len >= len && memcmp(text.data, USER_PREFIX, len) == 0;
+}
+
 /* A certificate's name may have commas, so only one before "User:" is taken for an error. */
 static bool has_comma(struct span principal)
 {
     for (size_t at = 0; at < principal.len; at++) {
+        if (principal.data[at] != ',') {
+            continue;
+        }
         size_t next = at + 1;
-        while (principal.data[at] == ',' && next < principal.len && principal.data[next] == ' ') {
+        while (next < principal.len && principal.data[next] == ' ') {
             next++;
         }
-        if (principal.data[at] == ',' && principal.len - next >= 5 &&
-            memcmp(principal.data + next, "User:", 5) == 0) {
+        if (has_user_prefix(span_of(principal.data + next, principal.len - next))) {
             return true;
         }
     }
@@ -24,7 +34,7 @@ static void check_super_users(const struct config *config, struct buf *errors)
 {
     struct span rest = span_from_cstr(config->super_users);
     for (struct span one; access_next_super(&rest, &one);) {
-        if (one.len <= 5 || memcmp(one.data, "User:", 5) != 0) {
+        if (!has_user_prefix(one) || one.len == strlen(USER_PREFIX)) {
             config_item_error(errors, "super.users", one, "expected User:NAME");
         } else if (has_comma(one)) {
             config_item_error(errors, "super.users", one,
@@ -36,8 +46,9 @@ static void check_super_users(const struct config *config, struct buf *errors)
 void config_access_check(const struct config *config, struct buf *errors)
 {
     const char *name = config->authorizer;
-    if (name[0] != '\0' && strcmp(name, "StandardAuthorizer") != 0 &&
-        strcmp(name, "org.apache.kafka.metadata.authorizer.StandardAuthorizer") != 0) {
+    bool is_standard = strcmp(name, "StandardAuthorizer") == 0 ||
+                       strcmp(name, "org.apache.kafka.metadata.authorizer.StandardAuthorizer") == 0;
+    if (name[0] != '\0' && !is_standard) {
         config_error(errors,
                      "authorizer.class.name: \"%.80s\": must be StandardAuthorizer, or empty to "
                      "disable authorization",

@@ -7,6 +7,7 @@
 
 #include "server/config/config_check.h"
 
+/* A port and a gateway range for each listener, and the admin, workers' and peer ports. */
 enum { ADDRESSES_MAX = 2 * CONFIG_LISTENERS_MAX + 3 };
 
 struct bind_address {
@@ -48,15 +49,16 @@ static int first_port(const struct bind_address *bind_address)
 
 static int last_port(const struct bind_address *bind_address)
 {
-    return first_port(bind_address) +
-           (bind_address->range != NULL ? bind_address->range->count - 1 : 0);
+    int count = bind_address->range != NULL ? bind_address->range->count : 1;
+    return first_port(bind_address) + count - 1;
 }
 
 static bool overlap(const struct bind_address *a, const struct bind_address *b)
 {
-    return first_port(a) <= last_port(b) && first_port(b) <= last_port(a) &&
-           (endpoint_is_any(a->at) || endpoint_is_any(b->at) ||
-            strcmp(a->at->host, b->at->host) == 0);
+    bool share_port = first_port(a) <= last_port(b) && first_port(b) <= last_port(a);
+    bool has_wildcard = endpoint_is_any(a->at) || endpoint_is_any(b->at);
+    bool share_host = has_wildcard || strcmp(a->at->host, b->at->host) == 0;
+    return share_port && share_host;
 }
 
 void config_addresses_check(const struct config *config, struct buf *errors)
@@ -83,12 +85,15 @@ static const char *try_host(const char *host)
     if (failed != 0) {
         return gai_strerror(failed);
     }
+
     const char *problem = NULL;
     int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0 || bind(fd, found->ai_addr, found->ai_addrlen) != 0) {
+    if (fd < 0) {
         problem = strerror(errno);
-    }
-    if (fd >= 0) {
+    } else {
+        if (bind(fd, found->ai_addr, found->ai_addrlen) != 0) {
+            problem = strerror(errno);
+        }
         close(fd);
     }
     freeaddrinfo(found);
@@ -100,8 +105,11 @@ void config_addresses_probe(const struct config *config, struct buf *errors)
     struct bind_address addresses[ADDRESSES_MAX];
     size_t count = list_addresses(config, addresses);
     for (size_t i = 0; i < count; i++) {
-        bool is_tried = addresses[i].range == NULL && !endpoint_is_any(addresses[i].at);
-        const char *problem = is_tried ? try_host(addresses[i].at->host) : NULL;
+        /* A range has the host of its listener, and every machine has the wildcard address. */
+        if (addresses[i].range != NULL || endpoint_is_any(addresses[i].at)) {
+            continue;
+        }
+        const char *problem = try_host(addresses[i].at->host);
         if (problem != NULL) {
             config_error(errors, "%s%s: this machine cannot listen on %s: %s", addresses[i].key,
                          addresses[i].name, addresses[i].at->host, problem);

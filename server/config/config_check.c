@@ -12,7 +12,8 @@ static void check_cluster_id(struct config *config, struct buf *errors)
     size_t len = strlen(config->cluster_id);
     size_t good = strspn(config->cluster_id,
                          "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
-    if (len == 0 || len > CLUSTER_ID_BYTES_MAX || good != len) {
+    bool has_valid_len = len > 0 && len <= CLUSTER_ID_BYTES_MAX;
+    if (!has_valid_len || good != len) {
         config_error(errors, "cluster.id: must be 1 to %d letters, digits, '.', '_' or '-'",
                      CLUSTER_ID_BYTES_MAX);
     } else if (!cluster_id_parse(config->cluster_id, &config->cluster)) {
@@ -62,11 +63,16 @@ void config_check(struct config *config, struct buf *errors)
     check_cluster_id(config, errors);
     check_node(config, errors);
     config_access_check(config, errors);
+
+    /* These steps read fields that earlier ones derive. The default of the workers' port depends on
+     * the peers, protocols on the listeners, the gateway on the protocols, and SASL mechanisms on
+     * the gateway. Overlapping addresses can be found only when all are known. */
     config_peers_check(config, errors);
     config_listeners_check(config, errors);
     config_security_check(config, errors);
     config_gateway_check(config, errors);
     config_sasl_check(config, errors);
     config_addresses_check(config, errors);
+
     config_groups_check(config, errors);
 }

@@ -25,4 +25,7 @@ void config_gateway_check(struct config *config, struct buf *errors);
 /* The keys that begin with "group.". */
 void config_groups_check(struct config *config, struct buf *errors);
 
+/* The SASL mechanism of this name, or CONFIG_MECHANISMS if there is none. */
+enum config_mechanism config_mechanism_find(struct span name);
+
 #endif

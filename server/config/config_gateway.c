@@ -17,17 +17,32 @@ static bool parse_bool(const char *key, const char *value, struct buf *errors)
     return strcmp(value, "true") == 0;
 }
 
+static bool is_loopback(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 ||
+           strcmp(host, "::1") == 0;
+}
+
+/* Whether a connection to [server] arrives at the address [bound], as far as their texts show. */
+static bool reaches(const struct endpoint *server, const struct endpoint *bound)
+{
+    if (server->port != bound->port) {
+        return false;
+    }
+    if (endpoint_is_any(bound)) {
+        return is_loopback(server->host);
+    }
+    return strcmp(server->host, bound->host) == 0;
+}
+
 /* A gateway that proxied to itself would deadlock. */
 static bool is_own_listener(const struct config *config, const struct endpoint *server)
 {
     for (size_t i = 0; i < config->listeners_count; i++) {
         const struct endpoint *advertised = &config->advertised[i].at;
-        const struct endpoint *at = &config->bound[i].at;
-        bool is_here = strcmp(server->host, "localhost") == 0 ||
-                       strcmp(server->host, "127.0.0.1") == 0 || strcmp(server->host, "::1") == 0;
-        if ((advertised->port == server->port && strcmp(advertised->host, server->host) == 0) ||
-            (at->port == server->port &&
-             (endpoint_is_any(at) ? is_here : strcmp(at->host, server->host) == 0))) {
+        bool is_advertised =
+            advertised->port == server->port && strcmp(advertised->host, server->host) == 0;
+        if (is_advertised || reaches(server, &config->bound[i].at)) {
             return true;
         }
     }
@@ -75,6 +90,21 @@ static bool applies_to(const struct config *config,
     return listener->index == 0 || config_override(config, listener->name, row) != NULL;
 }
 
+/* Parses "FIRST-LAST". */
+static bool parse_port_range(const char *text, long *first, long *last)
+{
+    char *end;
+    *first = strtol(text, &end, 10);
+    if (*end != '-' || *first < 1) {
+        return false;
+    }
+    *last = strtol(end + 1, &end, 10);
+    if (*end != '\0' || *last > UINT16_MAX) {
+        return false;
+    }
+    return *first <= *last && *last - *first < CONFIG_GATEWAY_PORTS_MAX;
+}
+
 static void read_ports(struct config *config,
                        const struct config_listener *listener,
                        struct buf *errors)
@@ -84,17 +114,17 @@ static void read_ports(struct config *config,
         !applies_to(config, listener, offsetof(struct config_listener, gateway_ports))) {
         return;
     }
-    char *end;
-    long first = strtol(text, &end, 10);
-    long last = *end == '-' ? strtol(end + 1, &end, 10) : 0;
-    if (*end != '\0' || first < 1 || last < first || last > UINT16_MAX ||
-        last - first >= CONFIG_GATEWAY_PORTS_MAX) {
+
+    long first;
+    long last;
+    if (!parse_port_range(text, &first, &last)) {
         config_error(errors,
                      "gateway.ports of %s: \"%.60s\": expected FIRST-LAST, with 1 to %d ports up "
                      "to 65535",
                      listener->name, text, CONFIG_GATEWAY_PORTS_MAX);
         return;
     }
+
     bool is_mapped =
         listener->gateway_advertised_port != 0 &&
         applies_to(config, listener, offsetof(struct config_listener, gateway_advertised_port));
@@ -104,11 +134,15 @@ static void read_ports(struct config *config,
                      "gateway.advertised.port of %s: the last of %ld ports would be above 65535",
                      listener->name, last - first + 1);
     }
+
     uint16_t count = (uint16_t)(last - first + 1);
     struct config_gateway *gateway = &config->gateway;
     gateway->ports[listener->index] =
         (struct config_ports){(uint16_t)first, (uint16_t)advertised, count};
-    gateway->slots = gateway->slots == 0 || count < gateway->slots ? count : gateway->slots;
+    /* Each broker needs a port in every range, so the smallest range limits their number. */
+    if (gateway->slots == 0 || count < gateway->slots) {
+        gateway->slots = count;
+    }
 }
 
 static void check_ports(struct config *config, struct buf *errors)
@@ -121,9 +155,12 @@ static void check_ports(struct config *config, struct buf *errors)
         config_error(errors,
                      "gateway.ports: no listener has a port range, so no client could reach Kafka");
     }
+
     for (const struct config_override *at = config->overrides; at != NULL; at = at->next) {
-        if (strncmp(at->row->key, "gateway.", 8) == 0 &&
-            (strcmp(at->listener, "admin") == 0 || strcmp(at->listener, "workers") == 0)) {
+        bool is_gateway_key = strncmp(at->row->key, "gateway.", strlen("gateway.")) == 0;
+        bool is_http_port =
+            strcmp(at->listener, "admin") == 0 || strcmp(at->listener, "workers") == 0;
+        if (is_gateway_key && is_http_port) {
             config_error(errors, CONFIG_LISTENER_PREFIX "%s.%s: an HTTP port cannot be a gateway",
                          at->listener, at->row->key);
         }
@@ -146,17 +183,14 @@ static void check_ids(const struct config *config, struct buf *errors)
 
 static void check_login(struct config *config, struct buf *errors)
 {
-    enum config_mechanism i = 0;
-    while (i < CONFIG_MECHANISMS &&
-           strcmp(config->gateway_sasl_mechanism, config_mechanism_name(i)) != 0) {
-        i++;
-    }
-    config->gateway.mechanism = i;
-    if (i == CONFIG_MECHANISMS) {
+    config->gateway.mechanism =
+        config_mechanism_find(span_from_cstr(config->gateway_sasl_mechanism));
+    if (config->gateway.mechanism == CONFIG_MECHANISMS) {
         config_item_error(errors, "gateway.sasl.mechanism",
                           span_from_cstr(config->gateway_sasl_mechanism),
                           "must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER");
     }
+
     bool has_user = config->gateway_sasl_username[0] != '\0';
     bool has_password = config->gateway_sasl_password[0] != '\0';
     bool has_token = config->gateway_sasl_token_file[0] != '\0';
@@ -166,12 +200,18 @@ static void check_login(struct config *config, struct buf *errors)
                          "gateway.sasl.*: these keys apply only if gateway.security.protocol is "
                          "SASL_SSL or SASL_PLAINTEXT");
         }
-    } else if (i == CONFIG_OAUTHBEARER ? !has_token : !has_user || !has_password) {
+        return;
+    }
+
+    bool needs_token = config->gateway.mechanism == CONFIG_OAUTHBEARER;
+    bool has_login = has_user && has_password;
+    bool has_credentials = needs_token ? has_token : has_login;
+    if (!has_credentials) {
         config_error(errors,
                      "gateway.security.protocol=%s: the gateway needs its own credentials; set %s",
                      config->gateway_protocol,
-                     i == CONFIG_OAUTHBEARER ? "gateway.sasl.token.file"
-                                             : "gateway.sasl.username and gateway.sasl.password");
+                     needs_token ? "gateway.sasl.token.file"
+                                 : "gateway.sasl.username and gateway.sasl.password");
     }
 }
 
@@ -228,20 +268,31 @@ static void check_groups(const struct config *config, struct buf *errors)
 
 static bool is_anonymous(const struct config_listener *listener)
 {
-    return listener->name != NULL && !listener->has_sasl &&
-           !(listener->has_tls && strcasecmp(listener->ssl_client_auth, "required") == 0);
+    if (listener->name == NULL) {
+        return false; /* the port is disabled */
+    }
+    bool requires_certificate =
+        listener->has_tls && strcasecmp(listener->ssl_client_auth, "required") == 0;
+    return !listener->has_sasl && !requires_certificate;
 }
 
-/* Every port leads to Kafka's groups, which the gateway's user imports and mirrors. */
 const char *config_gateway_wider_access(const struct config *config)
 {
     const struct config_listener *kafka = &config->listener[CONFIG_LISTENER_KAFKA];
-    if (!config->gateway.is_on || !kafka->has_sasl) {
-        return config->gateway.is_on && config->gateway_ssl_keystore_location[0] != '\0'
-                   ? "in Kafka every client has the permissions of the gateway's certificate; use "
-                     "SASL_SSL on both sides"
-                   : NULL;
+    if (!config->gateway.is_on) {
+        return NULL;
     }
+    if (!kafka->has_sasl) {
+        /* Without a certificate, the gateway is as anonymous to Kafka as any other client. */
+        if (config->gateway_ssl_keystore_location[0] == '\0') {
+            return NULL;
+        }
+        return "in Kafka every client has the permissions of the gateway's certificate; use "
+               "SASL_SSL on both sides";
+    }
+
+    /* Every port leads to Kafka's groups, which the gateway's user imports and mirrors. So each
+     * needs authorization and authentication. */
     if (config->authorizer[0] == '\0') {
         return "Roster's own users may change every group, and Kafka's users may use all of "
                "Roster's own topics; set authorizer.class.name";
@@ -271,8 +322,12 @@ static void check_access(const struct config *config, struct buf *errors)
 {
     bool is_allowed =
         parse_bool("gateway.allow.wider.access", config->gateway_wider_access, errors);
-    const char *problem =
-        is_allowed || errors->len > 0 ? NULL : config_gateway_wider_access(config);
+    /* After an error, the derived fields may not show what the operator meant. */
+    if (is_allowed || errors->len > 0) {
+        return;
+    }
+
+    const char *problem = config_gateway_wider_access(config);
     if (problem != NULL) {
         config_error(errors,
                      "the gateway would widen access: %s, or accept this with "

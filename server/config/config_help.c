@@ -142,8 +142,9 @@ void config_help_print_docs(FILE *out)
             fprintf(out, "%s### %s\n\n| key | default | range | meaning |\n|---|---|---|---|\n",
                     i == 0 ? "" : "\n", row->section);
         } else if (row->text != NULL) {
-            fprintf(out, "| `%s` | %s%s%s | | %s |\n", row->key, row->text[0] == '\0' ? "" : "`",
-                    row->text, row->text[0] == '\0' ? "" : "`", row->help);
+            const char *quote = row->text[0] == '\0' ? "" : "`";
+            fprintf(out, "| `%s` | %s%s%s | | %s |\n", row->key, quote, row->text, quote,
+                    row->help);
         } else {
             fprintf(out, "| `%s` | %lld | %lld–%lld | %s |\n", row->key, (long long)row->initial,
                     (long long)row->min, (long long)row->max, row->help);

@@ -58,8 +58,10 @@ static void advertise_itself(struct config *config, size_t i, struct buf *errors
     if (!endpoint_is_any(&to->at)) {
         return;
     }
+
     errno = 0;
-    if (gethostname(to->at.host, sizeof to->at.host) != 0 || to->at.host[0] == '\0') {
+    int failed = gethostname(to->at.host, sizeof to->at.host);
+    if (failed != 0 || to->at.host[0] == '\0') {
         config_error(
             errors,
             "advertised.listeners: cannot determine a host name to advertise (%s); set this key",
@@ -68,32 +70,45 @@ static void advertise_itself(struct config *config, size_t i, struct buf *errors
     to->at.host[sizeof to->at.host - 1] = '\0';
 }
 
+/* Reads one item of advertised.listeners. [is_set] marks the listeners that have had theirs. */
+static void read_advertised(struct config *config,
+                            struct span item,
+                            bool is_set[CONFIG_LISTENERS_MAX],
+                            struct buf *errors)
+{
+    struct endpoint_listener advertised;
+    const char *problem = endpoint_parse_listener(item, &advertised);
+    if (problem != NULL) {
+        config_item_error(errors, "advertised.listeners", item, problem);
+        return;
+    }
+    const struct endpoint_listener *bound = find_listener(config, advertised.name);
+    if (bound == NULL) {
+        config_error(errors, "advertised.listeners: %s is not defined in listeners",
+                     advertised.name);
+        return;
+    }
+
+    size_t index = (size_t)(bound - config->bound);
+    if (endpoint_is_any(&advertised.at)) {
+        config_item_error(errors, "advertised.listeners", item,
+                          "clients cannot connect to this address; use one that they can reach");
+    } else if (is_set[index]) {
+        config_error(errors, "advertised.listeners: the listener %s is listed twice",
+                     advertised.name);
+    } else {
+        is_set[index] = true;
+        config->advertised[index] = advertised;
+    }
+}
+
 static void check_advertised(struct config *config, struct buf *errors)
 {
     struct span list = span_from_cstr(config->advertised_listeners);
     struct span item;
     bool is_set[CONFIG_LISTENERS_MAX] = {false};
     while (endpoint_next_item(&list, &item)) {
-        struct endpoint_listener advertised;
-        const char *problem = endpoint_parse_listener(item, &advertised);
-        struct endpoint_listener *of =
-            problem == NULL ? find_listener(config, advertised.name) : NULL;
-        if (problem != NULL) {
-            config_item_error(errors, "advertised.listeners", item, problem);
-        } else if (of == NULL) {
-            config_error(errors, "advertised.listeners: %s is not defined in listeners",
-                         advertised.name);
-        } else if (endpoint_is_any(&advertised.at)) {
-            config_item_error(
-                errors, "advertised.listeners", item,
-                "clients cannot connect to this address; use one that they can reach");
-        } else if (is_set[of - config->bound]) {
-            config_error(errors, "advertised.listeners: the listener %s is listed twice",
-                         advertised.name);
-        } else {
-            is_set[of - config->bound] = true;
-            config->advertised[of - config->bound] = advertised;
-        }
+        read_advertised(config, item, is_set, errors);
     }
     for (size_t i = 0; i < config->listeners_count; i++) {
         if (!is_set[i]) {
@@ -119,6 +134,7 @@ static bool check_http(const struct config *config,
     if (problem != NULL) {
         config_error(errors, "%s.listen: \"%.100s\": %s", name, listen, problem);
     }
+
     if (advertised[0] == '\0') {
         *redirect = *at;
         if (endpoint_is_any(at)) {
@@ -126,6 +142,7 @@ static bool check_http(const struct config *config,
         }
         return true;
     }
+
     problem = endpoint_parse(span_from_cstr(advertised), redirect);
     if (problem == NULL && endpoint_is_any(redirect)) {
         problem = "this is a wildcard address; use one that other machines can reach";
@@ -136,34 +153,57 @@ static bool check_http(const struct config *config,
     return true;
 }
 
+/* Whether a node after the first has a loopback address, or the host of an earlier node. */
+static bool peers_share_machine(const struct config *config)
+{
+    for (size_t i = 1; i < config->peers_count; i++) {
+        const char *host = config->peers[i].at.host;
+        if (strncmp(host, "127.", strlen("127.")) == 0) {
+            return true;
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(host, config->peers[k].at.host) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* For workers.listen=auto: whether 9095 is unlikely to be needed by another listener, or by another
  * node on this machine. */
 static bool has_default_ports(const struct config *config)
 {
     enum { ADMIN_PORT = 9094, WORKERS_PORT = 9095 };
-    bool has = config->has_admin && config->admin.port == ADMIN_PORT &&
-               config->peer_at.port != WORKERS_PORT;
-    for (size_t i = 0; i < config->listeners_count; i++) {
-        has &= config->bound[i].at.port != WORKERS_PORT;
+    bool has_default_admin = config->has_admin && config->admin.port == ADMIN_PORT;
+    if (!has_default_admin || config->peer_at.port == WORKERS_PORT) {
+        return false;
     }
-    for (size_t i = 0; i < config->peers_count; i++) {
-        const char *host = config->peers[i].at.host;
-        for (size_t k = 0; k < i; k++) {
-            has &= strcmp(host, config->peers[k].at.host) != 0 && strncmp(host, "127.", 4) != 0;
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        if (config->bound[i].at.port == WORKERS_PORT) {
+            return false;
         }
     }
-    return has;
+    return !peers_share_machine(config);
+}
+
+static bool is_host_pattern(struct span text)
+{
+    if (span_equal(text, SPAN_LITERAL("*"))) {
+        return true;
+    }
+    if (text.len >= 2 && memcmp(text.data, "*.", 2) == 0) {
+        text = span_of(text.data + 2, text.len - 2);
+    }
+    struct endpoint unused;
+    return text.len > 0 && endpoint_parse_host(text, &unused) == NULL;
 }
 
 static void check_allowed_hosts(const struct config *config, struct buf *errors)
 {
     struct span list = span_from_cstr(config->http_allowed_hosts);
     for (struct span item; endpoint_next_item(&list, &item);) {
-        bool has_star = item.len > 1 && item.data[0] == '*' && item.data[1] == '.';
-        struct span name = has_star ? span_of(item.data + 2, item.len - 2) : item;
-        struct endpoint at;
-        if (!span_equal(item, SPAN_LITERAL("*")) &&
-            (name.len == 0 || endpoint_parse_host(name, &at) != NULL)) {
+        if (!is_host_pattern(item)) {
             config_item_error(errors, "http.allowed.hosts", item,
                               "expected a name without scheme and port, *.name, or *");
         }
@@ -180,6 +220,8 @@ void config_listeners_check(struct config *config, struct buf *errors)
         config_error(errors, "metrics.public: \"%.60s\": must be true or false",
                      config->metrics_public);
     }
+
+    /* The admin port comes first, because workers.listen=auto depends on it. */
     config->has_admin = check_http(config, "admin", config->admin_listen, config->admin_advertised,
                                    &config->admin, &config->admin_redirect, errors);
     const char *listen = config->workers_listen;

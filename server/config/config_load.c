@@ -5,24 +5,26 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/span_split.h"
 #include "server/config/config.h"
 
-enum { FILE_BYTES_MAX = 1 << 20, KEY_BYTES_MAX = 64 };
+enum { FILE_BYTES_MAX = 1 << 20, READ_BYTES = 4096, KEY_BYTES_MAX = 64 };
 
 /* Splits "key=value" at the first '='. Returns false if there is none. */
 static bool split(struct span text, struct span *key, struct span *value)
 {
-    const uint8_t *equals = text.len == 0 ? NULL : memchr(text.data, '=', text.len);
-    if (equals == NULL) {
+    struct span rest = text;
+    struct span name = span_take_until(&rest, '=');
+    if (name.len == text.len) {
         return false;
     }
-    size_t len = (size_t)(equals - text.data);
-    *key = endpoint_trim(span_of(text.data, len));
-    *value = endpoint_trim(span_of(equals + 1, text.len - len - 1));
+    *key = endpoint_trim(name);
+    *value = endpoint_trim(rest);
     return true;
 }
 
-/* [seen] has the keys that the file has set already, each between two newlines. */
+/* Adds [key] to [seen], and returns whether it was there before, in any letter case. Each key in
+ * [seen] stands between two newlines. */
 static bool is_repeated(struct buf *seen, struct span key)
 {
     size_t before = seen->len;
@@ -59,11 +61,13 @@ static void load_line(struct config *config,
 /* Cuts the next line off [text], and returns it without the blanks around it. */
 static struct span next_line(struct span *text)
 {
-    const uint8_t *end = memchr(text->data, '\n', text->len);
-    struct span line = span_of(text->data, end == NULL ? text->len : (size_t)(end - text->data));
-    size_t len = line.len + (end == NULL ? 0 : 1);
-    *text = span_of(text->data + len, text->len - len);
+    struct span line = span_take_until(text, '\n');
     return endpoint_trim(line);
+}
+
+static bool ends_with_backslash(struct span line)
+{
+    return line.len > 0 && line.data[line.len - 1] == '\\';
 }
 
 void config_load_text(struct config *config, struct span text, const char *name, struct buf *errors)
@@ -76,9 +80,12 @@ void config_load_text(struct config *config, struct span text, const char *name,
         struct span part = next_line(&text);
         line.len = 0;
         buf_append(&line, part.data, part.len);
+
         /* As in Kafka's files, a backslash at the end joins the next line to this one. */
-        while (part.len > 0 && part.data[part.len - 1] == '\\' && line.data[0] != '#' &&
-               text.len > 0) {
+        while (ends_with_backslash(part) && text.len > 0) {
+            if (line.data[0] == '#') {
+                break; /* a comment does not continue */
+            }
             line.len--;
             part = next_line(&text);
             buf_append(&line, part.data, part.len);
@@ -99,13 +106,15 @@ static void load_file(struct config *config, const char *path, bool is_required,
         }
         return;
     }
+
     struct buf text = BUF_EMPTY;
     size_t got;
     do {
-        uint8_t *room = buf_reserve(&text, 4096);
-        got = fread(room, 1, 4096, file);
+        uint8_t *room = buf_reserve(&text, READ_BYTES);
+        got = fread(room, 1, READ_BYTES, file);
         text.len += got;
     } while (got > 0 && text.len <= FILE_BYTES_MAX);
+
     if (ferror(file)) {
         config_error(errors, "cannot read %s: %s", path, strerror(errno));
     } else if (text.len > FILE_BYTES_MAX) {
@@ -154,14 +163,20 @@ static void report_misspelt(const char *name, size_t len, struct buf *errors)
             (int)len, name);
         return;
     }
+
     char key[KEY_BYTES_MAX];
     size_t at = 0;
     for (size_t i = strlen("ROSTER_"); i < len && at < sizeof key; i++) {
         key[at++] = (char)(name[i] == '_' ? '.' : tolower((unsigned char)name[i]));
     }
     const char *nearest = config_nearest(span_of(key, at));
-    size_t known_len = nearest == NULL ? 0 : strlen(nearest);
-    bool is_near = nearest != NULL && at + 1 >= known_len && at <= known_len + 1;
+    if (nearest == NULL) {
+        return;
+    }
+
+    /* This error keeps the node from starting, so the lengths must also differ by one at most. */
+    size_t known_len = strlen(nearest);
+    bool is_near = at + 1 >= known_len && at <= known_len + 1;
     if (is_near) {
         char known[KEY_BYTES_MAX + 8];
         variable_name(nearest, known, sizeof known);
@@ -246,17 +261,21 @@ static enum config_action walk_arguments(struct config *config,
                          argv[i]);
             return CONFIG_USAGE;
         }
-        if (flag.value == NULL && find_action(flag.name, &action)) {
-            continue;
-        }
-        if (flag.value == NULL && i + 1 < argc) {
-            flag.value = argv[++i];
-        }
+
+        /* A flag without '=' is an action, or takes the next argument as its value. */
         if (flag.value == NULL) {
-            config_error(errors, "command line: %.100s needs a value; expected --key=value",
-                         argv[i]);
-            return CONFIG_USAGE;
+            if (find_action(flag.name, &action)) {
+                continue;
+            }
+            if (i + 1 == argc) {
+                config_error(errors, "command line: %.100s needs a value; expected --key=value",
+                             argv[i]);
+                return CONFIG_USAGE;
+            }
+            i++;
+            flag.value = argv[i];
         }
+
         if (span_equal(flag.name, SPAN_LITERAL("config"))) {
             *file = flag.value;
         } else if (config != NULL) {
@@ -288,8 +307,11 @@ enum config_action config_load(struct config *config,
     if (action != CONFIG_RUN && action != CONFIG_CHECK) {
         return action;
     }
-    config->file = file == NULL ? CONFIG_DEFAULT_FILE : file;
-    load_file(config, config->file, file != NULL, errors);
+
+    /* Each source overrides the ones before it. Only the default file may be missing. */
+    bool is_file_required = file != NULL;
+    config->file = is_file_required ? file : CONFIG_DEFAULT_FILE;
+    load_file(config, config->file, is_file_required, errors);
     load_environment(config, environment, errors);
     return walk_arguments(config, argc, argv, &file, errors);
 }

@@ -42,7 +42,7 @@ static void check_peers(struct config *config, struct buf *errors)
     struct span list = span_from_cstr(config->cluster_nodes);
     struct span item;
     config->peers_count = 0;
-    while (endpoint_next_item(&list, &item) && config->peers_count <= CONFIG_PEERS_MAX) {
+    while (endpoint_next_item(&list, &item)) {
         struct endpoint_peer peer;
         const char *problem = endpoint_parse_peer(item, &peer);
         if (problem != NULL) {
@@ -54,6 +54,8 @@ static void check_peers(struct config *config, struct buf *errors)
     if (errors->len != before) {
         return;
     }
+
+    /* Without cluster.nodes, this node is a cluster by itself. */
     if (config->peers_count == 0) {
         struct endpoint_peer alone = {.id = (uint64_t)config->node_id,
                                       .at = {.host = "127.0.0.1", .port = 9093}};
@@ -74,8 +76,13 @@ static void check_listen(struct config *config, struct buf *errors)
                      "peer.listen: \"%.100s\": %s; the port is that of this node in cluster.nodes",
                      config->peer_listen, problem);
     }
+
+    /* A single node opens no peer port. */
     config->peer_at.port = 0;
-    for (size_t i = 0; i < config->peers_count && config->peers_count > 1; i++) {
+    if (config->peers_count <= 1) {
+        return;
+    }
+    for (size_t i = 0; i < config->peers_count; i++) {
         if (config->peers[i].id == (uint64_t)config->node_id) {
             config->peer_at.port = config->peers[i].at.port;
         }
@@ -106,8 +113,10 @@ static void check_tls(struct config *config, struct buf *errors)
         config_error(errors, "peer.tls: must be accept, prefer or require, not \"%.100s\"",
                      config->peer_tls);
     }
-    if ((config->peer_ssl_keystore_location[0] == '\0') !=
-        (config->peer_ssl_truststore_location[0] == '\0')) {
+
+    bool has_keystore = config->peer_ssl_keystore_location[0] != '\0';
+    bool has_truststore = config->peer_ssl_truststore_location[0] != '\0';
+    if (has_keystore != has_truststore) {
         config_error(errors,
                      "peer.ssl.keystore.location, peer.ssl.truststore.location: set both, or "
                      "neither for TLS with a key from peer.secret.file");

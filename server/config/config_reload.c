@@ -63,8 +63,10 @@ bool config_reload_allows(const struct config_row *row)
 /* Passwords and keys must not reach the log, and certificates would not fit. */
 static const char *redacted(const struct config_row *row, const char *value)
 {
-    bool is_hidden = strstr(row->key, "password") != NULL ||
-                     strcmp(row->key, "ssl.keystore.key") == 0 || strstr(value, "-----") != NULL;
+    bool is_secret =
+        strstr(row->key, "password") != NULL || strcmp(row->key, "ssl.keystore.key") == 0;
+    bool is_pem = strstr(value, "-----") != NULL;
+    bool is_hidden = is_secret || is_pem;
     return is_hidden ? "(hidden)" : value;
 }
 
@@ -85,11 +87,21 @@ static void apply_key(struct config *config, struct config *fresh, const struct 
         *number = *config_number(fresh, row);
         return;
     }
+
+    /* The strings are swapped, so that closing [fresh] frees the old one. */
     char *before = *config_text(config, row);
     *config_text(config, row) = *config_text(fresh, row);
     *config_text(fresh, row) = before;
     log_event(LOG_LEVEL_INFO, "setting_changed key=%s from=%s to=%s", row->key,
               redacted(row, before), redacted(row, *config_text(config, row)));
+}
+
+static const char *shown_value(const struct config_override *override)
+{
+    if (override == NULL) {
+        return "(unset)";
+    }
+    return redacted(override->row, override->text);
 }
 
 /* Logs a changed per-listener override, and returns whether it is reloadable. NULL means unset. */
@@ -103,9 +115,8 @@ static bool log_override_change(const struct config_override *from,
         log_event(LOG_LEVEL_WARN, "setting_needs_restart key=%s", key);
         return false;
     }
-    log_event(LOG_LEVEL_INFO, "setting_changed key=%s from=%s to=%s", key,
-              from == NULL ? "(unset)" : redacted(any->row, from->text),
-              to == NULL ? "(unset)" : redacted(any->row, to->text));
+    log_event(LOG_LEVEL_INFO, "setting_changed key=%s from=%s to=%s", key, shown_value(from),
+              shown_value(to));
     return true;
 }
 
@@ -114,17 +125,28 @@ static void apply_overrides(struct config *config, struct config *fresh)
     struct buf errors = BUF_EMPTY; /* stays empty: [fresh] has accepted the same values */
     for (struct config_override *to = fresh->overrides; to != NULL; to = to->next) {
         struct config_override *from = config_override(config, to->listener, to->row);
-        if ((from == NULL || strcmp(from->text, to->text) != 0) && log_override_change(from, to)) {
+        if (from != NULL && strcmp(from->text, to->text) == 0) {
+            continue;
+        }
+        if (log_override_change(from, to)) {
             char key[200];
             snprintf(key, sizeof key, CONFIG_LISTENER_PREFIX "%s.%s", to->listener, to->row->key);
             config_set(config, span_from_cstr(key), span_from_cstr(to->text), "reload", &errors);
         }
     }
     buf_close(&errors);
-    for (struct config_override **link = &config->overrides; *link != NULL;) {
+}
+
+static void remove_unset_overrides(struct config *config, const struct config *fresh)
+{
+    struct config_override **link = &config->overrides;
+    while (*link != NULL) {
         struct config_override *from = *link;
-        if (config_override(fresh, from->listener, from->row) == NULL &&
-            log_override_change(from, NULL)) {
+        bool must_remove = false;
+        if (config_override(fresh, from->listener, from->row) == NULL) {
+            must_remove = log_override_change(from, NULL);
+        }
+        if (must_remove) {
             *link = from->next;
             free(from->text);
             free(from);
@@ -160,6 +182,9 @@ void config_reload_apply(struct config *config, struct config *fresh)
         }
     }
     apply_overrides(config, fresh);
+    remove_unset_overrides(config, fresh);
+
+    /* The derived fields come last. Those of the listeners still point to the replaced strings. */
     config_security_fill(config);
     config_reload_apply_secrets(config, &fresh->secrets);
     config->peer_tls_mode = fresh->peer_tls_mode;

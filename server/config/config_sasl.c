@@ -12,6 +12,16 @@ const char *config_mechanism_name(enum config_mechanism mechanism)
     return names[mechanism];
 }
 
+enum config_mechanism config_mechanism_find(struct span name)
+{
+    for (enum config_mechanism i = 0; i < CONFIG_MECHANISMS; i++) {
+        if (span_equal(name, span_from_cstr(config_mechanism_name(i)))) {
+            return i;
+        }
+    }
+    return CONFIG_MECHANISMS;
+}
+
 /* On a gateway listener, Kafka validates the tokens. */
 static bool accepts_tokens(const struct config *config, const struct config_listener *listener)
 {
@@ -22,9 +32,14 @@ static bool accepts_tokens(const struct config *config, const struct config_list
 static unsigned default_mechanisms(const struct config *config,
                                    const struct config_listener *listener)
 {
-    unsigned tokens = accepts_tokens(config, listener) ? 1U << CONFIG_OAUTHBEARER : 0;
-    return 1U << CONFIG_SCRAM_SHA_256 | 1U << CONFIG_SCRAM_SHA_512 |
-           (listener->has_tls ? 1U << CONFIG_PLAIN | tokens : 0);
+    unsigned mechanisms = (1U << CONFIG_SCRAM_SHA_256) | (1U << CONFIG_SCRAM_SHA_512);
+    if (listener->has_tls) {
+        mechanisms |= 1U << CONFIG_PLAIN;
+        if (accepts_tokens(config, listener)) {
+            mechanisms |= 1U << CONFIG_OAUTHBEARER;
+        }
+    }
+    return mechanisms;
 }
 
 static void read_mechanisms(const struct config *config,
@@ -33,18 +48,14 @@ static void read_mechanisms(const struct config *config,
 {
     struct span list = span_from_cstr(listener->sasl_mechanisms);
     for (struct span item; endpoint_next_item(&list, &item);) {
-        enum config_mechanism i = 0;
-        while (i < CONFIG_MECHANISMS &&
-               !span_equal(item, span_from_cstr(config_mechanism_name(i)))) {
-            i++;
-        }
-        if (i == CONFIG_MECHANISMS) {
+        enum config_mechanism mechanism = config_mechanism_find(item);
+        if (mechanism == CONFIG_MECHANISMS) {
             config_item_error(errors, "sasl.enabled.mechanisms", item,
                               "must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER");
-        } else if (i == CONFIG_OAUTHBEARER && !accepts_tokens(config, listener)) {
+        } else if (mechanism == CONFIG_OAUTHBEARER && !accepts_tokens(config, listener)) {
             config_item_error(errors, "sasl.enabled.mechanisms", item, "it requires " URL);
         }
-        listener->mechanisms |= 1U << i;
+        listener->mechanisms |= 1U << mechanism;
     }
     if (listener->mechanisms == 0) {
         listener->mechanisms = default_mechanisms(config, listener);
@@ -62,15 +73,19 @@ static void check_tokens(const struct config *config, struct buf *errors)
     if (url[0] == '\0') {
         return;
     }
-    if (!begins_with(url, "https://") && !begins_with(url, "http://") &&
-        !begins_with(url, "file:/")) {
+
+    bool is_remote = begins_with(url, "https://") || begins_with(url, "http://");
+    if (!is_remote && !begins_with(url, "file:/")) {
         config_error(errors, URL ": must begin with https://, http:// or file:/");
     }
     bool has_token = config->jwks_token_file[0] != '\0';
     if (has_token && !begins_with(url, "https://")) {
         config_error(errors, "sasl.oauthbearer.jwks.token.file: requires https:// in " URL);
     }
-    if ((config->token_issuer[0] == '\0' && !has_token) || config->token_audience[0] == '\0') {
+
+    /* The expected issuer defaults to that of the node's own token. */
+    bool knows_issuer = config->token_issuer[0] != '\0' || has_token;
+    if (!knows_issuer || config->token_audience[0] == '\0') {
         config_error(errors, URL
                      ": set sasl.oauthbearer.expected.issuer and "
                      "sasl.oauthbearer.expected.audience, too; otherwise a token for any other "

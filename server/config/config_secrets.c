@@ -10,23 +10,29 @@
 
 enum { GROUPS_MAX = 1024, FILE_BYTES_MAX = RAFTLOG_SECRETS_MAX * (CONFIG_SECRET_BYTES_MAX + 64) };
 
+static bool is_line_end(uint8_t byte)
+{
+    return byte == '\n' || byte == '\r';
+}
+
 /* Editors put a newline at the end. */
 static struct span trimmed(struct span text)
 {
-    while (text.len > 0 && (text.data[text.len - 1] == '\n' || text.data[text.len - 1] == '\r')) {
+    while (text.len > 0 && is_line_end(text.data[text.len - 1])) {
         text.len--;
     }
     return text;
 }
 
-/* Takes the next secret from [rest], and the line behind it. False: there is no such line. */
+/* Takes the next secret from [rest], and the separator line after it. Returns false if there is no
+ * separator, so that the secret is the last one. */
 static bool cut_secret(struct span *rest, struct span *secret)
 {
     for (size_t at = 0; at < rest->len;) {
         const uint8_t *newline = memchr(rest->data + at, '\n', rest->len - at);
         size_t next = newline == NULL ? rest->len : (size_t)(newline - rest->data) + 1;
-        if (span_equal(trimmed(span_of(rest->data + at, next - at)),
-                       SPAN_LITERAL(CONFIG_SECRETS_SEPARATOR))) {
+        struct span line = trimmed(span_of(rest->data + at, next - at));
+        if (span_equal(line, SPAN_LITERAL(CONFIG_SECRETS_SEPARATOR))) {
             *secret = trimmed(span_of(rest->data, at));
             *rest = span_of(rest->data + next, rest->len - next);
             return true;
@@ -86,7 +92,9 @@ static bool is_for_our_group(const struct stat *status)
     int count = getgroups(GROUPS_MAX, groups);
     bool is_ours = status->st_gid == getegid();
     for (int i = 0; i < count; i++) {
-        is_ours = is_ours || status->st_gid == groups[i];
+        if (status->st_gid == groups[i]) {
+            is_ours = true;
+        }
     }
     return is_ours && (status->st_mode & (S_IWGRP | S_IXGRP | S_IRWXO)) == 0;
 }
@@ -113,11 +121,15 @@ void config_secrets_read(struct config_secrets *secrets, const char *path, struc
 
 bool config_secrets_equal(const struct config_secrets *a, const struct config_secrets *b)
 {
-    bool is_equal = a->count == b->count;
-    for (size_t i = 0; is_equal && i < a->count; i++) {
-        is_equal = span_equal(span_of(a->bytes[i], a->len[i]), span_of(b->bytes[i], b->len[i]));
+    if (a->count != b->count) {
+        return false;
     }
-    return is_equal;
+    for (size_t i = 0; i < a->count; i++) {
+        if (!span_equal(span_of(a->bytes[i], a->len[i]), span_of(b->bytes[i], b->len[i]))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 struct raftlog_security config_secrets_to_security(const struct config_secrets *secrets)

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "rpc/base/span_split.h"
 #include "server/config/config_check.h"
 
 #define PROTOCOLS "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"
@@ -43,16 +44,18 @@ static void read_map(struct config *config, struct buf *errors)
     struct span list = span_from_cstr(config->protocol_map);
     struct span item;
     while (endpoint_next_item(&list, &item)) {
-        const uint8_t *colon = item.len == 0 ? NULL : memchr(item.data, ':', item.len);
-        size_t len = colon == NULL ? 0 : (size_t)(colon - item.data);
-        struct span name = endpoint_trim(span_of(item.data, len));
-        struct span protocol =
-            colon == NULL ? SPAN_EMPTY : endpoint_trim(span_of(colon + 1, item.len - len - 1));
+        struct span rest = item;
+        struct span name = span_take_until(&rest, ':');
+        name = endpoint_trim(name);
+        struct span protocol = endpoint_trim(rest);
         struct config_listener unused;
-        if (name.len == 0 || !set_protocol(&unused, protocol)) {
+        bool is_protocol = set_protocol(&unused, protocol);
+        if (name.len == 0 || !is_protocol) {
             config_item_error(errors, MAP, item, "expected NAME:PROTOCOL, with " PROTOCOLS);
             continue;
         }
+
+        /* The map ignores letter case, so one name may match several listeners. */
         for (struct config_listener *listener = find_listener(config, name, 0); listener != NULL;
              listener = find_listener(config, name, listener->index + 1)) {
             if (listener->protocol != NULL) {
@@ -61,6 +64,12 @@ static void read_map(struct config *config, struct buf *errors)
             set_protocol(listener, protocol);
         }
     }
+}
+
+static bool suggests_security(const char *name)
+{
+    return strcasestr(name, "SSL") != NULL || strcasestr(name, "TLS") != NULL ||
+           strcasestr(name, "SASL") != NULL;
 }
 
 /* A listener that is not named after a protocol defaults to PLAINTEXT. That is an error if its name
@@ -73,8 +82,7 @@ static void protocol_from_name(const struct config *config,
         return;
     }
     set_protocol(listener, SPAN_LITERAL("PLAINTEXT"));
-    if (config->protocol_map[0] != '\0' || strcasestr(listener->name, "SSL") != NULL ||
-        strcasestr(listener->name, "TLS") != NULL || strcasestr(listener->name, "SASL") != NULL) {
+    if (config->protocol_map[0] != '\0' || suggests_security(listener->name)) {
         config_error(errors, MAP ": the listener %s is missing; add %s:PROTOCOL, with " PROTOCOLS,
                      listener->name, listener->name);
     }
@@ -85,6 +93,7 @@ static void add_port(struct config *config,
                      const char *protocol,
                      struct buf *errors)
 {
+    /* An HTTP port follows the first listener, so that securing that one leaves no port open. */
     if (protocol[0] == '\0') {
         protocol = config->listeners_count == 0 ? "PLAINTEXT" : config->listener[0].protocol;
     }
@@ -103,6 +112,7 @@ static void check_override(struct config *config,
     struct span name = span_from_cstr(override->listener);
     bool is_listener = find_listener(config, name, 0) != NULL;
     bool is_port = is_named(name, "admin") || is_named(name, "workers");
+    /* The name must mean exactly one of the two. */
     if (is_listener == is_port) {
         config_error(errors, CONFIG_LISTENER_PREFIX "%s.%s: %s", override->listener,
                      override->row->key,
@@ -123,11 +133,29 @@ static void fill_key(struct config *config,
         return;
     }
     *(const char **)field = own != NULL ? own->text : *config_text(config, row);
+
+    /* As in Kafka, a listener with SASL takes ssl.client.auth only with its own prefix. */
     if (field == &listener->ssl_client_auth && listener->has_sasl) {
         listener->ignores_client_auth =
             own == NULL && strcasecmp(listener->ssl_client_auth, "none") != 0;
         listener->ssl_client_auth = own == NULL ? "none" : own->text;
     }
+}
+
+/* The value of the row's key with [prefix], or the row's default if no such key is defined. */
+static const char *prefixed_text(struct config *config,
+                                 const char *prefix,
+                                 const struct config_row *row)
+{
+    size_t len = strlen(prefix);
+    for (size_t i = 0; i < config_rows_count; i++) {
+        const char *key = config_rows[i].key;
+        bool has_prefix = key != NULL && strncmp(key, prefix, len) == 0;
+        if (has_prefix && strcmp(key + len, row->key) == 0) {
+            return *config_text(config, &config_rows[i]);
+        }
+    }
+    return row->text;
 }
 
 /* Uses [prefix]key or the default, never the unprefixed key: a CA that is trusted for clients must
@@ -136,23 +164,16 @@ static void fill_from_prefix(struct config *config,
                              struct config_listener *listener,
                              const char *prefix)
 {
-    const struct config_row *end = config_rows + config_rows_count;
-    size_t len = strlen(prefix);
-    for (const struct config_row *row = config_rows; row < end; row++) {
+    for (size_t i = 0; i < config_rows_count; i++) {
+        const struct config_row *row = &config_rows[i];
         void *field = (char *)listener + row->listener_offset;
         if (row->listener_offset == 0) {
             continue;
         }
         if (row->text == NULL) {
             *(int64_t *)field = row->initial;
-            continue;
-        }
-        *(const char **)field = row->text;
-        for (const struct config_row *own = config_rows; own < end; own++) {
-            if (own->key != NULL && strncmp(own->key, prefix, len) == 0 &&
-                strcmp(own->key + len, row->key) == 0) {
-                *(const char **)field = *config_text(config, own);
-            }
+        } else {
+            *(const char **)field = prefixed_text(config, prefix, row);
         }
     }
 }
@@ -183,8 +204,12 @@ static void add_upstream(struct config *config, struct buf *errors)
 
 void config_security_fill(struct config *config)
 {
+    /* The slots from the peers' on take no unprefixed key: see fill_from_prefix(). */
     for (size_t i = 0; i < CONFIG_LISTENER_PEERS; i++) {
-        for (size_t k = 0; config->listener[i].name != NULL && k < config_rows_count; k++) {
+        if (config->listener[i].name == NULL) {
+            continue;
+        }
+        for (size_t k = 0; k < config_rows_count; k++) {
             if (config_rows[k].listener_offset != 0) {
                 fill_key(config, &config->listener[i], &config_rows[k]);
             }
@@ -194,9 +219,12 @@ void config_security_fill(struct config *config)
 
 static void check_client_auth(const struct config_listener *listener, struct buf *errors)
 {
+    if (!listener->has_tls) {
+        return;
+    }
     const char *mode = listener->ssl_client_auth;
-    if (listener->has_tls && strcasecmp(mode, "none") != 0 && strcasecmp(mode, "requested") != 0 &&
-        strcasecmp(mode, "required") != 0) {
+    bool asks = strcasecmp(mode, "requested") == 0 || strcasecmp(mode, "required") == 0;
+    if (!asks && strcasecmp(mode, "none") != 0) {
         config_error(errors,
                      "TLS of %s: ssl.client.auth=%.60s: must be none, requested or required",
                      listener->name, mode);
@@ -216,6 +244,8 @@ void config_security_check(struct config *config, struct buf *errors)
             protocol_from_name(config, &config->listener[i], errors);
         }
     }
+
+    /* The other ports come second, since HTTP ports default to the first listener's protocol. */
     if (config->has_admin) {
         struct config_listener port = {
             .name = "admin", .index = CONFIG_LISTENER_ADMIN, .host = config->admin_redirect.host};
@@ -233,6 +263,8 @@ void config_security_check(struct config *config, struct buf *errors)
     if (config->gateway_servers[0] != '\0') {
         add_upstream(config, errors);
     }
+
+    /* The settings come last, since ssl.client.auth depends on the protocol. */
     for (const struct config_override *at = config->overrides; at != NULL; at = at->next) {
         check_override(config, at, errors);
     }

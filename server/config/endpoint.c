@@ -5,13 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/decimal.h"
-
-/* Returns where [c] stands first, or text.len if it is not there. */
-static size_t find(struct span text, char c)
-{
-    const uint8_t *at = text.len == 0 ? NULL : memchr(text.data, c, text.len);
-    return at == NULL ? text.len : (size_t)(at - text.data);
-}
+#include "rpc/base/span_split.h"
 
 static struct span head(struct span text, size_t len)
 {
@@ -25,11 +19,24 @@ static struct span tail(struct span text, size_t from)
 
 static bool parse_number(struct span text, int64_t limit, uint64_t *out)
 {
+    enum { DIGITS_MAX = 10 };
     int64_t value = decimal_parse(text, limit);
     *out = (uint64_t)value;
-    return value >= 1 && text.len <= 10;
+    return value >= 1 && text.len <= DIGITS_MAX;
 }
 
+static size_t count_colons(struct span text)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == ':') {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Whether [host] consists of letters, digits and [marks]. */
 static bool is_host(struct span host, const char *marks)
 {
     for (size_t i = 0; i < host.len; i++) {
@@ -43,10 +50,10 @@ static bool is_host(struct span host, const char *marks)
 const char *endpoint_parse(struct span text, struct endpoint *out)
 {
     struct span host;
-    struct span port;
+    struct span port; /* with its colon */
     const char *marks = ".-_";
     if (text.len > 0 && text.data[0] == '[') {
-        size_t close = find(text, ']');
+        size_t close = span_len_before(text, ']');
         if (close == text.len) {
             return "the bracket ']' is missing";
         }
@@ -54,15 +61,16 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
         port = tail(text, close + 1);
         marks = ".:%-_";
     } else {
-        host = head(text, find(text, ':'));
+        host = head(text, span_len_before(text, ':'));
         port = tail(text, host.len);
         if (port.len >= 3 && memcmp(port.data, "://", 3) == 0) {
             return "expected host:port, without a protocol prefix";
         }
-        if (port.len > 0 && find(tail(port, 1), ':') != port.len - 1) {
+        if (count_colons(port) > 1) {
             return "an IPv6 address needs brackets, as in [::1]:9092";
         }
     }
+
     uint64_t number;
     if (port.len == 0 || port.data[0] != ':') {
         return "the port is missing; expected host:port";
@@ -73,6 +81,7 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
     if (!is_host(host, marks) || host.len >= sizeof out->host) {
         return "invalid host name or address";
     }
+
     memcpy(out->host, host.data, host.len);
     out->host[host.len] = '\0';
     out->port = (uint16_t)number;
@@ -81,12 +90,13 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
 
 const char *endpoint_parse_listener(struct span text, struct endpoint_listener *out)
 {
-    struct span name = head(text, find(text, ':'));
+    struct span name = head(text, span_len_before(text, ':'));
     struct span rest = tail(text, name.len);
     if (rest.len < 3 || memcmp(rest.data, "://", 3) != 0) {
         return "expected NAME://host:port";
     }
-    if (name.len == 0 || name.len >= sizeof out->name || !is_host(name, "_-")) {
+    bool has_valid_len = name.len > 0 && name.len < sizeof out->name;
+    if (!has_valid_len || !is_host(name, "_-")) {
         return "a listener name may contain only letters, digits, '_' and '-'";
     }
     memcpy(out->name, name.data, name.len);
@@ -96,7 +106,7 @@ const char *endpoint_parse_listener(struct span text, struct endpoint_listener *
 
 const char *endpoint_parse_peer(struct span text, struct endpoint_peer *out)
 {
-    size_t at = find(text, '@');
+    size_t at = span_len_before(text, '@');
     if (at == text.len) {
         return "expected id@host:port";
     }
@@ -112,9 +122,9 @@ const char *endpoint_parse_peer(struct span text, struct endpoint_peer *out)
 
 const char *endpoint_parse_host(struct span text, struct endpoint *out)
 {
-    size_t colon = find(text, ':');
-    bool is_v6 = colon < text.len && find(tail(text, colon + 1), ':') + colon + 1 < text.len;
-    if (colon < text.len && !is_v6) {
+    size_t colons = count_colons(text);
+    bool is_v6 = colons > 1;
+    if (colons == 1) {
         return "expected an address without a port";
     }
     if (!is_host(text, is_v6 ? ".:%" : ".-_") || text.len >= sizeof out->host) {
@@ -147,7 +157,7 @@ bool endpoint_next_item(struct span *list, struct span *item)
     if (span_is_null(*list) || endpoint_trim(*list).len == 0) {
         return false;
     }
-    size_t comma = find(*list, ',');
+    size_t comma = span_len_before(*list, ',');
     *item = endpoint_trim(head(*list, comma));
     *list = comma == list->len ? SPAN_NULL : tail(*list, comma + 1);
     return true;

@@ -25,14 +25,18 @@ static bool reject(struct grant_parser *parser, const char *why)
 static bool read_principal(struct grant_parser *parser, struct span user, struct span host)
 {
     const struct span kind = SPAN_LITERAL("User:");
-    if (user.len == 0 || (user.len >= kind.len && memcmp(user.data, kind.data, kind.len) == 0)) {
+    bool has_prefix = user.len >= kind.len && memcmp(user.data, kind.data, kind.len) == 0;
+    if (user.len == 0 || has_prefix) {
         return reject(parser, "Specify the user name without the prefix \"User:\".");
     }
     uint8_t *principal = arena_alloc(parser->arena, kind.len + user.len);
     memcpy(principal, kind.data, kind.len);
     memcpy(principal + kind.len, user.data, user.len);
     parser->base.principal = span_of(principal, kind.len + user.len);
-    parser->base.host = parser->are_filters || !span_is_null(host) ? host : ACL_WILDCARD;
+
+    /* In a filter, an omitted host stays null, which matches any host. */
+    bool needs_default = span_is_null(host) && !parser->are_filters;
+    parser->base.host = needs_default ? ACL_WILDCARD : host;
     return true;
 }
 
@@ -64,9 +68,11 @@ static bool read_role(struct grant_parser *parser, const struct grant_fields *fi
     if (parser->role == NULL) {
         return reject(parser, "The role must be " ROLES_NAMES ".");
     }
-    if (fields->allow.count > 0 || fields->deny.count > 0 || fields->has_cluster) {
+    bool has_operations = fields->allow.count > 0 || fields->deny.count > 0;
+    if (has_operations || fields->has_cluster) {
         return reject(parser, "A role can be combined only with groups, topics and a host.");
     }
+
     for (enum acl_resource resource = ACL_TOPIC; resource <= ACL_GROUP; resource++) {
         if (parser->names[resource].count == 0 && parser->role->needs_names) {
             return reject(parser,
@@ -82,6 +88,7 @@ static bool read_role(struct grant_parser *parser, const struct grant_fields *fi
 
 /* ---- The ACLs ---- */
 
+/* Adds a copy of [acl] for each operation whose bit is in [set]. */
 static bool add(struct grant_parser *parser,
                 struct acl acl,
                 enum acl_permission permission,
@@ -111,23 +118,35 @@ static bool add_operations(struct grant_parser *parser, struct acl acl)
     if (parser->role != NULL) {
         return add(parser, acl, ACL_ALLOW, parser->role->operations[acl.resource]);
     }
-    if ((parser->operations[ACL_ALLOW] | parser->operations[ACL_DENY]) == 0) {
-        return parser->are_filters
-                   ? add(parser, acl, (enum acl_permission)ACL_ANY, 1 << ACL_ANY)
-                   : reject(parser, "Specify a role, or operations to allow or to deny.");
+
+    bool has_operations = parser->operations[ACL_ALLOW] != 0 || parser->operations[ACL_DENY] != 0;
+    if (!has_operations) {
+        if (!parser->are_filters) {
+            return reject(parser, "Specify a role, or operations to allow or to deny.");
+        }
+        return add(parser, acl, (enum acl_permission)ACL_ANY, 1 << ACL_ANY);
     }
-    return add(parser, acl, ACL_DENY, parser->operations[ACL_DENY]) &&
-           add(parser, acl, ACL_ALLOW, parser->operations[ACL_ALLOW]);
+
+    if (!add(parser, acl, ACL_DENY, parser->operations[ACL_DENY])) {
+        return false;
+    }
+    return add(parser, acl, ACL_ALLOW, parser->operations[ACL_ALLOW]);
 }
 
 static bool add_name(struct grant_parser *parser, enum acl_resource resource, struct span name)
 {
     struct acl acl = parser->base;
+    /* A "*" by itself is the literal wildcard, and no empty prefix. */
     bool is_prefix = name.len > 1 && name.data[name.len - 1] == '*';
     acl.resource = (int8_t)resource;
     acl.pattern = is_prefix ? ACL_PREFIXED : ACL_LITERAL;
-    acl.name = span_of(name.data, name.len - is_prefix);
-    if (!parser->are_filters && name.len > 1 && memchr(acl.name.data, '*', acl.name.len) != NULL) {
+    acl.name = name;
+    if (is_prefix) {
+        acl.name.len--;
+    }
+
+    bool has_inner_star = name.len > 1 && memchr(acl.name.data, '*', acl.name.len) != NULL;
+    if (has_inner_star && !parser->are_filters) {
         return reject(parser, "A name may have \"*\" only at its end.");
     }
     return add_operations(parser, acl);
@@ -147,8 +166,31 @@ static bool add_all(struct grant_parser *parser)
     if (has_names) {
         return true;
     }
-    return parser->are_filters ? add_operations(parser, parser->base)
-                               : reject(parser, "Specify groups, topics or the cluster.");
+
+    /* A filter without names matches all resources. */
+    if (parser->are_filters) {
+        return add_operations(parser, parser->base);
+    }
+    return reject(parser, "Specify groups, topics or the cluster.");
+}
+
+static bool expand(struct grant_parser *parser, const struct grant_fields *fields)
+{
+    if (!read_principal(parser, fields->user, fields->host)) {
+        return false;
+    }
+    if (!read_operations(parser, ACL_ALLOW, fields->allow)) {
+        return false;
+    }
+    if (!read_operations(parser, ACL_DENY, fields->deny)) {
+        return false;
+    }
+    if (!span_is_null(fields->role)) {
+        if (!read_role(parser, fields)) {
+            return false;
+        }
+    }
+    return add_all(parser);
 }
 
 const char *grant_expand(const struct grant_fields *fields,
@@ -166,9 +208,6 @@ const char *grant_expand(const struct grant_fields *fields,
     if (fields->is_cluster) {
         set_name(&parser, ACL_CLUSTER, ACL_CLUSTER_NAME);
     }
-    bool is_valid = read_principal(&parser, fields->user, fields->host) &&
-                    read_operations(&parser, ACL_ALLOW, fields->allow) &&
-                    read_operations(&parser, ACL_DENY, fields->deny) &&
-                    (span_is_null(fields->role) || read_role(&parser, fields)) && add_all(&parser);
+    bool is_valid = expand(&parser, fields);
     return is_valid ? NULL : parser.error;
 }

@@ -2,8 +2,8 @@
 
 #define MAY(operation) (1 << ACL_##operation)
 
-/* No role may ALTER the cluster: that changes users and ACLs, and so gives every other right. A
- * worker may CREATE its topics, because it may be the first to declare their shards. */
+/* No role may ALTER the cluster: that changes users and ACLs, and so gives every other permission.
+ * A worker may CREATE its topics, because it may be the first to declare their shards. */
 static const struct role roles[] = {
     {"worker", true, {[ACL_GROUP] = MAY(READ), [ACL_TOPIC] = MAY(READ) | MAY(CREATE)}},
     {"operator",
