@@ -27,8 +27,8 @@ bool base64_read(struct buf *out, struct span text)
         return false;
     }
 
-    /* OpenSSL also skips blanks. Encoding the result again detects any text that is not canonical.
-     */
+    /* OpenSSL also skips blanks. Encoding the result again detects any text that is not
+     * canonical. */
     struct buf again = BUF_EMPTY;
     base64_append(&again, span_of(to, (size_t)len));
     bool is_exact = span_equal(buf_span(&again), text);

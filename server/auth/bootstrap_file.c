@@ -27,8 +27,8 @@ struct loader {
     struct buf bytes; /* of base64 */
 };
 
-/* Removes the prefix "name=" or the like from [text], and returns the field that it names, or NULL.
- */
+/* Removes the prefix "name=" or the like from [text], and returns the field that it names, or
+ * NULL. */
 static struct span *take_field_name(struct span *text, struct entry *entry)
 {
     const struct {

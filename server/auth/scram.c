@@ -31,8 +31,8 @@ static bool is_nonce(struct span nonce)
     return nonce.len > 0 && nonce.len <= LOGIN_NONCE_BYTES;
 }
 
-/* Takes the next attribute off [rest]. Returns its value, or null unless it begins with [prefix].
- */
+/* Takes the next attribute off [rest]. Returns its value, or null unless it begins with
+ * [prefix]. */
 static struct span take_attribute(struct span *rest, const char *prefix)
 {
     struct span value = sasl_parse_field(rest, ',');

@@ -23,8 +23,8 @@ struct scram {
 void scram_close(struct scram *scram);
 
 const char *scram_begin(struct scram *scram, struct span client_first);
-/* Returns server-first, which is valid until the next call. [nonce] is printable, without commas.
- */
+/* Returns server-first, which is valid until the next call. [nonce] is printable, without
+ * commas. */
 struct span scram_challenge(struct scram *scram, const struct scram_keys *keys, struct span nonce);
 /* Appends server-final if the client has proved that it knows the password. */
 const char *scram_finish(struct scram *scram, struct span client_final, struct buf *server_final);

@@ -26,8 +26,8 @@ enum config_mechanism {
 const char *config_mechanism_name(enum config_mechanism mechanism);
 
 struct config_listener {
-    /* As in the key listeners, or "admin", "workers", "peers" or "gateway". NULL: no such listener.
-     */
+    /* As in the key listeners, or "admin", "workers", "peers" or "gateway". NULL: no such
+     * listener. */
     const char *name;
     size_t index;         /* index in config->listener */
     const char *host;     /* the advertised host */

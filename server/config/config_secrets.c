@@ -84,8 +84,8 @@ static void read_file(struct config_secrets *secrets, int fd, const char *path, 
 }
 
 /* Whether only the owner and a group of this process may read the file, and nobody else may change
- * it. Kubernetes mounts secrets so for a pod with an fsGroup: they belong to root, with mode 0440.
- */
+ * it. Kubernetes mounts secrets so for a pod with an fsGroup: they belong to root, with mode
+ * 0440. */
 static bool is_for_our_group(const struct stat *status)
 {
     gid_t groups[GROUPS_MAX];

@@ -49,8 +49,11 @@ static bool is_unrouted(const struct exchange *exchange)
 static bool may_have_secret(const struct exchange *exchange)
 {
     const char *path = exchange->route->path;
-    return strncmp(path, "/v1/users", strlen("/v1/users")) == 0 ||
-           (strstr(path, "/remove-member") != NULL && exchange->status / 100 != 2);
+    if (strncmp(path, "/v1/users", strlen("/v1/users")) == 0) {
+        return true;
+    }
+    bool has_succeeded = exchange->status / 100 == 2;
+    return strstr(path, "/remove-member") != NULL && !has_succeeded;
 }
 
 /* Replaces a worker's secret with its member id. A request with a wrong port, method or path may

@@ -12,8 +12,8 @@ struct found {
 
 static void append(struct found *found, struct arena *arena, const struct acl *acl)
 {
-    /* The array grows whenever the count is zero or a power of two, so it needs no capacity field.
-     */
+    /* The array grows whenever the count is zero or a power of two, so it needs no capacity
+     * field. */
     bool must_grow = (found->count & (found->count - 1)) == 0;
     if (must_grow) {
         size_t size = (size_t)found->count * sizeof *acl;

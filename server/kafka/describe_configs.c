@@ -80,8 +80,8 @@ static uint64_t broker_id(const struct builder *builder)
     return (uint64_t)builder->ctx->id_base + builder->ctx->node_id;
 }
 
-/* The value of a broker row that has no constant one. Rows are identified by their name's address.
- */
+/* The value of a broker row that has no constant one. Rows are identified by their name's
+ * address. */
 static uint64_t number_of(const struct builder *builder, const struct row *row)
 {
     const struct coordinator_limits *limits = builder->ctx->limits;

@@ -391,7 +391,7 @@ static void decode_request(struct dispatch_op *op, struct yield *yield)
         return;
     }
 
-    /* All work that grows with the request is done here, where a large one can yield. */
+    /* These steps grow with the request, so they run here, where a large one can yield. */
     const struct dispatch_auth *login = &op->dispatch->login;
     if (req->api_key == API_AlterUserScramCredentials && login->digest != NULL) {
         login->digest(req, yield);

@@ -53,8 +53,8 @@ struct dispatch_gateway {
     /* For a relayed login: looks up the permissions that a decoded request needs. */
     void (*look_up)(struct conn_request *request, struct yield *yield);
     /* For a relayed login: called before the request runs, and again before a read gets a response.
-     * Returns true if a decision of Kafka is missing. The hook then takes ownership of the request.
-     */
+     * Returns true if a decision of Kafka is missing. The hook then takes ownership of the
+     * request. */
     bool (*awaits_kafka)(struct conn_request *request);
     /* Returns an error if a decoded TxnOffsetCommit is too large. The error response echoes every
      * name, so the decoding task builds it. */
@@ -69,8 +69,8 @@ struct dispatch {
     struct driver *driver;
     const char *cluster_id;
     uint64_t node_id;
-    /* This node's registration: clients are told its addresses even before the registry has them.
-     */
+    /* This node's registration: clients are told its addresses even before the registry has
+     * them. */
     const struct node *self;
     struct dispatch_auth login;
     struct dispatch_gateway gateway;

@@ -50,8 +50,8 @@ static bool authorize_group(const struct local_context *ctx,
     if (ctx->leader_id != ctx->node_id) {
         return true;
     }
-    /* If the ACLs cannot decide yet, the client proceeds too. Its next request is checked anyway.
-     */
+    /* If the ACLs cannot decide yet, the client proceeds too. Its next request is checked
+     * anyway. */
     int16_t denial = local_authorize(ctx, req, ACL_DESCRIBE, ACL_GROUP, out->key, KAFKA_NONE);
     if (denial == KAFKA_NONE) {
         return true;

@@ -222,8 +222,8 @@ static void fill_by_name(struct builder *builder,
                          struct metadata_response_topic *out)
 {
     out->name = name;
-    /* Authorization comes first, so that a denied client does not learn whether the topic exists.
-     */
+    /* Authorization comes first, so that a denied client does not learn whether the topic
+     * exists. */
     if (reject_unauthorized(builder, name, out)) {
         return;
     }

@@ -366,8 +366,8 @@ void conn_flush(struct conn *conn)
         return;
     }
 
-    /* The next chunk waits behind other connections, so that a large response does not delay them.
-     */
+    /* The next chunk waits behind other connections, so that a large response does not delay
+     * them. */
     if (can_write_more(conn)) {
         conn_queue_add_dirty(conn);
     }

@@ -109,8 +109,8 @@ struct conns_events {
      * conn_respond_later() or conn_response_reject() (conn_response.h). It may do so after this
      * function has returned. If the connection is gone by then, it calls conn_response(). */
     void (*request)(void *ctx, struct conn_request *request);
-    /* The connection of a running request is gone. The handler must still respond to the request.
-     */
+    /* The connection of a running request is gone. The handler must still respond to the
+     * request. */
     void (*gone)(void *ctx, struct conn_request *request);
     struct loop_budget_clocks clocks;
     /* Whether a new connection may stay. NULL: each one may. */

@@ -3,8 +3,8 @@
  *
  * Above the limit, the node stops reading from connections that use more than
  * MEMORY_BUDGET_ALLOWANCE_BYTES. If usage stays above it, or exceeds it by an eighth, the node
- * closes connections, largest first (conns_reaper.h). Small requests are therefore always served.
- */
+ * closes connections, largest first (conns_reaper.h). Small requests are therefore always
+ * served. */
 #ifndef SERVER_NET_MEMORY_BUDGET_H
 #define SERVER_NET_MEMORY_BUDGET_H
 

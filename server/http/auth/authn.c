@@ -332,8 +332,8 @@ void authn_export(const struct exchange *exchange, struct envelope *envelope)
 {
     bool is_anonymous = exchange->principal == exchange->conn->anonymous;
     envelope->user = is_anonymous ? SPAN_NULL : exchange->principal->name;
-    /* The leader cannot check a certificate or this node's token file, so these never expire there.
-     */
+    /* The leader cannot check a certificate or this node's token file, so these never expire
+     * there. */
     const struct login_grant permanent = {.ends_ms = INT64_MAX};
     envelope->grant = exchange->auth_kind == AUTH_GRANT ? exchange->grant : permanent;
     envelope->user_hash = user_hash(exchange);

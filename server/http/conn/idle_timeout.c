@@ -89,8 +89,8 @@ int64_t idle_timeout_expire(struct port *port)
             port->options.name, (int)min_ms);
     }
 
-    /* The list begins with the oldest connection, so the first one that is too young ends the scan.
-     */
+    /* The list begins with the oldest connection, so the first one that is too young ends the
+     * scan. */
     struct http_conn *next = TAILQ_FIRST(&port->timed);
     int closed = 0;
     while (next != NULL) {

@@ -72,7 +72,7 @@ static void find_route(struct exchange *exchange, struct span path)
 static void read_query(struct exchange *exchange)
 {
     struct span text = exchange->target;
-    span_take_until(&text, '?');
+    span_take_until(&text, '?'); /* skips the path */
 
     const char *error;
     struct span name;

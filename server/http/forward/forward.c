@@ -86,8 +86,8 @@ static void cancel(struct exchange *exchange)
 {
     if (exchange->forward.state == FORWARD_OPEN) {
         signal_leader(exchange, ENVELOPE_CANCEL);
-        /* The id stays in use until the leader ends the stream, since a response may be on its way.
-         */
+        /* The id stays in use until the leader ends the stream, since a response may be on its
+         * way. */
         stream_of(exchange->forward.upstream, exchange->forward.id)->exchange = NULL;
     }
 }

@@ -304,8 +304,8 @@ static struct span decrypt(struct tls_session *session, struct span bytes, struc
         bool has_data = decrypt_record(session, span_of(bytes.data, len), plain);
         bytes = span_of(bytes.data + len, bytes.len - len);
 
-        /* Records without data, such as key updates, cost time that no limit on requests would see.
-         */
+        /* Records without data, such as key updates, cost time that no limit on requests would
+         * see. */
         if (!has_data) {
             idle++;
         }
