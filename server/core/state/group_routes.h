@@ -43,8 +43,8 @@ struct group_route {
     struct span name;
     enum group_route_kind kind;
     uint32_t cow_epoch;
-    /* During a move, the offsets for its handover. Only gateway/offsets/move_starts.h reads them.
-     */
+    /* During a move, the offsets for its handover. Only gateway/offsets/move_starts.h reads
+     * them. */
     struct span starts;
 };
 

@@ -2,8 +2,8 @@
  * equal fields apart. Snapshots store the hash and nodes compare it, so these numbers must never
  * change: R22 (divergence alarm).
  *
- * The hashes of the rows are added up, so a change subtracts the old row's and adds the new one's.
- */
+ * The hashes of the rows are added up, so a change subtracts the old row's and adds the new
+ * one's. */
 #ifndef SERVER_CORE_STATE_ROW_HASH_H
 #define SERVER_CORE_STATE_ROW_HASH_H
 

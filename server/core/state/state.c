@@ -55,8 +55,8 @@ static bool drop_groups(struct state *state, struct cow *cow, uint64_t *at, size
             state->events.group_deleted(state->events_ctx, slot);
         }
 
-        /* offsets_drop() changes this struct, and a snapshot view may still read the group's own.
-         */
+        /* offsets_drop() changes this struct, and a snapshot view may still read the group's
+         * own. */
         struct offsets offsets = slot->committed->offsets;
         rows += 1 + offsets.count + (size_t)slot->committed->members_count;
         offsets_drop(cow, &offsets, slot->committed->cow_epoch, UINT32_MAX);

@@ -34,7 +34,9 @@ static void check_groups(const struct state *state, struct state_totals *found, 
         *hash += group->hash;
         struct offsets_sums sums = state_sum_offsets(group);
         const struct offsets_large *large = group->offsets.large;
-        ensure(large == NULL || (large->sums.hash == sums.hash && large->sums.size == sums.size));
+        if (large != NULL) {
+            ensure(large->sums.hash == sums.hash && large->sums.size == sums.size);
+        }
         *hash += sums.hash;
 
         found->stored_size += sums.size;

@@ -46,8 +46,8 @@ const struct assigned_range *shard_id_held(struct shard_id id,
 
     /* A worker holds a revoked shard until it releases it. */
     struct assigned_lists lists = consumer_lists(member);
-    struct assigned_ranges owned = lists.of[0];
-    struct assigned_ranges revoking = lists.of[1];
+    struct assigned_ranges owned = lists.of[ASSIGNED_OWNED];
+    struct assigned_ranges revoking = lists.of[ASSIGNED_REVOKING];
     const struct assigned_range *range = assigned_ranges_find(revoking, id.topic->id, id.partition);
     if (range == NULL) {
         range = assigned_ranges_find(owned, id.topic->id, id.partition);

@@ -66,8 +66,8 @@ static struct member_state state_of(const struct record_consumer_member *record)
     };
 }
 
-/* A drain outlasts a rejoin of the same client, but does not pass to a static member's successor.
- */
+/* A drain outlasts a rejoin of the same client, but does not pass to a static member's
+ * successor. */
 static void replace(struct state *state,
                     struct group *group,
                     const struct member *old,

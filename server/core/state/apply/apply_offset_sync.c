@@ -184,7 +184,7 @@ static void release_to_kafka(struct apply *apply, const struct group *group, uin
         return;
     }
 
-    /* Kafka has only the offsets, so a group that has anything else is kept. */
+    /* Kafka has only the offsets, so deleting the group would lose any of these. */
     bool has_settings =
         group_start_setting(group) != GROUP_START_UNSET || group_ext(group)->policy != NULL;
     bool has_grants = group_shards_of(group)->granted.count > 0;

@@ -242,8 +242,8 @@ void apply_shards_cleared(struct apply *apply, const void *body)
         }
     }
 
-    /* The next shard with this partition number must not inherit a pause, a pin or a seek either.
-     */
+    /* The next shard with this partition number must not inherit a pause, a pin or a seek
+     * either. */
     if (group_policy_prune(apply->state, group)) {
         state_account_group(apply->state, group, group->members_count);
     }

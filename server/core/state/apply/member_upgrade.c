@@ -62,8 +62,8 @@ static bool can_convert_assignment(const struct group *group,
     if (!consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
         return false;
     }
-    /* A custom assignor may depend on its user data, which the server's assignors cannot produce.
-     */
+    /* A custom assignor may depend on its user data, which the server's assignors cannot
+     * produce. */
     return assignment.user_data.len == 0 || !group_has_custom_assignor(group);
 }
 

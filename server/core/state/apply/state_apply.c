@@ -129,8 +129,8 @@ int state_apply(struct state *state,
         arena_reset(&state->arena, ARENA_RETAINED_BYTES);
 
         /* After the last part of a split proposal, continue with the reassembled records, whose
-         * results replace its own. A part is the only record of its proposal, so none is skipped.
-         */
+         * results replace its own. A part is the only record of its proposal, so none is
+         * skipped. */
         if (apply.reassembled != NULL) {
             free(reassembled);
             reassembled = apply.reassembled;

@@ -35,8 +35,8 @@ struct span consumer_assignment_write(const struct state *state,
     assignment.assigned_partitions =
         arena_alloc_raw(arena, (size_t)owned.count * sizeof *assignment.assigned_partitions);
 
-    /* Each round writes one topic. The entry of a deleted topic is not counted, and so is reused.
-     */
+    /* Each round writes one topic. The entry of a deleted topic is not counted, and so is
+     * reused. */
     size_t cursor = 0;
     for (int32_t i = 0; i < owned.count;) {
         const struct topic *topic = state_topic_in_order(state, owned.at[i].topic, &cursor);

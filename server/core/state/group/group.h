@@ -98,7 +98,10 @@ static inline const struct group_ext *group_ext(const struct group *group)
 static inline struct span group_protocol_type(const struct group *group)
 {
     const struct blob *type = group_ext(group)->protocol_type;
-    return type == NULL ? SPAN_EMPTY : blob_span(type);
+    if (type == NULL) {
+        return SPAN_EMPTY;
+    }
+    return blob_span(type);
 }
 
 /* Null while the group is Empty, unless group_has_custom_assignor(). */

@@ -201,7 +201,10 @@ const struct pending_member *group_pending(const struct group *group, struct spa
     if (group->index != NULL) {
         uint64_t hash = key_hash(member_id);
         const void *item = table_find(&group->index->pending, hash, is_pending, &key);
-        return item == NULL ? NULL : &group_ext(group)->pending[item_to_index(item)];
+        if (item == NULL) {
+            return NULL;
+        }
+        return &group_ext(group)->pending[item_to_index(item)];
     }
     for (int32_t i = 0; i < group->pending_count; i++) {
         if (is_pending(index_to_item(i), &key)) {

@@ -1,7 +1,7 @@
 /* What a group has done with the shards of its topics, apart from its offsets: the child shards
  * that it has been granted, R21 (lineage), and where it starts (group_start.h). Immutable, and
- * independent of the group's protocol. For most groups of Kafka clients group_ext.shards is NULL.
- */
+ * independent of the group's protocol. For most groups of Kafka clients group_ext.shards is
+ * NULL. */
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_SHARDS_H
 #define SERVER_CORE_STATE_GROUP_GROUP_SHARDS_H
 

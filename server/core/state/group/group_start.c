@@ -16,7 +16,10 @@ const char *group_start_name(enum group_start start)
 
 enum group_start group_start_setting(const struct group *group)
 {
-    return group == NULL ? GROUP_START_UNSET : group_shards_of(group)->start;
+    if (group == NULL) {
+        return GROUP_START_UNSET;
+    }
+    return group_shards_of(group)->start;
 }
 
 enum group_start group_start_for_worker(const struct group *group, bool worker_starts_latest)

@@ -26,8 +26,8 @@ uint64_t group_hash(const struct group *group)
         hash = hash_word(hash, ext->was_paused_for_loss);
     }
 
-    /* The large parts maintain their own hashes, so the cost does not depend on the group's size.
-     */
+    /* The large parts maintain their own hashes, so the cost does not depend on the group's
+     * size. */
     uint64_t sum =
         hash_end(hash) + ext->members_hash + group_cutover_hash(group->id, group_cutover_of(group));
     if (ext->shards != NULL) {

@@ -23,8 +23,7 @@ bool lost_offsets_need_pause(const struct state *state, const struct group *grou
 /* The pause for lost offsets, until the group is resumed; otherwise NULL. */
 const struct policy_rule *lost_offsets_pause(const struct group *group);
 
-/* ---- For apply. [group] must come from state_edit_group(), and the caller updates its hash ----
- */
+/* ---- For apply: [group] comes from state_edit_group(), and the caller updates its hash ---- */
 
 /* Call before a worker joins, and before start offsets or a Kafka consumer's are stored. */
 void lost_offsets_note_start(const struct state *state, struct group *group);

@@ -119,8 +119,8 @@ static int32_t seek(const struct range_set *set, int32_t at, const struct range 
     return at + ranges_before(rest, range->topic, range->first);
 }
 
-/* The overlap of [range] and the range at index [at]. Its count is not positive if there is none.
- */
+/* The overlap of [range] and the range at index [at]. Its count is not positive if there is
+ * none. */
 static struct range overlap(const struct range_set *set, int32_t at, const struct range *range)
 {
     if (at == set->count || set->ranges[at].topic != range->topic) {

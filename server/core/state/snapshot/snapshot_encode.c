@@ -151,8 +151,11 @@ static void put_member(struct encoding *encoding,
     struct snapshot_member row = {
         MEMBER_FIELDS_OF(member),
         .protocols = (struct record_member_protocol *)(uintptr_t)member->protocols->at,
-        .assignment = group->has_assignment ? member_assignment(member) : SPAN_NULL,
+        .assignment = SPAN_NULL,
     };
+    if (group->has_assignment) {
+        row.assignment = member_assignment(member);
+    }
     put(encoding, SNAPSHOT_MEMBER, &row);
 }
 

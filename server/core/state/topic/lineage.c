@@ -208,8 +208,8 @@ void lineage_keep_ready(const struct group *group, const struct topic *topic, ui
 {
     mark_ancestors(group, topic, bits);
 
-    /* The marked shards are visited in ascending order, so their parents' bits are already final.
-     */
+    /* The marked shards are visited in ascending order, so their parents' bits are already
+     * final. */
     for (int32_t word = 0; word < words_of(topic); word++) {
         for (uint64_t left = bits[word]; left != 0; left &= left - 1) {
             int32_t bit = __builtin_ctzll(left);
