@@ -130,8 +130,8 @@ static bool find_distances(struct search *search, struct set set)
         }
     }
 
-    /* Only the shortest paths are wanted, so the search ends at the distance of the first deficit.
-     */
+    /* Only the shortest paths are wanted, so the search ends at the distance of the
+     * first deficit. */
     for (int32_t q = 0; q < queued && search->distance[search->queue[q]] < nearest; q++) {
         int32_t node = search->queue[q];
         for (int32_t i = edges_begin(search, node); i < edges_end(search, node); i++) {
@@ -328,8 +328,8 @@ void uniform_balance(struct uniform_plan *uniform)
         if (uniform->is_exhausted) {
             return;
         }
-        /* The flow is maximal, so the last search has reached exactly one side of the minimum cut.
-         */
+        /* The flow is maximal, so the last search has reached exactly one side of the
+         * minimum cut. */
         int32_t middle = split_set(&search, set);
         if (middle > set.begin) {
             sets[left++] = (struct set){set.begin, middle};

@@ -111,8 +111,8 @@ static const struct member *member_or_null(const struct member_session *session)
     return session_member(session);
 }
 
-/* Topics may grow beyond the limit while a group is running, which must not lock its members out.
- */
+/* Topics may grow beyond the limit while a group is running, which must not lock its
+ * members out. */
 static bool may_exceed_partition_limit(struct coordinator *c,
                                        const struct group *group,
                                        const struct member *old,
@@ -458,8 +458,8 @@ static void update_deadlines(struct coordinator *c,
         return;
     }
     if (consumer_worker_of(member)->back_ms > 0) {
-        /* The worker has left with a reservation. That starts now, and it has nothing to release.
-         */
+        /* The worker has left with a reservation. That starts now, and it has nothing
+         * to release. */
         consumer_session_touch(c, session, member);
         deadline_clear(&c->deadlines, &session->consumer->revoke_due);
     } else {

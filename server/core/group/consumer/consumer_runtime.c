@@ -264,8 +264,8 @@ static bool decide_delayed(struct coordinator *c, struct group_runtime *runtime,
     }
 
     /* Requests that waited for a pending write, such as offsets, cannot complete without a batch.
-     * So they precede the queued long polls, except for a quarter that keeps those from starving.
-     */
+     * So they precede the queued long polls, except for a quarter that keeps those
+     * from starving. */
     if (!decide_some(c, runtime, &cg->for_step, (size_t)*left / 4, left)) {
         return false;
     }

@@ -18,8 +18,8 @@ void seek_end_applied(struct coordinator *c, const struct group_slot *slot)
         return;
     }
 
-    /* A bad record gives strikes to all shards of the owners that it crashes, so all are cleared.
-     */
+    /* A bad record gives strikes to all shards of the owners that it crashes, so all
+     * are cleared. */
     strikes_reset(c, slot->runtime, 0, -1);
     for (int32_t i = 0; i < seek->shards_count; i++) {
         failures_reset(c, slot->runtime, seek->shards[i].topic, seek->shards[i].partition);
@@ -51,8 +51,8 @@ static void on_due(void *ctx, struct deadline *deadline)
 }
 
 /* The last entry's timestamp is recent for a new seek, and the clock of the last tick after an
- * election. The seek may have begun by another node's clock, so the wait is capped at its timeout.
- */
+ * election. The seek may have begun by another node's clock, so the wait is capped at
+ * its timeout. */
 static void start_timer(struct coordinator *c, struct seek_timer *timer, const struct group *group)
 {
     const struct seek_state *seek = group_seek_of(group);
@@ -85,8 +85,8 @@ void seek_end_if_due(struct coordinator *c, struct group_runtime *runtime)
         return;
     }
 
-    /* The record names no outcome. Apply derives that from the state in which it finds the shards.
-     */
+    /* The record names no outcome. Apply derives that from the state in which it finds
+     * the shards. */
     struct record_seek_ended record = {.group = group->id, .epoch = batch_next_epoch(runtime)};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_SEEK_ENDED, &record);

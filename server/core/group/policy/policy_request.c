@@ -235,8 +235,8 @@ static struct request_error create_group(struct coordinator *c,
     return failure;
 }
 
-/* Makes the next write that the changes need, and delays the request, unless it returns an error.
- */
+/* Makes the next write that the changes need, and delays the request, unless it returns
+ * an error. */
 static struct request_error change(struct coordinator *c,
                                    struct request *req,
                                    struct group_slot *slot,

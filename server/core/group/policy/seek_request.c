@@ -297,8 +297,8 @@ static struct request_error begin(struct coordinator *c,
     } else if (!waits) {
         propose_at_once(c, req, &record);
     } else if (group->consumer == NULL) {
-        /* Only a consumer group can pause shards. The request is handled again after the upgrade.
-         */
+        /* Only a consumer group can pause shards. The request is handled again after
+         * the upgrade. */
         return upgrade_for_policy(c, slot, req);
     } else {
         propose_waiting(c, runtime_of(c, slot), req, seek, &record);

@@ -23,8 +23,8 @@ static struct group_seek_response_offset describe_shard(struct arena *arena,
                                                         const struct topic *topic,
                                                         struct seek_shard shard)
 {
-    /* A seek that is done has stored what it replaced. For any other, that is still in the group.
-     */
+    /* A seek that is done has stored what it replaced. For any other, that is still in
+     * the group. */
     if (seek->status != SEEK_DONE) {
         const struct offset_row *row = offsets_find(&group->offsets, topic->id, shard.partition);
         shard.previous = row == NULL ? -1 : row->offset;

@@ -74,8 +74,8 @@ static void leave(struct coordinator *c,
                   struct request *req)
 {
     const struct worker_leave_request *request = req->body;
-    /* A successor finds the reservation by name. A worker that has unsubscribed has no target left.
-     */
+    /* A successor finds the reservation by name. A worker that has unsubscribed has no
+     * target left. */
     bool can_reserve =
         !span_is_null(member->instance_id) && member->consumer->subscription->topics_count > 0;
     if (request->back_ms > 0 && can_reserve) {

@@ -7,8 +7,8 @@
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/read_barrier.h"
 
-/* A leaky bucket limits a worker's idle heartbeats. It holds one second, and each adds this much.
- */
+/* A leaky bucket limits a worker's idle heartbeats. It holds one second, and each adds
+ * this much. */
 enum { SECOND_MS = 1000, IDLE_HEARTBEAT_MS = SECOND_MS / LIMIT_IDLE_HEARTBEATS };
 /* A wakeup costs about as much as a heartbeat. So when many requests wait, idle heartbeats are
  * completed together at multiples of COALESCE_MS. It is short, because such a burst delays other

@@ -6,8 +6,8 @@
  * detection: rebalances give it no shards (placement_avoid.c). It is tried again when the shard has
  * not failed for LIMIT_FAILURE_MEMORY_MS, and for LIMIT_FAILURE_MEMORY_RUNS intervals of rare work
  * such as a cron job. */
-#ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURE_MOVE_H
-#define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURE_MOVE_H
+#ifndef SERVER_CORE_GROUP_CONSUMER_FAILURES_FAILURE_MOVE_H
+#define SERVER_CORE_GROUP_CONSUMER_FAILURES_FAILURE_MOVE_H
 
 #include "server/core/group/runtime/runtime.h"
 

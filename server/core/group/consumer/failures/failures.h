@@ -1,9 +1,9 @@
 /* The shards of a group whose work fails or stalls, as reported in worker heartbeats. Operators see
  * the reports, and failure_move.h acts on the failures. They are not replicated: workers repeat
- * them, so a new leader rebuilds the table. A group without failures has no entries and no timer.
- */
-#ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURES_H
-#define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURES_H
+ * them, so a new leader rebuilds the table. A group without failures has no entries and
+ * no timer. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_FAILURES_FAILURES_H
+#define SERVER_CORE_GROUP_CONSUMER_FAILURES_FAILURES_H
 
 #include "server/core/containers/sorted_array.h"
 #include "server/core/group/runtime/runtime.h"

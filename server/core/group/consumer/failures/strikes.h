@@ -17,8 +17,8 @@
  *
  * Strikes are not replicated. They keep the runtime of an empty group alive, so that the crash loop
  * of a single worker is detected too. */
-#ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STRIKES_H
-#define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STRIKES_H
+#ifndef SERVER_CORE_GROUP_CONSUMER_FAILURES_STRIKES_H
+#define SERVER_CORE_GROUP_CONSUMER_FAILURES_STRIKES_H
 
 #include "server/core/containers/sorted_array.h"
 #include "server/core/group/runtime/runtime.h"
@@ -49,8 +49,8 @@ void strikes_close(struct coordinator *c, struct strikes *strikes);
 void strikes_add_crash(struct coordinator *c,
                        struct group_runtime *runtime,
                        const struct member *member);
-/* Delays the next move of a shard that is moved for its failures, unless the back-off is disabled.
- */
+/* Delays the next move of a shard that is moved for its failures, unless the back-off
+ * is disabled. */
 void strikes_add_move(struct coordinator *c,
                       struct group_runtime *runtime,
                       const struct topic *topic,

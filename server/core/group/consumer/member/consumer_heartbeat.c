@@ -225,7 +225,8 @@ static void handle_regular(struct coordinator *c,
         return;
     }
 
-    /* The client does have revoking partitions, so naming the new epoch must not release them. */
+    /* Partitions that a client has never reported count as released once it names the new epoch
+     * (reconcile.h). If it reports some of them now, it has received them, and must revoke them. */
     bool names_previous_epoch = is_undecided && request->member_epoch != member->consumer->epoch;
     if (names_previous_epoch && reported_surplus(c, member, req).count > 0) {
         session->consumer->uncertain_epoch = 0;
@@ -235,6 +236,7 @@ static void handle_regular(struct coordinator *c,
         consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
         return;
     }
+    /* The client sends no other heartbeat while this one waits for the log. */
     if (is_undecided) {
         consumer_session_extend(c, session, member);
         session->consumer->progress.last_request = req->sequence;

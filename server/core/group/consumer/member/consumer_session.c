@@ -281,8 +281,8 @@ void consumer_session_remove(struct coordinator *c, struct group_runtime *runtim
 {
     struct consumer_runtime *cg = runtime->consumer;
     struct member_session *session = runtime->removals;
-    /* One batch takes only the first sessions, so that applying it does not stall the event loop.
-     */
+    /* One batch takes only the first sessions, so that applying it does not stall the
+     * event loop. */
     for (int32_t cost = 0; session != NULL && cost < LIMIT_REMOVED_MEMBERS; cost++) {
         const struct member *member = session_member(session);
         if (member != NULL) {

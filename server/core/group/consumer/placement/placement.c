@@ -163,8 +163,8 @@ static struct placement_plan *plan_of_target(const struct coordinator *c, const 
         entry->shards = copy_ranges(plan, target);
         if (target.count > 0) {
             entry->joined_ms = INT64_MIN;
-            /* In a final target, a draining member has only the shards that nobody else can take.
-             */
+            /* In a final target, a draining member has only the shards that nobody else
+             * can take. */
             bool has_stopped_waiting = is_final && plan_is_draining(entry);
             entry->role = has_stopped_waiting ? PLAN_EXCLUDED : PLAN_ACTIVE;
         } else if (plan_is_draining(entry) || job_capacity(group->members[i]) == 0) {
@@ -263,8 +263,8 @@ static bool is_needed(const struct state *state,
         return true;
     }
 
-    /* As after a pause, the shards return to their former owners if a move to Kafka is cancelled.
-     */
+    /* As after a pause, the shards return to their former owners if a move to Kafka
+     * is cancelled. */
     if (group_routes_is_leaving(state, group->name)) {
         return true;
     }

@@ -31,8 +31,8 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
 bool placement_is_spare(const struct group_slot *slot, const struct member *member);
 /* Whether the member is draining, has no shards and is not retained. It then gets none. */
 bool placement_is_drained(const struct group *group, const struct member *member);
-/* Whether the member is away, and the target may have left it out. Its return needs a new target.
- */
+/* Whether the member is away, and the target may have left it out. Its return needs a
+ * new target. */
 bool placement_awaits(const struct group *group, const struct member *member);
 /* How many shards may be added to the member's target without running the assignor. */
 int32_t placement_room(const struct group_slot *slot, const struct member *member);

@@ -215,8 +215,8 @@ static bool exceeds_member_partitions(const struct placement_run *run)
 static struct assignor_result choose_owners(struct placement_run *run)
 {
     struct assignor_result result = assign_active(run);
-    /* Without the young members, the others may get more than they can have. An owner that may
-     * crash is better than none. */
+    /* With `range`, step 7 may have left out young members that could be the ones that keep
+     * crashing. If the others cannot hold all shards, such an owner is better than none. */
     if (run->passes_over_young && exceeds_member_partitions(run)) {
         run->passes_over_young = false;
         result = assign_active(run);

@@ -96,8 +96,8 @@ void placement_write_former(const struct placement_run *run)
             continue;
         }
         struct plan_member *member = &run->members[shard->current];
-        /* When the pause begins, the member has no former shards yet, and all that it keeps count.
-         */
+        /* When the pause begins, the member has no former shards yet, and all that it
+         * keeps count. */
         bool is_substitute = shard->former == NO_MEMBER && member->old_former.count > 0;
         bool is_kept = shard->planned == shard->current && !is_substitute;
         if (is_waiting(run, shard) || is_kept) {

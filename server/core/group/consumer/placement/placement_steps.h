@@ -24,7 +24,8 @@
  * The assignor knows nothing of spares, pauses or warm-up. But except for `range` it is sticky: it
  * leaves a shard with its current owner unless the balance requires a move. So steps 1 to 7 steer
  * it, by naming the member that should have a shard as the current owner. Steps 8 to 12 run it and
- * correct its result. Steps 13 to 16 record what the next job must know.
+ * correct its result. Steps 8 and 9 are repeated with more members if the shards do not fit. Steps
+ * 13 to 16 record what the next job must know.
  *
  * For example, member A has a shard and begins to drain, and S is a spare that needs a warm-up:
  *
@@ -35,7 +36,10 @@
  *       16         A         S         A       the new target keeps it on A until S is ready
  *
  * A member is *away* if it has left for a restart, and its shards are reserved for its return.
- * Otherwise it is *present*. Members and topics are indices into the job's input. */
+ * Otherwise it is *present*. A *spare* is a new member that waits for one to replace. A *warm-up*
+ * is the time in which a worker prepares for a shard that still runs on its old owner.
+ *
+ * Members and topics are indices into the job's input. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
 
@@ -115,15 +119,15 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
 /* Step 1. Builds the table from the job's input. [current] equals [target]; nothing is planned. */
 void placement_list_shards(struct placement_run *run);
 /* Step 2. Reads the members' [old_former]. A paused shard is in no target, so this sets [former]
- * and [current] to the member that had it. The shards that this member has kept get [former] too.
- */
+ * and [current] to the member that had it. The shards that this member has kept get
+ * [former] too. */
 void placement_read_former(const struct placement_run *run);
 /* Step 3. Reads the moves that the previous plan has deferred, and sets [current] to their
  * destinations, so that the assignor does not choose others in the middle of a warm-up. */
 void placement_resume_moves(const struct placement_run *run);
 /* Step 4. Derives each member's role from the previous plan, the drains and the time. A spare that
- * replaces a member becomes [current] for its shards, so the assignor finds nothing else to move.
- */
+ * replaces a member becomes [current] for its shards, so the assignor finds nothing else
+ * to move. */
 void placement_choose_roles(const struct placement_run *run);
 /* Step 6. For each resumed shard, clears [current] of one that its member has gained during the
  * pause. Needs the roles and the pins. */

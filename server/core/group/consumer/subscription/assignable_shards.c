@@ -338,8 +338,8 @@ int32_t assignable_shards_withheld(const struct assignor_topic *topic, int32_t f
 
     int32_t end = min(first + count, topic->partition_count);
     int32_t found = 0;
-    /* Count one word at a time, after shifting out the bits before [at], and those from [end] on.
-     */
+    /* Count one word at a time, after shifting out the bits before [at], and those from
+     * [end] on. */
     for (int32_t at = first; at < end; at += 64 - at % 64) {
         uint64_t word = topic->withheld[at / 64] >> (at % 64);
         if (end - at < 64) {

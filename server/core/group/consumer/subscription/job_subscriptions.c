@@ -211,8 +211,8 @@ static int32_t class_with(struct subscriptions_cursor *cursor, struct subscripti
         class = &cursor->at[cursor->count++];
         *class = topics;
         buf_append(&cursor->all, topics.topics, bytes_of(class).len);
-        /* Removing duplicates whenever the list has doubled bounds both its size and the sorting.
-         */
+        /* Removing duplicates whenever the list has doubled bounds both its size and
+         * the sorting. */
         if (cursor->all.len >= 2 * cursor->sorted_bytes) {
             merge_topics(cursor);
         }

@@ -124,8 +124,8 @@ static bool has_room(const struct group *group, const struct member *member, int
 }
 
 /* Whether a new target may have an owner for a missing partition. It has none if all subscribers
- * are at max_shards, drained, away or without capacity. A search that takes too long returns true.
- */
+ * are at max_shards, drained, away or without capacity. A search that takes too long
+ * returns true. */
 static bool may_assign_missing(const struct state *state,
                                const struct group *group,
                                const struct subscription_scan *scan)
@@ -233,7 +233,7 @@ void topic_changes_check(struct coordinator *c, struct group_runtime *runtime)
     }
 
     if (subscription_scan_continue(c, runtime) == NULL) {
-        return;
+        return; /* the scan reschedules the group */
     }
     if (scan->missing == NULL) {
         scan->missing = count_partitions(c, runtime, scan->subscriptions);

@@ -37,8 +37,8 @@ void job_compare(struct job *job, const struct assignor_assignment *assignments)
         count += (size_t)input->topics[t].partition_count;
     }
 
-    /* At first job->moves has an entry for every partition. Only the real moves remain in the end.
-     */
+    /* At first job->moves has an entry for every partition. Only the real moves remain in
+     * the end. */
     job->totals = arena_alloc(&job->arena, (size_t)input->member_count * sizeof *job->totals);
     job->moves = arena_alloc_raw(&job->arena, count * sizeof *job->moves);
     for (int32_t t = 0; t < input->topic_count; t++) {

@@ -86,8 +86,8 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, enum pur
         cg->requested = CAUSE_NONE;
     }
 
-    /* Placement comes last. It depends on the member that a dry run drains, and on the back-offs.
-     */
+    /* Placement comes last. It depends on the member that a dry run drains, and on
+     * the back-offs. */
     balance_prepare(c, runtime, cg->building);
     strikes_withhold(&cg->strikes, cg->building);
     placement_prepare(c, runtime, cg->building);
