@@ -95,8 +95,8 @@ static struct ranges assignment_of(struct sync_task *task,
     if (group->consumer != NULL) {
         return consumer_target_of(member);
     }
-    struct range_set assigned =
-        consumer_assignment_read(offset_sync_state(task->sync), group, member, false, &task->arena);
+    struct range_set assigned = consumer_assignment_read(
+        offset_sync_state(task->sync), group, member, CLASSIC_LIST_ASSIGNED, &task->arena);
     return (struct ranges){assigned.ranges, assigned.count};
 }
 
