@@ -31,17 +31,23 @@ static void close_port(struct broker_listener_port **slot)
     }
 }
 
+static bool is_out_of_resources(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+}
+
 /* Accepts one connection per loop iteration. The poll is level-triggered. */
 static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct broker_listener_port *port = poll->data;
     struct proxy *proxy = port->endpoint->proxy;
     union dns_lookup_address from;
-    (void)status, (void)events;
+    (void)status;
+    (void)events;
     int fd = accept4(port->fd, &from.any, &(socklen_t){sizeof from}, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
         downstream_accept(port->endpoint, port->listener, fd, &from.any);
-    } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+    } else if (is_out_of_resources(errno)) {
         log_limited(&proxy->rates.rejected, LOG_LEVEL_ERROR,
                     "accept_failed listener=%s error=\"%s\"",
                     proxy->server->config->listener[port->listener].name, strerror(errno));
@@ -53,8 +59,11 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 /* Returns the socket, or -1 with errno. */
 static int listen_at(union dns_lookup_address at, uint16_t port, int backlog)
 {
-    bool is_v4 = at.any.sa_family == AF_INET;
-    *(is_v4 ? &at.v4.sin_port : &at.v6.sin6_port) = htons(port);
+    if (at.any.sa_family == AF_INET) {
+        at.v4.sin_port = htons(port);
+    } else {
+        at.v6.sin6_port = htons(port);
+    }
     return listen_socket_at(&at.any, backlog);
 }
 
@@ -67,7 +76,8 @@ static struct broker_listener_port *open_port(struct broker_listener *endpoint,
     int number = config->gateway.ports[address->listener].first + endpoint->slot;
     int fd = listen_at(address->at, (uint16_t)number, (int)config->listen_backlog);
     if (fd < 0) {
-        if (endpoint->counters.ports_failed == 0) {
+        bool is_retry = endpoint->counters.ports_failed > 0;
+        if (!is_retry) {
             log_event(LOG_LEVEL_ERROR,
                       "endpoint_port_failed broker=%d listener=%s port=%d error=\"%s\" hint=\"free "
                       "the port, or change gateway.ports; until then other nodes serve this "

@@ -58,7 +58,9 @@ static struct downstream *eviction_victim(struct downstream *newcomer)
     struct downstream *each = TAILQ_FIRST(&proxy_of(newcomer)->unauthenticated);
     struct downstream *victim = each;
     for (int i = 0; i < PROXY_EVICTION_CANDIDATES && each != NULL; i++) {
-        victim = network_count(each) > network_count(victim) ? each : victim;
+        if (network_count(each) > network_count(victim)) {
+            victim = each;
+        }
         each = TAILQ_NEXT(each, in_unauthenticated);
     }
     return network_count(newcomer) > network_count(victim) ? newcomer : victim;
@@ -67,11 +69,12 @@ static struct downstream *eviction_victim(struct downstream *newcomer)
 void downstream_set_principal(struct downstream *downstream, struct span name)
 {
     principal_release(downstream->principal);
-    downstream->principal =
-        downstream->listener->has_sasl
-            ? principal_new_relayed(name, downstream->address.bytes)
-            : principal_new(name.len > 0 ? name : SPAN_LITERAL(PRINCIPAL_ANONYMOUS),
-                            downstream->address.bytes);
+    if (downstream->listener->has_sasl) {
+        downstream->principal = principal_new_relayed(name, downstream->address.bytes);
+    } else {
+        struct span user = name.len > 0 ? name : SPAN_LITERAL(PRINCIPAL_ANONYMOUS);
+        downstream->principal = principal_new(user, downstream->address.bytes);
+    }
     downstream->principal->listener = span_from_cstr(downstream->listener->name);
     set_unauthenticated(downstream, false);
 }
@@ -88,8 +91,9 @@ void downstream_count_user(struct downstream *downstream)
 {
     bool is_new = downstream->counted == NULL;
     uncount(downstream);
-    if (conn_user_add(&proxy_of(downstream)->server->conns, downstream->principal, is_new) ==
-        NULL) {
+    struct conns *conns = &proxy_of(downstream)->server->conns;
+    bool is_admitted = conn_user_add(conns, downstream->principal, is_new) == NULL;
+    if (is_admitted) {
         downstream->counted = principal_hold(downstream->principal);
     } else {
         downstream->endpoint->counters.rejected++;
@@ -99,21 +103,23 @@ void downstream_count_user(struct downstream *downstream)
 
 void downstream_audit(const struct downstream *downstream, const char *mechanism, const char *why)
 {
-    struct principal *who =
-        downstream->principal != NULL
-            ? principal_hold(downstream->principal)
-            : principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), downstream->address.bytes);
+    struct principal *who;
+    if (downstream->principal != NULL) {
+        who = principal_hold(downstream->principal);
+    } else {
+        who = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), downstream->address.bytes);
+    }
+    struct span claimed = why == NULL ? SPAN_NULL : buf_span(&downstream->observer.name);
     char detail[48];
     snprintf(detail, sizeof detail, "the endpoint of broker %d", downstream->endpoint->broker_id);
-    audit_log_write(&(struct audit_event){
-        .kind = AUDIT_LOGIN,
-        .outcome = why == NULL ? AUDIT_DONE : AUDIT_FAILED,
-        .who = who,
-        .claimed = why == NULL ? SPAN_NULL : buf_span(&downstream->observer.name),
-        .listener = span_from_cstr(downstream->listener->name),
-        .action = span_from_cstr(mechanism),
-        .detail = span_from_cstr(detail),
-        .why = span_from_cstr(why)});
+    audit_log_write(&(struct audit_event){.kind = AUDIT_LOGIN,
+                                          .outcome = why == NULL ? AUDIT_DONE : AUDIT_FAILED,
+                                          .who = who,
+                                          .claimed = claimed,
+                                          .listener = span_from_cstr(downstream->listener->name),
+                                          .action = span_from_cstr(mechanism),
+                                          .detail = span_from_cstr(detail),
+                                          .why = span_from_cstr(why)});
     principal_release(who);
 }
 
@@ -224,29 +230,45 @@ static void report_end(struct downstream *downstream,
     }
 }
 
+static struct tls_listener *tls_of(const struct downstream *downstream)
+{
+    return &proxy_of(downstream)->server->tls.listener[downstream->listener->index];
+}
+
+static void on_session_ended(struct downstream *downstream,
+                             enum proxy_session_end end,
+                             const char *reason)
+{
+    if (end == SESSION_END_CLIENT_TLS && !downstream->is_tls_done) {
+        tls_of(downstream)->handshakes_failed++;
+        downstream_audit(downstream, "TLS", reason);
+    }
+    report_end(downstream, end, reason);
+    destroy(downstream);
+}
+
+static void on_tls_done(struct downstream *downstream, struct span certificate_user)
+{
+    tls_of(downstream)->handshakes++;
+    downstream->is_tls_done = true;
+    /* With SASL, the login names the user instead. */
+    if (!downstream->listener->has_sasl) {
+        downstream_set_principal(downstream, certificate_user);
+    }
+    if (principal_is_user(downstream->principal)) {
+        downstream_audit(downstream, "TLS", NULL);
+        downstream_count_user(downstream);
+    }
+}
+
 void downstream_on_message(struct message *message)
 {
     struct downstream *downstream = message->target;
-    struct tls_listener *tls =
-        &proxy_of(downstream)->server->tls.listener[downstream->listener->index];
     if (message->kind == MESSAGE_ENDED) {
-        const char *reason = (const char *)message->bytes.data;
-        if (message->number == SESSION_END_CLIENT_TLS && !downstream->is_tls_done) {
-            tls->handshakes_failed++;
-            downstream_audit(downstream, "TLS", reason);
-        }
-        report_end(downstream, (enum proxy_session_end)message->number, reason);
-        destroy(downstream);
+        on_session_ended(downstream, (enum proxy_session_end)message->number,
+                         (const char *)message->bytes.data);
     } else if (message->kind == MESSAGE_TLS_DONE) {
-        tls->handshakes++;
-        downstream->is_tls_done = true;
-        if (!downstream->listener->has_sasl) {
-            downstream_set_principal(downstream, buf_span(&message->bytes));
-        }
-        if (principal_is_user(downstream->principal)) {
-            downstream_audit(downstream, "TLS", NULL);
-            downstream_count_user(downstream);
-        }
+        on_tls_done(downstream, buf_span(&message->bytes));
     } else if (!downstream->is_closing) {
         downstream_intercept_on_message(downstream, message);
     }
@@ -256,7 +278,9 @@ void downstream_on_message(struct message *message)
 
 static SSL_CTX *hold_context(const struct tls_listener *listener)
 {
-    ensure(listener->context == NULL || SSL_CTX_up_ref(listener->context));
+    if (listener->context != NULL) {
+        ensure(SSL_CTX_up_ref(listener->context));
+    }
     return listener->context;
 }
 
@@ -264,7 +288,9 @@ static struct proxy_thread *least_busy(const struct proxy *proxy)
 {
     struct proxy_thread *best = proxy->threads[0];
     for (size_t i = 1; i < proxy->pool.count; i++) {
-        best = proxy->threads[i]->downstreams < best->downstreams ? proxy->threads[i] : best;
+        if (proxy->threads[i]->downstreams < best->downstreams) {
+            best = proxy->threads[i];
+        }
     }
     return best;
 }
@@ -280,6 +306,8 @@ static void on_resolved(struct dns_lookup *lookup)
         destroy(downstream);
         return;
     }
+
+    /* The session runs on another thread, so it gets its own copy of all that it needs. */
     struct proxy_session_config settings = {
         .downstream = downstream,
         .fd = downstream->fd,
@@ -315,7 +343,10 @@ static const char *exceeded_limit(const struct proxy *proxy, int fd, const struc
     int64_t limit = config->gateway_connections_max;
     limit = min(limit, (int64_t)proxy->downstreams_max);
     int64_t per_ip = config->gateway_connections_per_ip_max;
-    per_ip = per_ip != 0 ? per_ip : limits_percent(limit, config->percent_per_ip_max);
+    if (per_ip == 0) {
+        per_ip = limits_percent(limit, config->percent_per_ip_max);
+    }
+
     if ((int64_t)proxy->downstreams >= limit) {
         return "gateway.max.connections";
     }
@@ -327,6 +358,7 @@ static const char *exceeded_limit(const struct proxy *proxy, int fd, const struc
                                        from->bytes, driver_now_ms(&server->driver))) {
         return "connection_creation_rate";
     }
+    /* The kernel assigns the lowest free descriptor, so a high one shows that few are left. */
     int last = server->conns.limits.descriptors_max - PROXY_DESCRIPTORS_RESERVED;
     return fd >= last ? FILES : NULL;
 }
@@ -362,6 +394,7 @@ void downstream_accept(struct broker_listener *endpoint,
         close(fd);
         return;
     }
+
     struct downstream *downstream = memory_alloc(sizeof *downstream);
     *downstream = (struct downstream){
         .endpoint = endpoint, .listener = listener, .address = address, .fd = fd};
@@ -375,14 +408,16 @@ void downstream_accept(struct broker_listener *endpoint,
     } else {
         downstream_set_principal(downstream, SPAN_EMPTY);
     }
+
     if ((int64_t)proxy->unauthenticated_count > config->unauth_max) {
         struct downstream *victim = eviction_victim(downstream);
         bool is_newcomer = victim == downstream;
         downstream_reject(victim, "evicted because max.connections.unauthenticated is reached");
         if (is_newcomer) {
-            return;
+            return; /* it had no session yet, and is freed already */
         }
     }
+
     struct broker_conns *conns = kafka_client_conns(proxy->owner.kafka);
     if (dns_lookup_begin(&downstream->lookup, conns->resolver, &endpoint->at, on_resolved)) {
         on_resolved(&downstream->lookup);

@@ -117,13 +117,14 @@ static void on_sasl_request(struct downstream *downstream, struct buf *request)
 static void on_sasl_response(struct downstream *downstream, struct buf *response)
 {
     sasl_observer_response(&downstream->observer, buf_span(response), clock_ms(downstream));
-    if (downstream->observer.state == SASL_OBSERVER_ACCEPTED &&
-        downstream->observer.name.len == 0) {
+    bool is_accepted = downstream->observer.state == SASL_OBSERVER_ACCEPTED;
+    /* Roster's ACLs and limits cannot apply to a user without a name. */
+    if (is_accepted && downstream->observer.name.len == 0) {
         fail_login(downstream, "user-name-unknown");
         downstream_close(downstream, MESSAGE_CLOSE);
         return;
     }
-    bool is_accepted = downstream->observer.state == SASL_OBSERVER_ACCEPTED;
+
     if (is_accepted) {
         downstream_set_principal(downstream, buf_span(&downstream->observer.name));
         audit(downstream, NULL);
@@ -131,6 +132,7 @@ static void on_sasl_response(struct downstream *downstream, struct buf *response
         fail_login(downstream, "broker");
     }
     send_frame(downstream, MESSAGE_RESPOND, response);
+    /* This may close the connection, so it comes after the response. */
     if (is_accepted) {
         downstream_count_user(downstream);
     }

@@ -41,15 +41,25 @@ static struct pipe take_idle(struct pipe_pool *pipes)
     return pipe;
 }
 
+static bool create(const struct pipe_pool *pipes, struct pipe *pipe)
+{
+    if (pipes->used_count >= PROXY_PIPES) {
+        return false;
+    }
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
+        return false;
+    }
+    *pipe = (struct pipe){.read_end = ends[0], .write_end = ends[1]};
+    resize(pipe, PROXY_PIPE_BYTES);
+    return true;
+}
+
 bool pipe_pool_acquire(struct pipe_pool *pipes, struct pipe *pipe)
 {
-    int ends[2];
     if (pipes->idle_count > 0) {
         *pipe = take_idle(pipes);
-    } else if (pipes->used_count < PROXY_PIPES && pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0) {
-        *pipe = (struct pipe){.read_end = ends[0], .write_end = ends[1]};
-        resize(pipe, PROXY_PIPE_BYTES);
-    } else {
+    } else if (!create(pipes, pipe)) {
         return false;
     }
     if (!is_large(pipe) && pipes->large_count < PROXY_PIPES_LARGE) {
@@ -66,7 +76,9 @@ void pipe_pool_release(struct pipe_pool *pipes, struct pipe *pipe)
     if (pipe->held == 0) {
         pipes->idle[pipes->idle_count++] = *pipe;
     } else {
-        pipes->large_count -= is_large(pipe) ? 1 : 0;
+        if (is_large(pipe)) {
+            pipes->large_count--;
+        }
         destroy(pipe);
     }
     pipe->held = 0;

@@ -14,7 +14,10 @@ static void listen_all(void *ctx)
     struct proxy *proxy = ctx;
     uint64_t now_ms = uv_now(&proxy->server->loop);
     for (size_t slot = 0; slot < CONFIG_GATEWAY_PORTS_MAX && !proxy->is_stopped; slot++) {
-        if (proxy->endpoints[slot] != NULL && !broker_listener_listen(proxy->endpoints[slot])) {
+        if (proxy->endpoints[slot] == NULL) {
+            continue;
+        }
+        if (!broker_listener_listen(proxy->endpoints[slot])) {
             alarm_schedule(&proxy->alarm, (int64_t)now_ms + PROXY_BIND_RETRY_MS);
         }
     }
@@ -41,20 +44,25 @@ static bool update_broker(struct broker_listener *endpoint, const struct broker_
 void proxy_update_brokers(struct proxy *proxy, struct broker_map *broker_map)
 {
     for (size_t i = 0; i < proxy->pool.count; i++) {
-        mailbox_post(
-            &proxy->threads[i]->mailbox,
-            (struct message){.kind = MESSAGE_BROKER_MAP, .target = broker_map_hold(broker_map)});
+        struct broker_map *held = broker_map_hold(broker_map);
+        mailbox_post(&proxy->threads[i]->mailbox,
+                     (struct message){.kind = MESSAGE_BROKER_MAP, .target = held});
     }
+
+    /* Removals come first, since a new broker may have the slot of a removed one. */
     for (size_t slot = 0; slot < CONFIG_GATEWAY_PORTS_MAX; slot++) {
-        if (proxy->endpoints[slot] != NULL && !update_broker(proxy->endpoints[slot], broker_map)) {
+        if (proxy->endpoints[slot] == NULL) {
+            continue;
+        }
+        if (!update_broker(proxy->endpoints[slot], broker_map)) {
             broker_listener_free(proxy->endpoints[slot]);
             proxy->endpoints[slot] = NULL;
         }
     }
     for (int32_t i = 0; i < broker_map->brokers_count; i++) {
         const struct broker_map_broker *broker = &broker_map->brokers[i];
-        if (broker->slot >= 0 && broker->slot < proxy->server->config->gateway.slots &&
-            proxy->endpoints[broker->slot] == NULL) {
+        bool has_port = broker->slot >= 0 && broker->slot < proxy->server->config->gateway.slots;
+        if (has_port && proxy->endpoints[broker->slot] == NULL) {
             proxy->endpoints[broker->slot] = broker_listener_new(proxy, broker);
         }
     }
@@ -83,8 +91,11 @@ static size_t thread_count(const struct config *config)
         return (size_t)config->gateway_threads;
     }
     cpu_set_t set;
-    size_t half = sched_getaffinity(0, sizeof set, &set) == 0 ? (size_t)CPU_COUNT(&set) / 2 : 1;
-    return half < 1 ? 1 : min(half, PROXY_THREADS_DEFAULT_MAX);
+    if (sched_getaffinity(0, sizeof set, &set) != 0) {
+        return 1;
+    }
+    size_t half_of_cores = (size_t)max(CPU_COUNT(&set) / 2, 1);
+    return min(half_of_cores, PROXY_THREADS_DEFAULT_MAX);
 }
 
 static void copy_addresses(struct proxy *proxy)
@@ -94,8 +105,10 @@ static void copy_addresses(struct proxy *proxy)
         struct listener_socket *socket = &server->conns.listener.sockets[i];
         struct proxy_address *address = &proxy->addresses[proxy->addresses_count];
         address->listener = socket->config->index;
-        if (server->config->gateway.ports[address->listener].count > 0 &&
-            getsockname(socket->fd, &address->at.any, &(socklen_t){sizeof address->at}) == 0) {
+        if (server->config->gateway.ports[address->listener].count == 0) {
+            continue;
+        }
+        if (getsockname(socket->fd, &address->at.any, &(socklen_t){sizeof address->at}) == 0) {
             proxy->addresses_count++;
         }
     }
@@ -105,8 +118,10 @@ static void copy_addresses(struct proxy *proxy)
 static int64_t max_downstreams(const struct proxy *proxy)
 {
     const struct config *config = proxy->server->config;
-    size_t fixed = proxy->pool.count * (2 * PROXY_PIPES + PROXY_DESCRIPTORS_OF_THREAD) +
-                   (proxy->addresses_count + KAFKA_CLIENT_POOL_SIZE) * config->gateway.slots;
+    size_t per_thread = 2 * PROXY_PIPES + PROXY_DESCRIPTORS_OF_THREAD;
+    /* Its listening ports, and the sessions of the gateway's own client. */
+    size_t per_broker = proxy->addresses_count + KAFKA_CLIENT_POOL_SIZE;
+    size_t fixed = proxy->pool.count * per_thread + config->gateway.slots * per_broker;
     int64_t own = server_gateway_descriptors(config) - server_upstream_descriptors(config);
     return (own - (int64_t)fixed) / 2;
 }

@@ -52,6 +52,8 @@ void proxy_session_end(struct proxy_session *session,
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     buf_append(&session->why, text, strlen(text) + 1);
+
+    /* A client whose broker is dead gets a reset; proxy_session.h says why. */
     bool lacks_broker = session->phase == SESSION_CONNECTING;
     session->end = end;
     session->phase = SESSION_ENDED;
@@ -73,26 +75,54 @@ void proxy_session_end(struct proxy_session *session,
     proxy_thread_charge(session, 0);
 }
 
+static void end_after_broker(struct proxy_session *session)
+{
+    const struct proxy_socket *broker = &session->broker;
+    if (proxy_socket_failure(broker) != NULL) {
+        proxy_session_end(session, SESSION_END_BROKER_TLS, "%s", proxy_socket_failure(broker));
+        return;
+    }
+    /* If the client's half-close was passed on, the broker has only followed it. */
+    proxy_session_end(session, SESSION_END_NORMAL, "the %s closed the connection",
+                      broker->is_shut ? "client" : "broker");
+}
+
+static bool is_drained(const struct proxy_session *session)
+{
+    if (!session->is_draining) {
+        return false;
+    }
+    return session->request_left == 0 && response_path_is_idle(session);
+}
+
 static void end_if_done(struct proxy_session *session)
 {
     struct proxy_socket *client = &session->client;
     struct proxy_socket *broker = &session->broker;
-    bool is_flushed =
-        !proxy_socket_has_backlog(client) && session->intercept != SESSION_INTERCEPT_AT_MAIN;
-    bool has_forwarded_all = !session->is_stalled && session->intercept == SESSION_INTERCEPT_NONE;
     if (proxy_socket_failure(client) != NULL) {
         proxy_session_end(session, SESSION_END_CLIENT_TLS, "%s", proxy_socket_failure(client));
-    } else if (client->has_write_failed) {
-        proxy_session_end(session, SESSION_END_NORMAL, "the client disconnected");
-    } else if (broker->has_ended && is_flushed && proxy_socket_failure(broker) != NULL) {
-        proxy_session_end(session, SESSION_END_BROKER_TLS, "%s", proxy_socket_failure(broker));
-    } else if (broker->has_ended && is_flushed) {
-        proxy_session_end(session, SESSION_END_NORMAL, "the %s closed the connection",
-                          broker->is_shut ? "client" : "broker");
-    } else if (proxy_socket_has_backlog(broker)) {
         return;
-    } else if (session->is_draining && session->request_left == 0 && is_flushed &&
-               response_path_is_idle(session)) {
+    }
+    if (client->has_write_failed) {
+        proxy_session_end(session, SESSION_END_NORMAL, "the client disconnected");
+        return;
+    }
+
+    /* The client still gets all that the broker has sent, including a response that the main loop
+     * is rewriting. */
+    bool is_flushed =
+        !proxy_socket_has_backlog(client) && session->intercept != SESSION_INTERCEPT_AT_MAIN;
+    if (broker->has_ended && is_flushed) {
+        end_after_broker(session);
+        return;
+    }
+
+    /* Likewise, the broker gets all that was forwarded to it. */
+    if (proxy_socket_has_backlog(broker)) {
+        return;
+    }
+    bool has_forwarded_all = !session->is_stalled && session->intercept == SESSION_INTERCEPT_NONE;
+    if (is_flushed && is_drained(session)) {
         proxy_session_end(session, SESSION_END_NORMAL, "the node is shutting down");
     } else if (client->has_ended && has_forwarded_all) {
         proxy_socket_shutdown(broker);
@@ -108,17 +138,21 @@ static void connect_next(struct proxy_session *session)
         const union dns_lookup_address *to = &session->config.address[session->tried++];
         socklen_t len = to->any.sa_family == AF_INET ? sizeof to->v4 : sizeof to->v6;
         int fd = socket(to->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        if (fd >= 0 && (connect(fd, &to->any, len) == 0 || errno == EINPROGRESS)) {
+        if (fd < 0) {
+            session->connect_errno = errno;
+            continue;
+        }
+        int result = connect(fd, &to->any, len);
+        if (result == 0 || errno == EINPROGRESS) {
             proxy_socket_open(&session->broker, fd);
             session->open_sockets++;
             session->connect_began_ms = clock_ms(session);
             return;
         }
         session->connect_errno = errno;
-        if (fd >= 0) {
-            close(fd);
-        }
+        close(fd);
     }
+
     char text[100];
     bool is_ours = session->connect_errno == EMFILE || session->connect_errno == ENFILE;
     proxy_session_end(session, is_ours ? SESSION_END_FILES : SESSION_END_CONNECT, "%s",
@@ -142,10 +176,12 @@ static bool step_handshake(struct proxy_session *session,
         proxy_socket_receive(sock);
     }
     proxy_socket_flush(sock);
+
+    /* A handshake step that runs on another thread may still complete it. */
+    bool needs_input = proxy_socket_is_handshaking(sock) && !tls_session_is_busy(sock->tls);
     if (proxy_socket_failure(sock) != NULL) {
         proxy_session_end(session, failure, "%s", proxy_socket_failure(sock));
-    } else if (proxy_socket_is_handshaking(sock) && sock->has_ended &&
-               !tls_session_is_busy(sock->tls)) {
+    } else if (needs_input && sock->has_ended) {
         bool is_probe = sock == &session->client && !tls_session_has_sent(sock->tls);
         proxy_session_end(session, is_probe ? SESSION_END_NORMAL : failure,
                           "the other side closed the connection");
@@ -161,7 +197,7 @@ static void accept_tls(struct proxy_session *session)
     if (session->client.tls != NULL) {
         post_to_main(session, MESSAGE_TLS_DONE, tls_session_user(session->client.tls));
     }
-    session->is_unauthenticated = session->config.needs_login;
+    session->has_login_timeout = session->config.needs_login;
     session->phase = SESSION_CONNECTING;
     connect_next(session);
 }
@@ -170,10 +206,14 @@ static void await_broker(struct proxy_session *session)
 {
     struct proxy_socket *broker = &session->broker;
     proxy_socket_flush(&session->client);
-    if (broker->fd < 0 || (broker->tls == NULL && !broker->is_writable)) {
-        return;
+    if (broker->fd < 0) {
+        return; /* between two addresses */
     }
     if (broker->tls == NULL) {
+        /* The socket becomes writable when connect() has succeeded or failed. */
+        if (!broker->is_writable) {
+            return;
+        }
         int connect_errno = 0;
         getsockopt(broker->fd, SOL_SOCKET, SO_ERROR, &connect_errno,
                    &(socklen_t){sizeof connect_errno});
@@ -184,11 +224,11 @@ static void await_broker(struct proxy_session *session)
         if (session->config.broker_tls != NULL) {
             const struct proxy_session_config *config = &session->config;
             SSL *ssl = tls_context_connect(config->broker_tls, config->host, config->checks_host);
-            proxy_socket_start_tls(broker, ssl, false);
+            proxy_socket_start_tls(broker, ssl, /* is_crowded */ false);
         }
     }
     if (step_handshake(session, broker, SESSION_END_BROKER_TLS)) {
-        session->phase = SASL_SESSION_OPEN;
+        session->phase = SESSION_OPEN;
     }
 }
 
@@ -197,24 +237,26 @@ static void await_broker(struct proxy_session *session)
 /* The connect timeout is split between the addresses, so that one cannot use it all. */
 static int64_t connect_due_ms(const struct proxy_session *session)
 {
+    if (session->phase != SESSION_CONNECTING) {
+        return INT64_MAX;
+    }
     int shares = session->broker.tls == NULL ? session->config.addresses : 1;
-    return session->phase == SESSION_CONNECTING
-               ? session->connect_began_ms + session->config.connect_ms / shares
-               : INT64_MAX;
+    return session->connect_began_ms + session->config.connect_ms / shares;
 }
 
 static int64_t unauthenticated_due_ms(const struct proxy_session *session)
 {
-    return session->is_unauthenticated ? session->opened_ms + session->config.login_ms : INT64_MAX;
+    return session->has_login_timeout ? session->opened_ms + session->config.login_ms : INT64_MAX;
 }
 
 /* The main loop reserves memory while an intercepted request is at the broker, and other clients
  * may be waiting for that memory. */
 static int64_t response_due_ms(const struct proxy_session *session)
 {
-    return session->intercept == SESSION_INTERCEPT_AT_BROKER
-               ? session->forwarded_ms + session->config.request_ms
-               : INT64_MAX;
+    if (session->intercept != SESSION_INTERCEPT_AT_BROKER) {
+        return INT64_MAX;
+    }
+    return session->forwarded_ms + session->config.request_ms;
 }
 
 static int64_t idle_due_ms(const struct proxy_session *session)
@@ -223,43 +265,64 @@ static int64_t idle_due_ms(const struct proxy_session *session)
     if (session->client.has_hung_up || session->broker.has_hung_up) {
         return session->active_ms + config->request_ms;
     }
-    return session->active_ms + config->idle_ms +
-           (response_path_is_idle(session) ? 0 : config->request_ms);
+    int64_t response_wait_ms = response_path_is_idle(session) ? 0 : config->request_ms;
+    return session->active_ms + config->idle_ms + response_wait_ms;
 }
 
 /* ---- Events ---- */
+
+/* After a read of [got] bytes, returns whether more of the same frame can be read at once. */
+static bool poll_rest_of_frame(struct proxy_socket *from, size_t got, size_t frame_left)
+{
+    if (got == 0 || frame_left == 0) {
+        return false;
+    }
+    return proxy_socket_has_more(from);
+}
+
+static void count_bytes(_Atomic uint64_t *counter, size_t bytes)
+{
+    if (bytes > 0) {
+        atomic_fetch_add_explicit(counter, bytes, memory_order_relaxed);
+    }
+}
 
 /* Reads once in each direction. Returns true if it must be called again: more of a frame is
  * readable, and the last packet is corked until then. */
 static bool forward(struct proxy_session *session, bool may_continue)
 {
     size_t responded = response_path_forward(session);
-    if (session->phase != SASL_SESSION_OPEN) {
+    if (session->phase != SESSION_OPEN) {
         return false;
     }
-    bool response_continues = may_continue && responded > 0 && session->respond_left > 0 &&
-                              proxy_socket_has_more(&session->broker);
+    bool response_continues = false;
+    if (may_continue) {
+        response_continues =
+            poll_rest_of_frame(&session->broker, responded, session->response_left);
+    }
     size_t sent = proxy_socket_send(&session->client, response_continues);
+
     size_t requested = request_path_forward(session);
-    if (session->phase != SASL_SESSION_OPEN) {
+    if (session->phase != SESSION_OPEN) {
         return false;
     }
-    bool request_continues = may_continue && requested > 0 && session->request_left > 0 &&
-                             proxy_socket_has_more(&session->client);
+    bool request_continues = false;
+    if (may_continue) {
+        request_continues = poll_rest_of_frame(&session->client, requested, session->request_left);
+    }
     sent += proxy_socket_send(&session->broker, request_continues);
+
     if (responded + sent + requested > 0) {
         session->active_ms = clock_ms(session);
     }
-    if (requested > 0) {
-        atomic_fetch_add_explicit(&session->config.traffic->request_bytes, requested,
-                                  memory_order_relaxed);
-    }
-    if (responded > 0) {
-        atomic_fetch_add_explicit(&session->config.traffic->response_bytes, responded,
-                                  memory_order_relaxed);
-    }
+    count_bytes(&session->config.traffic->request_bytes, requested);
+    count_bytes(&session->config.traffic->response_bytes, responded);
+
     end_if_done(session);
-    return session->phase == SASL_SESSION_OPEN && (response_continues || request_continues);
+    if (session->phase != SESSION_OPEN) {
+        return false;
+    }
+    return response_continues || request_continues;
 }
 
 /* The timeout flushes the bytes of a slow sender. It must be well below the idle timeout. */
@@ -269,10 +332,24 @@ static void coalesce(struct proxy_session *session)
     int64_t due_ms = session->active_ms + min(most_ms, PROXY_COALESCE_MS);
     bool has_time = clock_ms(session) < due_ms;
     proxy_socket_coalesce(&session->client, has_time ? session->request_left : 0);
-    proxy_socket_coalesce(&session->broker, has_time ? session->respond_left : 0);
+    proxy_socket_coalesce(&session->broker, has_time ? session->response_left : 0);
     if (session->client.low_water > 0 || session->broker.low_water > 0) {
         alarm_schedule(&session->alarm, due_ms);
     }
+}
+
+static void watch_sockets(struct proxy_session *session)
+{
+    if (session->phase == SESSION_OPEN) {
+        proxy_socket_watch(&session->client, request_path_may_read(session), /* writes */ false);
+        proxy_socket_watch(&session->broker, response_path_may_read(session), /* writes */ false);
+        return;
+    }
+    /* Until then only TLS handshakes are read. The end of connect() shows as writability. */
+    bool is_client_handshaking = session->phase == SESSION_HANDSHAKING;
+    bool is_broker_handshaking = session->broker.tls != NULL;
+    proxy_socket_watch(&session->client, is_client_handshaking, /* writes */ false);
+    proxy_socket_watch(&session->broker, is_broker_handshaking, !is_broker_handshaking);
 }
 
 /* Makes all possible progress, then updates the poll events and timeouts. */
@@ -285,25 +362,22 @@ static void process(void *ctx)
     } else if (session->phase == SESSION_CONNECTING) {
         await_broker(session);
     }
-    bool continues = session->phase == SASL_SESSION_OPEN;
+    bool continues = session->phase == SESSION_OPEN;
     for (int reads = 1; continues; reads++) {
         continues = forward(session, reads < PROXY_READS_PER_ITERATION);
     }
     if (session->phase == SESSION_ENDED) {
         return;
     }
-    bool is_open = session->phase == SASL_SESSION_OPEN;
+
     coalesce(session);
-    proxy_socket_watch(
-        &session->client,
-        is_open ? request_path_may_read(session) : session->phase == SESSION_HANDSHAKING, false);
-    proxy_socket_watch(&session->broker,
-                       is_open ? response_path_may_read(session) : session->broker.tls != NULL,
-                       !is_open && session->broker.tls == NULL);
+    watch_sockets(session);
+    /* The alarm keeps the earliest of these times. */
     alarm_schedule(&session->alarm, connect_due_ms(session));
     alarm_schedule(&session->alarm, unauthenticated_due_ms(session));
     alarm_schedule(&session->alarm, response_due_ms(session));
     alarm_schedule(&session->alarm, idle_due_ms(session));
+    /* Last, since it may end this session. */
     proxy_thread_charge(session, proxy_socket_memory(&session->client) +
                                      proxy_socket_memory(&session->broker) +
                                      session->intercepted_bytes);
@@ -343,10 +417,12 @@ static void on_closed(void *ctx)
 static void open_session(struct proxy_session *session)
 {
     struct proxy_socket_context *context = &session->thread->context;
-    session->client = session->broker = (struct proxy_socket){
+    session->client = (struct proxy_socket){
         .context = context, .on_event = process, .closed = on_closed, .ctx = session, .fd = -1};
-    session->opened_ms = session->active_ms = clock_ms(session);
-    session->is_unauthenticated = true;
+    session->broker = session->client;
+    session->opened_ms = clock_ms(session);
+    session->active_ms = session->opened_ms;
+    session->has_login_timeout = true;
     session->is_authenticated = !session->config.needs_login;
     session->open_sockets = 1;
     LIST_INSERT_HEAD(&session->thread->sessions, session, link);
@@ -394,9 +470,11 @@ void proxy_session_on_message(struct message *message)
         free(session);
         return;
     }
+    /* The main loop posts messages until it has read MESSAGE_ENDED. */
     if (session->phase == SESSION_ENDED) {
         return;
     }
+
     if (message->kind == MESSAGE_OPEN) {
         open_session(session);
     } else if (message->kind == MESSAGE_FORWARD) {
@@ -408,13 +486,15 @@ void proxy_session_on_message(struct message *message)
         session->intercept = SESSION_INTERCEPT_NONE;
         session->intercepted_bytes = 0;
         session->is_authenticated = message->number != 0;
-        session->is_unauthenticated &= !session->is_authenticated;
+        if (session->is_authenticated) {
+            session->has_login_timeout = false;
+        }
         proxy_socket_write(&session->client, buf_span(&message->bytes));
     } else if (message->kind == MESSAGE_PASS) {
         session->intercept = SESSION_INTERCEPT_NONE;
         session->intercepted_bytes = 0;
         pass_unless_late(session, buf_span(&message->bytes));
-    } else if (message->kind == MESSAGE_DRAIN && session->phase == SASL_SESSION_OPEN) {
+    } else if (message->kind == MESSAGE_DRAIN && session->phase == SESSION_OPEN) {
         session->is_draining = true;
     } else {
         proxy_session_end(session, SESSION_END_NORMAL, "closed by the node");

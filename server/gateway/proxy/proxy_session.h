@@ -61,12 +61,7 @@ struct proxy_session_config {
     int64_t login_ms, connect_ms, idle_ms, request_ms;
 };
 
-enum proxy_session_phase {
-    SESSION_HANDSHAKING,
-    SESSION_CONNECTING,
-    SASL_SESSION_OPEN,
-    SESSION_ENDED
-};
+enum proxy_session_phase { SESSION_HANDSHAKING, SESSION_CONNECTING, SESSION_OPEN, SESSION_ENDED };
 /* Where the intercepted request is, if there is one. */
 enum proxy_session_intercept_state {
     SESSION_INTERCEPT_NONE,
@@ -82,8 +77,8 @@ struct proxy_session {
     int open_sockets;
     enum proxy_session_phase phase;
     enum proxy_session_intercept_state intercept;
-    bool is_authenticated; /* false before and during a SASL exchange */
-    bool is_unauthenticated;
+    bool is_authenticated;  /* false before and during a SASL exchange */
+    bool has_login_timeout; /* until TLS and the first login are complete */
     bool is_draining;
 
     /* request_path.c */
@@ -92,8 +87,8 @@ struct proxy_session {
     /* response_path.c */
     struct request_head in_flight[PROXY_IN_FLIGHT_MAX]; /* ring buffer */
     unsigned in_flight_first, in_flight_count;
-    size_t respond_left; /* bytes of the current response still to forward */
-    bool is_scanning;    /* [tail] is parsing them */
+    size_t response_left; /* bytes of the current response still to forward */
+    bool is_scanning;     /* [tail] is parsing them */
     struct response_tail tail;
 
     struct alarm alarm;

@@ -32,16 +32,34 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     }
     sock->is_readable = (events & UV_READABLE) != 0;
     sock->is_writable = (events & UV_WRITABLE) != 0;
-    sock->has_hung_up |= (events & UV_DISCONNECT) != 0;
+    if ((events & UV_DISCONNECT) != 0) {
+        sock->has_hung_up = true;
+    }
     sock->on_event(sock->ctx);
+}
+
+static bool can_take_input(const struct proxy_socket *sock)
+{
+    if (sock->has_ended) {
+        return false;
+    }
+    return sock->tls == NULL || !tls_session_is_full(sock->tls);
 }
 
 void proxy_socket_watch(struct proxy_socket *sock, bool reads, bool writes)
 {
-    reads = reads && !sock->has_ended && (sock->tls == NULL || !tls_session_is_full(sock->tls));
-    int events = (reads ? UV_READABLE : 0) |
-                 (writes || proxy_socket_has_backlog(sock) ? UV_WRITABLE : 0) |
-                 (sock->has_hung_up ? 0 : UV_DISCONNECT);
+    int events = 0;
+    if (reads && can_take_input(sock)) {
+        events |= UV_READABLE;
+    }
+    if (writes || proxy_socket_has_backlog(sock)) {
+        events |= UV_WRITABLE;
+    }
+    /* A hang-up that is known would be reported again in every loop iteration. */
+    if (!sock->has_hung_up) {
+        events |= UV_DISCONNECT;
+    }
+
     if (sock->fd >= 0 && events != sock->watched) {
         sock->watched = events;
         ensure(uv_poll_start(&sock->poll, events, on_poll) == 0);
@@ -112,7 +130,8 @@ static void decrypt(struct proxy_socket *sock, size_t len)
     }
     tls_session_read(sock->tls, span_of(sock->context->cipher, len), &sock->in);
     if (tls_session_state(sock->tls) > TLS_OPEN) {
-        sock->has_ended = sock->has_hung_up = true;
+        sock->has_ended = true;
+        sock->has_hung_up = true;
     }
 }
 
@@ -136,8 +155,10 @@ void proxy_socket_start_tls(struct proxy_socket *sock, SSL *ssl, bool is_crowded
 static size_t after_read(struct proxy_socket *sock, ssize_t got)
 {
     sock->is_readable = false;
-    if (got == 0 || (got < 0 && !would_block())) {
-        sock->has_ended = sock->has_hung_up = true;
+    bool has_failed = got < 0 && !would_block();
+    if (got == 0 || has_failed) {
+        sock->has_ended = true;
+        sock->has_hung_up = true;
     }
     return got < 0 ? 0 : (size_t)got;
 }
@@ -150,9 +171,14 @@ size_t proxy_socket_receive(struct proxy_socket *sock)
     if (sock->context->is_short_of_memory || proxy_socket_is_handshaking(sock)) {
         sock->read_size = PROXY_READ_BYTES_MIN;
     }
-    uint8_t *to =
-        sock->tls != NULL ? sock->context->cipher : buf_reserve(&sock->in, sock->read_size);
-    size_t got = after_read(sock, recv(sock->fd, to, sock->read_size, 0));
+
+    /* Ciphertext is decrypted at once, so all sockets of the thread share one buffer for it. */
+    uint8_t *to = sock->context->cipher;
+    if (sock->tls == NULL) {
+        to = buf_reserve(&sock->in, sock->read_size);
+    }
+    ssize_t result = recv(sock->fd, to, sock->read_size, 0);
+    size_t got = after_read(sock, result);
     if (sock->tls == NULL) {
         sock->in.len += got;
     } else if (got > 0) {
@@ -168,7 +194,9 @@ size_t proxy_socket_receive(struct proxy_socket *sock)
 /* Shrinks the buffer to the remainder, so that an idle connection holds no memory. */
 void proxy_socket_consume(struct proxy_socket *sock, size_t len)
 {
-    if (len == 0 && sock->in.len > 0 && sock->in.len >= sock->in.cap / 4) {
+    /* A frame that is being buffered is not copied after each read. */
+    bool is_well_filled = sock->in.len > 0 && sock->in.len >= sock->in.cap / 4;
+    if (len == 0 && is_well_filled) {
         return;
     }
     struct buf left = BUF_EMPTY;
@@ -179,19 +207,33 @@ void proxy_socket_consume(struct proxy_socket *sock, size_t len)
     sock->in = left;
 }
 
+static bool can_splice(const struct proxy_socket *from, const struct proxy_socket *to)
+{
+    if (from->tls != NULL || to->tls != NULL) {
+        return false;
+    }
+    /* Spliced bytes would overtake those that have been read already. */
+    if (from->in.len > 0) {
+        return false;
+    }
+    return from->is_readable && !to->has_write_failed;
+}
+
 bool proxy_socket_splice(struct proxy_socket *from, struct proxy_socket *to, size_t *len)
 {
     /* The read after a splice is small, so keep splicing even a short remainder. */
     bool has_spliced = from->read_size == PROXY_READ_BYTES_HEAD;
     size_t min_len = has_spliced ? PROXY_READ_BYTES_HEAD : PROXY_SPLICE_BYTES_MIN;
-    if (*len < min_len || !from->is_readable || from->in.len > 0 || from->tls != NULL ||
-        to->tls != NULL || to->has_write_failed ||
-        !pipe_pool_acquire(&to->context->pipes, &to->pipe)) {
+    if (*len < min_len || !can_splice(from, to)) {
+        return false;
+    }
+    if (!pipe_pool_acquire(&to->context->pipes, &to->pipe)) {
         return false;
     }
     size_t limit = min(*len, to->pipe.size);
-    *len = to->pipe.held = after_read(
-        from, splice(from->fd, NULL, to->pipe.write_end, NULL, limit, SPLICE_F_NONBLOCK));
+    ssize_t result = splice(from->fd, NULL, to->pipe.write_end, NULL, limit, SPLICE_F_NONBLOCK);
+    to->pipe.held = after_read(from, result);
+    *len = to->pipe.held;
     if (*len == 0) {
         pipe_pool_release(&to->context->pipes, &to->pipe);
     }
@@ -244,14 +286,20 @@ void proxy_socket_coalesce(struct proxy_socket *sock, size_t left)
 /* Returns how many of [len] bytes were sent or can be discarded. */
 static size_t after_write(struct proxy_socket *sock, ssize_t sent, size_t len)
 {
-    sock->has_write_failed |= sent < 0 && !would_block();
-    return sock->has_write_failed ? len : sent < 0 ? 0 : (size_t)sent;
+    if (sent < 0 && !would_block()) {
+        sock->has_write_failed = true;
+    }
+    if (sock->has_write_failed) {
+        return len;
+    }
+    return sent < 0 ? 0 : (size_t)sent;
 }
 
 static size_t send_bytes(struct proxy_socket *sock, const uint8_t *bytes, size_t len, bool has_more)
 {
     int flags = MSG_NOSIGNAL | (has_more ? MSG_MORE : 0);
-    return after_write(sock, send(sock->fd, bytes, len, flags), len);
+    ssize_t result = send(sock->fd, bytes, len, flags);
+    return after_write(sock, result, len);
 }
 
 void proxy_socket_write(struct proxy_socket *sock, struct span plain)
@@ -263,8 +311,12 @@ void proxy_socket_write(struct proxy_socket *sock, struct span plain)
         tls_session_write(sock->tls, plain, &sock->out);
         return;
     }
-    bool goes_first = plain.len >= PROXY_SPLICE_BYTES_MIN && !proxy_socket_has_backlog(sock);
-    size_t sent = goes_first ? send_bytes(sock, plain.data, plain.len, false) : 0;
+
+    /* A large write goes straight to the socket, which saves a copy. Small ones are collected. */
+    size_t sent = 0;
+    if (plain.len >= PROXY_SPLICE_BYTES_MIN && !proxy_socket_has_backlog(sock)) {
+        sent = send_bytes(sock, plain.data, plain.len, /* has_more */ false);
+    }
     if (sent < plain.len) {
         buf_append(&sock->out, plain.data + sent, plain.len - sent);
     }
@@ -288,7 +340,11 @@ static size_t send_waiting(struct proxy_socket *sock, bool has_more)
     if (sock->tls != NULL) {
         tls_session_write(sock->tls, SPAN_EMPTY, &sock->out);
     }
-    size_t piped = sock->pipe.held > 0 ? flush_pipe(sock, has_more) : 0;
+    /* The pipe has the older bytes, so the buffer waits until it is empty. */
+    size_t piped = 0;
+    if (sock->pipe.held > 0) {
+        piped = flush_pipe(sock, has_more);
+    }
     if (sock->pipe.held > 0 || sock->out.len == 0) {
         return piped;
     }
@@ -305,7 +361,9 @@ static size_t send_waiting(struct proxy_socket *sock, bool has_more)
 size_t proxy_socket_send(struct proxy_socket *sock, bool has_more)
 {
     size_t sent = send_waiting(sock, has_more);
-    if (sock->is_corked && !has_more && sent == 0) {
+    /* Any bytes sent without [has_more] have flushed the corked packet already. */
+    bool must_uncork = sock->is_corked && !has_more;
+    if (must_uncork && sent == 0) {
         send_at_once(sock);
     }
     sock->is_corked = has_more;
@@ -344,11 +402,17 @@ bool proxy_socket_is_handshaking(const struct proxy_socket *sock)
 
 const char *proxy_socket_failure(const struct proxy_socket *sock)
 {
-    bool has_failed = sock->tls != NULL && tls_session_state(sock->tls) >= TLS_FAILED;
-    return has_failed ? tls_session_failure(sock->tls) : NULL;
+    if (sock->tls == NULL || tls_session_state(sock->tls) < TLS_FAILED) {
+        return NULL;
+    }
+    return tls_session_failure(sock->tls);
 }
 
 size_t proxy_socket_memory(const struct proxy_socket *sock)
 {
-    return sock->in.cap + sock->out.cap + (sock->tls == NULL ? 0 : tls_session_buffered(sock->tls));
+    size_t bytes = sock->in.cap + sock->out.cap;
+    if (sock->tls != NULL) {
+        bytes += tls_session_buffered(sock->tls);
+    }
+    return bytes;
 }

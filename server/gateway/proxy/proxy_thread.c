@@ -45,6 +45,7 @@ static void on_message(void *ctx, struct message *message)
         }
         alarm_close(&thread->tick);
         thread_pool_close(&thread->context.handshakes);
+        /* This lets the loop end, while the mailbox stays open for MESSAGE_FREE. */
         uv_unref((uv_handle_t *)&thread->mailbox.wakeup.poll);
     } else {
         proxy_session_on_message(message);
@@ -89,6 +90,18 @@ void proxy_thread_free(struct proxy_thread *thread)
     free(thread);
 }
 
+static struct proxy_session *largest_session(const struct proxy_thread *thread)
+{
+    struct proxy_session *largest = LIST_FIRST(&thread->sessions);
+    struct proxy_session *each;
+    LIST_FOREACH (each, &thread->sessions, link) {
+        if (each->held > largest->held) {
+            largest = each;
+        }
+    }
+    return largest;
+}
+
 void proxy_thread_charge(struct proxy_session *session, size_t held)
 {
     struct proxy_thread *thread = session->thread;
@@ -101,12 +114,13 @@ void proxy_thread_charge(struct proxy_session *session, size_t held)
         session->held = held;
     }
     thread->context.is_short_of_memory = all->held > limit / 2;
-    while (has_grown && all->held > limit && thread->held > limit / all->count) {
-        struct proxy_session *largest = LIST_FIRST(&thread->sessions);
-        struct proxy_session *each;
-        LIST_FOREACH (each, &thread->sessions, link) {
-            largest = each->held > largest->held ? each : largest;
-        }
+
+    /* Ending a session calls this function again, which then stops here. */
+    if (!has_grown) {
+        return;
+    }
+    while (all->held > limit && thread->held > limit / all->count) {
+        struct proxy_session *largest = largest_session(thread);
         proxy_session_end(largest, SESSION_END_MEMORY,
                           "queued.max.bytes is exhausted, and it holds %zu bytes", largest->held);
     }

@@ -23,14 +23,16 @@ static bool read_acks(struct reader *reader, struct request_head *head)
             return false;
         }
         for (; tags > 0; tags--) {
-            reader_uvarint32(reader);
-            reader_take(reader, reader_uvarint32(reader));
+            reader_uvarint32(reader); /* the tag */
+            uint32_t size = reader_uvarint32(reader);
+            reader_take(reader, size);
         }
         reader_span(reader); /* transactional_id */
     } else if (head->version >= PRODUCE_WITH_TRANSACTIONS) {
         skip_string(reader);
     }
-    head->has_response = reader_be16(reader) != 0;
+    uint16_t acks = reader_be16(reader);
+    head->has_response = acks != 0;
     return true;
 }
 
@@ -42,8 +44,10 @@ enum request_head_status request_head_read(struct span bytes, size_t len, struct
     head->version = (int16_t)reader_be16(&reader);
     head->correlation_id = (int32_t)reader_be32(&reader);
     head->has_response = true;
-    if (head->key == API_Produce && !read_acks(&reader, head)) {
-        return REQUEST_HEAD_INVALID;
+    if (head->key == API_Produce) {
+        if (!read_acks(&reader, head)) {
+            return REQUEST_HEAD_INVALID;
+        }
     }
     if (!reader_is_failed(&reader)) {
         return REQUEST_HEAD_READ;

@@ -6,6 +6,8 @@
 #include "server/gateway/proxy/response_path.h"
 #include "server/gateway/rewrite/routes.h"
 
+/* Hands the request to the main loop once it is complete, and all earlier responses are sent.
+ * Returns the bytes consumed. */
 static size_t intercept(struct proxy_session *session, struct span bytes, size_t frame_len)
 {
     if (bytes.len < frame_len) {
@@ -24,10 +26,32 @@ static void pass_through(struct proxy_session *session,
                          const struct request_head *head,
                          size_t frame_len)
 {
-    proxy_socket_expect(&session->client, frame_len,
-                        head->has_response && response_path_is_idle(session));
-    session->is_stalled = head->has_response && !response_path_expect(session, head);
-    session->request_left = session->is_stalled ? 0 : frame_len;
+    bool is_alone = head->has_response && response_path_is_idle(session);
+    proxy_socket_expect(&session->client, frame_len, is_alone);
+    if (head->has_response) {
+        if (!response_path_expect(session, head)) {
+            session->is_stalled = true; /* it is routed again after the next response */
+            return;
+        }
+    }
+    session->request_left = frame_len;
+}
+
+/* Ends the session and returns false if a request of [len] bytes is too large. */
+static bool check_size(struct proxy_session *session, size_t len)
+{
+    int64_t limit = session->config.request_bytes_max;
+    const char *setting = "socket.request.max.bytes";
+    if (!session->is_authenticated) {
+        limit = session->config.unauthenticated_bytes_max;
+        setting = "sasl.server.max.receive.size";
+    }
+    if ((int64_t)len > limit) {
+        proxy_session_end(session, SESSION_END_REQUEST, "a request of %zu bytes exceeds %s", len,
+                          setting);
+        return false;
+    }
+    return true;
 }
 
 /* Routes the request at the start of [bytes] once enough of it has arrived. Returns the bytes
@@ -41,12 +65,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     struct reader reader = reader_of(bytes);
     size_t len = reader_be32(&reader);
     size_t frame_len = FRAME_PREFIX_BYTES + len;
-    const struct proxy_session_config *config = &session->config;
-    if ((int64_t)len > (session->is_authenticated ? config->request_bytes_max
-                                                  : config->unauthenticated_bytes_max)) {
-        proxy_session_end(session, SESSION_END_REQUEST, "a request of %zu bytes exceeds %s", len,
-                          session->is_authenticated ? "socket.request.max.bytes"
-                                                    : "sasl.server.max.receive.size");
+    if (!check_size(session, len)) {
         return 0;
     }
     if (!session->is_authenticated) { /* may be a raw SASL token without a header */
@@ -62,15 +81,18 @@ static size_t begin(struct proxy_session *session, struct span bytes)
         return 0;
     }
     enum route_action action = routes_at_endpoint(head.key, head.version);
-    bool is_login = head.key == API_SaslHandshake || head.key == API_SaslAuthenticate;
     if (action == ROUTE_CLOSE) {
         proxy_session_end(session, SESSION_END_REQUEST,
                           "the gateway does not support API %d version %d", head.key, head.version);
-    } else if (action != ROUTE_PASS || (is_login && config->needs_login)) {
-        return intercept(session, bytes, frame_len);
-    } else {
-        pass_through(session, &head, frame_len);
+        return 0;
     }
+    /* The main loop must observe a re-authentication too. */
+    bool is_sasl = head.key == API_SaslHandshake || head.key == API_SaslAuthenticate;
+    bool is_login = is_sasl && session->config.needs_login;
+    if (action != ROUTE_PASS || is_login) {
+        return intercept(session, bytes, frame_len);
+    }
+    pass_through(session, &head, frame_len);
     return 0;
 }
 
@@ -79,17 +101,24 @@ static void parse(struct proxy_session *session)
     struct span in = buf_span(&session->client.in);
     size_t at = 0;
     session->is_stalled = false;
-    for (size_t taken = 1; taken > 0 && at < in.len; at += taken) {
+    while (at < in.len) {
         struct span rest = span_of(in.data + at, in.len - at);
-        taken = session->request_left == 0 ? begin(session, rest) : 0;
+        size_t taken = 0;
+        if (session->request_left == 0) {
+            taken = begin(session, rest);
+        }
         if (session->phase == SESSION_ENDED) {
-            return;
+            return; /* the input buffer has been freed */
         }
         if (session->request_left > 0) {
             taken = min(rest.len, session->request_left);
             proxy_socket_write(&session->broker, span_of(rest.data, taken));
             session->request_left -= taken;
         }
+        if (taken == 0) {
+            break; /* the next request is incomplete or stalled */
+        }
+        at += taken;
     }
     proxy_socket_consume(&session->client, at);
 }
@@ -98,6 +127,7 @@ void request_path_pass(struct proxy_session *session, struct span frame)
 {
     struct request_head head;
     size_t len = frame.len - FRAME_PREFIX_BYTES;
+    /* Neither can fail: the head was read before, and no other request is in flight. */
     request_head_read(span_of(frame.data + FRAME_PREFIX_BYTES, len), len, &head);
     response_path_expect(session, &head);
     proxy_socket_write(&session->broker, frame);
@@ -119,6 +149,7 @@ size_t request_path_forward(struct proxy_session *session)
         }
         got = proxy_socket_receive(&session->client);
     }
+    /* Even without new bytes, a stalled request may be able to proceed now. */
     parse(session);
     return got;
 }

@@ -12,16 +12,16 @@ bool response_path_expect(struct proxy_session *session, const struct request_he
     if (session->in_flight_count == PROXY_IN_FLIGHT_MAX) {
         return false;
     }
-    session
-        ->in_flight[(session->in_flight_first + session->in_flight_count++) % PROXY_IN_FLIGHT_MAX] =
-        *head;
+    unsigned next = (session->in_flight_first + session->in_flight_count) % PROXY_IN_FLIGHT_MAX;
+    session->in_flight[next] = *head;
+    session->in_flight_count++;
     return true;
 }
 
 bool response_path_is_idle(const struct proxy_session *session)
 {
-    return session->in_flight_count == 0 && session->respond_left == 0 &&
-           session->intercept == SESSION_INTERCEPT_NONE;
+    bool has_passed_all = session->in_flight_count == 0 && session->response_left == 0;
+    return has_passed_all && session->intercept == SESSION_INTERCEPT_NONE;
 }
 
 static size_t fail(struct proxy_session *session, const char *why)
@@ -53,7 +53,8 @@ static size_t rewrite(struct proxy_session *session, struct span frame)
     if (session->tail.state != RESPONSE_TAIL_FOUND) {
         return fail(session, "a response to Produce or Fetch is malformed");
     }
-    if (tail.len == 1 && tail.data[0] == 0) {
+    bool has_no_tagged_fields = tail.len == 1 && tail.data[0] == 0;
+    if (has_no_tagged_fields) {
         proxy_socket_write(&session->client, frame);
         return frame.len;
     }
@@ -65,13 +66,16 @@ static size_t rewrite(struct proxy_session *session, struct span frame)
         proxy_socket_write(&session->client, buf_span(&rewritten));
     }
     buf_close(&rewritten);
-    return ok ? frame.len : fail(session, "the tagged fields of a response are malformed");
+    if (!ok) {
+        return fail(session, "the tagged fields of a response are malformed");
+    }
+    return frame.len;
 }
 
 /* The length prefix has already been sent, so the replacement must have the same size. */
 static size_t blank(struct proxy_session *session, struct span bytes)
 {
-    size_t len = session->respond_left;
+    size_t len = session->response_left;
     if (len > PROXY_TAIL_BYTES_MAX) {
         return fail(session, "the tagged fields of a response are too long");
     }
@@ -85,7 +89,7 @@ static size_t blank(struct proxy_session *session, struct span bytes)
     }
     proxy_socket_write(&session->client, buf_span(&nothing));
     buf_close(&nothing);
-    session->respond_left = 0;
+    session->response_left = 0;
     session->is_scanning = false;
     return len;
 }
@@ -97,7 +101,7 @@ static size_t resume(struct proxy_session *session, struct span bytes)
     if (session->is_scanning && session->tail.state == RESPONSE_TAIL_FOUND) {
         return blank(session, bytes);
     }
-    size_t len = min(bytes.len, session->respond_left);
+    size_t len = min(bytes.len, session->response_left);
     if (session->is_scanning) {
         len = response_tail_scan(&session->tail, bytes);
         if (session->tail.state == RESPONSE_TAIL_INVALID) {
@@ -105,7 +109,7 @@ static size_t resume(struct proxy_session *session, struct span bytes)
         }
     }
     proxy_socket_write(&session->client, span_of(bytes.data, len));
-    session->respond_left -= len;
+    session->response_left -= len;
     return len;
 }
 
@@ -139,19 +143,27 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     if (len < CORRELATION_BYTES || len > INT32_MAX) {
         return fail(session, "a response has an invalid length");
     }
+
+    /* Rewriting addresses changes the length, so a response that may have some is held until it is
+     * complete. A large one is streamed instead, and its addresses are blanked. */
     const struct request_head *head = &session->in_flight[session->in_flight_first];
     size_t frame_len = FRAME_PREFIX_BYTES + (size_t)len;
     bool has_tail = response_tail_exists(head->key, head->version);
-    bool is_held = has_tail && len <= (head->key == API_Produce ? PROXY_PRODUCE_HELD_BYTES
-                                                                : PROXY_FETCH_HELD_BYTES);
-    if (bytes.len < (is_held ? frame_len : FRAME_PREFIX_BYTES + CORRELATION_BYTES)) {
+    uint32_t held_max =
+        head->key == API_Produce ? PROXY_PRODUCE_HELD_BYTES : PROXY_FETCH_HELD_BYTES;
+    bool is_held = has_tail && len <= held_max;
+    size_t needed = is_held ? frame_len : FRAME_PREFIX_BYTES + CORRELATION_BYTES;
+    if (bytes.len < needed) {
         return 0;
     }
-    if ((int32_t)reader_be32(&reader) != head->correlation_id) {
+
+    int32_t correlation_id = (int32_t)reader_be32(&reader);
+    if (correlation_id != head->correlation_id) {
         return fail(session, "a response does not match the oldest request");
     }
     session->in_flight_first = (session->in_flight_first + 1) % PROXY_IN_FLIGHT_MAX;
     session->in_flight_count--;
+
     if (has_tail) {
         response_tail_begin(&session->tail, head->key, head->version, len);
     }
@@ -160,7 +172,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     }
     proxy_socket_write(&session->client, span_of(bytes.data, FRAME_PREFIX_BYTES));
     proxy_socket_expect(&session->broker, len, session->in_flight_count == 0);
-    session->respond_left = len;
+    session->response_left = len;
     session->is_scanning = has_tail;
     return FRAME_PREFIX_BYTES;
 }
@@ -169,9 +181,18 @@ static void parse(struct proxy_session *session)
 {
     struct span in = buf_span(&session->broker.in);
     size_t at = 0;
-    for (size_t taken = 1; taken > 0 && at < in.len; at += taken) {
+    while (at < in.len) {
         struct span rest = span_of(in.data + at, in.len - at);
-        taken = session->respond_left == 0 ? begin(session, rest) : resume(session, rest);
+        size_t taken;
+        if (session->response_left == 0) {
+            taken = begin(session, rest);
+        } else {
+            taken = resume(session, rest);
+        }
+        if (taken == 0) {
+            break;
+        }
+        at += taken;
     }
     if (session->phase != SESSION_ENDED) {
         proxy_socket_consume(&session->broker, at);
@@ -187,12 +208,13 @@ size_t response_path_forward(struct proxy_session *session)
 {
     size_t got = 0;
     if (response_path_may_read(session)) {
-        got = session->is_scanning ? session->tail.skippable : session->respond_left;
+        /* Only bytes that nothing has to look at can be spliced. */
+        got = session->is_scanning ? session->tail.skippable : session->response_left;
         if (proxy_socket_splice(&session->broker, &session->client, &got)) {
             if (session->is_scanning) {
                 response_tail_skip(&session->tail, got);
             }
-            session->respond_left -= got;
+            session->response_left -= got;
             return got;
         }
         got = proxy_socket_receive(&session->broker);

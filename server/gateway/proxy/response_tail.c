@@ -85,12 +85,19 @@ static const uint8_t *layout_of(int key, int version)
 
 bool response_tail_exists(int key, int version)
 {
-    return (key == API_Produce && version >= 10) || (key == API_Fetch && version >= 16) ||
-           is_share(key);
+    switch (key) {
+        case API_Produce:
+            return version >= 10;
+        case API_Fetch:
+            return version >= 16;
+        default:
+            return is_share(key);
+    }
 }
 
 /* ---- Scanning ---- */
 
+/* Moves past the NEXT that ends an empty list. */
 static void skip_list(struct response_tail *tail)
 {
     for (int open = 1; open > 0; tail->step++) {
@@ -102,6 +109,31 @@ static void skip_list(struct response_tail *tail)
     }
 }
 
+static void begin_list(struct response_tail *tail, uint32_t count)
+{
+    if (count == 0) {
+        skip_list(tail);
+        return;
+    }
+    ensure(tail->depth < RESPONSE_TAIL_DEPTH);
+    tail->lists[tail->depth].first_step = tail->step;
+    tail->lists[tail->depth].left = count;
+    tail->depth++;
+}
+
+/* Goes back for the list's next element, or leaves the list after the last. */
+static void end_element(struct response_tail *tail)
+{
+    int innermost = tail->depth - 1;
+    tail->lists[innermost].left--;
+    if (tail->lists[innermost].left > 0) {
+        tail->step = tail->lists[innermost].first_step;
+    } else {
+        tail->depth--;
+        tail->step++;
+    }
+}
+
 /* Executes opcodes until one needs input. */
 static void advance(struct response_tail *tail)
 {
@@ -110,13 +142,10 @@ static void advance(struct response_tail *tail)
             tail->skippable = *tail->step++;
         } else if (*tail->step == STOP) {
             tail->state = RESPONSE_TAIL_FOUND;
-        } else if (*tail->step != NEXT) {
-            break;
-        } else if (--tail->lists[tail->depth - 1].left > 0) {
-            tail->step = tail->lists[tail->depth - 1].first_step;
+        } else if (*tail->step == NEXT) {
+            end_element(tail);
         } else {
-            tail->depth--;
-            tail->step++;
+            break; /* all other opcodes begin with a varint */
         }
     }
     if (tail->skippable >= tail->left) { /* the tail has at least one byte */
@@ -128,24 +157,24 @@ static void advance(struct response_tail *tail)
 static void take_number(struct response_tail *tail, uint32_t number)
 {
     uint8_t step = *tail->step++;
-    if ((step == COMPACT || step == ARRAY) && number > 0) {
+    /* A compact length is one too high, and 0 means null. */
+    bool is_compact = step == COMPACT || step == ARRAY;
+    if (is_compact && number > 0) {
         number--;
     }
     if (step == SIZED || step == COMPACT) {
         tail->skippable = number;
-    } else if (step != NUMBER && number == 0) {
-        skip_list(tail);
-    } else if (step != NUMBER) {
-        ensure(tail->depth < RESPONSE_TAIL_DEPTH);
-        tail->lists[tail->depth].first_step = tail->step;
-        tail->lists[tail->depth++].left = number;
+    } else if (step == COUNTED || step == ARRAY) {
+        begin_list(tail, number);
     }
 }
 
+/* Adds a byte to the current varint, which may be split between two reads. */
 static void take_byte(struct response_tail *tail, uint8_t byte)
 {
     tail->left--;
-    if (tail->shift == 28 && byte > 0x0f) {
+    bool exceeds_32_bits = tail->shift == 28 && byte > 0x0f;
+    if (exceeds_32_bits) {
         tail->state = RESPONSE_TAIL_INVALID;
         return;
     }
@@ -153,7 +182,8 @@ static void take_byte(struct response_tail *tail, uint8_t byte)
     tail->shift += 7;
     if (byte < 0x80) {
         take_number(tail, tail->number);
-        tail->number = tail->shift = 0;
+        tail->number = 0;
+        tail->shift = 0;
     }
     advance(tail);
 }
@@ -197,6 +227,14 @@ static struct span read_field(struct reader *reader, uint32_t *tag)
     return bytes == NULL ? SPAN_EMPTY : span_of(bytes, len);
 }
 
+static void skip_fields(struct reader *reader)
+{
+    for (uint32_t n = reader_uvarint32(reader); n > 0 && !reader_is_failed(reader); n--) {
+        uint32_t tag;
+        read_field(reader, &tag);
+    }
+}
+
 /* Appends the elements of the new list, and counts them. */
 static void map_brokers(struct reader *reader,
                         response_tail_mapper *mapper,
@@ -209,15 +247,13 @@ static void map_brokers(struct reader *reader,
         struct span host = reader_span(reader);
         int32_t port = (int32_t)reader_be32(reader);
         struct span rack = reader_span(reader);
-        for (uint32_t tags = reader_uvarint32(reader), tag; tags > 0 && !reader->failed; tags--) {
-            read_field(reader, &tag);
-        }
+        skip_fields(reader);
         if (mapper(ctx, id, &host, &port)) {
             buf_put_be32(list, (uint32_t)id);
             buf_put_span(list, host);
             buf_put_be32(list, (uint32_t)port);
             buf_put_span(list, rack);
-            buf_put_u8(list, 0);
+            buf_put_u8(list, 0); /* no tagged fields */
             ++*count;
         }
     }
@@ -226,7 +262,8 @@ static void map_brokers(struct reader *reader,
 static size_t varint_bytes(size_t number)
 {
     size_t bytes = 1;
-    while ((number >>= 7) > 0) {
+    while (number >= 0x80) {
+        number >>= 7;
         bytes++;
     }
     return bytes;
@@ -241,13 +278,18 @@ bool response_tail_rewrite(int key,
     struct reader reader = reader_of(bytes);
     struct buf list = BUF_EMPTY;
     size_t count = 0;
+
+    /* In the share APIs, NodeEndpoints is an ordinary field before the tagged ones. */
     if (is_share(key)) {
         map_brokers(&reader, mapper, ctx, &list, &count);
         buf_put_uvarint(out, count + 1);
         buf_append(out, list.data, list.len);
     }
-    for (uint32_t n = reader_uvarint32(&reader), tag; n > 0 && !reader_is_failed(&reader); n--) {
-        struct reader field = reader_of(read_field(&reader, &tag));
+
+    for (uint32_t n = reader_uvarint32(&reader); n > 0 && !reader_is_failed(&reader); n--) {
+        uint32_t tag;
+        struct span value = read_field(&reader, &tag);
+        struct reader field = reader_of(value);
         if (tag == TAG_NODE_ENDPOINTS && !is_share(key)) {
             map_brokers(&field, mapper, ctx, &list, &count);
             if (reader_is_failed(&field) || reader_left(&field) > 0) {
@@ -256,7 +298,7 @@ bool response_tail_rewrite(int key,
         }
     }
     bool has_field = count > 0 && !is_share(key);
-    buf_put_u8(out, has_field);
+    buf_put_u8(out, has_field ? 1 : 0); /* the number of tagged fields */
     if (has_field) {
         buf_put_uvarint(out, TAG_NODE_ENDPOINTS);
         buf_put_uvarint(out, varint_bytes(count + 1) + list.len);
@@ -267,6 +309,31 @@ bool response_tail_rewrite(int key,
     return !reader_is_failed(&reader) && reader_left(&reader) == 0;
 }
 
+/* Appends exactly [len] bytes: a count of 1, and a field of zeros with this tag. Returns false if
+ * no such field has that size. */
+static bool append_padding(uint32_t tag, size_t len, struct buf *out)
+{
+    enum { COUNT_BYTES = 1, SIZE_BYTES_MAX = 5 };
+    /* The field's size is a varint, whose own length depends on it. So each length is tried. */
+    for (size_t size_bytes = 1; size_bytes <= SIZE_BYTES_MAX; size_bytes++) {
+        size_t head = COUNT_BYTES + varint_bytes(tag) + size_bytes;
+        if (head > len) {
+            return false;
+        }
+        size_t zeros = len - head;
+        if (varint_bytes(zeros) == size_bytes) {
+            buf_put_u8(out, 1);
+            buf_put_uvarint(out, tag);
+            buf_put_uvarint(out, zeros);
+            uint8_t *padding = buf_reserve(out, zeros);
+            memset(padding, 0, zeros);
+            out->len += zeros;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool response_tail_blank(int key, size_t len, struct buf *out)
 {
     if (is_share(key) && len > 0) {
@@ -274,22 +341,12 @@ bool response_tail_blank(int key, size_t len, struct buf *out)
         len--;
     }
     if (len == 1) {
-        buf_put_u8(out, 0);
+        buf_put_u8(out, 0); /* no tagged fields */
+        return true;
+    }
+    if (append_padding(TAG_UNKNOWN, len, out)) {
         return true;
     }
     /* Some total sizes are skipped where the length varint grows. The two-byte tag covers them. */
-    for (size_t tag_bytes = 1; tag_bytes <= 2; tag_bytes++) {
-        for (size_t head = 2 + tag_bytes; head <= len && head <= 6 + tag_bytes; head++) {
-            size_t zeros = len - head;
-            if (1 + tag_bytes + varint_bytes(zeros) == head) {
-                buf_put_u8(out, 1);
-                buf_put_uvarint(out, tag_bytes == 1 ? TAG_UNKNOWN : TAG_UNKNOWN_LONG);
-                buf_put_uvarint(out, zeros);
-                memset(buf_reserve(out, zeros), 0, zeros);
-                out->len += zeros;
-                return true;
-            }
-        }
-    }
-    return false;
+    return append_padding(TAG_UNKNOWN_LONG, len, out);
 }
