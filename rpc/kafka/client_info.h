@@ -19,8 +19,9 @@ struct client_info {
     enum client_library library;
     /* A hash of the partitions whose earliest offsets the last ListOffsets has asked for. */
     uint32_t earliest;
-    /* The period in which a gateway last made it forget a group's coordinator. */
-    int64_t reset_period;
+    /* The period in which a gateway last rejected its FindCoordinator, to make it forget an
+     * address. */
+    int64_t last_rejection_period;
 };
 
 #endif

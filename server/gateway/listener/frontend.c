@@ -14,20 +14,24 @@ enum { REMOVED_NODE_MS = 60 * 60 * 1000 };
  * Traffic on its endpoints would stall for that long. */
 static bool is_up(const struct server *server, uint64_t node_id)
 {
+    if (!driver_is_peer_active(&server->driver, node_id)) {
+        return false;
+    }
     struct raftlog_progress progress;
-    return driver_is_peer_active(&server->driver, node_id) &&
-           raftlog_progress(server->driver.log, node_id, &progress) && !progress.is_down;
+    bool is_known = raftlog_progress(server->driver.log, node_id, &progress);
+    return is_known && !progress.is_down;
 }
 
 /* A node that is shutting down advertises itself only if there is no other. */
 static struct broker_map_node node_of(const struct server *server, const struct node *registration)
 {
-    bool is_self = registration->id == server->self->id;
-    return (struct broker_map_node){registration, is_self ? server->stop_phase == STOP_RUNNING
-                                                          : is_up(server, registration->id)};
+    if (registration->id == server->self->id) {
+        return (struct broker_map_node){registration, server->stop_phase == STOP_RUNNING};
+    }
+    return (struct broker_map_node){registration, is_up(server, registration->id)};
 }
 
-/* Includes this node even if its registration is not committed yet. */
+/* Lists them by ascending id. Includes this node even if its registration is not committed yet. */
 static size_t list_nodes(const struct server *server,
                          struct broker_map_node nodes[FRONTEND_NODES_MAX])
 {
@@ -35,8 +39,11 @@ static size_t list_nodes(const struct server *server,
     const struct node *self = state_node(state, server->self->id) == NULL ? server->self : NULL;
     size_t count = 0;
     uint64_t at = 0;
-    for (const struct node *node;
-         count < FRONTEND_NODES_MAX - 2 && (node = state_next_node(state, &at)) != NULL;) {
+    while (count < FRONTEND_NODES_MAX - 2) { /* an iteration may add two */
+        const struct node *node = state_next_node(state, &at);
+        if (node == NULL) {
+            break;
+        }
         if (self != NULL && self->id < node->id) {
             nodes[count++] = node_of(server, self);
             self = NULL;
@@ -83,6 +90,24 @@ static bool track_removals(struct frontend *frontend,
     return now_ms < frontend->removed_node_until_ms;
 }
 
+/* Covers all that a broker map is built from, so that most ticks need not build one. */
+static uint64_t hash_inputs(const struct kafka_cluster *cluster,
+                            const struct broker_map_node *nodes,
+                            size_t count,
+                            bool has_removed_node)
+{
+    const uint64_t multiplier = UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t hash = cluster == NULL ? 0 : cluster->hash;
+    if (has_removed_node) {
+        hash++;
+    }
+    for (size_t i = 0; i < count; i++) {
+        uint64_t alive_bit = nodes[i].is_alive ? 1 : 0;
+        hash = hash * multiplier + nodes[i].registration->hash * 2 + alive_bit;
+    }
+    return hash;
+}
+
 static void update_broker_map(struct frontend *frontend)
 {
     const struct server *server = frontend->server;
@@ -90,12 +115,7 @@ static void update_broker_map(struct frontend *frontend)
     struct broker_map_node nodes[FRONTEND_NODES_MAX];
     size_t count = list_nodes(server, nodes);
     bool has_removed_node = track_removals(frontend, nodes, count);
-    uint64_t inputs_hash = cluster == NULL ? 0 : cluster->hash;
-    inputs_hash += has_removed_node;
-    for (size_t i = 0; i < count; i++) {
-        inputs_hash = inputs_hash * UINT64_C(0x9e3779b97f4a7c15) + nodes[i].registration->hash * 2 +
-                      nodes[i].is_alive;
-    }
+    uint64_t inputs_hash = hash_inputs(cluster, nodes, count, has_removed_node);
     if (frontend->broker_map != NULL && inputs_hash == frontend->inputs_hash) {
         return;
     }
@@ -166,8 +186,12 @@ void frontend_watch(struct frontend *frontend,
 
 bool frontend_expects_metadata(struct frontend *frontend)
 {
+    bool has_metadata = !span_is_null(frontend->broker_map->cluster_id);
+    bool is_starting =
+        driver_now_ms(&frontend->server->driver) < frontend->opened_ms + FRONTEND_START_MS;
+    if (has_metadata || !is_starting) {
+        return false;
+    }
     struct endpoint broker;
-    return span_is_null(frontend->broker_map->cluster_id) &&
-           driver_now_ms(&frontend->server->driver) < frontend->opened_ms + FRONTEND_START_MS &&
-           kafka_client_pick(frontend->kafka, &broker);
+    return kafka_client_pick(frontend->kafka, &broker);
 }

@@ -1,6 +1,7 @@
 #include "server/gateway/listener/intercept.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/kafka/coordinator_key.h"
 #include "rpc/kafka/limits.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group_routes.h"
@@ -15,13 +16,13 @@
 #include "server/system/tasks/lazy_free.h"
 
 enum stage {
-    AWAITING_METADATA,
-    BEGINNING,
-    AWAITING_MEMORY,
-    FORWARDED,
-    CALLING,
-    ENDING,
-    AWAITING_MOVE
+    AWAITING_METADATA, /* Kafka's first, shortly after the node's start */
+    BEGINNING,         /* a task runs rewrite_begin() */
+    AWAITING_MEMORY,   /* for a large response, before the request is forwarded */
+    FORWARDED,         /* the broker has the request */
+    CALLING,           /* the coordinator has rewrite.call */
+    ENDING,            /* a task runs rewrite_end() */
+    AWAITING_MOVE      /* the response is ready, and delayed while its group moves */
 };
 
 /* Responses that are expected to be smaller need no reservation. */
@@ -48,100 +49,118 @@ struct intercept {
 /* ---- Memory ---- */
 
 /* A proxy client has no struct conn, so its bytes are accounted like a closed connection's. */
-static void charge_for(struct intercept *c, size_t bytes)
+static void charge_for(struct intercept *intercept, size_t bytes)
 {
-    struct memory_budget *budget = &c->frontend->server->conns.budget;
-    if (c->client.conn != NULL) {
-        conn_memory_subtract(c->client.conn, c->charged);
-        conn_memory_add(c->client.conn, bytes);
+    struct memory_budget *budget = &intercept->frontend->server->conns.budget;
+    if (intercept->client.conn != NULL) {
+        conn_memory_subtract(intercept->client.conn, intercept->charged);
+        conn_memory_add(intercept->client.conn, bytes);
     } else {
-        memory_budget_subtract(budget, c->charged);
+        memory_budget_subtract(budget, intercept->charged);
         memory_budget_add(budget, bytes);
-        budget->abandoned += bytes - c->charged;
+        budget->abandoned += bytes - intercept->charged;
     }
-    c->charged = bytes;
+    intercept->charged = bytes;
 }
 
 static void charge(void *data)
 {
-    struct intercept *c = data;
-    const struct rewrite *a = &c->rewrite;
-    charge_for(c, c->arena.held + c->response.cap + a->out.cap + a->scratch.cap);
+    struct intercept *intercept = data;
+    const struct rewrite *rewrite = &intercept->rewrite;
+    charge_for(intercept, intercept->arena.held + intercept->response.cap + rewrite->out.cap +
+                              rewrite->scratch.cap);
 }
 
 /* The response and its rewritten copy are in memory at the same time. */
-static size_t memory_needed(const struct intercept *c)
+static size_t memory_needed(const struct intercept *intercept)
 {
-    return c->rewrite.expected_bytes < SMALL_BYTES ? 0 : 2 * c->rewrite.expected_bytes;
+    return intercept->rewrite.expected_bytes < SMALL_BYTES ? 0
+                                                           : 2 * intercept->rewrite.expected_bytes;
 }
 
-static bool is_metadata(const struct intercept *c)
+static bool is_metadata(const struct intercept *intercept)
 {
-    return c->rewrite.header.api_key == API_Metadata;
+    return intercept->rewrite.header.api_key == API_Metadata;
 }
 
-static struct frontend_queue *queue_of(const struct intercept *c)
+static struct frontend_queue *queue_of(const struct intercept *intercept)
 {
-    return &c->frontend->queues[is_metadata(c) ? FRONTEND_QUEUE_METADATA : FRONTEND_QUEUE_OTHERS];
+    return &intercept->frontend
+                ->queues[is_metadata(intercept) ? FRONTEND_QUEUE_METADATA : FRONTEND_QUEUE_OTHERS];
 }
 
 /* Large Metadata responses may reserve half of the budget, and others a quarter. A burst of
  * requests for all topics therefore queues, instead of getting connections closed. */
-static bool has_memory(const struct intercept *c)
+static bool has_memory(const struct intercept *intercept)
 {
-    size_t reserved = queue_of(c)->reserved;
-    size_t share = c->frontend->server->conns.budget.max / (is_metadata(c) ? 2 : 4);
-    return reserved == 0 || reserved + memory_needed(c) <= share;
+    size_t reserved = queue_of(intercept)->reserved;
+    size_t share = intercept->frontend->server->conns.budget.max / (is_metadata(intercept) ? 2 : 4);
+    return reserved == 0 || reserved + memory_needed(intercept) <= share;
 }
 
-static void free_intercept(struct intercept *c)
+static void free_intercept(struct intercept *intercept)
 {
-    struct frontend *frontend = c->frontend;
+    struct frontend *frontend = intercept->frontend;
     uv_loop_t *loop = &frontend->server->loop;
-    charge_for(c, 0);
-    queue_of(c)->reserved -= c->reserved;
-    if (c->reserved > 0 && !TAILQ_EMPTY(&queue_of(c)->waiting)) {
+    charge_for(intercept, 0);
+    queue_of(intercept)->reserved -= intercept->reserved;
+    if (intercept->reserved > 0 && !TAILQ_EMPTY(&queue_of(intercept)->waiting)) {
         alarm_schedule(&frontend->alarm, (int64_t)uv_now(loop));
     }
-    lazy_free_buf(loop, &c->rewrite.out);
-    lazy_free_buf(loop, &c->rewrite.scratch);
-    lazy_free_buf(loop, &c->response);
-    lazy_free_arena(loop, &c->arena);
-    broker_map_release(c->broker_map);
-    principal_release(c->client.principal);
-    free(c);
+    lazy_free_buf(loop, &intercept->rewrite.out);
+    lazy_free_buf(loop, &intercept->rewrite.scratch);
+    lazy_free_buf(loop, &intercept->response);
+    lazy_free_arena(loop, &intercept->arena);
+    broker_map_release(intercept->broker_map);
+    principal_release(intercept->client.principal);
+    free(intercept);
 }
 
 /* ---- Steps ---- */
 
+/* Returns false unless the request is a member's, with a subscription that is cheap to read. */
+static bool read_subscription(struct intercept *intercept,
+                              struct span *group_id,
+                              struct consumer_protocol_subscription *named)
+{
+    if (intercept->rewrite.header.api_key == API_ConsumerGroupHeartbeat) {
+        const struct consumer_group_heartbeat_request *heartbeat = intercept->rewrite.request;
+        *group_id = heartbeat->group_id;
+        named->topics = heartbeat->subscribed_topic_names;
+        named->topics_count = heartbeat->subscribed_topic_names_count;
+        return true;
+    }
+    if (intercept->rewrite.header.api_key != API_JoinGroup) {
+        return false;
+    }
+    const struct join_group_request *join = intercept->rewrite.request;
+    if (join->protocols_count <= 0 || join->protocols[0].metadata.len > SMALL_BYTES) {
+        return false;
+    }
+    *group_id = join->group_id;
+    return consumer_protocol_read_subscription(join->protocols[0].metadata, &intercept->arena,
+                                               named);
+}
+
 /* For a request that passes to Kafka. The limits bound the work, since this cannot yield. */
-static void warn_of_own_topics(struct intercept *c)
+static void warn_of_own_topics(struct intercept *intercept)
 {
     enum { TOPICS_MAX = 100 };
-    const struct join_group_request *join = c->rewrite.request;
-    const struct consumer_group_heartbeat_request *heartbeat = c->rewrite.request;
+    struct span group_id;
     struct consumer_protocol_subscription named = {0};
-    bool is_join = c->rewrite.header.api_key == API_JoinGroup;
-    if (c->rewrite.header.api_key == API_ConsumerGroupHeartbeat) {
-        named.topics = heartbeat->subscribed_topic_names;
-        named.topics_count = heartbeat->subscribed_topic_names_count;
-    } else if (!is_join || join->protocols_count <= 0 ||
-               join->protocols[0].metadata.len > SMALL_BYTES ||
-               !consumer_protocol_read_subscription(join->protocols[0].metadata, &c->arena,
-                                                    &named)) {
+    if (!read_subscription(intercept, &group_id, &named)) {
         return;
     }
     for (int32_t i = 0; i < named.topics_count && i < TOPICS_MAX; i++) {
         const struct topic *topic =
-            state_topic(driver_state(&c->frontend->server->driver), named.topics[i]);
+            state_topic(driver_state(&intercept->frontend->server->driver), named.topics[i]);
         struct log_text group, name;
         if (topic != NULL && !topic->is_upstream) {
-            log_limited(&c->frontend->own_topic_log_rate, LOG_LEVEL_WARN,
+            log_limited(&intercept->frontend->own_topic_log_rate, LOG_LEVEL_WARN,
                         "group_needs_move group=\"%s\" topic=%s hint=\"Kafka coordinates this "
                         "group, and does not know Roster's own topics; stop its members, and run "
                         "rosterctl gateway move\"",
-                        log_text(&group, is_join ? join->group_id : heartbeat->group_id),
-                        log_text(&name, topic->name));
+                        log_text(&group, group_id), log_text(&name, topic->name));
             return;
         }
     }
@@ -149,97 +168,122 @@ static void warn_of_own_topics(struct intercept *c)
 
 /* Such a producer can get no alias (rewrite/broker_map.h), so the operator must learn of it before
  * a node is lost. */
-static void warn_of_old_producer(struct intercept *c)
+static void warn_of_old_producer(struct intercept *intercept)
 {
-    enum { KEY_TRANSACTION = 1 };
-    const struct find_coordinator_request *request = c->rewrite.request;
-    if (request->key_type != KEY_TRANSACTION || c->client.memo->library != LIBRARY_OLD_LIBRDKAFKA) {
+    const struct find_coordinator_request *request = intercept->rewrite.request;
+    if (request->key_type != COORDINATOR_KEY_TRANSACTION ||
+        intercept->client.memo->library != LIBRARY_OLD_LIBRDKAFKA) {
         return;
     }
     struct log_text client_id;
-    log_limited(&c->frontend->old_producer_log_rate, LOG_LEVEL_WARN,
+    log_limited(&intercept->frontend->old_producer_log_rate, LOG_LEVEL_WARN,
                 "producer_needs_upgrade client_id=\"%s\" hint=\"its transactions stop while the "
                 "node of their coordinator is down; use librdkafka 2.10 or later\"",
-                log_text(&client_id, c->rewrite.header.client_id));
+                log_text(&client_id, intercept->rewrite.header.client_id));
 }
 
-static void end(struct intercept *c)
+/* Counts and logs how the request has ended. */
+static void report_outcome(struct intercept *intercept)
 {
-    const struct rewrite *a = &c->rewrite;
-    struct conns *conns = &c->frontend->server->conns;
-    if (a->fault != NULL) {
+    const struct rewrite *rewrite = &intercept->rewrite;
+    struct conns *conns = &intercept->frontend->server->conns;
+    if (rewrite->fault != NULL) {
         struct log_text client_id;
         conns->counters.bad_requests++;
-        log_limited(&conns->rates.bad_requests, LOG_LEVEL_WARN,
-                    "bad_request effect=closed client=%s client_id=\"%s\" api=%d version=%d why=%s",
-                    c->client.conn != NULL ? c->client.conn->client_host : "(endpoint)",
-                    log_text(&client_id, a->header.client_id), a->header.api_key,
-                    a->header.api_version, a->fault);
+        log_limited(
+            &conns->rates.bad_requests, LOG_LEVEL_WARN,
+            "bad_request effect=closed client=%s client_id=\"%s\" api=%d version=%d why=%s",
+            intercept->client.conn != NULL ? intercept->client.conn->client_host : "(endpoint)",
+            log_text(&client_id, rewrite->header.client_id), rewrite->header.api_key,
+            rewrite->header.api_version, rewrite->fault);
     }
-    if (c->step == REWRITE_RESPOND && c->client.conn != NULL && a->api != NULL) {
-        conn_response_count(conns, a->api, a->error);
+    bool has_known_response = intercept->step == REWRITE_RESPOND && rewrite->api != NULL;
+    if (has_known_response && intercept->client.conn != NULL) {
+        conn_response_count(conns, rewrite->api, rewrite->error);
     }
-    if (a->is_at_endpoint && c->step != REWRITE_CLOSE && a->request != NULL) {
-        activity_note(c->frontend->offset_sync, &a->req);
-        if (c->step == REWRITE_PASS) {
-            warn_of_own_topics(c);
+}
+
+/* Notes what a decoded request shows about its client. */
+static void observe_request(struct intercept *intercept)
+{
+    const struct rewrite *rewrite = &intercept->rewrite;
+    if (rewrite->is_at_endpoint && intercept->step != REWRITE_CLOSE) {
+        activity_note(intercept->frontend->offset_sync, &rewrite->req);
+        if (intercept->step == REWRITE_PASS) {
+            warn_of_own_topics(intercept);
         }
     }
-    if (c->step == REWRITE_RESPOND && a->header.api_key == API_FindCoordinator &&
-        a->request != NULL) {
-        warn_of_old_producer(c);
+    if (intercept->step == REWRITE_RESPOND && rewrite->header.api_key == API_FindCoordinator) {
+        warn_of_old_producer(intercept);
     }
-    if (c->client.heartbeat != NULL) {
-        *c->client.heartbeat = a->heartbeat;
+}
+
+static void end(struct intercept *intercept)
+{
+    report_outcome(intercept);
+    if (intercept->rewrite.request != NULL) {
+        observe_request(intercept);
     }
-    charge_for(c, 0);
-    c->client.conn = NULL; /* end() may close it */
-    if (c->step == REWRITE_PASS) {
-        c->events->pass(c->ctx);
+    if (intercept->client.heartbeat != NULL) {
+        *intercept->client.heartbeat = intercept->rewrite.heartbeat;
+    }
+    charge_for(intercept, 0);
+    intercept->client.conn = NULL; /* end() may close it */
+    if (intercept->step == REWRITE_PASS) {
+        intercept->events->pass(intercept->ctx);
     } else {
-        c->events->end(c->ctx, c->step == REWRITE_RESPOND ? &c->rewrite.out : NULL);
+        intercept->events->end(intercept->ctx,
+                               intercept->step == REWRITE_RESPOND ? &intercept->rewrite.out : NULL);
     }
-    free_intercept(c);
+    free_intercept(intercept);
 }
 
 /* The callback may cancel the interception, so the frame is moved out of it first. */
-static void forward(struct intercept *c)
+static void forward(struct intercept *intercept)
 {
-    uv_loop_t *loop = &c->frontend->server->loop;
-    struct buf frame = c->rewrite.out;
-    c->rewrite.out = BUF_EMPTY;
-    c->stage = FORWARDED;
-    c->reserved = memory_needed(c);
-    queue_of(c)->reserved += c->reserved;
-    c->frontend->counters.forwarded++;
-    c->events->forward(c->ctx, &frame);
+    uv_loop_t *loop = &intercept->frontend->server->loop;
+    struct buf frame = intercept->rewrite.out;
+    intercept->rewrite.out = BUF_EMPTY;
+    intercept->stage = FORWARDED;
+    intercept->reserved = memory_needed(intercept);
+    queue_of(intercept)->reserved += intercept->reserved;
+    intercept->frontend->counters.forwarded++;
+    intercept->events->forward(intercept->ctx, &frame);
     lazy_free_buf(loop, &frame);
 }
 
 static void run_rewrite(void *data, struct yield *yield)
 {
-    struct intercept *c = data;
-    struct rewrite *a = &c->rewrite;
-    struct broker_map *before = c->broker_map;
-    a->broker_map = c->broker_map = broker_map_hold(c->frontend->broker_map);
+    struct intercept *intercept = data;
+    struct rewrite *rewrite = &intercept->rewrite;
+
+    /* Each step works with the latest map. The reference keeps it valid while the step yields. */
+    struct broker_map *before = intercept->broker_map;
+    intercept->broker_map = broker_map_hold(intercept->frontend->broker_map);
+    rewrite->broker_map = intercept->broker_map;
     broker_map_release(before);
-    a->wall_ms = clock_wall_ms();
-    a->local =
-        dispatch_local_context(&c->frontend->server->dispatch, c->client.listener, c->client.memo);
-    a->local.cluster_id =
-        span_is_null(a->broker_map->cluster_id) ? "" : (const char *)a->broker_map->cluster_id.data;
-    c->step =
-        c->stage == BEGINNING
-            ? rewrite_begin(a, yield)
-            : rewrite_end(a, c->response.len == 0 ? SPAN_NULL : buf_span(&c->response), yield);
+    rewrite->wall_ms = clock_wall_ms();
+    rewrite->local = dispatch_local_context(&intercept->frontend->server->dispatch,
+                                            intercept->client.listener, intercept->client.memo);
+    rewrite->local.cluster_id = span_is_null(rewrite->broker_map->cluster_id)
+                                    ? ""
+                                    : (const char *)rewrite->broker_map->cluster_id.data;
+
+    if (intercept->stage == BEGINNING) {
+        intercept->step = rewrite_begin(rewrite, yield);
+    } else {
+        struct span response =
+            intercept->response.len == 0 ? SPAN_NULL : buf_span(&intercept->response);
+        intercept->step = rewrite_end(rewrite, response, yield);
+    }
 }
 
 /* Charges Roster's request_percentage quota. The response reports only Kafka's throttle time. */
-static void charge_quota(const struct intercept *c)
+static void charge_quota(const struct intercept *intercept)
 {
-    struct dispatch *dispatch = &c->frontend->server->dispatch;
-    struct principal *principal = c->client.principal;
-    struct span client_id = c->rewrite.header.client_id;
+    struct dispatch *dispatch = &intercept->frontend->server->dispatch;
+    struct principal *principal = intercept->client.principal;
+    struct span client_id = intercept->rewrite.header.client_id;
     int64_t now_ms = driver_now_ms(dispatch->driver);
     struct request_quotas shares =
         quota_meter_lookup(&dispatch->meter, driver_state(dispatch->driver), principal, client_id);
@@ -250,113 +294,135 @@ static void charge_quota(const struct intercept *c)
                        QUOTA_METER_REQUEST_US + scheduler_used_us(&dispatch->scheduler), now_ms);
     int32_t throttle_ms =
         quota_meter_throttle_ms(&dispatch->meter, &shares, principal, client_id, now_ms);
-    if (throttle_ms > 0 && c->client.conn != NULL) {
-        conn_pipeline_mute(c->client.conn, throttle_ms);
+    if (throttle_ms > 0 && intercept->client.conn != NULL) {
+        conn_pipeline_mute(intercept->client.conn, throttle_ms);
     }
 }
 
 /* Heartbeats may be queued behind a group member's Metadata request. */
-static bool is_urgent(const struct intercept *c)
+static bool is_urgent(const struct intercept *intercept)
 {
-    return is_metadata(c) && c->client.conn != NULL && c->client.conn->is_group_member;
+    bool is_from_member = intercept->client.conn != NULL && intercept->client.conn->is_group_member;
+    return is_from_member && is_metadata(intercept);
 }
 
-static void wait_for_memory(struct intercept *c)
+static void wait_for_memory(struct intercept *intercept)
 {
-    const struct server *server = c->frontend->server;
-    c->stage = AWAITING_MEMORY;
-    c->due_ms =
-        driver_now_ms(&server->driver) +
-        (is_urgent(c) ? server->config->gateway_metadata_ms : server->config->gateway_request_ms);
-    c->frontend->counters.memory_waits++;
-    TAILQ_INSERT_TAIL(&queue_of(c)->waiting, c, link);
+    const struct server *server = intercept->frontend->server;
+    intercept->stage = AWAITING_MEMORY;
+    int64_t timeout_ms = is_urgent(intercept) ? server->config->gateway_metadata_ms
+                                              : server->config->gateway_request_ms;
+    intercept->due_ms = driver_now_ms(&server->driver) + timeout_ms;
+    intercept->frontend->counters.memory_waits++;
+    TAILQ_INSERT_TAIL(&queue_of(intercept)->waiting, intercept, link);
 }
 
-static void wait_for_move(struct intercept *c)
+static void wait_for_move(struct intercept *intercept)
 {
-    c->stage = AWAITING_MOVE;
-    c->due_ms = driver_now_ms(&c->frontend->server->driver) + c->rewrite.delay_ms;
-    TAILQ_INSERT_TAIL(&c->frontend->awaiting_move, c, link);
+    intercept->stage = AWAITING_MOVE;
+    intercept->due_ms =
+        driver_now_ms(&intercept->frontend->server->driver) + intercept->rewrite.delay_ms;
+    TAILQ_INSERT_TAIL(&intercept->frontend->awaiting_move, intercept, link);
 }
 
 /* The node frees memory by closing listener connections, but cannot close proxy connections that
  * way. Their pending requests are therefore limited to half of the budget. */
-static bool exceeds_budget(const struct intercept *c)
+static bool exceeds_budget(const struct intercept *intercept)
 {
-    const struct memory_budget *budget = &c->frontend->server->conns.budget;
-    return (c->charged > SMALL_BYTES && memory_budget_is_far_over(budget)) ||
-           (c->client.conn == NULL && c->charged > MEMORY_BUDGET_ALLOWANCE_BYTES &&
-            budget->abandoned > budget->max / 2);
+    const struct memory_budget *budget = &intercept->frontend->server->conns.budget;
+    if (intercept->charged > SMALL_BYTES && memory_budget_is_far_over(budget)) {
+        return true;
+    }
+    if (intercept->client.conn != NULL) {
+        return false;
+    }
+    return intercept->charged > MEMORY_BUDGET_ALLOWANCE_BYTES &&
+           budget->abandoned > budget->max / 2;
 }
 
-static void begin_task(struct intercept *c, enum stage stage);
+static void begin_task(struct intercept *intercept, enum stage stage);
 
 static void on_called(struct request *req, const void *response)
 {
-    struct intercept *c = container_of(req, struct intercept, rewrite.call);
-    c->rewrite.call_response = response;
-    if (c->events == NULL) {
-        free_intercept(c);
+    struct intercept *intercept = container_of(req, struct intercept, rewrite.call);
+    intercept->rewrite.call_response = response;
+    if (intercept->events == NULL) {
+        free_intercept(intercept);
     } else {
-        begin_task(c, ENDING);
+        begin_task(intercept, ENDING);
     }
 }
 
 /* The coordinator holds the request until it responds, even if the client disconnects. */
-static void call(struct intercept *c)
+static void call(struct intercept *intercept)
 {
-    c->stage = CALLING;
-    c->rewrite.call.arena = &c->arena;
-    c->rewrite.call.responded = on_called;
-    if (c->rewrite.call.api_key == SHARD_REQUEST_GroupPolicy) {
-        leader_call_policy(&c->frontend->server->driver, &c->rewrite.call);
+    intercept->stage = CALLING;
+    intercept->rewrite.call.arena = &intercept->arena;
+    intercept->rewrite.call.responded = on_called;
+    if (intercept->rewrite.call.api_key == SHARD_REQUEST_GroupPolicy) {
+        leader_call_policy(&intercept->frontend->server->driver, &intercept->rewrite.call);
     } else {
-        driver_request(&c->frontend->server->driver, &c->rewrite.call);
+        driver_request(&intercept->frontend->server->driver, &intercept->rewrite.call);
+    }
+}
+
+static void forward_or_wait(struct intercept *intercept)
+{
+    /* A request that needs memory does not overtake those that wait for it. */
+    bool is_its_turn = TAILQ_EMPTY(&queue_of(intercept)->waiting) && has_memory(intercept);
+    if (memory_needed(intercept) == 0 || is_its_turn) {
+        forward(intercept);
+    } else {
+        wait_for_memory(intercept);
     }
 }
 
 static void on_rewritten(void *data, bool is_complete)
 {
-    struct intercept *c = data;
-    struct conns *conns = &c->frontend->server->conns;
-    c->task = NULL;
-    if (c->events == NULL) {
-        free_intercept(c);
+    struct intercept *intercept = data;
+    struct conns *conns = &intercept->frontend->server->conns;
+    intercept->task = NULL;
+    if (intercept->events == NULL) {
+        free_intercept(intercept);
         return;
     }
-    charge(c);
-    if (is_complete && c->client.principal != NULL) {
-        charge_quota(c);
+    charge(intercept);
+    if (is_complete && intercept->client.principal != NULL) {
+        charge_quota(intercept);
     }
-    bool is_over_budget = exceeds_budget(c);
-    if (c->step == REWRITE_FORWARD && is_over_budget) {
+
+    /* A request keeps its memory while it waits, so over the budget it is neither forwarded nor
+     * delayed. */
+    bool is_over_budget = exceeds_budget(intercept);
+    if (intercept->step == REWRITE_FORWARD && is_over_budget) {
         conns->counters.limit_budget_closed++;
         log_limited(&conns->rates.limit_budget_closed, LOG_LEVEL_WARN,
                     "limit key=queued.max.bytes effect=closed api=%d bytes=%zu",
-                    c->rewrite.header.api_key, c->charged);
+                    intercept->rewrite.header.api_key, intercept->charged);
+        intercept->step = REWRITE_CLOSE;
     }
-    if (!is_complete || (c->step == REWRITE_FORWARD && is_over_budget)) {
-        c->step = REWRITE_CLOSE;
+    if (!is_complete) {
+        intercept->step = REWRITE_CLOSE;
     }
-    bool is_delayed = c->step == REWRITE_RESPOND && c->rewrite.delay_ms > 0;
-    if (c->step == REWRITE_CALL) {
-        call(c);
+
+    bool is_delayed = intercept->step == REWRITE_RESPOND && intercept->rewrite.delay_ms > 0;
+    if (intercept->step == REWRITE_CALL) {
+        call(intercept);
     } else if (is_delayed && !is_over_budget) {
-        wait_for_move(c);
-    } else if (c->step != REWRITE_FORWARD) {
-        end(c);
-    } else if (memory_needed(c) == 0 || (TAILQ_EMPTY(&queue_of(c)->waiting) && has_memory(c))) {
-        forward(c);
+        wait_for_move(intercept);
+    } else if (intercept->step == REWRITE_FORWARD) {
+        forward_or_wait(intercept);
     } else {
-        wait_for_memory(c);
+        end(intercept);
     }
 }
 
-static void begin_task(struct intercept *c, enum stage stage)
+static void begin_task(struct intercept *intercept, enum stage stage)
 {
     static const struct task_kind kind = {run_rewrite, charge, on_rewritten};
-    c->stage = stage;
-    c->task = scheduler_add(&c->frontend->server->dispatch.scheduler, &kind, c);
+    intercept->stage = stage;
+    intercept->task =
+        scheduler_add(&intercept->frontend->server->dispatch.scheduler, &kind, intercept);
 }
 
 /* Clients cache these responses, so on the first start they wait briefly for Kafka's metadata. */
@@ -375,8 +441,8 @@ struct intercept *intercept_begin(struct frontend *frontend,
                                   void *ctx)
 {
     const struct config *config = frontend->server->config;
-    struct intercept *c = memory_alloc(sizeof *c);
-    *c = (struct intercept){
+    struct intercept *intercept = memory_alloc(sizeof *intercept);
+    *intercept = (struct intercept){
         .frontend = frontend,
         .client = *client,
         .events = events,
@@ -387,56 +453,57 @@ struct intercept *intercept_begin(struct frontend *frontend,
                     .principal = client->principal,
                     .hooks = frontend->hooks,
                     .frame = frame,
-                    .arena = &c->arena},
+                    .arena = &intercept->arena},
     };
     if (client->principal != NULL) {
         principal_hold(client->principal);
     }
     if (client->heartbeat != NULL) {
-        c->rewrite.heartbeat = *client->heartbeat;
+        intercept->rewrite.heartbeat = *client->heartbeat;
     }
-    arena_init(&c->arena, RPC_REQUEST_ARENA_BYTES);
+    arena_init(&intercept->arena, RPC_REQUEST_ARENA_BYTES);
     if (needs_metadata(frame) && frontend_expects_metadata(frontend)) {
-        c->stage = AWAITING_METADATA;
-        c->due_ms = driver_now_ms(&frontend->server->driver) + config->gateway_metadata_ms;
-        TAILQ_INSERT_TAIL(&frontend->awaiting_metadata, c, link);
+        intercept->stage = AWAITING_METADATA;
+        intercept->due_ms = driver_now_ms(&frontend->server->driver) + config->gateway_metadata_ms;
+        TAILQ_INSERT_TAIL(&frontend->awaiting_metadata, intercept, link);
     } else {
-        begin_task(c, BEGINNING);
+        begin_task(intercept, BEGINNING);
     }
-    return c;
+    return intercept;
 }
 
-void intercept_responded(struct intercept *c, struct buf *frame)
+void intercept_responded(struct intercept *intercept, struct buf *frame)
 {
-    ensure(c->stage == FORWARDED);
-    lazy_free_buf(&c->frontend->server->loop, &c->response);
+    ensure(intercept->stage == FORWARDED);
+    lazy_free_buf(&intercept->frontend->server->loop, &intercept->response);
     if (frame != NULL) {
-        c->response = *frame;
+        intercept->response = *frame;
         *frame = BUF_EMPTY;
+    } else {
+        intercept->frontend->counters.no_response++;
     }
-    if (frame == NULL) {
-        c->frontend->counters.no_response++;
-    }
-    charge(c);
-    begin_task(c, ENDING);
+    charge(intercept);
+    begin_task(intercept, ENDING);
 }
 
-void intercept_cancel(struct intercept *c)
+void intercept_cancel(struct intercept *intercept)
 {
-    charge_for(c, 0);
-    c->client.conn = NULL;
-    c->events = NULL;
-    if (c->stage == AWAITING_METADATA) {
-        TAILQ_REMOVE(&c->frontend->awaiting_metadata, c, link);
-    } else if (c->stage == AWAITING_MEMORY) {
-        TAILQ_REMOVE(&queue_of(c)->waiting, c, link);
-    } else if (c->stage == AWAITING_MOVE) {
-        TAILQ_REMOVE(&c->frontend->awaiting_move, c, link);
+    charge_for(intercept, 0);
+    intercept->client.conn = NULL;
+    intercept->events = NULL;
+    if (intercept->stage == AWAITING_METADATA) {
+        TAILQ_REMOVE(&intercept->frontend->awaiting_metadata, intercept, link);
+    } else if (intercept->stage == AWAITING_MEMORY) {
+        TAILQ_REMOVE(&queue_of(intercept)->waiting, intercept, link);
+    } else if (intercept->stage == AWAITING_MOVE) {
+        TAILQ_REMOVE(&intercept->frontend->awaiting_move, intercept, link);
     }
-    if (c->task != NULL) {
-        scheduler_cancel(&c->frontend->server->dispatch.scheduler, c->task);
-    } else if (c->stage != CALLING) {
-        free_intercept(c);
+
+    /* While a task or the coordinator has it, on_rewritten() or on_called() frees it. */
+    if (intercept->task != NULL) {
+        scheduler_cancel(&intercept->frontend->server->dispatch.scheduler, intercept->task);
+    } else if (intercept->stage != CALLING) {
+        free_intercept(intercept);
     }
 }
 
@@ -444,63 +511,86 @@ void intercept_cancel(struct intercept *c)
  * does not change during the loop. */
 static void expire(struct frontend_queue *queue, int64_t now_ms)
 {
-    for (struct intercept *c = TAILQ_FIRST(&queue->waiting), *next; c != NULL; c = next) {
-        next = TAILQ_NEXT(c, link);
-        if (c->due_ms <= now_ms) {
-            TAILQ_REMOVE(&queue->waiting, c, link);
-            lazy_free_buf(&c->frontend->server->loop, &c->rewrite.out);
-            begin_task(c, ENDING);
+    for (struct intercept *intercept = TAILQ_FIRST(&queue->waiting), *next; intercept != NULL;
+         intercept = next) {
+        next = TAILQ_NEXT(intercept, link);
+        if (intercept->due_ms <= now_ms) {
+            TAILQ_REMOVE(&queue->waiting, intercept, link);
+            lazy_free_buf(&intercept->frontend->server->loop, &intercept->rewrite.out);
+            begin_task(intercept, ENDING);
         }
     }
 }
 
 /* A node that has no leader, or is stopping, would not see the end of the move. */
-static bool awaits_move(const struct intercept *c, int64_t now_ms)
+static bool awaits_move(const struct intercept *intercept, int64_t now_ms)
 {
-    const struct server *server = c->frontend->server;
+    const struct server *server = intercept->frontend->server;
     bool is_serving = server->driver.leader_id != 0 && server->stop_phase == STOP_RUNNING;
-    if (!is_serving || now_ms >= c->due_ms) {
+    if (!is_serving || now_ms >= intercept->due_ms) {
         return false;
     }
-    return group_routes_is_moving(driver_state(&server->driver), c->rewrite.moving_group);
+    return group_routes_is_moving(driver_state(&server->driver), intercept->rewrite.moving_group);
 }
 
 /* Only proxy clients wait here. Their callback posts a message, and cancels no other request. */
 static void end_waits_for_moves(struct frontend *frontend, int64_t now_ms)
 {
-    for (struct intercept *c = TAILQ_FIRST(&frontend->awaiting_move), *next; c != NULL; c = next) {
-        next = TAILQ_NEXT(c, link);
-        if (!awaits_move(c, now_ms)) {
-            TAILQ_REMOVE(&frontend->awaiting_move, c, link);
-            end(c);
+    for (struct intercept *intercept = TAILQ_FIRST(&frontend->awaiting_move), *next;
+         intercept != NULL; intercept = next) {
+        next = TAILQ_NEXT(intercept, link);
+        if (!awaits_move(intercept, now_ms)) {
+            TAILQ_REMOVE(&frontend->awaiting_move, intercept, link);
+            end(intercept);
         }
+    }
+}
+
+static void end_waits_for_metadata(struct frontend *frontend, int64_t now_ms)
+{
+    if (TAILQ_EMPTY(&frontend->awaiting_metadata)) {
+        return;
+    }
+    bool is_expected = frontend_expects_metadata(frontend);
+    struct intercept *intercept;
+    while ((intercept = TAILQ_FIRST(&frontend->awaiting_metadata)) != NULL) {
+        if (is_expected && now_ms < intercept->due_ms) {
+            return; /* the others arrived later */
+        }
+        TAILQ_REMOVE(&frontend->awaiting_metadata, intercept, link);
+        begin_task(intercept, BEGINNING);
+    }
+}
+
+static void forward_waiting(struct frontend_queue *queue)
+{
+    struct intercept *intercept;
+    while ((intercept = TAILQ_FIRST(&queue->waiting)) != NULL) {
+        if (!has_memory(intercept)) {
+            return;
+        }
+        TAILQ_REMOVE(&queue->waiting, intercept, link);
+        forward(intercept);
     }
 }
 
 void intercept_resume_all(struct frontend *frontend)
 {
     int64_t now_ms = driver_now_ms(&frontend->server->driver);
-    bool expects =
-        !TAILQ_EMPTY(&frontend->awaiting_metadata) && frontend_expects_metadata(frontend);
-    struct intercept *c;
-    while ((c = TAILQ_FIRST(&frontend->awaiting_metadata)) != NULL &&
-           (!expects || c->due_ms <= now_ms)) {
-        TAILQ_REMOVE(&frontend->awaiting_metadata, c, link);
-        begin_task(c, BEGINNING);
+    end_waits_for_metadata(frontend, now_ms);
+
+    /* This also runs whenever a reservation ends. Whole queues are scanned only once per tick. */
+    bool is_scan_due = frontend->expire_ms <= now_ms;
+    if (is_scan_due) {
+        frontend->expire_ms = now_ms + FRONTEND_TICK_MS;
     }
-    bool expires = frontend->expire_ms <= now_ms;
-    frontend->expire_ms = expires ? now_ms + FRONTEND_TICK_MS : frontend->expire_ms;
-    for (struct frontend_queue *queue = frontend->queues;
-         queue < frontend->queues + FRONTEND_QUEUES; queue++) {
-        while ((c = TAILQ_FIRST(&queue->waiting)) != NULL && has_memory(c)) {
-            TAILQ_REMOVE(&queue->waiting, c, link);
-            forward(c);
-        }
-        if (expires) {
-            expire(queue, now_ms);
+    for (int i = 0; i < FRONTEND_QUEUES; i++) {
+        forward_waiting(&frontend->queues[i]);
+        if (is_scan_due) {
+            expire(&frontend->queues[i], now_ms);
         }
     }
-    if (expires) {
+    if (is_scan_due) {
         end_waits_for_moves(frontend, now_ms);
     }
 }

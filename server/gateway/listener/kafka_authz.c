@@ -17,52 +17,61 @@
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_response.h"
 
+/* ---- The permissions that a request needs ---- */
+
 struct lookup {
     const struct access *access;
     const struct request *req;
     struct yield *yield;
 };
 
-static void need(const struct lookup *l,
+/* The result is ignored. The check reaches decide(), which queues a probe if Kafka's decision is
+ * missing. */
+static void need(const struct lookup *lookup,
                  enum acl_operation operation,
                  enum acl_resource resource,
                  struct span name)
 {
-    access_decide(l->access, l->req->principal, operation, resource, name);
-    yield_steps(l->yield, ACCESS_STEPS);
+    access_decide(lookup->access, lookup->req->principal, operation, resource, name);
+    yield_steps(lookup->yield, ACCESS_STEPS);
 }
 
-static void need_each(const struct lookup *l,
+static void need_each(const struct lookup *lookup,
                       enum acl_operation operation,
                       enum acl_resource resource,
                       const struct span *names,
                       int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
-        need(l, operation, resource, names[i]);
+        need(lookup, operation, resource, names[i]);
     }
 }
 
-static void of_commit(const struct lookup *l, const struct offset_commit_request *request)
+static void need_for_commit(const struct lookup *lookup,
+                            const struct offset_commit_request *request)
 {
+    enum { OFFSET_COMMIT_WITH_TOPIC_IDS = 10 };
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topic *named = &request->topics[i];
-        bool by_id = l->req->api_version >= 10;
-        const struct topic *topic =
-            by_id ? state_topic_by_uuid(l->access->state, &named->topic_id) : NULL;
-        if (topic != NULL || !by_id) {
-            need(l, ACL_READ, ACL_TOPIC, by_id ? topic->name : named->name);
+        if (lookup->req->api_version < OFFSET_COMMIT_WITH_TOPIC_IDS) {
+            need(lookup, ACL_READ, ACL_TOPIC, named->name);
+        } else {
+            const struct topic *topic =
+                state_topic_by_uuid(lookup->access->state, &named->topic_id);
+            if (topic != NULL) {
+                need(lookup, ACL_READ, ACL_TOPIC, topic->name);
+            }
         }
-        yield_steps(l->yield, 1);
+        yield_steps(lookup->yield, 1);
     }
 }
 
-static void of_leave(const struct lookup *l, const struct leave_group_request *request)
+static void need_for_leave(const struct lookup *lookup, const struct leave_group_request *request)
 {
-    const struct group_slot *slot = state_group(l->access->state, request->group_id);
-    if (slot != NULL && slot->committed->consumer != NULL &&
-        slot->committed->consumer->workers_count > 0) {
-        need(l, ACL_DELETE, ACL_GROUP, request->group_id);
+    const struct group_slot *slot = state_group(lookup->access->state, request->group_id);
+    bool is_consumer_group = slot != NULL && slot->committed->consumer != NULL;
+    if (is_consumer_group && slot->committed->consumer->workers_count > 0) {
+        need(lookup, ACL_DELETE, ACL_GROUP, request->group_id);
     }
 }
 
@@ -74,44 +83,49 @@ static void request_permissions_look_up(const struct access *access,
                                         const struct request *req,
                                         struct yield *yield)
 {
-    const struct lookup *l = &(struct lookup){access, req, yield};
+    const struct lookup *lookup = &(struct lookup){access, req, yield};
     const struct request_handler *handler = coordinator_find_handler(req->api_key);
-    if (handler != NULL && !handler->permission.is_checked_by_handler &&
-        handler->permission.resource == ACL_GROUP) {
+    bool has_fixed_permission = handler != NULL && !handler->permission.is_checked_by_handler;
+    if (has_fixed_permission && handler->permission.resource == ACL_GROUP) {
         struct span group;
         memcpy(&group, (const uint8_t *)req->body + handler->permission.name_at, sizeof group);
-        need(l, handler->permission.operation, ACL_GROUP, group);
+        need(lookup, handler->permission.operation, ACL_GROUP, group);
     }
     if (req->api_key == API_OffsetCommit) {
-        of_commit(l, req->body);
+        need_for_commit(lookup, req->body);
     } else if (req->api_key == API_LeaveGroup) {
-        of_leave(l, req->body);
+        need_for_leave(lookup, req->body);
     } else if (req->api_key == API_ConsumerGroupHeartbeat) {
         const struct consumer_group_heartbeat_request *request = req->body;
-        need_each(l, ACL_DESCRIBE, ACL_TOPIC, request->subscribed_topic_names,
+        need_each(lookup, ACL_DESCRIBE, ACL_TOPIC, request->subscribed_topic_names,
                   request->subscribed_topic_names_count);
     } else if (req->api_key == API_DeleteGroups) {
         const struct delete_groups_request *request = req->body;
-        need_each(l, ACL_DELETE, ACL_GROUP, request->groups_names, request->groups_names_count);
+        need_each(lookup, ACL_DELETE, ACL_GROUP, request->groups_names,
+                  request->groups_names_count);
     } else if (req->api_key == API_OffsetDelete) {
         const struct offset_delete_request *request = req->body;
         for (int32_t i = 0; i < request->topics_count; i++) {
-            need(l, ACL_READ, ACL_TOPIC, request->topics[i].name);
+            need(lookup, ACL_READ, ACL_TOPIC, request->topics[i].name);
         }
     } else if (req->api_key == API_TxnOffsetCommit) {
         const struct txn_offset_commit_request *request = req->body;
-        need(l, ACL_READ, ACL_GROUP, request->group_id);
+        need(lookup, ACL_READ, ACL_GROUP, request->group_id);
         for (int32_t i = 0; i < request->topics_count; i++) {
-            need(l, ACL_READ, ACL_TOPIC, request->topics[i].name);
+            need(lookup, ACL_READ, ACL_TOPIC, request->topics[i].name);
         }
     } else if (req->api_key == API_ListGroups) {
-        need(l, ACL_DESCRIBE, ACL_CLUSTER,
-             ACL_CLUSTER_NAME); /* it may spare asking for each group */
+        /* With this permission, Kafka need not be asked about each group. */
+        need(lookup, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
     }
 }
 
-enum { ENTRY_BYTES = 128 /* with its part of the table, without the name */, UNKNOWN = -1 };
+/* ---- The state of a connection ---- */
 
+enum { ENTRY_BYTES = 128 }; /* with its part of the table, without the name */
+enum { UNKNOWN = -1 };
+
+/* Kafka's decision on one name. It is in the idle list, or in the queue of its kind. */
 struct entry {
     enum acl_probe_kind kind;
     struct span name;
@@ -180,6 +194,8 @@ static bool is_same(const void *item, const void *key)
     return a->kind == b->kind && span_equal(a->name, b->name);
 }
 
+/* Ages count up to the start of the latest request. A decision of an earlier login is always too
+ * old. */
 static bool is_older(const struct kafka_authz *authz, const struct entry *entry, int64_t age_ms)
 {
     return entry->login != authz->login || authz->began_ms - entry->asked_ms >= age_ms;
@@ -212,6 +228,27 @@ static void drop_oldest(struct kafka_authz *authz)
     free(entry);
 }
 
+/* Whether a probe can carry this question. */
+static bool can_ask(enum acl_probe_kind kind, struct span name)
+{
+    if (kind == ACL_PROBE_KINDS || span_is_null(name)) {
+        return false;
+    }
+    return name.len <= INT16_MAX && utf8_is_valid(name);
+}
+
+/* A decision is renewed at half its lifetime, so that a busy client never waits for it. */
+static void queue_probe_if_due(struct kafka_authz *authz, struct entry *entry)
+{
+    bool is_due = !entry->is_queued && is_older(authz, entry, authz->lifetime_ms / 2);
+    if (is_due && can_probe(authz)) {
+        TAILQ_REMOVE(&authz->idle, entry, link);
+        TAILQ_INSERT_TAIL(&authz->queues[entry->kind], entry, link);
+        entry->is_queued = true;
+        schedule(authz);
+    }
+}
+
 static enum access_decision decide(struct principal_delegate *delegate,
                                    enum acl_operation operation,
                                    enum acl_resource resource,
@@ -220,25 +257,24 @@ static enum access_decision decide(struct principal_delegate *delegate,
     struct kafka_authz *authz = (struct kafka_authz *)delegate;
     struct entry key = {.kind = acl_probe_kind_of(operation, resource), .name = name};
     struct entry *entry = table_find(&authz->entries, key_hash(name), is_same, &key);
-    if (entry == NULL && (key.kind == ACL_PROBE_KINDS || span_is_null(name) ||
-                          name.len > INT16_MAX || !utf8_is_valid(name))) {
-        return ACCESS_DENIED; /* Kafka cannot be asked */
+    if (entry == NULL && !can_ask(key.kind, name)) {
+        return ACCESS_DENIED;
     }
     if (entry == NULL && can_probe(authz)) {
         entry = add(authz, key.kind, name);
     }
-    if (entry != NULL && !entry->is_queued && is_older(authz, entry, authz->lifetime_ms / 2) &&
-        can_probe(authz)) {
-        TAILQ_REMOVE(&authz->idle, entry, link);
-        TAILQ_INSERT_TAIL(&authz->queues[entry->kind], entry, link);
-        entry->is_queued = true;
-        schedule(authz);
+    if (entry != NULL) {
+        queue_probe_if_due(authz, entry);
     }
+
+    /* kafka_authz_awaits() reads these flags, and holds the request back. */
     if (entry == NULL || entry->allowed == UNKNOWN) {
         authz->has_missing = true;
         return ACCESS_UNDECIDED;
     }
-    authz->has_expired |= is_older(authz, entry, authz->lifetime_ms);
+    if (is_older(authz, entry, authz->lifetime_ms)) {
+        authz->has_expired = true;
+    }
     return (entry->allowed & 1 << operation) != 0 ? ACCESS_ALLOWED : ACCESS_DENIED;
 }
 
@@ -298,20 +334,24 @@ static void on_response(void *ctx, struct buf *response)
     struct acl_probe probe = probe_of(authz, authz->sent_kind, authz->sent_count);
     authz->sent_count = 0;
     schedule(authz);
-    if (response == NULL || !acl_probe_read(&probe, buf_span(response))) {
+    if (response == NULL) {
         cancel_probes(authz);
-        if (response != NULL && authz->waiting != NULL) {
-            reject(authz, take_waiting(authz), "kafka-protocol-error");
+        return;
+    }
+    if (!acl_probe_read(&probe, buf_span(response))) {
+        cancel_probes(authz);
+        if (authz->waiting != NULL) {
+            struct conn_request *request = take_waiting(authz);
+            reject(authz, request, "kafka-protocol-error");
         }
         return;
     }
     for (int32_t i = 0; i < probe.count; i++) {
         struct entry *entry = dequeue(authz, probe.kind);
-        bool has_changed = entry->allowed != probe.allowed[i];
-        if (has_changed) {
+        if (entry->allowed != probe.allowed[i]) {
             authz->delegate.version++;
+            authz->has_expired = true; /* a running read must not mix both decisions */
         }
-        authz->has_expired |= has_changed; /* a running read must not mix both decisions */
         entry->allowed = probe.allowed[i];
         entry->login = authz->login;
         entry->asked_ms = authz->sent_ms;
@@ -337,7 +377,8 @@ static void on_send_due(void *ctx, struct deadline *deadline)
         }
     }
     if (authz->sent_count == 0 && authz->waiting != NULL) {
-        dispatch_restart(&server->dispatch, take_waiting(authz));
+        struct conn_request *request = take_waiting(authz);
+        dispatch_restart(&server->dispatch, request);
     }
 }
 
@@ -360,14 +401,31 @@ static struct kafka_authz *create(struct frontend *frontend, struct conn *conn)
     return authz;
 }
 
+/* Shrinks the cache towards KAFKA_AUTHZ_KEPT entries, by a bounded number in each call. */
+static void drop_expired(struct kafka_authz *authz)
+{
+    for (int i = 0; i < KAFKA_AUTHZ_KEPT && authz->entries.count > KAFKA_AUTHZ_KEPT; i++) {
+        const struct entry *oldest = TAILQ_FIRST(&authz->idle);
+        if (oldest == NULL || !is_older(authz, oldest, authz->lifetime_ms)) {
+            return;
+        }
+        drop_oldest(authz);
+    }
+}
+
 void kafka_authz_begin(struct frontend *frontend,
                        struct upstream_conn *upstream,
                        struct conn_request *request)
 {
     struct conn *conn = request->conn;
-    struct kafka_authz *authz = authz_of(conn) != NULL ? authz_of(conn) : create(frontend, conn);
+    struct kafka_authz *authz = authz_of(conn);
+    if (authz == NULL) {
+        authz = create(frontend, conn);
+    }
     authz->upstream = upstream;
-    authz->has_missing = authz->has_expired = authz->is_full = false;
+    authz->has_missing = false;
+    authz->has_expired = false;
+    authz->is_full = false;
     if (authz->arrival == request->arrival) {
         return; /* a restart, during which no further decision expires */
     }
@@ -378,12 +436,10 @@ void kafka_authz_begin(struct frontend *frontend,
     }
     authz->arrival = request->arrival;
     authz->began_ms = clock_ms(authz);
-    bool may_drop = conn->first == request && can_probe(authz); /* no commit is running */
-    for (int i = 0; may_drop && i < KAFKA_AUTHZ_KEPT && authz->entries.count > KAFKA_AUTHZ_KEPT &&
-                    !TAILQ_EMPTY(&authz->idle) &&
-                    is_older(authz, TAILQ_FIRST(&authz->idle), authz->lifetime_ms);
-         i++) {
-        drop_oldest(authz);
+
+    /* An earlier commit may still need its decisions, and without a probe none can be replaced. */
+    if (conn->first == request && can_probe(authz)) {
+        drop_expired(authz);
     }
 }
 
@@ -401,9 +457,11 @@ static void respond_retriable(struct conn_request *request)
     buf_close(&request->encoded);
     conn_memory_subtract(request->conn, request->charged);
     request->charged = 0;
-    conn_response(request, req->api_key == API_TxnOffsetCommit
-                               ? txn_offset_commit_error(req, error)
-                               : coordinator_find_handler(req->api_key)->error(req, error));
+    if (req->api_key == API_TxnOffsetCommit) {
+        conn_response(request, txn_offset_commit_error(req, error));
+    } else {
+        conn_response(request, coordinator_find_handler(req->api_key)->error(req, error));
+    }
 }
 
 bool kafka_authz_awaits(struct conn_request *request)
@@ -414,19 +472,24 @@ bool kafka_authz_awaits(struct conn_request *request)
     }
     struct endpoint broker;
     if (!kafka_client_pick(authz->frontend->kafka, &broker)) {
+        /* While no broker is reachable, expired decisions remain valid. */
         if (!authz->has_missing) {
             return false;
-        } else if (request->req.is_large) {
+        }
+        if (request->req.is_large) {
             reject(authz, request, "kafka-unreachable");
         } else {
             respond_retriable(request);
         }
-    } else if (!can_probe(authz)) {
+        return true;
+    }
+
+    int64_t waited_ms = clock_ms(authz) - authz->began_ms;
+    if (!can_probe(authz)) {
         reject(authz, request, "login-lost");
     } else if (authz->is_full) {
         reject(authz, request, "too-many-names");
-    } else if (clock_ms(authz) - authz->began_ms >
-               authz->frontend->server->config->gateway_request_ms) {
+    } else if (waited_ms > authz->frontend->server->config->gateway_request_ms) {
         reject(authz, request, "timeout");
     } else {
         authz->waiting = request;

@@ -61,7 +61,8 @@ struct upstream_conn *listener_session_renew_upstream(struct frontend *frontend,
     ensure(session->request == NULL);
     upstream_conn_free(session->upstream);
     kafka_authz_expire(conn);
-    return session->upstream = upstream_conn_new(&frontend->upstreams, conn);
+    session->upstream = upstream_conn_new(&frontend->upstreams, conn);
+    return session->upstream;
 }
 
 static void reject(struct listener_session *session)
@@ -71,20 +72,26 @@ static void reject(struct listener_session *session)
     conn_response_reject(request);
 }
 
-/* Clients request Metadata over an existing connection, so one that keeps getting "no leader" here
- * would never try a working endpoint. Group members keep their connection for heartbeats. */
+/* Whether to close the client's connection after Kafka has not responded to its request. */
 static bool should_reconnect(const struct listener_session *session)
 {
+    if (upstream_conn_is_lost(session->upstream)) {
+        return true;
+    }
+    /* Clients request Metadata over an existing connection, so one that keeps getting "no leader"
+     * here would never try a working endpoint. Group members keep their connection for heartbeats.
+     */
     const struct conn *conn = session->request->conn;
-    return session->had_no_response && !conn->is_group_member &&
-           broker_map_serves_any(session->frontend->broker_map, conn->listener->index);
+    if (!session->had_no_response || conn->is_group_member) {
+        return false;
+    }
+    return broker_map_serves_any(session->frontend->broker_map, conn->listener->index);
 }
 
 static void on_response(void *ctx, struct buf *response)
 {
     struct listener_session *session = ctx;
-    if (response == NULL &&
-        (upstream_conn_is_lost(session->upstream) || should_reconnect(session))) {
+    if (response == NULL && should_reconnect(session)) {
         intercept_cancel(session->intercept);
         reject(session);
     } else {
@@ -125,7 +132,8 @@ bool listener_session_intercept(void *ctx, struct conn_request *request)
     struct frontend *frontend = ctx;
     struct conn *conn = request->conn;
     if (conn->principal->is_relayed && request->req.api_key != API_ApiVersions) {
-        kafka_authz_begin(frontend, session_of(frontend, conn)->upstream, request);
+        struct upstream_conn *upstream = listener_session_upstream(frontend, conn);
+        kafka_authz_begin(frontend, upstream, request);
     }
     enum route_action action = routes_at_listener(request->req.api_key, request->req.api_version);
     if (action == ROUTE_LOCAL || action == ROUTE_CLOSE) {
@@ -163,8 +171,10 @@ static void on_txn_authz(void *ctx, struct buf *response)
         conn_response_reject(request);
         return;
     }
-    int16_t error = response == NULL ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
-                                     : txn_authz_read(req, buf_span(response));
+    int16_t error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    if (response != NULL) {
+        error = txn_authz_read(req, buf_span(response));
+    }
     if (error == KAFKA_NONE) {
         offset_sync_commit(session->frontend->offset_sync, req, committed);
     } else {
@@ -179,6 +189,7 @@ void listener_session_commit(void *ctx, struct conn_request *request)
     if (!request->conn->listener->has_sasl) {
         offset_sync_commit(frontend->offset_sync, req, committed);
     } else {
+        /* The offsets go to Kafka under the gateway's login, so Kafka checks the client's first. */
         struct listener_session *session = session_of(frontend, request->conn);
         struct buf frame = BUF_EMPTY;
         txn_authz_write(req, &frame);

@@ -20,31 +20,59 @@ void sasl_observer_close(struct sasl_observer *observer)
 
 /* ---- User names ---- */
 
-/* The broker has verified the signature. It trims names, so padded ones are not accepted here. */
-static void name_from_token(struct span token, const char *claim, struct buf *name)
+/* Decodes base64url without padding (RFC 4648, section 5). */
+static bool read_base64url(struct buf *out, struct span encoded)
 {
     struct buf text = BUF_EMPTY;
-    struct buf payload = BUF_EMPTY;
-    sasl_parse_field(&token, '.');
-    struct span part = sasl_parse_field(&token, '.');
-    bool has_three_parts = !span_is_null(sasl_parse_field(&token, '.')) && span_is_null(token);
-    for (size_t i = 0; i < part.len; i++) {
-        buf_put_u8(&text, part.data[i] == '-' ? '+' : part.data[i] == '_' ? '/' : part.data[i]);
+    for (size_t i = 0; i < encoded.len; i++) {
+        if (encoded.data[i] == '-') {
+            buf_put_u8(&text, '+');
+        } else if (encoded.data[i] == '_') {
+            buf_put_u8(&text, '/');
+        } else {
+            buf_put_u8(&text, encoded.data[i]);
+        }
     }
     while (text.len % 4 != 0) {
         buf_put_u8(&text, '=');
     }
-    if (has_three_parts && text.len > 0 && base64_read(&payload, buf_span(&text))) {
+    bool ok = base64_read(out, buf_span(&text));
+    buf_close(&text);
+    return ok;
+}
+
+static bool is_padded(struct span name)
+{
+    if (name.len == 0) {
+        return false;
+    }
+    return name.data[0] == ' ' || name.data[name.len - 1] == ' ';
+}
+
+/* Reads a claim of a JWT, "HEADER.PAYLOAD.SIGNATURE". The broker has verified the signature. */
+static void name_from_token(struct span token, const char *claim, struct buf *name)
+{
+    sasl_parse_field(&token, '.');
+    struct span encoded = sasl_parse_field(&token, '.');
+    struct span signature = sasl_parse_field(&token, '.');
+    bool has_three_parts = !span_is_null(signature) && span_is_null(token);
+    if (!has_three_parts || encoded.len == 0) {
+        return;
+    }
+
+    struct buf payload = BUF_EMPTY;
+    if (read_base64url(&payload, encoded)) {
         json_t *all = json_loadb((char *)payload.data, payload.len, JSON_REJECT_DUPLICATES, NULL);
         const json_t *value = json_object_get(all, claim);
         buf_append(name, json_string_value(value), json_string_length(value));
         json_decref(all);
     }
-    if (name->len > 0 && (name->data[0] == ' ' || name->data[name->len - 1] == ' ')) {
+    buf_close(&payload);
+
+    /* The broker trims names, so it would know this user by another one. */
+    if (is_padded(buf_span(name))) {
         name->len = 0;
     }
-    buf_close(&text);
-    buf_close(&payload);
 }
 
 /* With a delegation token the name is the token id, while the principal is the token's owner. */
@@ -52,11 +80,28 @@ static bool has_delegation_token(struct span attributes)
 {
     while (!span_is_null(attributes)) {
         struct span one = sasl_parse_field(&attributes, ',');
-        if (sasl_parse_prefix(&one, "tokenauth=") && !span_equal(one, SPAN_LITERAL("false"))) {
+        bool is_token_flag = sasl_parse_prefix(&one, "tokenauth=");
+        if (is_token_flag && !span_equal(one, SPAN_LITERAL("false"))) {
             return true;
         }
     }
     return false;
+}
+
+/* Parses the client-first message. Returns false if it does not reveal the user. */
+static bool parse_scram_name(struct span message, struct buf *name, struct buf *authzid)
+{
+    if (sasl_parse_header(&message, authzid) != NULL) {
+        return false;
+    }
+    struct span user = sasl_parse_field(&message, ',');
+    if (!sasl_parse_prefix(&user, "n=")) {
+        return false;
+    }
+    if (!sasl_parse_name(user, name)) {
+        return false;
+    }
+    return !has_delegation_token(message);
 }
 
 static void parse_name(struct sasl_observer *observer, struct span message)
@@ -70,17 +115,15 @@ static void parse_name(struct sasl_observer *observer, struct span message)
             buf_append(name, claim.name.data, claim.name.len);
         }
     } else if (observer->mechanism == CONFIG_OAUTHBEARER) {
-        if (sasl_parse_bearer(message, &claim, &authzid) == NULL &&
-            claim.secret.len <= LOGIN_TOKEN_BYTES) {
+        bool is_parsed = sasl_parse_bearer(message, &claim, &authzid) == NULL;
+        if (is_parsed && claim.secret.len <= LOGIN_TOKEN_BYTES) {
             name_from_token(claim.secret, (const char *)observer->claim.data, name);
         }
-    } else if (sasl_parse_header(&message, &authzid) == NULL) {
-        struct span user = sasl_parse_field(&message, ',');
-        if (!sasl_parse_prefix(&user, "n=") || !sasl_parse_name(user, name) ||
-            has_delegation_token(message)) {
-            name->len = 0;
-        }
+    } else if (!parse_scram_name(message, name, &authzid)) {
+        name->len = 0;
     }
+
+    /* A client that asks to act as another user gets no name. */
     bool is_other = authzid.len > 0 && !span_equal(buf_span(&authzid), buf_span(name));
     if (is_other || !user_name_is_legal(buf_span(name))) {
         name->len = 0;
@@ -97,10 +140,26 @@ static struct reader content_of(struct span frame)
     return reader;
 }
 
+/* A negative length stands for null, which reads as empty. So does a failure. */
 static struct span read_sized(struct reader *reader, int64_t len)
 {
-    const uint8_t *bytes = reader_take(reader, len < 0 ? 0 : (size_t)len);
-    return bytes == NULL || len < 0 ? SPAN_EMPTY : span_of(bytes, (size_t)len);
+    if (len < 0) {
+        return SPAN_EMPTY;
+    }
+    const uint8_t *bytes = reader_take(reader, (size_t)len);
+    return bytes == NULL ? SPAN_EMPTY : span_of(bytes, (size_t)len);
+}
+
+static struct span read_string(struct reader *reader)
+{
+    int16_t len = (int16_t)reader_be16(reader);
+    return read_sized(reader, len);
+}
+
+static struct span read_compact(struct reader *reader)
+{
+    int64_t len = (int64_t)reader_uvarint32(reader) - 1;
+    return read_sized(reader, len);
 }
 
 static bool is_flexible(const struct sasl_observer *observer)
@@ -110,8 +169,11 @@ static bool is_flexible(const struct sasl_observer *observer)
 
 static struct span read_message(const struct sasl_observer *observer, struct reader *reader)
 {
-    return read_sized(reader, is_flexible(observer) ? (int64_t)reader_uvarint32(reader) - 1
-                                                    : (int32_t)reader_be32(reader));
+    if (is_flexible(observer)) {
+        return read_compact(reader);
+    }
+    int32_t len = (int32_t)reader_be32(reader);
+    return read_sized(reader, len);
 }
 
 /* ---- Requests ---- */
@@ -146,7 +208,7 @@ static enum sasl_observer_action on_handshake(struct sasl_observer *observer,
                                               struct reader *body,
                                               struct buf *response)
 {
-    struct span wanted = read_sized(body, (int16_t)reader_be16(body));
+    struct span wanted = read_string(body);
     for (enum config_mechanism each = 0; each < CONFIG_MECHANISMS; each++) {
         if ((mechanisms >> each & 1) != 0 &&
             span_equal(wanted, span_from_cstr(config_mechanism_name(each)))) {
@@ -166,11 +228,15 @@ static enum sasl_observer_action on_message(struct sasl_observer *observer,
                                             const struct sasl_observer_config *rules,
                                             struct span message)
 {
-    if (++observer->messages > 2) { /* no mechanism has more */
+    observer->messages++;
+    if (observer->messages > 2) { /* no mechanism has more */
         return reject(observer, "too-many-messages");
     }
     if (observer->messages == 1 && observer->mechanism == CONFIG_OAUTHBEARER) {
-        observer->name.len = observer->bearer.len = observer->claim.len = 0;
+        /* The token is parsed only once the broker has accepted it. */
+        observer->name.len = 0;
+        observer->bearer.len = 0;
+        observer->claim.len = 0;
         buf_append(&observer->bearer, message.data, message.len);
         buf_append(&observer->claim, rules->name_claim, strlen(rules->name_claim) + 1);
     } else if (observer->messages == 1) {
@@ -188,30 +254,42 @@ enum sasl_observer_action sasl_observer_request(struct sasl_observer *observer,
     struct reader reader = content_of(frame);
     enum sasl_observer_state state = observer->state;
     if (state == SASL_OBSERVER_EXCHANGING && observer->is_bare) {
-        return on_message(observer, rules, read_sized(&reader, (int64_t)reader_left(&reader)));
+        struct span message = read_sized(&reader, (int64_t)reader_left(&reader));
+        return on_message(observer, rules, message);
     }
+
     struct request_header header = {.api_key = -1};
     const struct api *api;
     bool is_read = frame_read_header(&reader, &header, &api) == CODEC_OK;
     observer->version = header.api_version;
     observer->correlation_id = header.correlation_id;
     if (header.api_key == API_SaslHandshake) {
-        return is_read && (state == SASL_OBSERVER_NEW || state == SASL_OBSERVER_ACCEPTED)
-                   ? on_handshake(observer, rules->mechanisms, &reader, response)
-                   : reject(observer, "out-of-order");
+        /* After an accepted login, a handshake begins a re-authentication. */
+        bool may_begin = state == SASL_OBSERVER_NEW || state == SASL_OBSERVER_ACCEPTED;
+        if (!is_read || !may_begin) {
+            return reject(observer, "out-of-order");
+        }
+        return on_handshake(observer, rules->mechanisms, &reader, response);
     }
     if (header.api_key == API_SaslAuthenticate) {
         struct span message = read_message(observer, &reader);
-        return is_read && state == SASL_OBSERVER_EXCHANGING && !reader_is_failed(&reader)
-                   ? on_message(observer, rules, message)
-                   : reject(observer, "out-of-order");
+        bool is_valid = is_read && !reader_is_failed(&reader);
+        if (!is_valid || state != SASL_OBSERVER_EXCHANGING) {
+            return reject(observer, "out-of-order");
+        }
+        return on_message(observer, rules, message);
     }
-    if (state == SASL_OBSERVER_ACCEPTED) {
-        return now_ms < observer->ends_ms ? SASL_OBSERVER_OTHER : reject(observer, "session-ended");
+
+    if (state == SASL_OBSERVER_NEW && header.api_key == API_ApiVersions) {
+        return SASL_OBSERVER_OTHER;
     }
-    return state == SASL_OBSERVER_NEW && header.api_key == API_ApiVersions
-               ? SASL_OBSERVER_OTHER
-               : reject(observer, "no-login");
+    if (state != SASL_OBSERVER_ACCEPTED) {
+        return reject(observer, "no-login");
+    }
+    if (now_ms >= observer->ends_ms) {
+        return reject(observer, "session-ended");
+    }
+    return SASL_OBSERVER_OTHER;
 }
 
 /* ---- Responses ---- */
@@ -222,43 +300,81 @@ static bool is_final_message(const struct sasl_observer *observer, struct span m
     if (observer->mechanism == CONFIG_PLAIN || observer->mechanism == CONFIG_OAUTHBEARER) {
         return observer->messages == 1 && message.len == 0;
     }
-    return observer->messages == 2 && sasl_parse_prefix(&message, "v=");
+    /* SCRAM ends with the server's signature. */
+    bool has_signature = sasl_parse_prefix(&message, "v=");
+    return observer->messages == 2 && has_signature;
 }
 
-static bool read_head(const struct sasl_observer *observer, struct reader *reader, bool has_tags)
+static void skip_tags(struct reader *reader)
 {
-    bool is_ours = (int32_t)reader_be32(reader) == observer->correlation_id;
-    uint32_t tags = has_tags ? reader_uvarint32(reader) : 0;
-    for (uint32_t i = 0; i < tags && i < TAGS_MAX; i++) {
-        reader_uvarint32(reader);
-        reader_take(reader, reader_uvarint32(reader));
+    uint32_t count = reader_uvarint32(reader);
+    if (count > TAGS_MAX) {
+        reader_fail(reader);
+        return;
     }
-    return is_ours && tags <= TAGS_MAX && reader_be16(reader) == 0 && !reader_is_failed(reader);
+    for (uint32_t i = 0; i < count; i++) {
+        reader_uvarint32(reader); /* the tag */
+        uint32_t size = reader_uvarint32(reader);
+        reader_take(reader, size);
+    }
+}
+
+/* Reads the header and the error code. Returns whether the request in flight has succeeded. */
+static bool read_head(const struct sasl_observer *observer, struct reader *reader)
+{
+    int32_t correlation_id = (int32_t)reader_be32(reader);
+    /* SaslHandshake has no flexible version. */
+    if (observer->state != SASL_OBSERVER_HANDSHAKING && is_flexible(observer)) {
+        skip_tags(reader);
+    }
+    int16_t error = (int16_t)reader_be16(reader);
+    if (reader_is_failed(reader)) {
+        return false;
+    }
+    return correlation_id == observer->correlation_id && error == KAFKA_NONE;
+}
+
+/* Reads the broker's next message. Returns false if the response is malformed or an error. */
+static bool read_authenticate(const struct sasl_observer *observer,
+                              struct reader *reader,
+                              struct span *message,
+                              int64_t *lifetime_ms)
+{
+    *lifetime_ms = 0;
+    if (observer->is_bare) {
+        *message = read_sized(reader, (int64_t)reader_left(reader));
+        return !reader_is_failed(reader);
+    }
+
+    if (!read_head(observer, reader)) {
+        return false;
+    }
+    /* Skip the error message. */
+    if (is_flexible(observer)) {
+        read_compact(reader);
+    } else {
+        read_string(reader);
+    }
+    *message = read_message(observer, reader);
+    if (observer->version >= AUTHENTICATE_WITH_LIFETIME) {
+        *lifetime_ms = (int64_t)reader_be64(reader);
+    }
+    return !reader_is_failed(reader);
 }
 
 void sasl_observer_response(struct sasl_observer *observer, struct span frame, int64_t now_ms)
 {
     struct reader reader = content_of(frame);
     if (observer->state == SASL_OBSERVER_HANDSHAKING) {
-        observer->state =
-            read_head(observer, &reader, false) ? SASL_OBSERVER_EXCHANGING : SASL_OBSERVER_REJECTED;
+        bool is_agreed = read_head(observer, &reader);
+        observer->state = is_agreed ? SASL_OBSERVER_EXCHANGING : SASL_OBSERVER_REJECTED;
         return;
     }
-    bool ok = observer->state == SASL_OBSERVER_EXCHANGING;
-    struct span message;
-    int64_t lifetime_ms = 0;
-    if (observer->is_bare) {
-        message = read_sized(&reader, (int64_t)reader_left(&reader));
-    } else {
-        ok &= read_head(observer, &reader, is_flexible(observer));
-        read_sized(&reader, is_flexible(observer) ? (int64_t)reader_uvarint32(&reader) - 1
-                                                  : (int16_t)reader_be16(&reader));
-        message = read_message(observer, &reader);
-        if (observer->version >= AUTHENTICATE_WITH_LIFETIME) {
-            lifetime_ms = (int64_t)reader_be64(&reader);
-        }
-    }
-    if (!ok || reader_is_failed(&reader)) {
+
+    struct span message = SPAN_EMPTY;
+    int64_t lifetime_ms;
+    bool is_success = read_authenticate(observer, &reader, &message, &lifetime_ms);
+    if (!is_success || observer->state != SASL_OBSERVER_EXCHANGING) {
         observer->state = SASL_OBSERVER_REJECTED;
     } else if (is_final_message(observer, message)) {
         if (observer->mechanism == CONFIG_OAUTHBEARER) {

@@ -31,8 +31,8 @@ struct sasl_observer {
     const char *why; /* reason for the last CLOSE or RESPOND, for the log */
 
     struct buf bearer, claim; /* saved OAUTHBEARER message and name_claim */
-    bool is_bare;
-    int messages; /* client messages in this exchange */
+    bool is_bare;             /* after SaslHandshake v0, messages have no Kafka header */
+    int messages;             /* client messages in this exchange */
     int16_t version;
     int32_t correlation_id;
 };

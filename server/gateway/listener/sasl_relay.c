@@ -83,8 +83,9 @@ static void send_request(struct sasl_relay *login, enum api_key key, const void 
     login->codec =
         (struct request_codec){api_find((int)key), SASL_VERSION, login->codec.correlation_id + 1};
     request_codec_write(&login->codec, request, &frame, NULL);
-    if (sasl_observer_request(&login->observer, &rules, buf_span(&frame), clock_wall_ms(),
-                              &unused) == SASL_OBSERVER_RELAY) {
+    enum sasl_observer_action action =
+        sasl_observer_request(&login->observer, &rules, buf_span(&frame), clock_wall_ms(), &unused);
+    if (action == SASL_OBSERVER_RELAY) {
         upstream_conn_send(login->upstream, &frame, LOGIN_WAIT_MS, on_response, login);
     } else {
         fail(login, LOGIN_REJECTED, login->observer.why);
@@ -106,10 +107,12 @@ static void on_client_message(void *ctx, struct sasl_session *session, struct sp
         send_message(login);
         return;
     }
-    login = session->relayed = memory_alloc(sizeof *login);
-    *login = (struct sasl_relay){.session = session,
-                                 .upstream = listener_session_renew_upstream(ctx, session->conn),
-                                 .message = message};
+
+    /* The first message waits until a new connection to Kafka has agreed on the mechanism. */
+    login = memory_alloc(sizeof *login);
+    session->relayed = login;
+    struct upstream_conn *upstream = listener_session_renew_upstream(ctx, session->conn);
+    *login = (struct sasl_relay){.session = session, .upstream = upstream, .message = message};
     struct span mechanism = span_from_cstr(config_mechanism_name(session->mechanism));
     send_request(login, API_SaslHandshake, &(struct sasl_handshake_request){mechanism});
 }
@@ -134,12 +137,12 @@ static void on_authenticate(struct sasl_relay *login,
 {
     const struct sasl_observer *observer = &login->observer;
     bool continues = observer->state == SASL_OBSERVER_EXCHANGING && observer->messages == 1;
+    bool is_token_rejected = continues && observer->mechanism == CONFIG_OAUTHBEARER;
     if (observer->state == SASL_OBSERVER_ACCEPTED && observer->name.len > 0) {
         succeed(login, response->auth_bytes);
     } else if (observer->state == SASL_OBSERVER_ACCEPTED) {
         fail(login, LOGIN_REJECTED, "user-name-unknown");
-    } else if (response->error_code == KAFKA_SASL_AUTHENTICATION_FAILED ||
-               (continues && observer->mechanism == CONFIG_OAUTHBEARER)) {
+    } else if (response->error_code == KAFKA_SASL_AUTHENTICATION_FAILED || is_token_rejected) {
         fail(login, LOGIN_REJECTED, "kafka-rejected");
     } else if (continues && observer->mechanism != CONFIG_PLAIN) {
         sasl_response_challenge(login->session, response->auth_bytes);
@@ -156,11 +159,15 @@ static void on_response(void *ctx, struct buf *frame)
         return;
     }
     struct arena arena;
-    const void *response;
+    const void *response = NULL;
     arena_init(&arena, KAFKA_CLIENT_HANDSHAKE_BYTES);
     sasl_observer_response(&login->observer, buf_span(frame), clock_wall_ms());
-    if (frame->len > KAFKA_CLIENT_HANDSHAKE_BYTES ||
-        request_codec_read(&login->codec, buf_span(frame), &arena, &response, NULL) != CODEC_OK) {
+    enum codec_error error = CODEC_LIMIT;
+    if (frame->len <= KAFKA_CLIENT_HANDSHAKE_BYTES) {
+        error = request_codec_read(&login->codec, buf_span(frame), &arena, &response, NULL);
+    }
+
+    if (error != CODEC_OK) {
         fail(login, LOGIN_UNDECIDED, "kafka-protocol-error");
     } else if (login->codec.api->key == API_SaslHandshake) {
         on_handshake(login, response);

@@ -40,11 +40,11 @@ int16_t txn_authz_read(const struct request *req, struct span encoded)
         const struct txn_offset_commit_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             int16_t error = topic->partitions[k].error_code;
-            if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-                return error;
-            }
+            /* The broker rejects the probe's partition only after all ACLs have passed. */
             if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
                 permitted++;
+            } else if (error != KAFKA_NONE) {
+                return error;
             }
         }
     }

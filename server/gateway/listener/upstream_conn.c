@@ -83,6 +83,8 @@ static void finish(struct upstream_conn *upstream, struct buf *response)
     } else {
         deadline_clear(&upstream->all->deadlines, &upstream->deadline);
     }
+
+    /* done() comes last, since it may free [upstream]. */
     if (next.done != NULL) {
         upstream_conn_send(upstream, &next.frame, next.timeout_ms, next.done, next.ctx);
     }
@@ -114,15 +116,21 @@ static void on_failed(void *ctx, enum upstream_error error)
 {
     (void)error;
     struct upstream_conn *upstream = ctx;
-    bool may_retry = upstream->frame.len > 0 && !broker_conn_has_connected(upstream->broker_conn) &&
-                     upstream->tries < UPSTREAM_CONN_TRIES;
+    /* Only a request that cannot have reached a broker is sent again. */
+    bool is_repeatable =
+        upstream->frame.len > 0 && !broker_conn_has_connected(upstream->broker_conn);
     disconnect(upstream);
-    if (!may_retry || !send_request(upstream)) {
+
+    bool is_resent = false;
+    if (is_repeatable && upstream->tries < UPSTREAM_CONN_TRIES) {
+        is_resent = send_request(upstream);
+    }
+    if (!is_resent) {
         finish(upstream, NULL);
     }
 }
 
-static bool has_capacity(struct upstream_conns *all)
+static bool check_capacity(struct upstream_conns *all)
 {
     if (all->count >= all->count_max) {
         log_limited(&all->limit_log_rate, LOG_LEVEL_WARN,
@@ -134,20 +142,38 @@ static bool has_capacity(struct upstream_conns *all)
     return all->count < all->count_max;
 }
 
+static bool connect_if_needed(struct upstream_conn *upstream)
+{
+    static const struct broker_conn_callbacks callbacks = {on_responded, on_failed, on_partial};
+    if (upstream->broker_conn != NULL) {
+        return true;
+    }
+    /* A new connection would not have the client's login. */
+    if (upstream->is_bound) {
+        return false;
+    }
+
+    struct upstream_conns *all = upstream->all;
+    struct endpoint broker;
+    if (!kafka_client_pick(all->kafka, &broker)) {
+        return false;
+    }
+    if (!check_capacity(all)) {
+        return false;
+    }
+    upstream->broker_conn =
+        broker_conn_new(kafka_client_conns(all->kafka), &broker, &callbacks, upstream);
+    all->count++;
+    return true;
+}
+
 /* Returns false if no broker connection is available. */
 static bool send_request(struct upstream_conn *upstream)
 {
-    static const struct broker_conn_callbacks callbacks = {on_responded, on_failed, on_partial};
-    struct upstream_conns *all = upstream->all;
-    if (upstream->broker_conn == NULL) {
-        struct endpoint broker;
-        if (upstream->is_bound || !kafka_client_pick(all->kafka, &broker) || !has_capacity(all)) {
-            return false;
-        }
-        upstream->broker_conn =
-            broker_conn_new(kafka_client_conns(all->kafka), &broker, &callbacks, upstream);
-        all->count++;
+    if (!connect_if_needed(upstream)) {
+        return false;
     }
+    const struct upstream_conns *all = upstream->all;
     struct buf *frame = &upstream->frame;
     struct broker_conn_response response = {(size_t)all->config->gateway_response_bytes_max,
                                             all->config->gateway_request_ms};
@@ -177,6 +203,9 @@ static void on_deadline(void *ctx, struct deadline *deadline)
         upstream_error_log(&kafka_client_conns(kafka)->hints, clock_ms(upstream),
                            UPSTREAM_ERROR_TIMEOUT, broker, "a client's request");
     }
+
+    /* After a timeout, the late response would be taken for that of the next request. An idle
+     * connection stays only if it carries a login. */
     if (upstream->done != NULL || !upstream->is_bound) {
         disconnect(upstream);
     }
@@ -218,7 +247,8 @@ struct upstream_conn *upstream_conn_new(struct upstream_conns *all, struct conn 
 void upstream_conn_free(struct upstream_conn *upstream)
 {
     disconnect(upstream);
-    upstream->done = upstream->next.done = NULL;
+    upstream->done = NULL;
+    upstream->next.done = NULL;
     lazy_free_buf(upstream->all->loop, &upstream->next.frame);
     finish(upstream, NULL);
     free(upstream);
@@ -243,7 +273,13 @@ void upstream_conn_send(struct upstream_conn *upstream,
     upstream->frame = *frame;
     upstream->tries = 0;
     *frame = BUF_EMPTY;
-    upstream->due_ms = clock_ms(upstream) + (send_request(upstream) ? timeout_ms : 0);
+
+    /* A request that cannot be sent is due at once. It fails in on_deadline(), so that done() never
+     * runs inside this function. */
+    upstream->due_ms = clock_ms(upstream);
+    if (send_request(upstream)) {
+        upstream->due_ms += timeout_ms;
+    }
     watch_request(upstream);
 }
 
@@ -259,7 +295,9 @@ bool upstream_conn_is_open(const struct upstream_conn *upstream)
 
 bool upstream_conn_is_lost(struct upstream_conn *upstream)
 {
+    if (!upstream->is_bound || upstream->broker_conn != NULL) {
+        return false;
+    }
     struct endpoint broker;
-    return upstream->is_bound && upstream->broker_conn == NULL &&
-           kafka_client_pick(upstream->all->kafka, &broker);
+    return kafka_client_pick(upstream->all->kafka, &broker);
 }

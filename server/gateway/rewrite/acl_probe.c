@@ -10,17 +10,28 @@ enum { UNDECIDED = -1 };
 
 enum acl_probe_kind acl_probe_kind_of(enum acl_operation operation, enum acl_resource resource)
 {
-    return resource == ACL_TOPIC       ? ACL_PROBE_TOPICS
-           : resource == ACL_CLUSTER   ? ACL_PROBE_CLUSTER
-           : operation == ACL_READ     ? ACL_PROBE_READ_GROUP
-           : operation == ACL_DELETE   ? ACL_PROBE_DELETE_GROUP
-           : operation == ACL_DESCRIBE ? ACL_PROBE_DESCRIBE_GROUPS
-                                       : ACL_PROBE_KINDS;
+    if (resource == ACL_TOPIC) {
+        return ACL_PROBE_TOPICS;
+    }
+    if (resource == ACL_CLUSTER) {
+        return ACL_PROBE_CLUSTER;
+    }
+    switch (operation) {
+        case ACL_READ:
+            return ACL_PROBE_READ_GROUP;
+        case ACL_DELETE:
+            return ACL_PROBE_DELETE_GROUP;
+        case ACL_DESCRIBE:
+            return ACL_PROBE_DESCRIBE_GROUPS;
+        default:
+            return ACL_PROBE_KINDS;
+    }
 }
 
 int32_t acl_probe_capacity(enum acl_probe_kind kind)
 {
-    return kind == ACL_PROBE_TOPICS || kind == ACL_PROBE_DESCRIBE_GROUPS ? ACL_PROBE_NAMES : 1;
+    bool takes_list = kind == ACL_PROBE_TOPICS || kind == ACL_PROBE_DESCRIBE_GROUPS;
+    return takes_list ? ACL_PROBE_NAMES : 1;
 }
 
 /* Every Kafka with topic ids has these versions. */
@@ -64,7 +75,7 @@ void acl_probe_write(struct acl_probe *probe, struct buf *frame)
 }
 
 /* Only an error that a broker returns after authorization proves the permission. */
-static int32_t of_group(int16_t error, enum acl_operation operation)
+static int32_t allowed_by_error(int16_t error, enum acl_operation operation)
 {
     switch (error) {
         case KAFKA_GROUP_AUTHORIZATION_FAILED:
@@ -83,17 +94,19 @@ static int32_t of_group(int16_t error, enum acl_operation operation)
     }
 }
 
-/* Kafka does not keep the order of the request. */
-static int32_t of_name(enum acl_probe_kind kind, const void *response, struct span name)
+/* Returns the allowed operations as in acl_probe.allowed. It searches for the name, since Kafka
+ * does not keep the order of the request. */
+static int32_t allowed_for_name(enum acl_probe_kind kind, const void *response, struct span name)
 {
     const struct metadata_response *metadata = response;
     const struct describe_groups_response *described = response;
     switch (kind) {
         case ACL_PROBE_READ_GROUP:
-            return of_group(((const struct heartbeat_response *)response)->error_code, ACL_READ);
+            return allowed_by_error(((const struct heartbeat_response *)response)->error_code,
+                                    ACL_READ);
         case ACL_PROBE_DELETE_GROUP:
-            return of_group(((const struct offset_delete_response *)response)->error_code,
-                            ACL_DELETE);
+            return allowed_by_error(((const struct offset_delete_response *)response)->error_code,
+                                    ACL_DELETE);
         case ACL_PROBE_CLUSTER:
             return metadata->cluster_authorized_operations;
         case ACL_PROBE_TOPICS:
@@ -109,7 +122,7 @@ static int32_t of_name(enum acl_probe_kind kind, const void *response, struct sp
         default:
             for (int32_t i = 0; i < described->groups_count; i++) {
                 if (span_equal(described->groups[i].group_id, name)) {
-                    return of_group(described->groups[i].error_code, ACL_DESCRIBE);
+                    return allowed_by_error(described->groups[i].error_code, ACL_DESCRIBE);
                 }
             }
             return UNDECIDED;
@@ -124,7 +137,7 @@ bool acl_probe_read(struct acl_probe *probe, struct span encoded)
     arena_init(&arena, RPC_REQUEST_ARENA_BYTES);
     bool is_decided = request_codec_read(&codec, encoded, &arena, &response, NULL) == CODEC_OK;
     for (int32_t i = 0; i < probe->count && is_decided; i++) {
-        probe->allowed[i] = of_name(probe->kind, response, probe->names[i]);
+        probe->allowed[i] = allowed_for_name(probe->kind, response, probe->names[i]);
         is_decided = probe->allowed[i] >= 0;
     }
     arena_close(&arena);

@@ -20,8 +20,8 @@ struct choice {
 static bool has_port(const struct choice *choice, const struct node *node)
 {
     const struct node_listener *listener = node_listener(node, choice->listener);
-    return listener != NULL && listener->gateway_port != 0 &&
-           choice->broker->slot < listener->gateway_ports;
+    bool has_ports = listener != NULL && listener->gateway_port != 0;
+    return has_ports && choice->broker->slot < listener->gateway_ports;
 }
 
 static bool serves(const struct choice *choice, const struct broker_map_node *node)
@@ -36,14 +36,18 @@ static bool is_same_rack(const struct choice *choice, const struct node *node)
     return !span_is_null(node->rack) && span_equal(node->rack, choice->broker->rack);
 }
 
+enum rack_scope { SAME_RACK, ANY_RACK };
+
 /* The slot's round-robin node, alive or not. NULL if no node has a port for the slot. */
-static const struct broker_map_node *preferred_of(const struct choice *choice, bool needs_same_rack)
+static const struct broker_map_node *preferred_of(const struct choice *choice,
+                                                  enum rack_scope scope)
 {
     const struct broker_map_node *fit[CONFIG_PEERS_MAX + 1];
     size_t count = 0;
     for (size_t i = 0; i < choice->nodes_count && count < sizeof fit / sizeof fit[0]; i++) {
         const struct node *node = choice->nodes[i].registration;
-        if (has_port(choice, node) && (!needs_same_rack || is_same_rack(choice, node))) {
+        bool is_in_scope = scope == ANY_RACK || is_same_rack(choice, node);
+        if (is_in_scope && has_port(choice, node)) {
             fit[count++] = &choice->nodes[i];
         }
     }
@@ -58,19 +62,45 @@ static uint32_t weight_of(uint64_t node_id, int32_t slot)
     return (uint32_t)((x ^ x >> 29) >> 16);
 }
 
+/* The node with the highest rank gets the endpoint. Each criterion outweighs all those after it,
+ * and the rendezvous hash breaks ties. */
+static uint64_t rank_of(const struct choice *choice,
+                        const struct broker_map_node *node,
+                        const struct broker_map_node *preferred)
+{
+    enum { SERVES = 8, IS_ALIVE = 4, IS_PREFERRED = 2, IS_IN_RACK = 1 };
+    uint64_t criteria = 0;
+    if (serves(choice, node)) {
+        criteria |= SERVES;
+    }
+    if (node->is_alive) {
+        criteria |= IS_ALIVE;
+    }
+    if (node == preferred) {
+        criteria |= IS_PREFERRED;
+    }
+    if (is_same_rack(choice, node->registration)) {
+        criteria |= IS_IN_RACK;
+    }
+    return criteria << 32 | weight_of(node->registration->id, choice->broker->slot);
+}
+
 static const struct broker_map_node *choose(const struct choice *choice)
 {
-    const struct broker_map_node *preferred = preferred_of(choice, true);
-    preferred = preferred != NULL ? preferred : preferred_of(choice, false);
+    const struct broker_map_node *preferred = preferred_of(choice, SAME_RACK);
+    if (preferred == NULL) {
+        preferred = preferred_of(choice, ANY_RACK);
+    }
+
     const struct broker_map_node *best = NULL;
     uint64_t best_rank = 0;
     for (size_t i = 0; i < choice->nodes_count; i++) {
         const struct broker_map_node *node = &choice->nodes[i];
-        uint64_t rank = (uint64_t)serves(choice, node) << 35 | (uint64_t)node->is_alive << 34 |
-                        (uint64_t)(node == preferred) << 33 |
-                        (uint64_t)is_same_rack(choice, node->registration) << 32 |
-                        weight_of(node->registration->id, choice->broker->slot);
-        if (has_port(choice, node->registration) && (best == NULL || rank > best_rank)) {
+        if (!has_port(choice, node->registration)) {
+            continue;
+        }
+        uint64_t rank = rank_of(choice, node, preferred);
+        if (best == NULL || rank > best_rank) {
             best = node;
             best_rank = rank;
         }
@@ -157,16 +187,16 @@ struct broker_map *broker_map_new(const struct config *config,
     if (cluster == NULL) {
         return broker_map;
     }
-    const struct record_kafka_cluster *is = &cluster->record;
-    char *id = arena_alloc(arena, is->cluster_id.len + 1);
-    memcpy(id, is->cluster_id.data, is->cluster_id.len);
-    broker_map->cluster_id = span_of(id, is->cluster_id.len);
+    const struct record_kafka_cluster *record = &cluster->record;
+    char *id = arena_alloc(arena, record->cluster_id.len + 1);
+    memcpy(id, record->cluster_id.data, record->cluster_id.len);
+    broker_map->cluster_id = span_of(id, record->cluster_id.len);
     broker_map->brokers =
-        arena_alloc(arena, (size_t)is->brokers_count * sizeof *broker_map->brokers);
-    for (int32_t i = 0; i < is->brokers_count; i++) {
+        arena_alloc(arena, (size_t)record->brokers_count * sizeof *broker_map->brokers);
+    for (int32_t i = 0; i < record->brokers_count; i++) {
         add_broker(
             broker_map, config,
-            (struct choice){nodes, nodes_count, has_removed_node, SPAN_EMPTY, &is->brokers[i]});
+            (struct choice){nodes, nodes_count, has_removed_node, SPAN_EMPTY, &record->brokers[i]});
     }
     return broker_map;
 }
@@ -179,7 +209,11 @@ struct broker_map *broker_map_hold(struct broker_map *broker_map)
 
 void broker_map_release(struct broker_map *broker_map)
 {
-    if (broker_map != NULL && atomic_fetch_sub(&broker_map->refs, 1) == 1) {
+    if (broker_map == NULL) {
+        return;
+    }
+    int refs_before = atomic_fetch_sub(&broker_map->refs, 1);
+    if (refs_before == 1) {
         arena_close(&broker_map->arena);
         free(broker_map);
     }
@@ -205,8 +239,10 @@ const struct broker_map_endpoint *broker_map_endpoint(const struct broker_map *b
                                                       int32_t id)
 {
     const struct broker_map_broker *broker = broker_map_broker(broker_map, id);
-    return broker != NULL && broker->endpoints[listener].node_id != 0 ? &broker->endpoints[listener]
-                                                                      : NULL;
+    if (broker == NULL || broker->endpoints[listener].node_id == 0) {
+        return NULL;
+    }
+    return &broker->endpoints[listener];
 }
 
 bool broker_map_serves_any(const struct broker_map *broker_map, size_t listener)
@@ -228,8 +264,9 @@ bool broker_map_leaks_address(const struct broker_map *broker_map, struct span t
     for (int32_t i = 0; i < broker_map->brokers_count; i++) {
         const struct endpoint *at = &broker_map->brokers[i].at;
         char address[ENDPOINT_HOST_BYTES + 8];
-        int len = snprintf(address, sizeof address, "%s%s:%u", at->host,
-                           strchr(at->host, ':') != NULL ? "]" : "", at->port);
+        /* An IPv6 address is written as [HOST]:PORT. */
+        const char *bracket = strchr(at->host, ':') != NULL ? "]" : "";
+        int len = snprintf(address, sizeof address, "%s%s:%u", at->host, bracket, at->port);
         if (memmem(text.data, text.len, address, (size_t)len) != NULL) {
             return true;
         }

@@ -30,18 +30,20 @@ struct group_change {
 };
 
 /* Whether the resource is a group that Roster coordinates, or would. */
-bool group_configs_is_own(const struct rewrite *a, int8_t type, struct span name);
+bool group_configs_is_own(const struct rewrite *rewrite, int8_t type, struct span name);
 bool group_configs_is_upstream_key(struct span key);
 /* Whether Kafka's result for Roster's group ends the request for it. */
-bool group_configs_is_rejected(const struct rewrite *a, int16_t upstream_error);
+bool group_configs_is_rejected(const struct rewrite *rewrite, int16_t upstream_error);
 
-void group_configs_add(struct rewrite *a, struct group_change *change, struct group_config config);
-/* Authorizes and validates the change. Unless it returns an error, it has set a->call. */
-struct request_error group_configs_prepare(struct rewrite *a,
+void group_configs_add(struct rewrite *rewrite,
+                       struct group_change *change,
+                       struct group_config config);
+/* Authorizes and validates the change. Unless it returns an error, it has set rewrite->call. */
+struct request_error group_configs_prepare(struct rewrite *rewrite,
                                            const struct group_change *change,
                                            bool validate_only);
 
 /* Replaces Kafka's results for Roster's groups. */
-void group_configs_describe(struct rewrite *a, struct describe_configs_response *response);
+void group_configs_describe(struct rewrite *rewrite, struct describe_configs_response *response);
 
 #endif

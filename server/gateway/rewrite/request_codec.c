@@ -21,13 +21,13 @@ enum codec_error request_codec_read(const struct request_codec *codec,
     struct reader reader = reader_of(frame);
     int32_t correlation_id;
     reader_take(&reader, FRAME_PREFIX_BYTES);
-    if (frame_read_response_header(&reader, codec->api, codec->version, &correlation_id) !=
-            CODEC_OK ||
-        correlation_id != codec->correlation_id) {
+    enum codec_error error =
+        frame_read_response_header(&reader, codec->api, codec->version, &correlation_id);
+    if (error != CODEC_OK || correlation_id != codec->correlation_id) {
         return CODEC_MALFORMED;
     }
     void *out = arena_alloc(arena, schema->size);
-    enum codec_error error = codec_decode_large(schema, codec->version, &reader, arena, out, yield);
+    error = codec_decode_large(schema, codec->version, &reader, arena, out, yield);
     if (error == CODEC_OK) {
         *response = out;
     }

@@ -14,9 +14,11 @@ struct handler {
 static struct handler handler_of(enum route_action action, int16_t key)
 {
     if (action == ROUTE_GROUP) {
-        return api_find(key) != NULL
-                   ? (struct handler){rewrite_groups_begin, rewrite_groups_end}
-                   : (struct handler){rewrite_redirect_begin, rewrite_redirect_end};
+        /* rpc/ has no schemas for the APIs of share and streams groups. */
+        if (api_find(key) == NULL) {
+            return (struct handler){rewrite_redirect_begin, rewrite_redirect_end};
+        }
+        return (struct handler){rewrite_groups_begin, rewrite_groups_end};
     }
     switch (key) {
         case API_ListGroups:
@@ -43,67 +45,79 @@ static struct handler handler_of(enum route_action action, int16_t key)
     }
 }
 
-static enum route_action action_of(const struct rewrite *a)
+static enum route_action action_of(const struct rewrite *rewrite)
 {
-    return a->is_at_endpoint ? routes_at_endpoint(a->header.api_key, a->header.api_version)
-                             : routes_at_listener(a->header.api_key, a->header.api_version);
+    if (rewrite->is_at_endpoint) {
+        return routes_at_endpoint(rewrite->header.api_key, rewrite->header.api_version);
+    }
+    return routes_at_listener(rewrite->header.api_key, rewrite->header.api_version);
 }
 
-static enum rewrite_step reject(struct rewrite *a, const char *fault)
+static enum rewrite_step reject(struct rewrite *rewrite, const char *fault)
 {
-    a->fault = fault;
+    rewrite->fault = fault;
     return REWRITE_CLOSE;
 }
 
-enum rewrite_step rewrite_begin(struct rewrite *a, struct yield *yield)
+enum rewrite_step rewrite_begin(struct rewrite *rewrite, struct yield *yield)
 {
-    struct reader body = reader_of(a->frame);
+    struct reader body = reader_of(rewrite->frame);
     reader_take(&body, FRAME_PREFIX_BYTES);
-    enum codec_error error = frame_read_header(&body, &a->header, &a->api);
-    a->req = (struct request){.api_key = a->header.api_key,
-                              .api_version = a->header.api_version,
-                              .client_id = a->header.client_id,
-                              .principal = a->principal,
-                              .arena = a->arena,
-                              .yield = yield};
-    enum route_action action = action_of(a);
+    enum codec_error error = frame_read_header(&body, &rewrite->header, &rewrite->api);
+    rewrite->req = (struct request){.api_key = rewrite->header.api_key,
+                                    .api_version = rewrite->header.api_version,
+                                    .client_id = rewrite->header.client_id,
+                                    .principal = rewrite->principal,
+                                    .arena = rewrite->arena,
+                                    .yield = yield};
+    enum route_action action = action_of(rewrite);
     if (error == CODEC_MALFORMED || error == CODEC_LIMIT) {
-        return reject(a, codec_error_name(error));
+        return reject(rewrite, codec_error_name(error));
     }
     if (action == ROUTE_CLOSE || action == ROUTE_LOCAL) {
-        return reject(a, "not-served");
+        return reject(rewrite, "not-served");
     }
-    if (a->principal == NULL && a->header.api_key != API_ApiVersions) {
-        return reject(a, "not-logged-in");
+    if (rewrite->principal == NULL && rewrite->header.api_key != API_ApiVersions) {
+        return reject(rewrite, "not-logged-in");
     }
     if (action == ROUTE_PASS) {
-        return rewrite_message_pass_request(a);
+        return rewrite_message_pass_request(rewrite);
     }
-    if (error == CODEC_UNSUPPORTED_VERSION && a->header.api_key == API_ApiVersions) {
-        a->req.api_version = 0;
-        return rewrite_message_respond(a, api_versions_unsupported(&a->req));
+    if (error == CODEC_UNSUPPORTED_VERSION && rewrite->header.api_key == API_ApiVersions) {
+        rewrite->req.api_version = 0; /* which every client can read (KIP-511) */
+        return rewrite_message_respond(rewrite, api_versions_unsupported(&rewrite->req));
     }
+
+    /* An API without a schema stays encoded, and its handler reads it with wire.h. */
     if (error == CODEC_OK) {
-        const struct kafka_schema *schema = a->api->request();
-        a->req.body = a->request = arena_alloc(a->arena, schema->size);
-        error =
-            codec_decode_yielding(schema, a->req.api_version, &body, a->arena, a->request, yield);
+        const struct kafka_schema *schema = rewrite->api->request();
+        rewrite->request = arena_alloc(rewrite->arena, schema->size);
+        rewrite->req.body = rewrite->request;
+        error = codec_decode_yielding(schema, rewrite->req.api_version, &body, rewrite->arena,
+                                      rewrite->request, yield);
     }
     if (error != CODEC_OK && error != CODEC_UNKNOWN_API) {
-        return reject(a, codec_error_name(error));
+        return reject(rewrite, codec_error_name(error));
     }
-    return action == ROUTE_DECLINE ? rewrite_decline(a)
-                                   : handler_of(action, a->header.api_key).begin(a);
+    if (action == ROUTE_DECLINE) {
+        return rewrite_decline(rewrite);
+    }
+    return handler_of(action, rewrite->header.api_key).begin(rewrite);
 }
 
-enum rewrite_step rewrite_end(struct rewrite *a, struct span encoded, struct yield *yield)
+enum rewrite_step rewrite_end(struct rewrite *rewrite, struct span encoded, struct yield *yield)
 {
     struct reader head = reader_of(encoded);
     reader_take(&head, FRAME_PREFIX_BYTES);
-    if ((int32_t)reader_be32(&head) != a->header.correlation_id || reader_is_failed(&head)) {
+    int32_t correlation_id = (int32_t)reader_be32(&head);
+    /* A response to another request counts as none. */
+    if (correlation_id != rewrite->header.correlation_id || reader_is_failed(&head)) {
         encoded = SPAN_NULL;
     }
-    a->req.yield = yield;
-    return action_of(a) == ROUTE_PASS ? rewrite_message_pass_response(a, encoded)
-                                      : handler_of(action_of(a), a->header.api_key).end(a, encoded);
+    rewrite->req.yield = yield;
+    enum route_action action = action_of(rewrite);
+    if (action == ROUTE_PASS) {
+        return rewrite_message_pass_response(rewrite, encoded);
+    }
+    return handler_of(action, rewrite->header.api_key).end(rewrite, encoded);
 }

@@ -25,38 +25,41 @@ struct resource {
     bool has_only_upstream_keys; /* and at least one */
 };
 
-/* In a->own. */
+/* In rewrite->own. */
 struct alteration {
     struct group_change **changes; /* an element is NULL once it has its result */
     int32_t changes_count;
     bool validate_only;
     struct wire results; /* the unread part of Kafka's response */
     int32_t results_left;
-    struct resource called; /* the group of a->call */
+    struct resource called; /* the group of rewrite->call */
 };
 
 /* Adds the entries to [change], unless it is NULL. */
-static struct resource read_resource(struct rewrite *a,
+static struct resource read_resource(struct rewrite *rewrite,
                                      struct wire *wire,
                                      struct group_change *change)
 {
     struct resource resource = {.type = (int8_t)reader_u8(&wire->reader)};
     resource.name = wire_read_string(wire);
-    int32_t left = wire_read_count(wire, RPC_STRUCTS_MAX);
-    for (resource.has_only_upstream_keys = left > 0; left > 0; left--) {
+    int32_t count = wire_read_count(wire, RPC_STRUCTS_MAX);
+    resource.has_only_upstream_keys = count > 0;
+    for (int32_t i = 0; i < count; i++) {
         struct group_config config = {.key = wire_read_string(wire)};
-        if (a->header.api_key == REWRITE_INCREMENTAL_ALTER_CONFIGS) {
+        if (rewrite->header.api_key == REWRITE_INCREMENTAL_ALTER_CONFIGS) {
             config.operation = reader_u8(&wire->reader);
         }
         config.value = wire_read_string(wire);
-        wire_end_struct(wire, NULL, NULL);
-        resource.has_only_upstream_keys &= group_configs_is_upstream_key(config.key);
+        wire_read_end(wire);
+        if (!group_configs_is_upstream_key(config.key)) {
+            resource.has_only_upstream_keys = false;
+        }
         if (change != NULL) {
-            group_configs_add(a, change, config);
+            group_configs_add(rewrite, change, config);
         }
         yield_steps(wire->yield, 1);
     }
-    wire_end_struct(wire, NULL, NULL);
+    wire_read_end(wire);
     yield_steps(wire->yield, LOOKUP_STEPS + (int64_t)(resource.name.len / YIELD_STEP_BYTES));
     return resource;
 }
@@ -76,93 +79,105 @@ static void write_result(const struct wire *wire,
 
 /* ---- The request ---- */
 
-static enum rewrite_step reject_all(struct rewrite *a, struct span message)
+static enum rewrite_step reject_all(struct rewrite *rewrite, struct span message)
 {
-    struct wire wire = rewrite_message_request_body(a);
+    struct wire wire = rewrite_message_request_body(rewrite);
     int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
-    a->out.len = 0;
-    rewrite_message_begin_response(a);
-    buf_put_be32(&a->out, 0); /* throttle_time_ms */
-    wire_write_count(&wire, count, &a->out);
+    rewrite->out.len = 0; /* discards the request for Kafka that was begun */
+    rewrite_message_begin_response(rewrite);
+    buf_put_be32(&rewrite->out, 0); /* throttle_time_ms */
+    wire_write_count(&wire, count, &rewrite->out);
     for (; count > 0; count--) {
-        write_result(&wire, KAFKA_POLICY_VIOLATION, message, read_resource(a, &wire, NULL),
-                     &a->out);
+        struct resource resource = read_resource(rewrite, &wire, NULL);
+        write_result(&wire, KAFKA_POLICY_VIOLATION, message, resource, &rewrite->out);
     }
-    wire_write_end(&wire, &a->out);
-    frame_end_response(&a->out, 0);
+    wire_write_end(&wire, &rewrite->out);
+    frame_end_response(&rewrite->out, 0);
     return reader_is_failed(&wire.reader) ? REWRITE_CLOSE : REWRITE_RESPOND;
 }
 
-static bool is_own_group(const struct rewrite *a, struct resource resource)
+static bool is_own_group(const struct rewrite *rewrite, struct resource resource)
 {
-    return group_configs_is_own(a, resource.type, resource.name) &&
-           (!resource.has_only_upstream_keys || state_group(a->local.state, resource.name) != NULL);
+    if (!group_configs_is_own(rewrite, resource.type, resource.name)) {
+        return false;
+    }
+    /* A name without a group may yet become a share or streams group, whose keys Kafka keeps. */
+    return !resource.has_only_upstream_keys ||
+           state_group(rewrite->local.state, resource.name) != NULL;
 }
 
 /* Keeps the change of the group at [wire], and writes the resource without entries. */
-static void take_group(struct rewrite *a, struct wire wire)
+static void take_group(struct rewrite *rewrite, struct wire wire)
 {
-    struct alteration *own = a->own;
+    struct alteration *own = rewrite->own;
     if (own->changes == NULL) {
-        own->changes = arena_alloc(a->arena, GROUP_CONFIGS_MAX * sizeof *own->changes);
+        own->changes = arena_alloc(rewrite->arena, GROUP_CONFIGS_MAX * sizeof *own->changes);
     }
-    struct group_change *change = arena_alloc(a->arena, sizeof *change);
+    struct group_change *change = arena_alloc(rewrite->arena, sizeof *change);
     change->invalid = SPAN_NULL;
-    change->name = read_resource(a, &wire, change).name;
+    change->name = read_resource(rewrite, &wire, change).name;
     own->changes[own->changes_count++] = change;
-    buf_put_u8(&a->out, REWRITE_GROUP);
-    wire_write_string(&wire, change->name, &a->out);
-    wire_write_count(&wire, 0, &a->out);
-    wire_write_end(&wire, &a->out);
+    buf_put_u8(&rewrite->out, REWRITE_GROUP);
+    wire_write_string(&wire, change->name, &rewrite->out);
+    wire_write_count(&wire, 0, &rewrite->out);
+    wire_write_end(&wire, &rewrite->out);
 }
 
-enum rewrite_step rewrite_alter_begin(struct rewrite *a)
+enum rewrite_step rewrite_alter_begin(struct rewrite *rewrite)
 {
-    struct alteration *own = a->own = arena_alloc(a->arena, sizeof *own);
-    struct wire wire = rewrite_message_request_body(a);
+    struct alteration *own = arena_alloc(rewrite->arena, sizeof *own);
+    rewrite->own = own;
+    struct wire wire = rewrite_message_request_body(rewrite);
     int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
-    wire_copy_since(&wire, a->frame.data, &a->out);
+    wire_copy_since(&wire, rewrite->frame.data, &rewrite->out);
     for (int32_t i = 0; i < count && !reader_is_failed(&wire.reader); i++) {
         struct wire start = wire;
-        struct resource resource = read_resource(a, &wire, NULL);
-        bool is_own = rewrite_message_is_own_resource(a, resource.type, resource.name);
-        if (!a->local.has_caught_up && (is_own || resource.type == REWRITE_GROUP)) {
+        struct resource resource = read_resource(rewrite, &wire, NULL);
+        bool is_own = rewrite_message_is_own_resource(rewrite, resource.type, resource.name);
+        /* A node that has not caught up cannot tell whose these are. The client retries. */
+        bool depends_on_state = is_own || resource.type == REWRITE_GROUP;
+        if (depends_on_state && !rewrite->local.has_caught_up) {
             return REWRITE_CLOSE;
-        } else if (is_own) {
-            return reject_all(a, NAMES_OWN);
-        } else if (!is_own_group(a, resource)) {
-            wire_copy_since(&wire, start.reader.at, &a->out);
+        }
+        if (is_own) {
+            return reject_all(rewrite, NAMES_OWN);
+        }
+
+        if (!is_own_group(rewrite, resource)) {
+            wire_copy_since(&wire, start.reader.at, &rewrite->out);
         } else if (own->changes_count < GROUP_CONFIGS_MAX) {
-            take_group(a, start);
+            take_group(rewrite, start);
         } else {
-            return reject_all(a, GROUP_CONFIGS_TOO_MANY);
+            return reject_all(rewrite, GROUP_CONFIGS_TOO_MANY);
         }
     }
     own->validate_only = reader_u8(&wire.reader) != 0;
     if (reader_is_failed(&wire.reader)) {
-        a->fault = codec_error_name(CODEC_MALFORMED);
+        rewrite->fault = codec_error_name(CODEC_MALFORMED);
         return REWRITE_CLOSE;
     }
-    /* In AlterConfigs, a resource without entries loses its settings. */
-    bool must_only_validate = own->changes_count > 0 && a->header.api_key == REWRITE_ALTER_CONFIGS;
+    /* In AlterConfigs, a resource without entries loses its settings. Kafka must therefore only
+     * validate, which would also keep it from altering its own resources. */
+    bool must_only_validate =
+        own->changes_count > 0 && rewrite->header.api_key == REWRITE_ALTER_CONFIGS;
     if (must_only_validate && own->changes_count < count) {
-        return reject_all(a, IS_MIXED);
+        return reject_all(rewrite, IS_MIXED);
     }
-    buf_put_u8(&a->out, own->validate_only || must_only_validate);
-    wire_write_end(&wire, &a->out);
-    frame_end_response(&a->out, 0);
+    buf_put_u8(&rewrite->out, own->validate_only || must_only_validate);
+    wire_write_end(&wire, &rewrite->out);
+    frame_end_response(&rewrite->out, 0);
     return REWRITE_FORWARD;
 }
 
 /* ---- The response ---- */
 
 /* NULL: the resource is Kafka's. */
-static const struct group_change *take_change(struct rewrite *a, struct resource resource)
+static const struct group_change *take_change(struct rewrite *rewrite, struct resource resource)
 {
-    struct alteration *own = a->own;
+    struct alteration *own = rewrite->own;
     for (int32_t i = 0; resource.type == REWRITE_GROUP && i < own->changes_count; i++) {
         const struct group_change *change = own->changes[i];
-        yield_step(a->req.yield, resource.name.len);
+        yield_step(rewrite->req.yield, resource.name.len);
         if (change != NULL && span_equal(change->name, resource.name)) {
             own->changes[i] = NULL;
             return change;
@@ -171,52 +186,59 @@ static const struct group_change *take_change(struct rewrite *a, struct resource
     return NULL;
 }
 
-/* Copies Kafka's next result, or returns false if a->call has to decide it. Error messages may
- * quote the broker's listeners, so they are redacted. */
-static bool copy_result(struct rewrite *a, struct alteration *own)
+/* Copies Kafka's next result, or returns false if rewrite->call has to decide it. Error messages
+ * may quote the broker's listeners, so they are redacted. */
+static bool copy_result(struct rewrite *rewrite, struct alteration *own)
 {
     struct wire *wire = &own->results;
     struct request_error result = {.error = (int16_t)reader_be16(&wire->reader)};
-    result.text = rewrite_message_redact(a, wire_read_string(wire));
+    struct span message = wire_read_string(wire);
+    result.text = rewrite_message_redact(rewrite, message);
     struct resource resource = {.type = (int8_t)reader_u8(&wire->reader)};
     resource.name = wire_read_string(wire);
-    wire_end_struct(wire, NULL, NULL);
-    const struct group_change *change = take_change(a, resource);
-    if (change != NULL && !group_configs_is_rejected(a, result.error)) {
-        result = group_configs_prepare(a, change, own->validate_only);
+    wire_read_end(wire);
+    const struct group_change *change = take_change(rewrite, resource);
+    if (change != NULL && !group_configs_is_rejected(rewrite, result.error)) {
+        result = group_configs_prepare(rewrite, change, own->validate_only);
         if (result.error == KAFKA_NONE) {
             own->called = resource;
             return false;
         }
     }
-    write_result(wire, result.error, result.text, resource, &a->out);
+    write_result(wire, result.error, result.text, resource, &rewrite->out);
     yield_step(wire->yield, resource.name.len);
     return true;
 }
 
-enum rewrite_step rewrite_alter_end(struct rewrite *a, struct span encoded)
+/* Runs first with Kafka's response, and then again after each call to the coordinator. */
+enum rewrite_step rewrite_alter_end(struct rewrite *rewrite, struct span encoded)
 {
-    struct alteration *own = a->own;
+    struct alteration *own = rewrite->own;
     struct wire *wire = &own->results;
-    const struct group_policy_response *response = a->call_response;
-    if (a->call.body == NULL) {
-        *wire = rewrite_message_body(a, encoded);
-        rewrite_message_begin_response(a);
-        buf_put_be32(&a->out, reader_be32(&wire->reader));
+    const struct group_policy_response *response = rewrite->call_response;
+    bool is_first_run = rewrite->call.body == NULL;
+    if (is_first_run) {
+        *wire = rewrite_message_body(rewrite, encoded);
+        rewrite_message_begin_response(rewrite);
+        uint32_t throttle_ms = reader_be32(&wire->reader);
+        buf_put_be32(&rewrite->out, throttle_ms);
         own->results_left = wire_read_count(wire, RPC_STRUCTS_MAX);
-        wire_write_count(wire, own->results_left, &a->out);
+        wire_write_count(wire, own->results_left, &rewrite->out);
     } else if (response == NULL || response->error_code == KAFKA_NOT_COORDINATOR) {
         return REWRITE_CLOSE;
     } else {
-        wire->yield = a->req.yield;
-        write_result(wire, response->error_code, response->error_message, own->called, &a->out);
+        wire->yield = rewrite->req.yield; /* each run is a new task */
+        write_result(wire, response->error_code, response->error_message, own->called,
+                     &rewrite->out);
     }
-    while (own->results_left-- > 0) {
-        if (!copy_result(a, own)) {
+
+    while (own->results_left > 0) {
+        own->results_left--;
+        if (!copy_result(rewrite, own)) {
             return REWRITE_CALL;
         }
     }
-    wire_write_end(wire, &a->out);
-    frame_end_response(&a->out, 0);
+    wire_write_end(wire, &rewrite->out);
+    frame_end_response(&rewrite->out, 0);
     return reader_is_failed(&wire->reader) ? REWRITE_CLOSE : REWRITE_RESPOND;
 }

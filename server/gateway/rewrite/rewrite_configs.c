@@ -7,28 +7,32 @@
 /* Estimated response size per resource, without and with documentation. */
 enum { RESOURCE_BYTES = 2048, DOCUMENTED_BYTES = 20480 };
 
-static bool is_own(const struct rewrite *a, const void *item)
+static bool is_own(const struct rewrite *rewrite, const void *item)
 {
     const struct describe_configs_request_resource *resource = item;
-    return rewrite_message_is_own_resource(a, resource->resource_type, resource->resource_name);
+    return rewrite_message_is_own_resource(rewrite, resource->resource_type,
+                                           resource->resource_name);
 }
 
-enum rewrite_step rewrite_configs_begin(struct rewrite *a)
+enum rewrite_step rewrite_configs_begin(struct rewrite *rewrite)
 {
-    struct describe_configs_request *request = a->request;
-    struct rewrite_items taken = rewrite_message_split(a, REWRITE_ITEMS(request->resources),
+    struct describe_configs_request *request = rewrite->request;
+    struct rewrite_items taken = rewrite_message_split(rewrite, REWRITE_ITEMS(request->resources),
                                                        &request->resources_count, is_own);
-    a->expected_bytes = (size_t)request->resources_count *
-                        (request->include_documentation ? DOCUMENTED_BYTES : RESOURCE_BYTES);
+    rewrite->expected_bytes = (size_t)request->resources_count *
+                              (request->include_documentation ? DOCUMENTED_BYTES : RESOURCE_BYTES);
     if (taken.count == 0) {
-        return rewrite_message_pass_request(a);
+        return rewrite_message_pass_request(rewrite);
     }
-    struct describe_configs_request *own = a->own = arena_alloc(a->arena, sizeof *own);
+    struct describe_configs_request *own = arena_alloc(rewrite->arena, sizeof *own);
+    rewrite->own = own;
     *own = *request;
     own->resources = taken.at;
     own->resources_count = taken.count;
-    return request->resources_count > 0 ? rewrite_message_forward(a)
-                                        : rewrite_message_respond(a, rewrite_message_local(a, own));
+    if (request->resources_count > 0) {
+        return rewrite_message_forward(rewrite);
+    }
+    return rewrite_message_respond_locally(rewrite, own);
 }
 
 /* Matches suffixes, to cover configs with a listener or plugin prefix. */
@@ -46,18 +50,36 @@ static bool is_address(struct span name)
     return false;
 }
 
-static bool leaks_address(const struct rewrite *a, struct span value)
+/* May yield. */
+static bool leaks_address(const struct rewrite *rewrite, struct span value)
 {
-    return !span_is_null(value) && span_is_null(rewrite_message_redact(a, value));
+    if (span_is_null(value)) {
+        return false;
+    }
+    struct span redacted = rewrite_message_redact(rewrite, value);
+    return span_is_null(redacted);
 }
 
-static void redact(const struct rewrite *a, struct describe_configs_response_config *config)
+static bool needs_redaction(const struct rewrite *rewrite,
+                            const struct describe_configs_response_config *config)
 {
-    bool is_redacted = leaks_address(a, config->value) || is_address(config->name);
-    for (int32_t i = 0; i < config->synonyms_count; i++) {
-        is_redacted = is_redacted || leaks_address(a, config->synonyms[i].value);
+    if (leaks_address(rewrite, config->value)) {
+        return true;
     }
-    if (is_redacted) {
+    if (is_address(config->name)) {
+        return true;
+    }
+    for (int32_t i = 0; i < config->synonyms_count; i++) {
+        if (leaks_address(rewrite, config->synonyms[i].value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void redact(const struct rewrite *rewrite, struct describe_configs_response_config *config)
+{
+    if (needs_redaction(rewrite, config)) {
         config->value = SPAN_NULL;
         config->is_sensitive = true;
         for (int32_t i = 0; i < config->synonyms_count; i++) {
@@ -66,45 +88,56 @@ static void redact(const struct rewrite *a, struct describe_configs_response_con
     }
 }
 
-static bool names_type(const struct rewrite *a, int8_t type)
+static bool names_type(const struct rewrite *rewrite, int8_t type)
 {
-    const struct describe_configs_request *request = a->request;
+    const struct describe_configs_request *request = rewrite->request;
     bool names = false;
     for (int32_t i = 0; i < request->resources_count; i++) {
-        names |= request->resources[i].resource_type == type;
-        yield_steps(a->req.yield, 1);
+        if (request->resources[i].resource_type == type) {
+            names = true;
+        }
+        yield_steps(rewrite->req.yield, 1);
     }
     return names;
 }
 
-enum rewrite_step rewrite_configs_end(struct rewrite *a, struct span encoded)
+enum rewrite_step rewrite_configs_end(struct rewrite *rewrite, struct span encoded)
 {
-    bool names_group = names_type(a, REWRITE_GROUP);
-    if (a->own == NULL && !names_group && !names_type(a, REWRITE_BROKER)) {
-        return rewrite_message_pass_response(a, encoded);
+    bool names_group = names_type(rewrite, REWRITE_GROUP);
+    bool needs_rewrite = rewrite->own != NULL || names_group;
+    if (!needs_rewrite) {
+        needs_rewrite = names_type(rewrite, REWRITE_BROKER);
     }
-    struct describe_configs_response *response = rewrite_message_decode(a, encoded);
-    if (response == NULL || (names_group && !a->local.has_caught_up)) {
+    if (!needs_rewrite) {
+        return rewrite_message_pass_response(rewrite, encoded);
+    }
+
+    struct describe_configs_response *response = rewrite_message_decode(rewrite, encoded);
+    if (response == NULL) {
+        return REWRITE_CLOSE;
+    }
+    /* This node cannot tell yet which groups are Roster's. The client retries. */
+    if (names_group && !rewrite->local.has_caught_up) {
         return REWRITE_CLOSE;
     }
     for (int32_t i = 0; i < response->results_count; i++) {
         struct describe_configs_response_result *result = &response->results[i];
-        result->error_message = rewrite_message_redact(a, result->error_message);
+        result->error_message = rewrite_message_redact(rewrite, result->error_message);
         for (int32_t k = 0; result->resource_type == REWRITE_BROKER && k < result->configs_count;
              k++) {
-            yield_steps(a->req.yield, 1);
-            redact(a, &result->configs[k]);
+            yield_steps(rewrite->req.yield, 1);
+            redact(rewrite, &result->configs[k]);
         }
     }
-    group_configs_describe(a, response);
-    if (a->own != NULL) {
-        const struct describe_configs_response *own = rewrite_message_local(a, a->own);
+    group_configs_describe(rewrite, response);
+    if (rewrite->own != NULL) {
+        const struct describe_configs_response *own = rewrite_message_local(rewrite, rewrite->own);
         if (own == NULL) {
             return REWRITE_CLOSE;
         }
-        response->results =
-            rewrite_message_join(a, REWRITE_ITEMS(response->results), REWRITE_ITEMS(own->results));
+        response->results = rewrite_message_join(rewrite, REWRITE_ITEMS(response->results),
+                                                 REWRITE_ITEMS(own->results));
         response->results_count += own->results_count;
     }
-    return rewrite_message_respond(a, response);
+    return rewrite_message_respond(rewrite, response);
 }

@@ -34,78 +34,78 @@ static void track_member(struct heartbeat_state *state,
 
 /* Kafka stores the client id of each heartbeat, without a rebalance. So the mark is gone with the
  * first ordinary heartbeat, before the member can get a partition back. */
-static enum rewrite_step forward_as_released(struct rewrite *a)
+static enum rewrite_step forward_as_released(struct rewrite *rewrite)
 {
-    struct span client_id = a->header.client_id;
-    a->header.client_id = HEARTBEAT_RELEASED_CLIENT_ID;
-    enum rewrite_step step = rewrite_message_forward(a);
-    a->header.client_id = client_id;
+    struct span client_id = rewrite->header.client_id;
+    rewrite->header.client_id = HEARTBEAT_RELEASED_CLIENT_ID;
+    enum rewrite_step step = rewrite_message_forward(rewrite);
+    rewrite->header.client_id = client_id;
     return step;
 }
 
-enum rewrite_step rewrite_heartbeat_begin(struct rewrite *a)
+enum rewrite_step rewrite_heartbeat_begin(struct rewrite *rewrite)
 {
-    const struct consumer_group_heartbeat_request *request = a->request;
-    struct heartbeat_state *state = &a->heartbeat;
-    track_member(state, request, a->is_leaving);
+    const struct consumer_group_heartbeat_request *request = rewrite->request;
+    struct heartbeat_state *state = &rewrite->heartbeat;
+    track_member(state, request, rewrite->is_leaving);
     bool joins_or_leaves = request->member_epoch <= 0;
     if (joins_or_leaves) {
         state->follows_kafka = true;
         return REWRITE_PASS;
     }
-    if (a->is_leaving) {
+    if (rewrite->is_leaving) {
         state->follows_kafka = false;
     }
     if (state->follows_kafka) {
         return REWRITE_PASS;
     }
-    if (a->is_leaving && state->report == HEARTBEAT_REPORT_RELEASED) {
-        return forward_as_released(a);
+    if (rewrite->is_leaving && state->report == HEARTBEAT_REPORT_RELEASED) {
+        return forward_as_released(rewrite);
     }
-    return rewrite_message_pass_request(a);
+    return rewrite_message_pass_request(rewrite);
 }
 
 /* A response with a new epoch must reach the client, or its commits would fail. */
-static bool may_replace(const struct rewrite *a,
+static bool may_replace(const struct rewrite *rewrite,
                         const struct consumer_group_heartbeat_response *response)
 {
-    const struct consumer_group_heartbeat_request *request = a->request;
+    const struct consumer_group_heartbeat_request *request = rewrite->request;
     return response->member_epoch == request->member_epoch;
 }
 
 /* After COORDINATOR_LOAD_IN_PROGRESS, librdkafka would only repeat the same request. */
-static enum rewrite_step ask_for_full_heartbeat(struct rewrite *a)
+static enum rewrite_step ask_for_full_heartbeat(struct rewrite *rewrite)
 {
-    const void *error = a->req.handler->error(&a->req, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    return rewrite_message_respond(a, error);
+    const void *error = rewrite->req.handler->error(&rewrite->req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    return rewrite_message_respond(rewrite, error);
 }
 
-static enum rewrite_step revoke_all(struct rewrite *a,
+static enum rewrite_step revoke_all(struct rewrite *rewrite,
                                     struct consumer_group_heartbeat_response *response)
 {
-    struct heartbeat_state *state = &a->heartbeat;
+    struct heartbeat_state *state = &rewrite->heartbeat;
     /* If Kafka assigns partitions to an idle member now, only the mark can show that it has none.
      */
     if (state->report == HEARTBEAT_REPORT_NONE && response->assignment != NULL) {
         state->report = HEARTBEAT_REPORT_UNKNOWN;
     }
     /* A member without partitions has nothing to acknowledge, and would never report. */
-    if (state->report == HEARTBEAT_REPORT_UNKNOWN && may_replace(a, response)) {
+    if (state->report == HEARTBEAT_REPORT_UNKNOWN && may_replace(rewrite, response)) {
         state->report = HEARTBEAT_REPORT_REQUESTED;
-        return ask_for_full_heartbeat(a);
+        return ask_for_full_heartbeat(rewrite);
     }
     if (state->report == HEARTBEAT_REPORT_NONE || state->report == HEARTBEAT_REPORT_RELEASED) {
         response->heartbeat_interval_ms =
             min(response->heartbeat_interval_ms, LIMIT_MOVE_HEARTBEAT_MS);
     }
     response->assignment =
-        codec_new(a->arena, consumer_group_heartbeat_response_assignment_schema(), 1);
-    return rewrite_message_respond(a, response);
+        codec_new(rewrite->arena, consumer_group_heartbeat_response_assignment_schema(), 1);
+    return rewrite_message_respond(rewrite, response);
 }
 
-enum rewrite_step rewrite_heartbeat_end(struct rewrite *a, struct span encoded)
+enum rewrite_step rewrite_heartbeat_end(struct rewrite *rewrite, struct span encoded)
 {
-    struct consumer_group_heartbeat_response *response = rewrite_message_decode(a, encoded);
+    struct consumer_group_heartbeat_response *response = rewrite_message_decode(rewrite, encoded);
     if (response == NULL) {
         return REWRITE_CLOSE;
     }
@@ -113,19 +113,22 @@ enum rewrite_step rewrite_heartbeat_end(struct rewrite *a, struct span encoded)
      * joined, Kafka has no consumer group of that name, and its error would end the client. */
     if (response->error_code == KAFKA_GROUP_ID_NOT_FOUND) {
         response->error_code = KAFKA_UNKNOWN_MEMBER_ID;
-        return rewrite_message_respond(a, response);
+        return rewrite_message_respond(rewrite, response);
     }
     if (response->error_code != KAFKA_NONE) {
-        return rewrite_message_pass_response(a, encoded);
+        return rewrite_message_pass_response(rewrite, encoded);
     }
-    if (a->is_leaving) {
-        return revoke_all(a, response);
+    if (rewrite->is_leaving) {
+        return revoke_all(rewrite, response);
     }
+
+    /* The client may have revoked its partitions for a move that was cancelled. Unless this
+     * response returns them, a full heartbeat makes Kafka do so. */
     if (response->assignment != NULL) {
-        a->heartbeat.follows_kafka = true;
-    } else if (may_replace(a, response)) {
-        a->heartbeat.follows_kafka = true;
-        return ask_for_full_heartbeat(a);
+        rewrite->heartbeat.follows_kafka = true;
+    } else if (may_replace(rewrite, response)) {
+        rewrite->heartbeat.follows_kafka = true;
+        return ask_for_full_heartbeat(rewrite);
     }
-    return rewrite_message_pass_response(a, encoded);
+    return rewrite_message_pass_response(rewrite, encoded);
 }

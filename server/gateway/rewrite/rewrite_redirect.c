@@ -25,134 +25,166 @@ struct redirect {
     struct describe_groups_request lookup;
 };
 
-static bool creates_group(const struct rewrite *a)
+static bool creates_group(const struct rewrite *rewrite)
 {
-    return routes_find(a->header.api_key)->at_endpoint == ROUTE_GROUP;
+    return routes_find(rewrite->header.api_key)->at_endpoint == ROUTE_GROUP;
 }
 
-static bool is_streams_member(const struct rewrite *a)
+static bool is_streams_member(const struct rewrite *rewrite)
 {
-    return a->header.api_key == ROUTE_KEY_StreamsGroupHeartbeat;
+    return rewrite->header.api_key == ROUTE_KEY_StreamsGroupHeartbeat;
 }
 
-static enum acl_operation operation_of(const struct rewrite *a)
+static enum acl_operation operation_of(const struct rewrite *rewrite)
 {
-    return creates_group(a) ? ACL_READ : ACL_DESCRIBE;
+    return creates_group(rewrite) ? ACL_READ : ACL_DESCRIBE;
 }
 
-static enum rewrite_step ask_kafka(struct rewrite *a, struct acl_probe *probe, struct span id)
+static enum rewrite_step ask_kafka(struct rewrite *rewrite, struct acl_probe *probe, struct span id)
 {
-    *probe = (struct acl_probe){.kind = acl_probe_kind_of(operation_of(a), ACL_GROUP),
-                                .correlation_id = a->header.correlation_id,
+    *probe = (struct acl_probe){.kind = acl_probe_kind_of(operation_of(rewrite), ACL_GROUP),
+                                .correlation_id = rewrite->header.correlation_id,
                                 .count = 1,
                                 .names = {id}};
-    acl_probe_write(probe, &a->out);
+    acl_probe_write(probe, &rewrite->out);
     return REWRITE_FORWARD;
 }
 
-static int16_t authorize(const struct rewrite *a, struct acl_probe *probe, struct span encoded)
+static int16_t authorize(const struct rewrite *rewrite,
+                         struct acl_probe *probe,
+                         struct span encoded)
 {
-    if (!a->local.has_caught_up || !acl_probe_read(probe, encoded)) {
+    if (!rewrite->local.has_caught_up) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
-    return probe->allowed[0] != 0 &&
-                   rewrite_message_check_group(a, operation_of(a), probe->names[0])
-               ? KAFKA_NONE
-               : KAFKA_GROUP_AUTHORIZATION_FAILED;
+    if (!acl_probe_read(probe, encoded)) {
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    }
+    if (probe->allowed[0] == 0) {
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    }
+    bool is_allowed = rewrite_message_check_group(rewrite, operation_of(rewrite), probe->names[0]);
+    return is_allowed ? KAFKA_NONE : KAFKA_GROUP_AUTHORIZATION_FAILED;
 }
 
 /* As in Kafka, only a streams group can succeed a consumer group. */
-static bool is_consumer_group(const struct rewrite *a, struct span id)
+static bool is_consumer_group(const struct rewrite *rewrite, struct span id)
 {
-    const struct group_slot *slot = state_group(a->local.state, id);
-    return slot != NULL && !is_streams_member(a) &&
-           (!creates_group(a) || slot->committed->offsets.count > 0) &&
-           (a->principal->is_relayed || local_authorize(&a->local, &a->req, ACL_DESCRIBE, ACL_GROUP,
-                                                        id, KAFKA_NOT_COORDINATOR) == KAFKA_NONE);
+    const struct group_slot *slot = state_group(rewrite->local.state, id);
+    if (slot == NULL || is_streams_member(rewrite)) {
+        return false;
+    }
+    if (creates_group(rewrite) && slot->committed->offsets.count == 0) {
+        return false;
+    }
+    /* Only an authorized client learns that the group exists. Kafka has checked a relayed login. */
+    if (rewrite->principal->is_relayed) {
+        return true;
+    }
+    int16_t error = local_authorize(&rewrite->local, &rewrite->req, ACL_DESCRIBE, ACL_GROUP, id,
+                                    KAFKA_NOT_COORDINATOR);
+    return error == KAFKA_NONE;
 }
 
-static enum rewrite_step call_coordinator(struct rewrite *a, struct redirect *r)
+static enum rewrite_step call_coordinator(struct rewrite *rewrite, struct redirect *redirect)
 {
-    r->mark.group_id = r->groups.ids[r->at];
-    r->lookup = (struct describe_groups_request){.groups = &r->mark.group_id, .groups_count = 1};
-    a->call = (struct request){
-        .api_key = creates_group(a) ? (int16_t)REQUEST_GROUP_MARK : (int16_t)API_DescribeGroups,
-        .body = creates_group(a) ? (void *)&r->mark : &r->lookup,
-        .principal = a->principal->is_relayed ? NULL : a->principal};
+    redirect->mark.group_id = redirect->groups.ids[redirect->at];
+    redirect->lookup =
+        (struct describe_groups_request){.groups = &redirect->mark.group_id, .groups_count = 1};
+    if (creates_group(rewrite)) {
+        rewrite->call = (struct request){.api_key = REQUEST_GROUP_MARK, .body = &redirect->mark};
+    } else {
+        rewrite->call = (struct request){.api_key = API_DescribeGroups, .body = &redirect->lookup};
+    }
+    /* A relayed login has been authorized already. */
+    rewrite->call.principal = rewrite->principal->is_relayed ? NULL : rewrite->principal;
     return REWRITE_CALL;
 }
 
-static struct request_error read_call(const struct rewrite *a)
+static struct request_error read_call(const struct rewrite *rewrite)
 {
-    if (!creates_group(a)) {
-        const struct describe_groups_response *response = a->call_response;
+    if (!creates_group(rewrite)) {
+        const struct describe_groups_response *response = rewrite->call_response;
         int16_t error = response->groups[0].error_code;
-        return error == KAFKA_NONE ? NOT_FOUND("Kafka has no share or streams group of this name.")
-                                   : (struct request_error){.error = error};
+        if (error == KAFKA_NONE) {
+            return NOT_FOUND("Kafka has no share or streams group of this name.");
+        }
+        return (struct request_error){.error = error};
     }
-    struct request_error result = *(const struct request_error *)a->call_response;
+    struct request_error result = *(const struct request_error *)rewrite->call_response;
     if (result.error == KAFKA_POLICY_VIOLATION) {
         /* Streams' classic members do not leave when they stop, so their successors wait. */
-        result.error =
-            is_streams_member(a) ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_GROUP_ID_NOT_FOUND;
+        result.error = is_streams_member(rewrite) ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
+                                                  : KAFKA_GROUP_ID_NOT_FOUND;
     }
-    return result.error == KAFKA_NONE ? (struct request_error){.error = KAFKA_NOT_COORDINATOR}
-                                      : result;
+    if (result.error == KAFKA_NONE) {
+        /* The name is marked, so the client's next lookup leads to Kafka. */
+        return (struct request_error){.error = KAFKA_NOT_COORDINATOR};
+    }
+    return result;
 }
 
-static void finish_group(struct redirect *r, struct request_error error)
+static void finish_group(struct redirect *redirect, struct request_error error)
 {
-    r->groups.errors[r->at++] = error;
-    r->is_authorized = false;
+    redirect->groups.errors[redirect->at++] = error;
+    redirect->is_authorized = false;
 }
 
-static enum rewrite_step advance(struct rewrite *a, struct redirect *r)
+/* Goes through the groups until one needs Kafka or the coordinator, and responds after the last. A
+ * follower responds at once, with NOT_COORDINATOR for those that are left. */
+static enum rewrite_step advance(struct rewrite *rewrite, struct redirect *redirect)
 {
-    while (r->at < r->groups.count && a->local.leader_id == a->local.node_id) {
-        struct span id = r->groups.ids[r->at];
-        if (rewrite_message_is_upstream_group(a, id)) {
-            finish_group(r, (struct request_error){.error = KAFKA_NOT_COORDINATOR});
-        } else if (a->principal->is_relayed && !r->is_authorized) {
-            return ask_kafka(a, &r->probe, id);
-        } else if (is_consumer_group(a, id)) {
-            finish_group(r, NOT_FOUND("This is a consumer group, which Roster coordinates."));
+    while (redirect->at < redirect->groups.count &&
+           rewrite->local.leader_id == rewrite->local.node_id) {
+        struct span id = redirect->groups.ids[redirect->at];
+        if (rewrite_message_is_upstream_group(rewrite, id)) {
+            finish_group(redirect, (struct request_error){.error = KAFKA_NOT_COORDINATOR});
+        } else if (rewrite->principal->is_relayed && !redirect->is_authorized) {
+            return ask_kafka(rewrite, &redirect->probe, id);
+        } else if (is_consumer_group(rewrite, id)) {
+            finish_group(redirect,
+                         NOT_FOUND("This is a consumer group, which Roster coordinates."));
         } else {
-            return call_coordinator(a, r);
+            return call_coordinator(rewrite, redirect);
         }
     }
-    struct wire wire = rewrite_message_begin_response(a);
-    share_streams_wire_write(&wire, a->header.api_key, &r->groups, &a->out);
-    frame_end_response(&a->out, 0);
+    struct wire wire = rewrite_message_begin_response(rewrite);
+    share_streams_wire_write(&wire, rewrite->header.api_key, &redirect->groups, &rewrite->out);
+    frame_end_response(&rewrite->out, 0);
     return REWRITE_RESPOND;
 }
 
-enum rewrite_step rewrite_redirect_begin(struct rewrite *a)
+enum rewrite_step rewrite_redirect_begin(struct rewrite *rewrite)
 {
-    struct redirect *r = a->own = arena_alloc(a->arena, sizeof *r);
-    if (!share_streams_wire_read(rewrite_message_request_body(a), a->header.api_key, a->arena,
-                                 &r->groups)) {
-        a->fault = codec_error_name(CODEC_MALFORMED);
+    struct redirect *redirect = arena_alloc(rewrite->arena, sizeof *redirect);
+    rewrite->own = redirect;
+    if (!share_streams_wire_read(rewrite_message_request_body(rewrite), rewrite->header.api_key,
+                                 rewrite->arena, &redirect->groups)) {
+        rewrite->fault = codec_error_name(CODEC_MALFORMED);
         return REWRITE_CLOSE;
     }
-    if (a->is_at_endpoint && rewrite_message_is_upstream_group(a, r->groups.ids[0])) {
-        return REWRITE_PASS;
+    if (rewrite->is_at_endpoint) {
+        if (rewrite_message_is_upstream_group(rewrite, redirect->groups.ids[0])) {
+            return REWRITE_PASS;
+        }
+        redirect->at = redirect->groups.count; /* the group keeps its NOT_COORDINATOR */
     }
-    r->at = a->is_at_endpoint ? r->groups.count : 0;
-    return advance(a, r);
+    return advance(rewrite, redirect);
 }
 
-enum rewrite_step rewrite_redirect_end(struct rewrite *a, struct span encoded)
+enum rewrite_step rewrite_redirect_end(struct rewrite *rewrite, struct span encoded)
 {
-    struct redirect *r = a->own;
-    if (!a->principal->is_relayed || r->is_authorized) {
-        finish_group(r, read_call(a));
-        return advance(a, r);
+    struct redirect *redirect = rewrite->own;
+    bool has_asked_kafka = rewrite->principal->is_relayed && !redirect->is_authorized;
+    if (!has_asked_kafka) {
+        finish_group(redirect, read_call(rewrite));
+        return advance(rewrite, redirect);
     }
-    int16_t error = authorize(a, &r->probe, encoded);
+    int16_t error = authorize(rewrite, &redirect->probe, encoded);
     if (error != KAFKA_NONE) {
-        finish_group(r, (struct request_error){.error = error});
+        finish_group(redirect, (struct request_error){.error = error});
     } else {
-        r->is_authorized = true;
+        redirect->is_authorized = true;
     }
-    return advance(a, r);
+    return advance(rewrite, redirect);
 }

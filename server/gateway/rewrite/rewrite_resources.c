@@ -4,24 +4,33 @@
 #include "server/core/request/access.h"
 #include "server/gateway/rewrite/group_configs.h"
 
-static bool asks_for_groups(const struct rewrite *a)
+static bool asks_for_groups(const struct rewrite *rewrite)
 {
-    struct wire wire = rewrite_message_request_body(a);
-    int32_t left = wire_read_count(&wire, RPC_STRUCTS_MAX);
-    bool asks = left == 0;
-    for (; left > 0; left--) {
-        asks |= reader_u8(&wire.reader) == REWRITE_GROUP;
+    if (rewrite->header.api_version < 1) {
+        return false;
     }
-    return asks && a->header.api_version >= 1;
+    struct wire wire = rewrite_message_request_body(rewrite);
+    int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
+    for (int32_t i = 0; i < count; i++) {
+        uint8_t type = reader_u8(&wire.reader);
+        if (type == REWRITE_GROUP) {
+            return true;
+        }
+    }
+    return count == 0; /* an empty list asks for all types */
 }
 
-static bool is_listed_by_roster(const struct rewrite *a, const struct group_slot *slot)
+static bool is_listed_by_roster(const struct rewrite *rewrite, const struct group_slot *slot)
 {
-    return slot != NULL && group_policy_rules(slot->committed, POLICY_SETTING).count > 0 &&
-           group_configs_is_own(a, REWRITE_GROUP, slot->committed->name) &&
-           (a->principal->is_relayed ||
-            access_allows(a->local.access, a->principal, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER,
-                          ACL_CLUSTER_NAME));
+    bool has_settings =
+        slot != NULL && group_policy_rules(slot->committed, POLICY_SETTING).count > 0;
+    if (!has_settings || !group_configs_is_own(rewrite, REWRITE_GROUP, slot->committed->name)) {
+        return false;
+    }
+    /* Kafka's successful response has authorized a relayed login. */
+    return rewrite->principal->is_relayed ||
+           access_allows(rewrite->local.access, rewrite->principal, ACL_DESCRIBE_CONFIGS,
+                         ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
 static void write_resource(const struct wire *wire, struct span name, uint8_t type, struct buf *out)
@@ -31,39 +40,46 @@ static void write_resource(const struct wire *wire, struct span name, uint8_t ty
     wire_write_end(wire, out);
 }
 
-enum rewrite_step rewrite_resources_end(struct rewrite *a, struct span encoded)
+enum rewrite_step rewrite_resources_end(struct rewrite *rewrite, struct span encoded)
 {
-    struct wire wire = rewrite_message_body(a, encoded);
+    struct wire wire = rewrite_message_body(rewrite, encoded);
     uint32_t throttle_ms = reader_be32(&wire.reader);
-    if (reader_be16(&wire.reader) != KAFKA_NONE || !asks_for_groups(a)) {
-        return rewrite_message_pass_response(a, encoded);
+    int16_t error = (int16_t)reader_be16(&wire.reader);
+    if (error != KAFKA_NONE || !asks_for_groups(rewrite)) {
+        return rewrite_message_pass_response(rewrite, encoded);
     }
+
+    /* The list is collected apart, since its length precedes it. Kafka's entries come first,
+     * without those that Roster would repeat. */
     int32_t count = 0;
     for (int32_t left = wire_read_count(&wire, INT32_MAX); left > 0; left--) {
         struct span name = wire_read_string(&wire);
         uint8_t type = reader_u8(&wire.reader);
-        wire_end_struct(&wire, NULL, NULL);
-        if (type != REWRITE_GROUP || !is_listed_by_roster(a, state_group(a->local.state, name))) {
-            write_resource(&wire, name, type, &a->scratch);
+        wire_read_end(&wire);
+        if (type != REWRITE_GROUP ||
+            !is_listed_by_roster(rewrite, state_group(rewrite->local.state, name))) {
+            write_resource(&wire, name, type, &rewrite->scratch);
             count++;
         }
         yield_step(wire.yield, name.len);
     }
     const struct group_slot *slot;
-    for (uint64_t at = 0; (slot = state_next_group(a->local.state, &at)) != NULL;) {
-        if (is_listed_by_roster(a, slot)) {
-            write_resource(&wire, slot->committed->name, REWRITE_GROUP, &a->scratch);
+    for (uint64_t at = 0; (slot = state_next_group(rewrite->local.state, &at)) != NULL;) {
+        if (is_listed_by_roster(rewrite, slot)) {
+            write_resource(&wire, slot->committed->name, REWRITE_GROUP, &rewrite->scratch);
             count++;
         }
         yield_step(wire.yield, slot->committed->name.len);
     }
-    rewrite_message_begin_response(a);
-    buf_put_be32(&a->out, throttle_ms);
-    buf_put_be16(&a->out, KAFKA_NONE);
-    wire_write_count(&wire, count, &a->out);
-    buf_append(&a->out, a->scratch.data, a->scratch.len);
-    wire_write_end(&wire, &a->out);
-    frame_end_response(&a->out, 0);
-    return reader_is_failed(&wire.reader) || !a->local.has_caught_up ? REWRITE_CLOSE
-                                                                     : REWRITE_RESPOND;
+    rewrite_message_begin_response(rewrite);
+    buf_put_be32(&rewrite->out, throttle_ms);
+    buf_put_be16(&rewrite->out, KAFKA_NONE);
+    wire_write_count(&wire, count, &rewrite->out);
+    buf_append(&rewrite->out, rewrite->scratch.data, rewrite->scratch.len);
+    wire_write_end(&wire, &rewrite->out);
+    frame_end_response(&rewrite->out, 0);
+    if (reader_is_failed(&wire.reader) || !rewrite->local.has_caught_up) {
+        return REWRITE_CLOSE;
+    }
+    return REWRITE_RESPOND;
 }

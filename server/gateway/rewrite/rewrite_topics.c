@@ -6,91 +6,97 @@
 #define IS_OWN \
     SPAN_LITERAL("This topic belongs to Roster, not Kafka: change it with rosterctl topic.")
 
-static bool is_own_creation(const struct rewrite *a, const void *item)
+enum { DELETE_TOPICS_WITH_IDS = 6 };
+
+static bool is_own_creation(const struct rewrite *rewrite, const void *item)
 {
-    return rewrite_message_is_own(a, ((const struct create_topics_request_topic *)item)->name,
+    return rewrite_message_is_own(rewrite, ((const struct create_topics_request_topic *)item)->name,
                                   NULL);
 }
 
-static bool is_own_growth(const struct rewrite *a, const void *item)
+static bool is_own_growth(const struct rewrite *rewrite, const void *item)
 {
-    return rewrite_message_is_own(a, ((const struct create_partitions_request_topic *)item)->name,
-                                  NULL);
+    return rewrite_message_is_own(
+        rewrite, ((const struct create_partitions_request_topic *)item)->name, NULL);
 }
 
-static bool is_own_deletion(const struct rewrite *a, const void *item)
+static bool is_own_deletion(const struct rewrite *rewrite, const void *item)
 {
     const struct delete_topics_request_topic *topic = item;
-    return rewrite_message_is_own(a, topic->name, &topic->topic_id);
+    return rewrite_message_is_own(rewrite, topic->name, &topic->topic_id);
 }
 
-static bool is_own_name(const struct rewrite *a, const void *item)
+static bool is_own_name(const struct rewrite *rewrite, const void *item)
 {
-    return rewrite_message_is_own(a, *(const struct span *)item, NULL);
+    return rewrite_message_is_own(rewrite, *(const struct span *)item, NULL);
 }
 
 /* Removes Roster's topics from the request. [*left] points to the count of the rest. */
-static struct rewrite_items take_own(struct rewrite *a, int32_t **left)
+static struct rewrite_items take_own(struct rewrite *rewrite, int32_t **left)
 {
-    struct create_topics_request *creation = a->request;
-    struct create_partitions_request *growth = a->request;
-    struct delete_topics_request *deletion = a->request;
-    if (a->api->key == API_CreateTopics) {
+    struct create_topics_request *creation = rewrite->request;
+    struct create_partitions_request *growth = rewrite->request;
+    struct delete_topics_request *deletion = rewrite->request;
+    if (rewrite->api->key == API_CreateTopics) {
         *left = &creation->topics_count;
-        return rewrite_message_split(a, REWRITE_ITEMS(creation->topics), *left, is_own_creation);
+        return rewrite_message_split(rewrite, REWRITE_ITEMS(creation->topics), *left,
+                                     is_own_creation);
     }
-    if (a->api->key == API_CreatePartitions) {
+    if (rewrite->api->key == API_CreatePartitions) {
         *left = &growth->topics_count;
-        return rewrite_message_split(a, REWRITE_ITEMS(growth->topics), *left, is_own_growth);
+        return rewrite_message_split(rewrite, REWRITE_ITEMS(growth->topics), *left, is_own_growth);
     }
-    if (a->req.api_version >= 6) {
+    if (rewrite->req.api_version >= DELETE_TOPICS_WITH_IDS) {
         *left = &deletion->topics_count;
-        return rewrite_message_split(a, REWRITE_ITEMS(deletion->topics), *left, is_own_deletion);
+        return rewrite_message_split(rewrite, REWRITE_ITEMS(deletion->topics), *left,
+                                     is_own_deletion);
     }
     *left = &deletion->topic_names_count;
-    return rewrite_message_split(a, REWRITE_ITEMS(deletion->topic_names), *left, is_own_name);
+    return rewrite_message_split(rewrite, REWRITE_ITEMS(deletion->topic_names), *left, is_own_name);
 }
 
-static void reject_creations(struct rewrite *a, struct create_topics_response *response)
+static void reject_creations(struct rewrite *rewrite, struct create_topics_response *response)
 {
-    const struct rewrite_items *own = a->own;
+    const struct rewrite_items *own = rewrite->own;
     struct create_topics_response_topic *rejected = codec_new_yielding(
-        a->arena, create_topics_response_topic_schema(), own->count, a->req.yield);
+        rewrite->arena, create_topics_response_topic_schema(), own->count, rewrite->req.yield);
     int32_t rejected_count = own->count;
-    for (int32_t i = 0; i < own->count; i++, yield_steps(a->req.yield, 1)) {
+    for (int32_t i = 0; i < own->count; i++) {
         rejected[i].name = ((const struct create_topics_request_topic *)own->at)[i].name;
         rejected[i].error_code = KAFKA_TOPIC_ALREADY_EXISTS;
         rejected[i].error_message = IS_OWN;
+        yield_steps(rewrite->req.yield, 1);
     }
     response->topics =
-        rewrite_message_join(a, REWRITE_ITEMS(response->topics), REWRITE_ITEMS(rejected));
+        rewrite_message_join(rewrite, REWRITE_ITEMS(response->topics), REWRITE_ITEMS(rejected));
     response->topics_count += own->count;
 }
 
-static void reject_growths(struct rewrite *a, struct create_partitions_response *response)
+static void reject_growths(struct rewrite *rewrite, struct create_partitions_response *response)
 {
-    const struct rewrite_items *own = a->own;
+    const struct rewrite_items *own = rewrite->own;
     struct create_partitions_response_result *rejected = codec_new_yielding(
-        a->arena, create_partitions_response_result_schema(), own->count, a->req.yield);
+        rewrite->arena, create_partitions_response_result_schema(), own->count, rewrite->req.yield);
     int32_t rejected_count = own->count;
-    for (int32_t i = 0; i < own->count; i++, yield_steps(a->req.yield, 1)) {
+    for (int32_t i = 0; i < own->count; i++) {
         rejected[i].name = ((const struct create_partitions_request_topic *)own->at)[i].name;
         rejected[i].error_code = KAFKA_POLICY_VIOLATION;
         rejected[i].error_message = IS_OWN;
+        yield_steps(rewrite->req.yield, 1);
     }
     response->results =
-        rewrite_message_join(a, REWRITE_ITEMS(response->results), REWRITE_ITEMS(rejected));
+        rewrite_message_join(rewrite, REWRITE_ITEMS(response->results), REWRITE_ITEMS(rejected));
     response->results_count += own->count;
 }
 
-static void reject_deletions(struct rewrite *a, struct delete_topics_response *response)
+static void reject_deletions(struct rewrite *rewrite, struct delete_topics_response *response)
 {
-    const struct rewrite_items *own = a->own;
+    const struct rewrite_items *own = rewrite->own;
     struct delete_topics_response_topic *rejected = codec_new_yielding(
-        a->arena, delete_topics_response_topic_schema(), own->count, a->req.yield);
+        rewrite->arena, delete_topics_response_topic_schema(), own->count, rewrite->req.yield);
     int32_t rejected_count = own->count;
-    for (int32_t i = 0; i < own->count; i++, yield_steps(a->req.yield, 1)) {
-        if (a->req.api_version >= 6) {
+    for (int32_t i = 0; i < own->count; i++) {
+        if (rewrite->req.api_version >= DELETE_TOPICS_WITH_IDS) {
             rejected[i].name = ((const struct delete_topics_request_topic *)own->at)[i].name;
             rejected[i].topic_id =
                 ((const struct delete_topics_request_topic *)own->at)[i].topic_id;
@@ -99,72 +105,85 @@ static void reject_deletions(struct rewrite *a, struct delete_topics_response *r
         }
         rejected[i].error_code = KAFKA_POLICY_VIOLATION;
         rejected[i].error_message = IS_OWN;
+        yield_steps(rewrite->req.yield, 1);
     }
     response->responses =
-        rewrite_message_join(a, REWRITE_ITEMS(response->responses), REWRITE_ITEMS(rejected));
+        rewrite_message_join(rewrite, REWRITE_ITEMS(response->responses), REWRITE_ITEMS(rejected));
     response->responses_count += own->count;
 }
 
-static enum rewrite_step respond_with_errors(struct rewrite *a, void *response)
+static enum rewrite_step respond_with_errors(struct rewrite *rewrite, void *response)
 {
     if (response == NULL) {
         return REWRITE_CLOSE;
     }
-    if (a->api->key == API_CreateTopics) {
-        reject_creations(a, response);
-    } else if (a->api->key == API_CreatePartitions) {
-        reject_growths(a, response);
+    if (rewrite->api->key == API_CreateTopics) {
+        reject_creations(rewrite, response);
+    } else if (rewrite->api->key == API_CreatePartitions) {
+        reject_growths(rewrite, response);
     } else {
-        reject_deletions(a, response);
+        reject_deletions(rewrite, response);
     }
-    return rewrite_message_respond(a, response);
+    return rewrite_message_respond(rewrite, response);
 }
 
 /* Before v6 a response has only names. A topic that is newer than the request may be a recreated
  * one. */
-static void report_deletions(struct rewrite *a, const struct delete_topics_response *response)
+static void report_deletions(struct rewrite *rewrite, const struct delete_topics_response *response)
 {
-    struct uuid *ids = arena_alloc(a->arena, (size_t)response->responses_count * sizeof *ids);
+    struct uuid *ids = arena_alloc(rewrite->arena, (size_t)response->responses_count * sizeof *ids);
     size_t count = 0;
-    for (int32_t i = 0; i < response->responses_count; i++, yield_steps(a->req.yield, 1)) {
+    for (int32_t i = 0; i < response->responses_count; i++) {
         const struct delete_topics_response_topic *result = &response->responses[i];
-        const struct topic *topic = state_topic(a->local.state, result->name);
-        bool by_name =
-            uuid_is_zero(result->topic_id) && topic != NULL && topic->version <= a->index;
-        ids[count] = by_name ? topic->uuid : result->topic_id;
-        if (result->error_code == KAFKA_NONE && !uuid_is_zero(ids[count])) {
-            count++;
+        const struct topic *topic = state_topic(rewrite->local.state, result->name);
+        bool predates_request = topic != NULL && topic->version <= rewrite->index;
+        struct uuid id = result->topic_id;
+        if (uuid_is_zero(id) && predates_request) {
+            id = topic->uuid;
         }
+        if (result->error_code == KAFKA_NONE && !uuid_is_zero(id)) {
+            ids[count++] = id;
+        }
+        yield_steps(rewrite->req.yield, 1);
     }
     if (count > 0) {
-        a->hooks.deleted(a->hooks.ctx, span_of(ids, count * sizeof *ids));
+        rewrite->hooks.deleted(rewrite->hooks.ctx, span_of(ids, count * sizeof *ids));
     }
 }
 
-enum rewrite_step rewrite_topics_begin(struct rewrite *a)
+enum rewrite_step rewrite_topics_begin(struct rewrite *rewrite)
 {
-    a->index = state_totals(a->local.state)->index;
+    rewrite->index = state_totals(rewrite->local.state)->index;
     int32_t *left;
-    struct rewrite_items taken = take_own(a, &left);
+    struct rewrite_items taken = take_own(rewrite, &left);
     if (taken.count == 0) {
-        return rewrite_message_pass_request(a);
+        return rewrite_message_pass_request(rewrite);
     }
-    if (!a->local.has_caught_up) {
+    if (!rewrite->local.has_caught_up) {
         return REWRITE_CLOSE; /* the client retries on an up-to-date node */
     }
-    struct rewrite_items *own = a->own = arena_alloc(a->arena, sizeof *own);
+    struct rewrite_items *own = arena_alloc(rewrite->arena, sizeof *own);
+    rewrite->own = own;
     *own = taken;
-    return *left > 0 ? rewrite_message_forward(a)
-                     : respond_with_errors(a, codec_new(a->arena, a->api->response(), 1));
+    if (*left > 0) {
+        return rewrite_message_forward(rewrite);
+    }
+    void *empty_response = codec_new(rewrite->arena, rewrite->api->response(), 1);
+    return respond_with_errors(rewrite, empty_response);
 }
 
-enum rewrite_step rewrite_topics_end(struct rewrite *a, struct span encoded)
+enum rewrite_step rewrite_topics_end(struct rewrite *rewrite, struct span encoded)
 {
-    bool reports = a->api->key == API_DeleteTopics && a->hooks.deleted != NULL;
-    void *response = reports || a->own != NULL ? rewrite_message_decode(a, encoded) : NULL;
-    if (reports && response != NULL) {
-        report_deletions(a, response);
+    bool reports = rewrite->api->key == API_DeleteTopics && rewrite->hooks.deleted != NULL;
+    void *response = NULL;
+    if (reports || rewrite->own != NULL) {
+        response = rewrite_message_decode(rewrite, encoded);
     }
-    return a->own == NULL ? rewrite_message_pass_response(a, encoded)
-                          : respond_with_errors(a, response);
+    if (reports && response != NULL) {
+        report_deletions(rewrite, response);
+    }
+    if (rewrite->own == NULL) {
+        return rewrite_message_pass_response(rewrite, encoded);
+    }
+    return respond_with_errors(rewrite, response);
 }

@@ -3,6 +3,7 @@
  * it lacks, and must not limit Roster's groups. A listener responds from the replicated state. An
  * endpoint forwards the request, so that the broker sees the client's software name and can check
  * the target node (v5). */
+#include "rpc/base/minmax.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/gateway/rewrite/routes.h"
@@ -24,29 +25,35 @@ static bool find_upstream_range(const struct api_versions_response *upstream,
     return upstream->api_keys == NULL;
 }
 
-static void restrict_versions(struct rewrite *a, struct api_versions_response *response)
+/* A request that the gateway decodes needs a version that its codec has. */
+static int16_t lowest_version(const struct route *route)
+{
+    const struct api *api = api_find(route->key);
+    if (api != NULL && route->at_listener != ROUTE_PASS) {
+        return api->min_version;
+    }
+    return routes_min_version(route);
+}
+
+/* Replaces Kafka's APIs and versions in the response with those that the gateway offers. */
+static void restrict_versions(struct rewrite *rewrite, struct api_versions_response *response)
 {
     size_t limit = 0;
     for (const struct route *route = NULL; (route = routes_next(route)) != NULL;) {
         limit++;
     }
-    struct api_versions_response_api_key *keys = arena_alloc(a->arena, limit * sizeof *keys);
+    struct api_versions_response_api_key *keys = arena_alloc(rewrite->arena, limit * sizeof *keys);
     int32_t count = 0;
     for (const struct route *route = NULL; (route = routes_next(route)) != NULL;) {
         struct api_versions_response_api_key key = {route->key, 0, route->max_version};
-        yield_steps(a->req.yield, 1 + response->api_keys_count / 16);
-        if ((a->is_at_endpoint || route->versions == ROUTE_VERSIONS_KAFKA) &&
-            !find_upstream_range(response, route, &key)) {
-            continue;
+        yield_steps(rewrite->req.yield, 1 + response->api_keys_count / 16);
+        if (rewrite->is_at_endpoint || route->versions == ROUTE_VERSIONS_KAFKA) {
+            if (!find_upstream_range(response, route, &key)) {
+                continue;
+            }
         }
-        if (key.max_version > route->max_version) {
-            key.max_version = route->max_version;
-        }
-        const struct api *read = route->at_listener == ROUTE_PASS ? NULL : api_find(route->key);
-        int16_t lowest = read != NULL ? read->min_version : routes_min_version(route);
-        if (key.min_version < lowest) {
-            key.min_version = lowest;
-        }
+        key.min_version = (int16_t)max(key.min_version, lowest_version(route));
+        key.max_version = (int16_t)min(key.max_version, route->max_version);
         if (key.min_version <= key.max_version) {
             keys[count++] = key;
         }
@@ -89,9 +96,9 @@ static void drop_zero_based_features(struct api_versions_response *response)
     response->supported_features_count = count;
 }
 
-static void fill_from_state(struct rewrite *a, struct api_versions_response *response)
+static void fill_from_state(struct rewrite *rewrite, struct api_versions_response *response)
 {
-    const struct kafka_cluster *cluster = kafka_cluster_of(a->local.state);
+    const struct kafka_cluster *cluster = kafka_cluster_of(rewrite->local.state);
     response->api_keys = NULL;
     response->api_keys_count = 0;
     if (cluster == NULL) {
@@ -100,59 +107,59 @@ static void fill_from_state(struct rewrite *a, struct api_versions_response *res
     const struct record_kafka_cluster *kafka = &cluster->record;
     response->api_keys_count = kafka->apis_count;
     response->api_keys =
-        arena_alloc(a->arena, (size_t)kafka->apis_count * sizeof *response->api_keys);
+        arena_alloc(rewrite->arena, (size_t)kafka->apis_count * sizeof *response->api_keys);
     for (int32_t i = 0; i < kafka->apis_count; i++) {
         const struct record_kafka_api *api = &kafka->apis[i];
         response->api_keys[i] =
             (struct api_versions_response_api_key){api->key, api->min_version, api->max_version};
     }
-    fill_features(a->arena, kafka, response);
-    if (a->req.api_version < 4) {
+    fill_features(rewrite->arena, kafka, response);
+    if (rewrite->req.api_version < 4) {
         drop_zero_based_features(response);
     }
 }
 
-static enum rewrite_step begin_at_endpoint(struct rewrite *a)
+static enum rewrite_step begin_at_endpoint(struct rewrite *rewrite)
 {
-    struct api_versions_request *request = a->request;
-    a->local.memo->library = api_versions_library(request);
+    struct api_versions_request *request = rewrite->request;
+    rewrite->local.memo->library = api_versions_library(request);
     if (request->node_id < CONFIG_GATEWAY_ALIAS_ID_MIN) {
-        return rewrite_message_pass_request(a);
+        return rewrite_message_pass_request(rewrite);
     }
     /* The broker does not know its alias, and would respond with REBOOTSTRAP_REQUIRED. */
     request->node_id = -1;
     request->cluster_id = SPAN_NULL;
-    return rewrite_message_forward(a);
+    return rewrite_message_forward(rewrite);
 }
 
-enum rewrite_step rewrite_versions_begin(struct rewrite *a)
+enum rewrite_step rewrite_versions_begin(struct rewrite *rewrite)
 {
-    if (a->is_at_endpoint) {
-        return begin_at_endpoint(a);
+    if (rewrite->is_at_endpoint) {
+        return begin_at_endpoint(rewrite);
     }
     /* A restarted node learns Kafka's cluster id as it catches up. Until then any id matches,
      * because REBOOTSTRAP_REQUIRED makes a Java consumer drop its metadata and rebalance. */
-    struct api_versions_request *request = a->request;
-    if (span_is_null(a->broker_map->cluster_id) && !span_is_null(request->cluster_id)) {
-        request->cluster_id = span_from_cstr(a->local.cluster_id);
+    struct api_versions_request *request = rewrite->request;
+    if (span_is_null(rewrite->broker_map->cluster_id) && !span_is_null(request->cluster_id)) {
+        request->cluster_id = span_from_cstr(rewrite->local.cluster_id);
     }
-    struct api_versions_response *response = rewrite_message_local(a, request);
+    struct api_versions_response *response = rewrite_message_local(rewrite, request);
     if (response != NULL && response->error_code == KAFKA_NONE) {
-        fill_from_state(a, response);
-        restrict_versions(a, response);
+        fill_from_state(rewrite, response);
+        restrict_versions(rewrite, response);
     }
-    return rewrite_message_respond(a, response);
+    return rewrite_message_respond(rewrite, response);
 }
 
-enum rewrite_step rewrite_versions_end(struct rewrite *a, struct span encoded)
+enum rewrite_step rewrite_versions_end(struct rewrite *rewrite, struct span encoded)
 {
-    struct reader body = rewrite_message_body(a, encoded).reader;
+    struct reader body = rewrite_message_body(rewrite, encoded).reader;
     if ((int16_t)reader_be16(&body) == KAFKA_UNSUPPORTED_VERSION) {
-        a->req.api_version = 0; /* KIP-511 */
+        rewrite->req.api_version = 0; /* KIP-511 */
     }
-    struct api_versions_response *response = rewrite_message_decode(a, encoded);
+    struct api_versions_response *response = rewrite_message_decode(rewrite, encoded);
     if (response != NULL && response->error_code == KAFKA_NONE) {
-        restrict_versions(a, response);
+        restrict_versions(rewrite, response);
     }
-    return rewrite_message_respond(a, response);
+    return rewrite_message_respond(rewrite, response);
 }

@@ -23,7 +23,10 @@ enum { KEYS = sizeof routes / sizeof routes[0] };
 
 const struct route *routes_find(int key)
 {
-    return key >= 0 && key < KEYS && routes[key].name != NULL ? &routes[key] : NULL;
+    if (key < 0 || key >= KEYS) {
+        return NULL;
+    }
+    return routes[key].name != NULL ? &routes[key] : NULL;
 }
 
 const struct route *routes_next(const struct route *route)
@@ -39,14 +42,20 @@ const struct route *routes_next(const struct route *route)
 /* Version 0 of these APIs, the early access of Kafka 4.0, has another layout. */
 int16_t routes_min_version(const struct route *route)
 {
-    return route->key >= ROUTE_KEY_ShareGroupHeartbeat && route->key <= ROUTE_KEY_ShareAcknowledge;
+    bool had_early_access =
+        route->key >= ROUTE_KEY_ShareGroupHeartbeat && route->key <= ROUTE_KEY_ShareAcknowledge;
+    return had_early_access ? 1 : 0;
 }
 
 static bool is_supported(const struct route *route, int version)
 {
-    return route != NULL &&
-           (route->key == API_ApiVersions ||
-            (version >= routes_min_version(route) && version <= route->max_version));
+    if (route == NULL) {
+        return false;
+    }
+    if (route->key == API_ApiVersions) {
+        return true;
+    }
+    return version >= routes_min_version(route) && version <= route->max_version;
 }
 
 enum route_action routes_at_listener(int key, int version)

@@ -13,13 +13,16 @@ static bool is_batched(int16_t key)
 static void skip_topics(struct wire *wire)
 {
     struct reader *reader = &wire->reader;
+    /* The array may be null, which wire_read_count() rejects. Its encoded length is one too high.
+     */
     for (uint32_t n = reader_uvarint32(reader); n > 1 && !reader_is_failed(reader); n--) {
         wire_read_string(wire);
-        reader_take(reader, sizeof(int32_t) * (size_t)wire_read_count(wire, INT32_MAX));
-        wire_end_struct(wire, NULL, NULL);
+        int32_t partitions = wire_read_count(wire, INT32_MAX);
+        reader_take(reader, sizeof(int32_t) * (size_t)partitions);
+        wire_read_end(wire);
         yield_steps(wire->yield, 1);
     }
-    wire_end_struct(wire, NULL, NULL);
+    wire_read_end(wire);
 }
 
 bool share_streams_wire_read(struct wire request,
@@ -27,7 +30,10 @@ bool share_streams_wire_read(struct wire request,
                              struct arena *arena,
                              struct share_streams_groups *groups)
 {
-    groups->count = is_batched(key) ? wire_read_count(&request, SHARE_STREAMS_GROUPS_MAX) : 1;
+    groups->count = 1;
+    if (is_batched(key)) {
+        groups->count = wire_read_count(&request, SHARE_STREAMS_GROUPS_MAX);
+    }
     groups->ids = arena_alloc(arena, (size_t)groups->count * sizeof *groups->ids);
     groups->errors = arena_alloc(arena, (size_t)groups->count * sizeof *groups->errors);
     for (int32_t i = 0; i < groups->count; i++) {

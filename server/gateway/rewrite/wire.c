@@ -9,17 +9,25 @@ static void skip_tags(struct reader *reader)
         reader_fail(reader);
     }
     for (; count > 0 && !reader_is_failed(reader); count--) {
-        reader_uvarint32(reader);
-        reader_take(reader, reader_uvarint32(reader));
+        reader_uvarint32(reader); /* the tag */
+        uint32_t size = reader_uvarint32(reader);
+        reader_take(reader, size);
     }
 }
 
 int32_t wire_read_count(struct wire *wire, int32_t limit)
 {
-    struct reader *r = &wire->reader;
-    int64_t count = wire->is_flexible ? (int64_t)reader_uvarint32(r) - 1 : (int32_t)reader_be32(r);
-    if (count < 0 || count > limit || (size_t)count > reader_left(r)) {
-        reader_fail(r);
+    struct reader *reader = &wire->reader;
+    int64_t count;
+    if (wire->is_flexible) {
+        count = (int64_t)reader_uvarint32(reader) - 1;
+    } else {
+        count = (int32_t)reader_be32(reader);
+    }
+    /* Each element takes at least a byte, so a false count cannot cause a large allocation. */
+    bool is_in_range = count >= 0 && count <= limit;
+    if (!is_in_range || (size_t)count > reader_left(reader)) {
+        reader_fail(reader);
         return 0;
     }
     return (int32_t)count;
@@ -36,12 +44,20 @@ void wire_write_count(const struct wire *wire, int32_t count, struct buf *out)
 
 struct span wire_read_string(struct wire *wire)
 {
-    struct reader *r = &wire->reader;
-    int64_t len = wire->is_flexible ? (int64_t)reader_uvarint32(r) - 1 : (int16_t)reader_be16(r);
-    if (len < -1 || len > RPC_STRING_BYTES_MAX) {
-        reader_fail(r);
+    struct reader *reader = &wire->reader;
+    int64_t len;
+    if (wire->is_flexible) {
+        len = (int64_t)reader_uvarint32(reader) - 1;
+    } else {
+        len = (int16_t)reader_be16(reader);
     }
-    const uint8_t *bytes = len < 0 ? NULL : reader_take(r, (size_t)len);
+    if (len < -1 || len > RPC_STRING_BYTES_MAX) {
+        reader_fail(reader);
+    }
+    if (len < 0) {
+        return SPAN_NULL;
+    }
+    const uint8_t *bytes = reader_take(reader, (size_t)len);
     return bytes == NULL ? SPAN_NULL : span_of(bytes, (size_t)len);
 }
 
@@ -65,11 +81,16 @@ void wire_copy_since(const struct wire *wire, const uint8_t *from, struct buf *o
 void wire_end_struct(struct wire *wire, const uint8_t *from, struct buf *out)
 {
     wire_copy_since(wire, from, out);
-    if (wire->is_flexible) {
-        skip_tags(&wire->reader);
-    }
+    wire_read_end(wire);
     if (out != NULL) {
         wire_write_end(wire, out);
+    }
+}
+
+void wire_read_end(struct wire *wire)
+{
+    if (wire->is_flexible) {
+        skip_tags(&wire->reader);
     }
 }
 

@@ -24,6 +24,8 @@ void wire_write_string(const struct wire *wire, struct span text, struct buf *ou
 void wire_copy_since(const struct wire *wire, const uint8_t *from, struct buf *out);
 /* The same, then skips the struct's tagged fields and writes an empty set. */
 void wire_end_struct(struct wire *wire, const uint8_t *from, struct buf *out);
+/* Skips the tagged fields that end a struct in flexible versions. */
+void wire_read_end(struct wire *wire);
 /* Writes an empty set of tagged fields in flexible versions. */
 void wire_write_end(const struct wire *wire, struct buf *out);
 
