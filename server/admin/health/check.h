@@ -110,8 +110,7 @@ static inline int64_t check_elapsed_ms(const struct check *check, int64_t since_
 /* Reports `not_observed`: the finding [code] cannot be ruled out yet, so the group is not known to
  * be healthy. Does nothing if the group has disabled [code]. */
 void check_await(struct check *check, enum finding_code code);
-/* Calls check_await() during the first [period_ms] in which a new leader observes an older group.
- */
+/* Calls check_await() until a new leader has observed an inherited group for [period_ms]. */
 void check_await_after_failover(struct check *check, enum finding_code code, int64_t period_ms);
 /* Whether a condition that began at [since_ms] has lasted for the period. One that a new leader
  * found at CHECK_FIRST_MS may be much older, so until then this calls check_await(). */
@@ -135,7 +134,8 @@ void check_progress_report_uncertain(struct check *check, const struct sample *s
 
 /* Counts steps and may yield. Afterwards only check->slot is a valid pointer into the state. */
 void check_step(struct check *check, size_t bytes);
-/* Finds or starts the track of a topic. NULL: [topic] is NULL, or health.max.shards is reached. */
+/* Finds or starts the track of a topic. At health.max.shards a track does not grow, and none is
+ * started. Returns NULL if there is none, or [topic] is NULL. */
 struct topic_track *check_topic(struct check *check, const struct topic *topic);
 void check_drop_topic(struct health *health, struct group_track *group, struct topic_track *topic);
 /* NULL: this node does not lead, or does not track the shard. */

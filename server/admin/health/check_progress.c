@@ -17,7 +17,7 @@
  *   not_observed   it has not been seen to keep up since a failover, or since its end was unknown
  *
  * For example, take a threshold of one minute, and a Kafka consumer that stays at offset 100. If
- * the end grows from 105 to 150, it is `stalled` after a minute. If the end stays at 105, it is
+ * the end keeps growing, it is `stalled` after a minute. If the end stays at 105, it is
  * `lag_uncertain`, because the five offsets may be an aborted transaction.
  *
  * There are two entry points, because the shard's status depends on the timers, and the findings

@@ -67,6 +67,7 @@ static bool read_request(struct exchange *exchange, struct group_seek_request *r
 {
     const json_t *json = exchange->json;
     const json_t *list = json_object_get(json, "offsets");
+    const int64_t unset = 0;
     int64_t timeout_ms;
     request->group_id = exchange->parts[0];
     request->id = random_id(&exchange->arena);
@@ -77,7 +78,7 @@ static bool read_request(struct exchange *exchange, struct group_seek_request *r
     if (!body_optional_text(exchange, json, "id", &request->id)) {
         return false;
     }
-    if (!body_number(exchange, json, "timeout_ms", 1, LIMIT_SEEK_MS, &(int64_t){0}, &timeout_ms)) {
+    if (!body_number(exchange, json, "timeout_ms", 1, LIMIT_SEEK_MS, &unset, &timeout_ms)) {
         return false;
     }
     if (!body_flag(exchange, json, "remove_owner", &request->remove_owner)) {
@@ -220,7 +221,7 @@ void group_seek_respond(struct exchange *exchange, const void *response)
         return;
     }
 
-    /* The request succeeded, but the seek may have ended in the other way than the client wants. */
+    /* It is a conflict if the seek has ended, and its outcome is not the one that was requested. */
     bool sets_offsets = request->offsets_count > 0 && !request->validate_only;
     bool has_failed = seek->status == SEEK_CANCELLED || seek->status == SEEK_EXPIRED;
     if (sets_offsets && has_failed) {
