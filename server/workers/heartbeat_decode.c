@@ -15,9 +15,14 @@
     "finished load leaving draining delta wait_ms process failures rejoin prepare_ms ready "  \
     "stalled lag former_cluster"
 
-enum { ITEM_STEPS = 4, LOAD_UNITS = 1000 };
+enum {
+    ITEM_STEPS = 4,
+    LOAD_UNITS = 1000, /* the coordinator gets loads in thousandths */
+};
+/* The highest load, lag or duration that is passed on. */
 static const double report_max = 1e12;
 
+/* Always returns false, for the caller to pass on. */
 static bool reject_field(struct exchange *exchange, const char *name, const char *expected)
 {
     respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "The field \"%s\" must be %s.", name,
@@ -36,6 +41,19 @@ static struct span copy_text(struct exchange *exchange, const json_t *value)
 {
     return arena_copy(&exchange->arena,
                       span_of(json_string_value(value), json_string_length(value)));
+}
+
+static bool is_optional_text(const json_t *value)
+{
+    return value == NULL || json_is_string(value);
+}
+
+static struct span copy_optional_text(struct exchange *exchange, const json_t *value)
+{
+    if (value == NULL) {
+        return SPAN_EMPTY;
+    }
+    return copy_text(exchange, value);
 }
 
 bool heartbeat_decode_member_id(struct exchange *exchange, struct span secret, struct span *id)
@@ -62,11 +80,14 @@ static bool read_text(struct exchange *exchange,
                       struct span *out)
 {
     const json_t *value = find(json, name);
-    if (json_is_string(value)) {
-        *out = copy_text(exchange, value);
+    if (value == NULL) {
         return true;
     }
-    return value == NULL || reject_field(exchange, name, "a string");
+    if (!json_is_string(value)) {
+        return reject_field(exchange, name, "a string");
+    }
+    *out = copy_text(exchange, value);
+    return true;
 }
 
 static bool read_number(struct exchange *exchange,
@@ -74,28 +95,36 @@ static bool read_number(struct exchange *exchange,
                         const char *name,
                         int32_t *out)
 {
-    int64_t number = *out;
-    bool is_valid = body_number(exchange, json, name, 0, INT32_MAX, &number, &number);
+    const int64_t absent = *out;
+    int64_t number;
+    if (!body_number(exchange, json, name, 0, INT32_MAX, &absent, &number)) {
+        return false;
+    }
     *out = (int32_t)number;
-    return is_valid;
+    return true;
 }
 
 static bool read_flag(struct exchange *exchange, const json_t *json, const char *name, bool *out)
 {
     const json_t *value = find(json, name);
+    if (value != NULL && !json_is_boolean(value)) {
+        return reject_field(exchange, name, "true or false");
+    }
     *out = json_is_true(value);
-    return value == NULL || json_is_boolean(value) || reject_field(exchange, name, "true or false");
+    return true;
 }
 
 static bool read_draining(struct exchange *exchange,
                           const json_t *json,
                           struct worker_heartbeat_request *req)
 {
-    bool is_valid = read_flag(exchange, json, "draining", &req->draining);
-    if (req->draining) {
-        req->wall_ms = clock_wall_ms();
+    if (!read_flag(exchange, json, "draining", &req->draining)) {
+        return false;
     }
-    return is_valid;
+    if (req->draining) {
+        req->wall_ms = clock_wall_ms(); /* the coordinator has no clock for the drain's deadline */
+    }
+    return true;
 }
 
 /* The coordinator does not know the cluster's identity, so it is told only of other clusters. */
@@ -122,8 +151,10 @@ static bool read_start(struct exchange *exchange, const json_t *json, bool *star
         return false;
     }
     *starts_latest = span_equal(start, SPAN_LITERAL("latest"));
-    return *starts_latest || span_equal(start, SPAN_LITERAL("earliest")) ||
-           reject_field(exchange, "start", "\"earliest\" or \"latest\"");
+    if (*starts_latest || span_equal(start, SPAN_LITERAL("earliest"))) {
+        return true;
+    }
+    return reject_field(exchange, "start", "\"earliest\" or \"latest\"");
 }
 
 static bool read_texts(struct exchange *exchange,
@@ -133,23 +164,30 @@ static bool read_texts(struct exchange *exchange,
                        int32_t *count)
 {
     const json_t *list = find(json, name);
-    bool is_valid = list == NULL || json_is_array(list);
-    *texts = arena_alloc_raw(&exchange->arena, json_array_size(list) * sizeof **texts);
-    for (size_t i = 0; is_valid && i < json_array_size(list); i++) {
-        is_valid = json_is_string(json_array_get(list, i));
-        (*texts)[(*count)++] = copy_text(exchange, json_array_get(list, i));
-        yield_steps(exchange->yield, ITEM_STEPS);
+    if (list != NULL && !json_is_array(list)) {
+        return reject_field(exchange, name, "an array of strings");
     }
-    return is_valid || reject_field(exchange, name, "an array of strings");
+
+    *texts = arena_alloc_raw(&exchange->arena, json_array_size(list) * sizeof **texts);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *item = json_array_get(list, i);
+        yield_steps(exchange->yield, ITEM_STEPS);
+        if (!json_is_string(item)) {
+            return reject_field(exchange, name, "an array of strings");
+        }
+        (*texts)[(*count)++] = copy_text(exchange, item);
+    }
+    return true;
 }
 
 /* ---- Fields with one entry per shard ---- */
 
+/* An iterator over an object whose keys are shards. */
 struct items {
     struct exchange *exchange;
     json_t *object;
     void *next;
-    bool is_valid;
+    bool is_valid;     /* the caller clears it at a malformed item, which ends the iteration */
     struct span shard; /* of the present item */
     const json_t *value;
 };
@@ -158,7 +196,8 @@ struct items {
 static struct items items_of(struct exchange *exchange, const json_t *json, const char *name)
 {
     json_t *object = find(json, name);
-    bool is_empty = object == NULL || (json_is_array(object) && json_array_size(object) == 0);
+    bool is_empty_list = json_is_array(object) && json_array_size(object) == 0;
+    bool is_empty = object == NULL || is_empty_list;
     return (struct items){.exchange = exchange,
                           .object = object,
                           .next = json_object_iter(object),
@@ -183,6 +222,15 @@ static bool next_item(struct items *items)
     return true;
 }
 
+/* Call after the iteration. Rejects the field if it was malformed. */
+static bool end_items(const struct items *items, const char *name, const char *expected)
+{
+    if (!items->is_valid) {
+        return reject_field(items->exchange, name, expected);
+    }
+    return true;
+}
+
 /* Returns an error message, or NULL. */
 static const char *read_offset(const struct items *items, struct worker_offset *out)
 {
@@ -193,15 +241,18 @@ static const char *read_offset(const struct items *items, struct worker_offset *
     if (!json_is_integer(epoch) || !json_is_integer(offset)) {
         return "An entry must have the integer fields owner_epoch and offset.";
     }
-    if ((time != NULL && !json_is_integer(time)) || (text != NULL && !json_is_string(text))) {
+
+    bool is_time_valid = time == NULL || json_is_integer(time);
+    if (!is_time_valid || !is_optional_text(text)) {
         return "The time must be an integer in milliseconds, and the text must be a string.";
     }
+
     *out = (struct worker_offset){
         .shard = items->shard,
         .owner_epoch = json_integer_value(epoch),
         .offset = json_integer_value(offset),
         .time_ms = time == NULL ? -1 : json_integer_value(time),
-        .text = text == NULL ? SPAN_EMPTY : copy_text(items->exchange, text),
+        .text = copy_optional_text(items->exchange, text),
     };
     return NULL;
 }
@@ -222,9 +273,8 @@ static bool read_offsets(struct exchange *exchange,
                 .shard = items.shard, .reason = span_from_cstr(problem)};
         }
     }
-    return items.is_valid ||
-           reject_field(exchange, "offsets",
-                        "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"offset\": 17}}");
+    return end_items(&items, "offsets",
+                     "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"offset\": 17}}");
 }
 
 static bool read_epochs(struct exchange *exchange,
@@ -240,9 +290,8 @@ static bool read_epochs(struct exchange *exchange,
         (*shards)[(*count)++] = (struct worker_shard){
             .shard = items.shard, .owner_epoch = json_integer_value(items.value)};
     }
-    return items.is_valid ||
-           reject_field(exchange, name,
-                        "an object with the owner epoch of each shard, such as {\"jobs/3\": 812}");
+    return end_items(&items, name,
+                     "an object with the owner epoch of each shard, such as {\"jobs/3\": 812}");
 }
 
 /* An out-of-range load is ignored or clamped, so that it does not cost the worker its session. */
@@ -257,13 +306,12 @@ static bool read_load(struct exchange *exchange,
         items.is_valid = json_is_number(items.value) || json_is_null(items.value);
         if (json_is_number(items.value) && load >= 0) {
             load = min(load, report_max);
-            req->load[req->load_count++] =
-                (struct worker_load){.shard = items.shard, .load = (int64_t)(load * LOAD_UNITS)};
+            req->load[req->load_count++] = (struct worker_load){
+                .shard = items.shard, .load = (int64_t)(load * (double)LOAD_UNITS)};
         }
     }
-    return items.is_valid ||
-           reject_field(exchange, "load",
-                        "an object with a number for each shard, such as {\"jobs/3\": 1.5}");
+    return end_items(&items, "load",
+                     "an object with a number for each shard, such as {\"jobs/3\": 1.5}");
 }
 
 static bool read_failures(struct exchange *exchange,
@@ -277,19 +325,22 @@ static bool read_failures(struct exchange *exchange,
         const json_t *count = find(items.value, "count");
         const json_t *error = find(items.value, "error");
         json_int_t number = json_integer_value(count);
-        items.is_valid = json_is_integer(epoch) && json_is_integer(count) && number >= 0 &&
-                         (error == NULL || json_is_string(error));
+        bool is_count_valid = json_is_integer(count) && number >= 0;
+        bool has_required = json_is_integer(epoch) && is_count_valid;
+        if (!has_required || !is_optional_text(error)) {
+            items.is_valid = false;
+            break;
+        }
         req->failures[req->failures_count++] = (struct worker_failure){
             .shard = items.shard,
             .owner_epoch = json_integer_value(epoch),
-            .count = number < INT32_MAX ? (int32_t)number : INT32_MAX,
-            .error = json_is_string(error) ? copy_text(exchange, error) : SPAN_EMPTY,
+            .count = (int32_t)min(number, INT32_MAX),
+            .error = copy_optional_text(exchange, error),
         };
     }
-    return items.is_valid ||
-           reject_field(exchange, "failures",
-                        "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"count\": 2, "
-                        "\"error\": \"timed out\"}}");
+    return end_items(&items, "failures",
+                     "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"count\": 2, "
+                     "\"error\": \"timed out\"}}");
 }
 
 /* Like a load, a lag is ignored or clamped. The sum over a group then cannot overflow. */
@@ -307,9 +358,8 @@ static bool read_lag(struct exchange *exchange,
                 (struct worker_lag){items.shard, (int64_t)min(lag, report_max)};
         }
     }
-    return items.is_valid ||
-           reject_field(exchange, "lag",
-                        "an object with a number for each shard, such as {\"jobs/3\": 120}");
+    return end_items(&items, "lag",
+                     "an object with a number for each shard, such as {\"jobs/3\": 120}");
 }
 
 static bool read_stalled(struct exchange *exchange,
@@ -322,20 +372,107 @@ static bool read_stalled(struct exchange *exchange,
         const json_t *epoch = find(items.value, "owner_epoch");
         const json_t *silence = find(items.value, "silent_ms");
         const json_t *location = find(items.value, "location");
+        bool has_required = json_is_integer(epoch) && json_is_number(silence);
+        if (!has_required || !is_optional_text(location)) {
+            items.is_valid = false;
+            break;
+        }
+
         double silent_ms = max(json_number_value(silence), 0.0);
-        items.is_valid = json_is_integer(epoch) && json_is_number(silence) &&
-                         (location == NULL || json_is_string(location));
         req->stalled[req->stalled_count++] = (struct worker_stall){
             .shard = items.shard,
             .owner_epoch = json_integer_value(epoch),
             .silent_ms = (int64_t)min(silent_ms, report_max),
-            .location = json_is_string(location) ? copy_text(exchange, location) : SPAN_EMPTY,
+            .location = copy_optional_text(exchange, location),
         };
     }
-    return items.is_valid ||
-           reject_field(
-               exchange, "stalled",
-               "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"silent_ms\": 73000}}");
+    return end_items(
+        &items, "stalled",
+        "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"silent_ms\": 73000}}");
+}
+
+/* ---- The whole body. The first invalid field is the one that is reported. ---- */
+
+/* What a worker says about itself. The coordinator reads it only on a join. */
+static bool read_worker(struct exchange *exchange,
+                        const json_t *json,
+                        struct worker_heartbeat_request *req)
+{
+    if (!read_number(exchange, json, "prepare_ms", &req->prepare_ms)) {
+        return false;
+    }
+    if (!read_number(exchange, json, "session_ms", &req->session_ms)) {
+        return false;
+    }
+    if (!read_text(exchange, json, "address", &req->address)) {
+        return false;
+    }
+    if (!read_text(exchange, json, "name", &req->name)) {
+        return false;
+    }
+    if (!read_text(exchange, json, "process", &req->process)) {
+        return false;
+    }
+    if (!read_number(exchange, json, "capacity", &req->capacity)) {
+        return false;
+    }
+    if (!read_text(exchange, json, "rack", &req->rack)) {
+        return false;
+    }
+    if (!read_number(exchange, json, "release_ms", &req->release_ms)) {
+        return false;
+    }
+    return read_start(exchange, json, &req->starts_latest);
+}
+
+/* What it reports about its shards. */
+static bool read_reports(struct exchange *exchange,
+                         const json_t *json,
+                         struct decoded_heartbeat *out)
+{
+    struct worker_heartbeat_request *req = &out->req;
+    if (!read_offsets(exchange, json, out)) {
+        return false;
+    }
+    if (!read_epochs(exchange, json, "released", &req->released, &req->released_count)) {
+        return false;
+    }
+    if (!read_epochs(exchange, json, "finished", &req->finished, &req->finished_count)) {
+        return false;
+    }
+    if (!read_load(exchange, json, req)) {
+        return false;
+    }
+    if (!read_failures(exchange, json, req)) {
+        return false;
+    }
+    if (!read_lag(exchange, json, req)) {
+        return false;
+    }
+    return read_stalled(exchange, json, req);
+}
+
+/* Whether it is returning or leaving, and what response it wants. */
+static bool read_intent(struct exchange *exchange,
+                        const json_t *json,
+                        struct worker_heartbeat_request *req)
+{
+    if (!read_flag(exchange, json, "rejoin", &req->rejoin)) {
+        return false;
+    }
+    if (!read_former_cluster(exchange, json, req)) {
+        return false;
+    }
+    if (!read_flag(exchange, json, "leaving", &req->leaving)) {
+        return false;
+    }
+    if (!read_draining(exchange, json, req)) {
+        return false;
+    }
+    if (!read_flag(exchange, json, "delta", &req->delta)) {
+        return false;
+    }
+    return read_number(exchange, json, "wait_ms", &req->wait_ms);
 }
 
 bool heartbeat_decode(struct exchange *exchange, struct decoded_heartbeat *out)
@@ -347,29 +484,28 @@ bool heartbeat_decode(struct exchange *exchange, struct decoded_heartbeat *out)
     if (!body_has_only(exchange, json, FIELDS)) {
         return false;
     }
+
     *out = (struct decoded_heartbeat){0};
     codec_set_defaults(worker_heartbeat_request_schema(), req);
     req->group_id = arena_copy(&exchange->arena, group);
-    return heartbeat_decode_member_id(exchange, member, &req->member_id) &&
-           body_number(exchange, json, "version", 0, INT64_MAX, &req->version, &req->version) &&
-           read_texts(exchange, json, "topics", &req->topics, &req->topics_count) &&
-           read_texts(exchange, json, "ready", &req->ready, &req->ready_count) &&
-           read_number(exchange, json, "prepare_ms", &req->prepare_ms) &&
-           read_number(exchange, json, "session_ms", &req->session_ms) &&
-           read_text(exchange, json, "address", &req->address) &&
-           read_text(exchange, json, "name", &req->name) &&
-           read_text(exchange, json, "process", &req->process) &&
-           read_number(exchange, json, "capacity", &req->capacity) &&
-           read_text(exchange, json, "rack", &req->rack) &&
-           read_number(exchange, json, "release_ms", &req->release_ms) &&
-           read_start(exchange, json, &req->starts_latest) && read_offsets(exchange, json, out) &&
-           read_epochs(exchange, json, "released", &req->released, &req->released_count) &&
-           read_epochs(exchange, json, "finished", &req->finished, &req->finished_count) &&
-           read_load(exchange, json, req) && read_failures(exchange, json, req) &&
-           read_lag(exchange, json, req) && read_stalled(exchange, json, req) &&
-           read_flag(exchange, json, "rejoin", &req->rejoin) &&
-           read_former_cluster(exchange, json, req) &&
-           read_flag(exchange, json, "leaving", &req->leaving) &&
-           read_draining(exchange, json, req) && read_flag(exchange, json, "delta", &req->delta) &&
-           read_number(exchange, json, "wait_ms", &req->wait_ms);
+    if (!heartbeat_decode_member_id(exchange, member, &req->member_id)) {
+        return false;
+    }
+
+    if (!body_number(exchange, json, "version", 0, INT64_MAX, &req->version, &req->version)) {
+        return false;
+    }
+    if (!read_texts(exchange, json, "topics", &req->topics, &req->topics_count)) {
+        return false;
+    }
+    if (!read_texts(exchange, json, "ready", &req->ready, &req->ready_count)) {
+        return false;
+    }
+    if (!read_worker(exchange, json, req)) {
+        return false;
+    }
+    if (!read_reports(exchange, json, out)) {
+        return false;
+    }
+    return read_intent(exchange, json, req);
 }

@@ -1,16 +1,20 @@
 #include "server/workers/heartbeat_encode.h"
-#include "server/core/state/group/lost_offsets.h"
 
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/lost_offsets.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 
-enum { STEP_BYTES = 8, DEFAULT_STALL_MS = 60000 };
+enum {
+    ITEM_STEPS = 4, /* for each shard, and one more per STEP_BYTES of its texts */
+    STEP_BYTES = 8,
+    DEFAULT_STALL_MS = 60000, /* what a worker assumes without "stall_ms" */
+};
 
 /* The HTTP status for an error of the coordinator. 503 means that this node cannot serve now. */
 static unsigned status_of(int16_t error)
@@ -45,33 +49,40 @@ static struct span explain(int16_t error, struct span message)
     if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
         return SPAN_LITERAL(REJECT_ACTIVE_AT_KAFKA);
     }
-    message = span_is_empty(message) ? reject_authz_message(error) : message;
+    if (span_is_empty(message)) {
+        message = reject_authz_message(error);
+    }
     if (!span_is_empty(message)) {
         return message;
     }
     if (error == KAFKA_INVALID_GROUP_ID) {
         return SPAN_LITERAL(REJECT_UPSTREAM_GROUP);
     }
-    return span_from_cstr(
-        error == KAFKA_UNKNOWN_MEMBER_ID
-            ? "This id is no longer a member. Stop all work, and join with a new id."
-            : "The request cannot be served now; see \"error\" for the reason. Try again.");
+    if (error == KAFKA_UNKNOWN_MEMBER_ID) {
+        return SPAN_LITERAL(
+            "This id is no longer a member. Stop all work, and join with a new id.");
+    }
+    return SPAN_LITERAL(
+        "The request cannot be served now; see \"error\" for the reason. Try again.");
 }
 
 void heartbeat_encode_error(struct exchange *exchange, int16_t error, struct span message)
 {
     unsigned status = status_of(error);
-    if (status != 503 || !reject_if_follower(exchange)) {
-        message = explain(error, message);
-        respond_error(exchange, status, error, "%.*s", (int)message.len,
-                      (const char *)message.data);
+    if (status == 503) {
+        /* If this node has lost its leadership, that is the better explanation. */
+        if (reject_if_follower(exchange)) {
+            return;
+        }
     }
+    struct span text = explain(error, message);
+    respond_error(exchange, status, error, "%.*s", (int)text.len, (const char *)text.data);
 }
 
 /* [bytes]: of the text in the item's value. */
 static void begin_item(struct exchange *exchange, struct span shard, size_t bytes)
 {
-    yield_steps(exchange->yield, 4 + (int64_t)(shard.len + bytes) / STEP_BYTES);
+    yield_steps(exchange->yield, ITEM_STEPS + (int64_t)(shard.len + bytes) / STEP_BYTES);
     json_writer_name(&exchange->text, shard);
 }
 
@@ -81,15 +92,15 @@ static void write_shards(struct exchange *exchange,
     struct buf *out = &exchange->text;
     json_writer_set_object(out, "shards");
     for (int32_t i = 0; i < response->shards_count; i++) {
-        const struct worker_offset *at = &response->shards[i];
-        begin_item(exchange, at->shard, at->text.len);
+        const struct worker_offset *item = &response->shards[i];
+        begin_item(exchange, item->shard, item->text.len);
         json_writer_begin_object(out);
-        json_writer_set_number(out, "owner_epoch", at->owner_epoch);
-        json_writer_set_number(out, "offset", at->offset);
-        if (at->time_ms >= 0) {
-            json_writer_set_number(out, "time", at->time_ms);
+        json_writer_set_number(out, "owner_epoch", item->owner_epoch);
+        json_writer_set_number(out, "offset", item->offset);
+        if (item->time_ms >= 0) {
+            json_writer_set_number(out, "time", item->time_ms);
         }
-        json_writer_set_text(out, "text", span_is_null(at->text) ? SPAN_EMPTY : at->text);
+        json_writer_set_text(out, "text", span_is_null(item->text) ? SPAN_EMPTY : item->text);
         json_writer_end_object(out);
     }
     json_writer_end_object(out);
@@ -112,13 +123,13 @@ static void write_prepare(struct exchange *exchange,
     struct buf *out = &exchange->text;
     json_writer_set_object(out, "prepare");
     for (int32_t i = 0; i < response->prepare_count; i++) {
-        const struct worker_prepare *at = &response->prepare[i];
-        begin_item(exchange, at->shard, at->text.len);
+        const struct worker_prepare *item = &response->prepare[i];
+        begin_item(exchange, item->shard, item->text.len);
         json_writer_begin_object(out);
-        json_writer_set_number(out, "offset", at->offset);
-        json_writer_set_text(out, "text", span_is_null(at->text) ? SPAN_EMPTY : at->text);
-        if (at->address.len > 0) {
-            json_writer_set_text(out, "address", at->address);
+        json_writer_set_number(out, "offset", item->offset);
+        json_writer_set_text(out, "text", span_is_null(item->text) ? SPAN_EMPTY : item->text);
+        if (item->address.len > 0) {
+            json_writer_set_text(out, "address", item->address);
         }
         json_writer_end_object(out);
     }
@@ -140,9 +151,11 @@ static void write_stall_ms(struct exchange *exchange, const struct group_slot *s
 {
     int32_t ms = (int32_t)exchange->server->config->health_threshold_ms;
     if (slot != NULL) {
-        ms = group_policy_disables(slot->committed, "stalled")
-                 ? 0
-                 : group_policy_setting(slot->committed, GROUP_SETTING_HEALTH_THRESHOLD, ms);
+        if (group_policy_disables(slot->committed, "stalled")) {
+            ms = 0; /* the worker then reports no hangs */
+        } else {
+            ms = group_policy_setting(slot->committed, GROUP_SETTING_HEALTH_THRESHOLD, ms);
+        }
     }
     if (ms != DEFAULT_STALL_MS) {
         json_writer_set_number(&exchange->text, "stall_ms", ms);
@@ -173,10 +186,13 @@ void heartbeat_encode(struct exchange *exchange,
     struct buf *out = &exchange->text;
     json_writer_set_number(out, "version", response->version);
     json_writer_set_number(out, "valid_ms", response->valid_ms);
+
+    /* The group is read first, because the lists below may yield. */
     const struct group_slot *slot = state_group(exchange_state(exchange), request->req.group_id);
     write_cluster(exchange, slot);
     write_stall_ms(exchange, slot);
-    if (request->req.version == 0) {
+    bool is_join = request->req.version == 0;
+    if (is_join) {
         json_writer_set_number(out, "max_text_bytes",
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);
     }
@@ -186,6 +202,7 @@ void heartbeat_encode(struct exchange *exchange,
     if (response->since != 0) {
         json_writer_set_number(out, "since", response->since);
     }
+
     if (response->has_shards) {
         write_shards(exchange, response);
     }

@@ -40,10 +40,11 @@ void leave_expire_begin(struct exchange *exchange)
                       "work on its shards.");
         return;
     }
+
     request->member_id = exchange->parts[0];
     uint64_t at = 0;
-    for (struct group_slot *slot;
-         (slot = state_next_group(exchange_state(exchange), &at)) != NULL;) {
+    struct group_slot *slot;
+    while ((slot = state_next_group(exchange_state(exchange), &at)) != NULL) {
         if (group_find_member(slot->committed, request->member_id) != NULL) {
             request->group_id = arena_copy(&exchange->arena, slot->committed->name);
             request->is_expiry = true;

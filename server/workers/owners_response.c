@@ -15,8 +15,14 @@
 #include "server/workers/limits.h"
 #include "server/workers/owner.h"
 
-enum { LINE_STEPS = 16, ATTEMPTS = 5, KEPT = 64 };
+enum {
+    LINE_STEPS = 16, /* for each line, and one more per STEP_BYTES of it */
+    STEP_BYTES = 16,
+    ATTEMPTS = 5, /* to collect a listing before the changes that it needs are evicted */
+    KEPT = 64,    /* finished listings, for reuse */
+};
 
+/* The JSON of one shard. It is replaced if the owner changes while the listing is collected. */
 struct line {
     struct span shard;
     struct span text; /* empty: the shard is left out */
@@ -25,6 +31,7 @@ struct line {
 
 /* ---- The task ---- */
 
+/* Brings the listing's share of the port's memory up to date. It may have grown or shrunk. */
 static void charge(void *data)
 {
     struct owners_response *listing = data;
@@ -34,7 +41,7 @@ static void charge(void *data)
     listing->charged_bytes = bytes;
 }
 
-/* Small responses are exempt from the memory limit. */
+/* Returns false at the memory limit, after trying to make room. Small responses are exempt. */
 static bool check_memory(struct owners_response *listing)
 {
     struct owners_responses *all = listing->all;
@@ -80,65 +87,100 @@ static void update_line(struct owners_response *listing, struct span shard, stru
             add_topic(listing, shard);
         }
     }
+
+    /* The listing's text is not needed yet, and serves as scratch space. */
     struct buf *text = &listing->text;
-    if (!owner_write(text, listing->cache->all->state, listing->cache->group, shard) &&
-        !listing->is_whole) {
+    bool has_owner = owner_write(text, listing->cache->all->state, listing->cache->group, shard);
+    if (!has_owner && !listing->is_whole) {
+        /* A delta must tell the client to forget the previous owner. */
         json_writer_name(text, shard);
         json_writer_text(text, SPAN_NULL);
     }
     line->text = arena_copy(&listing->arena, buf_span(text));
     text->len = 0;
-    yield_steps(yield, LINE_STEPS + (int64_t)line->text.len / 16);
+    yield_steps(yield, LINE_STEPS + (int64_t)line->text.len / STEP_BYTES);
 }
 
 static void add_topic_lines(struct owners_response *listing, uint64_t id, struct yield *yield)
 {
     const struct state *state = listing->cache->all->state;
-    for (int32_t partition = 0; check_memory(listing); partition++) {
+    for (int32_t partition = 0;; partition++) {
+        if (!check_memory(listing)) {
+            return;
+        }
         yield_steps(yield, 1);
+
         const struct group *group = owner_group(state, listing->cache->group);
         const struct topic *topic = state_topic_by_id(state, id);
-        if (group == NULL || topic == NULL || partition >= topic->partitions_count) {
+        bool is_deleted = group == NULL || topic == NULL;
+        if (is_deleted || partition >= topic->partitions_count) {
             return;
         }
         if (consumer_owner(group, id, partition) != NULL) {
-            update_line(listing,
-                        shard_id_write(&listing->arena, (struct shard_id){topic, partition}),
-                        yield);
+            struct span shard =
+                shard_id_write(&listing->arena, (struct shard_id){topic, partition});
+            update_line(listing, shard, yield);
         }
     }
 }
 
 /* Returns false if needed changes were evicted from the cache, or at the memory limit. */
-static bool collect(struct owners_response *listing, struct yield *yield)
+static void add_all_lines(struct owners_response *listing, struct yield *yield)
+{
+    const struct group *group = owner_group(listing->cache->all->state, listing->cache->group);
+    if (group == NULL) {
+        return;
+    }
+    size_t count;
+    const uint64_t *topics =
+        consumer_owners_topics(group->consumer->owners, &listing->arena, &count);
+    for (size_t i = 0; i < count; i++) {
+        add_topic_lines(listing, topics[i], yield);
+    }
+}
+
+/* Updates the line of each shard that has changed from the cache's offset [from] on, including
+ * those that change meanwhile. The result is that of collect(). */
+static bool replay_changes(struct owners_response *listing, uint64_t from, struct yield *yield)
 {
     struct watch_cache *cache = listing->cache;
-    const struct group *group = owner_group(cache->all->state, cache->group);
-    watch_cache_update(cache);
-    listing->topics.len = 0;
-    listing->is_whole = listing->since == 0 || listing->since < cache->floor;
-    struct watch_cache_cursor cursor = {
-        listing->is_whole ? watch_cache_end(cache) : cache->first_offset, 0};
-    if (listing->is_whole && group != NULL) {
-        size_t count;
-        const uint64_t *topics =
-            consumer_owners_topics(group->consumer->owners, &listing->arena, &count);
-        for (size_t i = 0; i < count; i++) {
-            add_topic_lines(listing, topics[i], yield);
+    struct watch_cache_cursor cursor = {.change = from};
+    for (;;) {
+        watch_cache_update(cache);
+        if (!check_memory(listing)) {
+            return false;
         }
-    }
-    for (watch_cache_update(cache); check_memory(listing) && cursor.change >= cache->first_offset;
-         watch_cache_update(cache)) {
+        if (cursor.change < cache->first_offset) {
+            return false; /* evicted during a yield */
+        }
         if (cursor.change == watch_cache_end(cache)) {
             return true;
         }
+
         struct span shard = watch_cache_read(cache, &cursor, listing->since, &listing->arena);
         if (!span_is_null(shard)) {
             update_line(listing, shard, yield);
         }
         yield_steps(yield, 1);
     }
-    return false;
+}
+
+/* Returns true if the lines show the cache's current version. Returns false if needed changes were
+ * evicted from the cache, or at the memory limit, which also sets LISTING_TOO_LARGE. */
+static bool collect(struct owners_response *listing, struct yield *yield)
+{
+    struct watch_cache *cache = listing->cache;
+    watch_cache_update(cache);
+    listing->topics.len = 0;
+    listing->is_whole = listing->since == 0 || listing->since < cache->floor;
+    if (!listing->is_whole) {
+        return replay_changes(listing, cache->first_offset, yield);
+    }
+
+    /* The scan yields, so the changes since its start are replayed on top of it. */
+    uint64_t scan_start = watch_cache_end(cache);
+    add_all_lines(listing, yield);
+    return replay_changes(listing, scan_start, yield);
 }
 
 static void drop_lines(struct owners_response *listing)
@@ -154,7 +196,10 @@ static void work(void *data, struct yield *yield)
 {
     struct owners_response *listing = data;
     struct server *server = listing->all->port->env.server;
-    for (int attempt = 1; !collect(listing, yield); attempt++) {
+    for (int attempt = 1;; attempt++) {
+        if (collect(listing, yield)) {
+            break;
+        }
         if (attempt == ATTEMPTS || listing->phase == LISTING_TOO_LARGE) {
             return;
         }
@@ -163,9 +208,12 @@ static void work(void *data, struct yield *yield)
     if (server->stop_phase != STOP_RUNNING) { /* the log may be gone */
         return;
     }
+
+    /* Nothing has yielded since the last change was replayed, so the lines have this version. */
     listing->phase = LISTING_WRITING;
     listing->version = listing->cache->version;
     listing->current_ms = driver_now_ms(&server->driver) - raftlog_lag_ms(server->driver.log);
+
     json_writer_begin_object(&listing->text);
     for (struct line *line = STAILQ_FIRST(&listing->lines); line != NULL;
          line = STAILQ_NEXT(line, link)) {
@@ -175,7 +223,7 @@ static void work(void *data, struct yield *yield)
         }
         yield_step(yield, line->text.len);
     }
-    buf_append(&listing->text, "}}\n", 3);
+    buf_append(&listing->text, "}}\n", 3); /* ends the owners, and the whole response */
     listing->phase = LISTING_READY;
 }
 
@@ -215,8 +263,7 @@ static void on_task_done(void *data, bool is_whole);
 static void start_tasks(struct owners_responses *all)
 {
     static const struct task_kind making = {work, charge, on_task_done};
-    for (; all->tasks_count < WORKERS_LISTINGS && !STAILQ_EMPTY(&all->round_robin);
-         all->tasks_count++) {
+    while (all->tasks_count < WORKERS_LISTINGS && !STAILQ_EMPTY(&all->round_robin)) {
         struct watch_cache *cache = STAILQ_FIRST(&all->round_robin);
         struct owners_response *listing = STAILQ_FIRST(&cache->queued);
         STAILQ_REMOVE_HEAD(&all->round_robin, round_robin_link);
@@ -225,6 +272,7 @@ static void start_tasks(struct owners_responses *all)
             STAILQ_INSERT_TAIL(&all->round_robin, cache, round_robin_link);
         }
         scheduler_add(&all->port->env.server->dispatch.scheduler, &making, listing);
+        all->tasks_count++;
     }
 }
 
@@ -235,11 +283,14 @@ static void on_task_done(void *data, bool is_whole)
     struct owners_responses *all = listing->all;
     (void)is_whole;
     drop_lines(listing);
-    listing->phase = listing->phase < LISTING_READY ? LISTING_ABORTED : listing->phase;
+    if (listing->phase < LISTING_READY) {
+        listing->phase = LISTING_ABORTED; /* the task has given up, or was cancelled */
+    }
     if (listing->phase != LISTING_READY) {
-        stop_sharing(listing);
+        stop_sharing(listing); /* so that the next request tries again */
     }
     all->done(listing);
+
     keep_only(all, KEPT - 1);
     STAILQ_INSERT_TAIL(&all->kept, listing, link);
     all->kept_count++;
@@ -251,27 +302,30 @@ struct owners_response *owners_response_acquire(struct owners_responses *all,
                                                 struct watch_cache *cache,
                                                 uint64_t since)
 {
+    /* All clients that are too far behind for a delta share the full listing. */
     struct owners_response wanted = {
         .all = all, .cache = cache, .since = since < cache->floor ? 0 : since};
     struct owners_response *listing =
         table_find(&all->shared, hash_of(&wanted), has_same_key, &wanted);
-    if (listing != NULL &&
-        (listing->phase == LISTING_COLLECTING || listing->version == cache->version)) {
-        listing->users++;
-        return listing;
-    }
     if (listing != NULL) {
-        stop_sharing(listing);
+        /* One that is still collecting will include all changes so far. */
+        if (listing->phase == LISTING_COLLECTING || listing->version == cache->version) {
+            listing->users++;
+            return listing;
+        }
+        stop_sharing(listing); /* it is outdated, and serves only its present users */
     }
+
     listing = memory_alloc(sizeof *listing);
     *listing = wanted;
     listing->users = 2; /* the caller and the task */
     listing->is_shared = true;
-    watch_cache_acquire(cache->all, cache->group);
+    watch_cache_acquire(cache->all, cache->group); /* its own reference to [cache] */
     arena_init(&listing->arena, SIZE_MAX);
     TAILQ_INIT(&listing->waiting);
     STAILQ_INIT(&listing->lines);
     table_put(&all->shared, hash_of(listing), listing);
+
     if (STAILQ_EMPTY(&cache->queued)) {
         STAILQ_INSERT_TAIL(&all->round_robin, cache, round_robin_link);
     }
@@ -284,7 +338,8 @@ struct owners_response *owners_response_acquire(struct owners_responses *all,
 void owners_response_release(struct owners_response *listing)
 {
     struct server *server = listing->all->port->env.server;
-    if (--listing->users == 0) {
+    listing->users--;
+    if (listing->users == 0) {
         stop_sharing(listing);
         lazy_free_buf(&server->loop, &listing->text);
         lazy_free_buf(&server->loop, &listing->topics);

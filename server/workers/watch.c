@@ -36,6 +36,7 @@ struct watcher {
     struct watch_cache *cache;
     struct owners_response *listing; /* NULL while it waits for a change */
     uint64_t known;                  /* the version that the client has; 0: none */
+    /* When a long poll may end with a change, and must end without one. Else both are 0. */
     int64_t earliest_ms;
     int64_t latest_ms;
     struct watchers *list; /* NULL: it is in none */
@@ -47,6 +48,7 @@ static struct watch *watch_of(const struct watch_cache *cache)
     return (struct watch *)cache->all;
 }
 
+/* With NULL, only takes the watcher out of its list. */
 static void move(struct watcher *watcher, struct watchers *to)
 {
     if (watcher->list != NULL) {
@@ -84,6 +86,7 @@ static void begin_response(struct exchange *exchange,
     respond_written(exchange, 200, "application/json");
 }
 
+/* Whether the path names a single shard. */
 static bool asks_for_one(const struct exchange *exchange)
 {
     return !span_is_null(exchange->parts[1]);
@@ -94,9 +97,10 @@ static void respond_inline(const struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
     const struct watch_cache *cache = watcher->cache;
-    begin_response(exchange, max(cache->version, watcher->known),
-                   asks_for_one(exchange) ? 0 : watcher->known,
-                   raftlog_lag_ms(exchange->server->driver.log));
+    uint64_t version = max(cache->version, watcher->known); /* the client's must never fall */
+    uint64_t since = asks_for_one(exchange) ? 0 : watcher->known;
+    begin_response(exchange, version, since, raftlog_lag_ms(exchange->server->driver.log));
+
     json_writer_begin_object(&exchange->text);
     bool is_missing = false;
     if (asks_for_one(exchange)) {
@@ -105,8 +109,8 @@ static void respond_inline(const struct watcher *watcher)
         buf_append(shard, exchange->parts[1].data, exchange->parts[1].len);
         buf_put_u8(shard, '/');
         buf_append(shard, exchange->parts[2].data, exchange->parts[2].len);
-        is_missing = !owner_write(&exchange->text, state, cache->group, buf_span(shard)) &&
-                     shard_id_read(state, buf_span(shard)).topic == NULL;
+        bool has_owner = owner_write(&exchange->text, state, cache->group, buf_span(shard));
+        is_missing = !has_owner && shard_id_read(state, buf_span(shard)).topic == NULL;
     }
     json_writer_end_object(&exchange->text);
     if (is_missing) {
@@ -115,25 +119,44 @@ static void respond_inline(const struct watcher *watcher)
     json_writer_end_object(&exchange->text);
 }
 
+/* [topics] are each followed by '/'. Returns true if it has denied the request. May yield. */
+static bool deny_topics(struct exchange *exchange, struct span topics)
+{
+    while (topics.len > 0) {
+        const uint8_t *slash = memchr(topics.data, '/', topics.len);
+        struct span topic = span_of(topics.data, (size_t)(slash - topics.data));
+        if (authz_deny(exchange, ACL_DESCRIBE, ACL_TOPIC, topic)) {
+            return true;
+        }
+        topics = span_of(slash + 1, topics.len - topic.len - 1);
+        yield_steps(exchange->yield, ACCESS_STEPS);
+    }
+    return false;
+}
+
+/* How stale the listing may be. Until owners change again, it is as current as this node. */
+static int64_t behind_ms_of(const struct owners_response *listing, const struct driver *driver)
+{
+    if (listing->version == listing->cache->version && driver->log != NULL) {
+        return raftlog_lag_ms(driver->log);
+    }
+    return driver_now_ms(driver) - listing->current_ms;
+}
+
 /* May run as a task. */
 static void show_listing(struct exchange *exchange, const void *unused)
 {
-    const struct owners_response *listing = ((const struct watcher *)exchange->context)->listing;
-    const struct driver *driver = &exchange->server->driver;
     (void)unused;
-    for (struct span rest = buf_span(&listing->topics); rest.len > 0;) {
-        size_t len = (size_t)((const uint8_t *)memchr(rest.data, '/', rest.len) - rest.data);
-        if (authz_deny(exchange, ACL_DESCRIBE, ACL_TOPIC, span_of(rest.data, len))) {
-            return;
-        }
-        rest = span_of(rest.data + len + 1, rest.len - len - 1);
-        yield_steps(exchange->yield, ACCESS_STEPS);
+    const struct watcher *watcher = exchange->context;
+    const struct owners_response *listing = watcher->listing;
+    if (deny_topics(exchange, buf_span(&listing->topics))) {
+        return;
     }
-    bool is_newest = listing->version == listing->cache->version && driver->log != NULL;
-    begin_response(
-        exchange, listing->version, listing->is_whole ? 0 : listing->since,
-        is_newest ? raftlog_lag_ms(driver->log) : driver_now_ms(driver) - listing->current_ms);
-    exchange->tail = buf_span(&listing->text);
+
+    uint64_t since = listing->is_whole ? 0 : listing->since;
+    begin_response(exchange, listing->version, since,
+                   behind_ms_of(listing, &exchange->server->driver));
+    exchange->tail = buf_span(&listing->text); /* the watcher's reference keeps it alive */
 }
 
 static void respond_listing(struct exchange *exchange, const struct owners_response *listing)
@@ -169,17 +192,26 @@ static void await_change(struct watcher *watcher)
     struct watch *watch = watch_of(cache);
     watch_cache_update(cache);
     bool has_change = watcher->known == 0 || cache->version > watcher->known;
+
+    /* Even with a change, a long poll lasts WORKERS_WATCH_PAUSE_MS. That limits its rate. */
     int64_t until_ms = has_change ? watcher->earliest_ms : watcher->latest_ms;
     if (driver_now_ms(&exchange->server->driver) < until_ms && !exchange->conn->has_hung_up) {
         move(watcher, has_change ? &watch->pausing : &cache->waiting);
         deadline_set(&watch->deadlines, &watcher->deadline, until_ms);
         alarm_schedule(&watch->deadlines_alarm, until_ms);
-    } else if (owner_epoch_of_batch(state_totals(cache->all->state)) < watcher->known) {
+        return;
+    }
+
+    /* The client has its version from a node that is ahead, and must not be shown older owners. */
+    if (owner_epoch_of_batch(state_totals(cache->all->state)) < watcher->known) {
         reject_unavailable(
             exchange,
             "This node has not reached your version yet. Try another node. Send \"cluster\" with "
             "the version, in case it is from another cluster.");
-    } else if (!has_change || asks_for_one(exchange)) {
+        return;
+    }
+
+    if (!has_change || asks_for_one(exchange)) {
         /* The group may have moved to another cluster, to which the client's address now leads. It
          * finds out only with a new connection. */
         bool is_long_poll = watcher->latest_ms != 0;
@@ -193,11 +225,19 @@ static void await_change(struct watcher *watcher)
     }
 }
 
-static bool may_watch(struct exchange *exchange)
+/* Returns false after rejecting the request. */
+static bool authorize_watcher(struct exchange *exchange)
 {
-    return !authn_reject_revoked(exchange) && !authz_deny_route(exchange) &&
-           !(asks_for_one(exchange) &&
-             authz_deny(exchange, ACL_DESCRIBE, ACL_TOPIC, exchange->parts[1]));
+    if (authn_reject_revoked(exchange)) {
+        return false;
+    }
+    if (authz_deny_route(exchange)) {
+        return false;
+    }
+    if (!asks_for_one(exchange)) {
+        return true; /* show_listing() checks the topics, once they are known */
+    }
+    return !authz_deny(exchange, ACL_DESCRIBE, ACL_TOPIC, exchange->parts[1]);
 }
 
 static bool is_stale(const struct driver *driver)
@@ -205,6 +245,7 @@ static bool is_stale(const struct driver *driver)
     return raftlog_lag_ms(driver->log) > WORKERS_STALE_ELECTIONS * driver->election_timeout_ms;
 }
 
+/* Runs at the start and after each event. It responds, or makes the watcher wait again. */
 static void process(struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
@@ -219,8 +260,12 @@ static void process(struct watcher *watcher)
         reject_unavailable(exchange,
                            "This node has lost contact with the leader, so its owners may be "
                            "stale. Try another node.");
-    } else if (may_watch(exchange)) {
-        (watcher->listing == NULL ? await_change : await_listing)(watcher);
+    } else if (authorize_watcher(exchange)) {
+        if (watcher->listing == NULL) {
+            await_change(watcher);
+        } else {
+            await_listing(watcher);
+        }
     }
     if (exchange->has_responded) {
         exchange_resume(exchange);
@@ -242,7 +287,8 @@ static void make_due(struct watcher *watcher)
 {
     struct watch *watch = watch_of(watcher->cache);
     move(watcher, &watch->due);
-    ensure(uv_idle_start(&watch->idle, on_idle) == 0);
+    int error = uv_idle_start(&watch->idle, on_idle);
+    ensure(error == 0);
 }
 
 static void on_deadline(void *ctx, struct deadline *deadline)
@@ -280,10 +326,10 @@ static uint64_t known_version(const struct exchange *exchange)
 
 void watch_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     struct watch *watch = &((struct workers *)exchange->port->options.owner)->watch;
     const struct query *query = &exchange->query;
     struct watcher *watcher = arena_alloc(&exchange->arena, sizeof *watcher);
-    (void)response;
     deadline_init(&watcher->deadline, on_deadline);
     watcher->exchange = exchange;
     watcher->cache = watch_cache_acquire(&watch->caches, exchange->parts[0]);
@@ -293,6 +339,7 @@ void watch_respond(struct exchange *exchange, const void *response)
         watcher->earliest_ms = exchange->began_ms + WORKERS_WATCH_PAUSE_MS;
         watcher->latest_ms = exchange->began_ms + max(wait_ms, WORKERS_WATCH_PAUSE_MS);
     }
+
     exchange->context = watcher;
     exchange->on_disconnect = on_hung_up;
     exchange->ended = on_ended;
@@ -323,7 +370,8 @@ static void on_changed(struct watch_cache *cache)
     make_all_due(&cache->waiting);
 }
 
-/* The leader does not know whether its followers have watchers. */
+/* Tells the followers of the commit at once, since the leader does not know whether they have
+ * watchers. */
 static void on_moved(struct watch_caches *all)
 {
     struct raftlog *log = ((struct watch *)all)->server->driver.log;
@@ -341,7 +389,8 @@ void watch_end_waits(struct watch *watch)
 {
     for (struct watch_cache *cache = TAILQ_FIRST(&watch->caches.used); cache != NULL;
          cache = TAILQ_NEXT(cache, link)) {
-        for (struct watcher *watcher; (watcher = TAILQ_FIRST(&cache->waiting)) != NULL;) {
+        struct watcher *watcher;
+        while ((watcher = TAILQ_FIRST(&cache->waiting)) != NULL) {
             watcher->latest_ms = watcher->earliest_ms;
             make_due(watcher);
         }
@@ -362,9 +411,10 @@ static void on_topic_deleted(struct watch_caches *all)
 static void recheck_watchers(struct watch *watch)
 {
     uint64_t acl_version = access_version(driver_access(&watch->server->driver));
-    bool has_changed =
-        acl_version != watch->acl_version || watch->caches.deletion != watch->deletion;
-    for (struct watch_cache *cache = TAILQ_FIRST(&watch->caches.used); cache != NULL && has_changed;
+    if (acl_version == watch->acl_version && watch->caches.deletion == watch->deletion) {
+        return;
+    }
+    for (struct watch_cache *cache = TAILQ_FIRST(&watch->caches.used); cache != NULL;
          cache = TAILQ_NEXT(cache, link)) {
         make_all_due(&cache->waiting);
     }
@@ -379,11 +429,12 @@ static void sweep(void *ctx)
     owners_response_expire(&watch->listings);
     watch_cache_expire(&watch->caches, driver_now_ms(driver) - WORKERS_IDLE_MS);
     if (watch->server->stop_phase != STOP_RUNNING || watch->caches.by_group.count == 0) {
-        return;
+        return; /* the next watcher restarts the sweep */
     }
+
     recheck_watchers(watch);
     if (driver_has_caught_up(driver) && is_stale(driver)) {
-        watch_end_waits(watch);
+        watch_end_waits(watch); /* process() sends them to another node */
     }
     alarm_schedule(&watch->alarm, driver_now_ms(driver) + SWEEP_MS);
 }
@@ -399,7 +450,9 @@ void watch_init(struct watch *watch, struct port *port)
     watch->server = server;
     TAILQ_INIT(&watch->due);
     TAILQ_INIT(&watch->pausing);
-    ensure(uv_idle_init(&server->loop, &watch->idle) == 0);
+
+    int error = uv_idle_init(&server->loop, &watch->idle);
+    ensure(error == 0);
     watch->idle.data = watch;
     alarm_init(&watch->alarm, &server->loop, sweep, watch);
     deadlines_init(&watch->deadlines);

@@ -28,18 +28,29 @@ struct span watch_cache_read(const struct watch_cache *cache,
 {
     size_t at = cursor->change - cache->first_offset;
     struct reader reader = reader_of(span_of(cache->changes.data + at, cache->changes.len - at));
-    struct shard_digits digits;
-    bool is_new = reader_uvarint(&reader) > since;
+    uint64_t version = reader_uvarint(&reader);
     struct span topic = reader_span(&reader);
     int32_t count = (int32_t)reader_uvarint(&reader);
-    struct span name =
-        count == 0 ? reader_span(&reader)
-                   : shard_names_number((int32_t)reader_uvarint(&reader) + cursor->shard, &digits);
-    if (!is_new || ++cursor->shard >= count) {
-        *cursor =
-            (struct watch_cache_cursor){.change = watch_cache_end(cache) - reader_left(&reader)};
+    struct shard_digits digits;
+    struct span name;
+    if (count == 0) {
+        name = reader_span(&reader);
+    } else {
+        int32_t first = (int32_t)reader_uvarint(&reader);
+        name = shard_names_number(first + cursor->shard, &digits);
     }
-    return is_new ? shard_id_join(arena, topic, name) : SPAN_NULL;
+
+    struct watch_cache_cursor next = {.change = watch_cache_end(cache) - reader_left(&reader)};
+    if (version <= since) {
+        *cursor = next;
+        return SPAN_NULL;
+    }
+
+    cursor->shard++;
+    if (cursor->shard >= count) {
+        *cursor = next;
+    }
+    return shard_id_join(arena, topic, name);
 }
 
 /* Invalidates all cursors, including one at the end. */
@@ -54,6 +65,8 @@ static void evict_all(struct watch_cache *cache)
     cache->newer_count = 0;
 }
 
+/* The changes are kept in two generations, so that eviction need not parse them. This drops the
+ * older one, and the newer one takes its place. */
 static void evict_older(struct watch_cache *cache)
 {
     struct buf *changes = &cache->changes;
@@ -86,6 +99,7 @@ static int32_t append_change(struct watch_cache *cache,
         buf_put_uvarint(changes, (uint64_t)count);
         buf_put_uvarint(changes, (uint64_t)range.first);
     }
+
     cache->all->changes_bytes += changes->len - before;
     cache->all->entry_bytes += changes->len - before + WORKERS_CHANGE_COST;
     cache->newer_count += count;
@@ -96,6 +110,8 @@ static int32_t append_change(struct watch_cache *cache,
     return count;
 }
 
+/* Returns false if the changed shards are unknown, cannot be named, or exceed a limit. The cache
+ * may then be incomplete, so the caller must evict everything. */
 static bool append_ranges(struct watch_cache *cache, const struct range *ranges, size_t count)
 {
     if (count == 0 || ranges_partitions(ranges, (int32_t)count) > WORKERS_CHANGES) {
@@ -106,38 +122,46 @@ static bool append_ranges(struct watch_cache *cache, const struct range *ranges,
         if (topic == NULL || range->first + range->count > topic->partitions_count) {
             return false;
         }
-        for (int32_t i = 0; i < range->count;) {
+        struct range rest = *range;
+        while (rest.count > 0) {
             if (cache->all->entry_bytes >= WORKERS_ENTRY_BYTES) {
                 return false;
             }
-            i += append_change(cache, topic,
-                               (struct range){range->topic, range->first + i, range->count - i});
+            int32_t appended = append_change(cache, topic, rest);
+            rest.first += appended;
+            rest.count -= appended;
         }
     }
     return cache->all->changes_bytes <= WORKERS_CHANGES_BYTES;
 }
 
-/* A restore counts as a change of each group, since the old cluster went on after its backup. */
+/* Takes the version from the state, and forgets all changes. */
 static void reset(struct watch_cache *cache)
 {
     const struct state *state = cache->all->state;
     const struct group *group = owner_group(state, cache->group);
-    uint64_t restored = state_totals(state)->epoch_base;
     uint64_t version = group == NULL ? 0 : group->consumer->owners_version;
-    version = version == 0 ? owner_epoch_of_batch(state_totals(state)) : version;
-    cache->version = max(version, restored);
+    if (version == 0) {
+        version = owner_epoch_of_batch(state_totals(state));
+    }
+    /* A restore counts as a change of each group, since the old cluster went on after its backup.
+     */
+    cache->version = max(version, state_totals(state)->epoch_base);
     evict_all(cache);
 }
 
 static bool may_hold_deleted_topic(const struct watch_cache *cache)
 {
     const struct group *group = owner_group(cache->all->state, cache->group);
+    if (group == NULL) {
+        return false;
+    }
+
     uint64_t topic = 0;
-    for (int count = 1; group != NULL; count++) {
-        topic = consumer_owners_next_topic(group->consumer->owners, topic);
-        if (topic == 0) {
-            break;
-        }
+    int count = 0;
+    while ((topic = consumer_owners_next_topic(group->consumer->owners, topic)) != 0) {
+        /* This search cannot yield, so it assumes the worst of a group with many topics. */
+        count++;
         if (count > WORKERS_SEARCHED_TOPICS ||
             state_topic_by_id(cache->all->state, topic) == NULL) {
             return true;
@@ -169,30 +193,45 @@ static struct watch_cache *find(const struct watch_caches *all, struct span grou
     return table_find(&all->by_group, key_hash(group), is_of_group, &group);
 }
 
+/* A snapshot has replaced the state, so any owner may have changed, and any topic may be gone. */
+static void reset_all(struct watch_caches *all)
+{
+    all->deletion = owner_epoch_of_batch(state_totals(all->state));
+    watch_cache_expire(all, INT64_MAX);
+    for (struct watch_cache *cache = TAILQ_FIRST(&all->used); cache != NULL;
+         cache = TAILQ_NEXT(cache, link)) {
+        reset(cache);
+        all->events.changed(cache);
+    }
+}
+
 static void on_changed(void *ctx,
                        const struct group *group,
                        const struct range *ranges,
                        size_t count)
 {
     struct watch_caches *all = ctx;
-    struct watch_cache *cache = group == NULL ? NULL : find(all, group->name);
     all->events.moved(all);
-    if (cache != NULL) {
-        cache->version = owner_epoch_of_batch(state_totals(all->state));
-        all->entry_bytes = all->entry == cache->version ? all->entry_bytes : 0;
-        all->entry = cache->version;
-        if (!append_ranges(cache, ranges, count)) {
-            evict_all(cache);
-        }
-        all->events.changed(cache);
-    } else if (group == NULL) {
-        all->deletion = owner_epoch_of_batch(state_totals(all->state));
-        watch_cache_expire(all, INT64_MAX);
-        for (cache = TAILQ_FIRST(&all->used); cache != NULL; cache = TAILQ_NEXT(cache, link)) {
-            reset(cache);
-            all->events.changed(cache);
-        }
+    if (group == NULL) {
+        reset_all(all);
+        return;
     }
+
+    struct watch_cache *cache = find(all, group->name);
+    if (cache == NULL) {
+        return;
+    }
+
+    cache->version = owner_epoch_of_batch(state_totals(all->state));
+    if (all->entry != cache->version) {
+        /* Each log entry has its own budget, which all groups share. */
+        all->entry = cache->version;
+        all->entry_bytes = 0;
+    }
+    if (!append_ranges(cache, ranges, count)) {
+        evict_all(cache); /* its watchers get a full listing */
+    }
+    all->events.changed(cache);
 }
 
 static void on_topic_deleted(void *ctx)
@@ -216,8 +255,12 @@ struct owners_observer watch_cache_init_all(struct watch_caches *all,
 void watch_cache_expire(struct watch_caches *all, int64_t ms)
 {
     struct watch_cache *next = TAILQ_FIRST(&all->idle);
-    while (next != NULL && (next->idle_since_ms <= ms || all->idle_count > WORKERS_IDLE_GROUPS)) {
+    while (next != NULL) {
         struct watch_cache *cache = next;
+        bool has_expired = cache->idle_since_ms <= ms;
+        if (!has_expired && all->idle_count <= WORKERS_IDLE_GROUPS) {
+            break; /* the rest have been idle for less time */
+        }
         next = TAILQ_NEXT(cache, link);
         TAILQ_REMOVE(&all->idle, cache, link);
         all->idle_count--;
@@ -238,6 +281,7 @@ struct watch_cache *watch_cache_acquire(struct watch_caches *all, struct span gr
 {
     struct watch_cache *cache = find(all, group);
     if (cache == NULL) {
+        /* The group's name follows the struct in the same allocation. */
         cache = memory_alloc(sizeof *cache + group.len);
         *cache = (struct watch_cache){.all = all, .group = span_of(cache + 1, group.len)};
         memcpy(cache + 1, group.data, group.len);
@@ -249,7 +293,9 @@ struct watch_cache *watch_cache_acquire(struct watch_caches *all, struct span gr
         TAILQ_REMOVE(&all->idle, cache, link);
         all->idle_count--;
     }
-    if (cache->users++ == 0) {
+
+    cache->users++;
+    if (cache->users == 1) {
         TAILQ_INSERT_TAIL(&all->used, cache, link);
     }
     return cache;
@@ -258,7 +304,8 @@ struct watch_cache *watch_cache_acquire(struct watch_caches *all, struct span gr
 void watch_cache_release(struct watch_cache *cache, int64_t now_ms)
 {
     struct watch_caches *all = cache->all;
-    if (--cache->users == 0) {
+    cache->users--;
+    if (cache->users == 0) {
         cache->idle_since_ms = now_ms;
         TAILQ_REMOVE(&all->used, cache, link);
         TAILQ_INSERT_TAIL(&all->idle, cache, link);

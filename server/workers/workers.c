@@ -40,6 +40,8 @@ bool workers_listen(struct workers *workers,
                          message_len)) {
         return true;
     }
+
+    /* There is no port. That is an error only if the operator has asked for one. */
     if (config->is_workers_auto) {
         log_event(config->has_workers ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
                   "no_workers_port reason=\"%s\"", message);
@@ -76,6 +78,7 @@ void workers_open(struct workers *workers, struct server *server)
     if (!config->has_workers) {
         return;
     }
+
     int64_t max = connections_max(config);
     if (max < config->workers_connections_max) {
         log_event(LOG_LEVEL_INFO,
@@ -83,7 +86,12 @@ void workers_open(struct workers *workers, struct server *server)
                   "uses the rest of the open file limit\"",
                   (long long)max);
     }
+
     int64_t per_ip = config->workers_connections_per_ip_max;
+    if (per_ip == 0) {
+        per_ip = limits_percent(max, config->percent_per_ip_max);
+    }
+
     const struct port_options options = {
         .name = "workers",
         .listener = &config->listener[CONFIG_LISTENER_WORKERS],
@@ -92,8 +100,7 @@ void workers_open(struct workers *workers, struct server *server)
         .at = &config->workers,
         .advertised = &config->workers_redirect,
         .connections_max = (size_t)max,
-        .connections_per_ip_max =
-            (size_t)(per_ip != 0 ? per_ip : limits_percent(max, config->percent_per_ip_max)),
+        .connections_per_ip_max = (size_t)per_ip,
         .requests_max = SIZE_MAX,
         .body_bytes_max = (size_t)config->workers_body_bytes_max,
         .queued_bytes_max = (size_t)config->workers_queued_bytes_max,
@@ -112,12 +119,11 @@ void workers_open(struct workers *workers, struct server *server)
 
 void workers_leaderz_respond(struct exchange *exchange, const void *response)
 {
+    (void)response;
     const struct server *server = exchange->server;
     bool leads = driver_is_leading(&server->driver) && server->stop_phase == STOP_RUNNING;
-    (void)response;
-    respond_text(
-        exchange, leads ? 200 : 503, "text/plain; charset=utf-8",
-        span_from_cstr(leads ? "this node is the leader\n" : "this node is not the leader\n"));
+    const char *text = leads ? "this node is the leader\n" : "this node is not the leader\n";
+    respond_text(exchange, leads ? 200 : 503, "text/plain; charset=utf-8", span_from_cstr(text));
 }
 
 /* GET /openapi.json: the embedded copy of docs/workers.openapi.json. */
