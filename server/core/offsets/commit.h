@@ -7,6 +7,9 @@
 #include "server/core/request/state_quota.h"
 #include "server/core/state/records/record.h"
 
+/* The versions of OffsetCommit that changed the meaning of a request. */
+enum { COMMIT_MEMBER_EPOCHS_SINCE = 9, COMMIT_TOPIC_IDS_SINCE = 10 };
+
 /* Allocated in the request's arena. */
 struct commit {
     /* Lists every partition, with error NONE until it is rejected. */

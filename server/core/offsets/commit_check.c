@@ -6,6 +6,11 @@
 #include "server/core/offsets/commit.h"
 #include "server/core/state/group/group_policy.h"
 
+static bool matches_instance(const struct member *member, struct span instance_id)
+{
+    return span_is_null(instance_id) || span_equal(instance_id, member->instance_id);
+}
+
 static int16_t check_member(struct coordinator *c,
                             struct group_slot *slot,
                             const struct offset_commit_request *request,
@@ -13,12 +18,15 @@ static int16_t check_member(struct coordinator *c,
 {
     struct span instance_id = request->group_instance_id;
     const struct member *found = group_find_member(slot->committed, request->member_id);
-    if (found != NULL &&
-        (span_is_null(instance_id) || span_equal(instance_id, found->instance_id))) {
+    if (found != NULL && matches_instance(found, instance_id)) {
         *member = found;
-        return consumer_is_fenced(found) || consumer_is_worker(found) ? KAFKA_UNKNOWN_MEMBER_ID
-                                                                      : KAFKA_NONE;
+        /* A worker stores its offsets with its heartbeats, which name the owner epochs. */
+        if (consumer_is_fenced(found) || consumer_is_worker(found)) {
+            return KAFKA_UNKNOWN_MEMBER_ID;
+        }
+        return KAFKA_NONE;
     }
+
     /* A client that waits for its first generation must not get UNKNOWN_MEMBER_ID, which would make
      * it discard its member id. */
     struct member_session *candidate;
@@ -36,21 +44,28 @@ int16_t commit_check_group(struct coordinator *c,
     int32_t generation = request->generation_id_or_member_epoch;
     enum group_phase phase = runtime_phase(slot);
     *member = NULL;
-    if (generation < 0 && phase == GROUP_EMPTY) {
-        return KAFKA_NONE; /* the request's member id is ignored */
+
+    /* Admin tools and standalone consumers commit without a generation. */
+    if (generation < 0) {
+        if (phase == GROUP_EMPTY) {
+            return KAFKA_NONE; /* the request's member id is ignored */
+        }
+        bool names_member = request->member_id.len > 0 || !span_is_null(request->group_instance_id);
+        if (!names_member && group_policy_rules(group, POLICY_PAUSE).count > 0) {
+            return KAFKA_NONE; /* apply checks the partitions: R31 (seeks) */
+        }
     }
-    if (generation < 0 && request->member_id.len == 0 && span_is_null(request->group_instance_id) &&
-        group_policy_rules(group, POLICY_PAUSE).count > 0) {
-        return KAFKA_NONE; /* apply checks the partitions: R31 (seeks) */
-    }
+
     int16_t error = check_member(c, slot, request, member);
     if (error != KAFKA_NONE) {
         return error;
     }
     if (group->consumer != NULL) { /* Apply compares the epochs. */
-        bool knows_epochs = req->api_version >= 9 || (*member)->consumer->is_classic;
+        bool knows_epochs =
+            req->api_version >= COMMIT_MEMBER_EPOCHS_SINCE || (*member)->consumer->is_classic;
         return knows_epochs ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION;
     }
+
     if (generation != group->generation) {
         return KAFKA_ILLEGAL_GENERATION;
     }
@@ -91,7 +106,8 @@ void commit_check_log_fenced(struct coordinator *c, const struct request *req, i
         return; /* its topics were deleted, or session_check_instance() has logged it */
     }
     const struct group_slot *slot = state_group(c->state, request->group_id);
-    if (request->member_id.len == 0 && slot != NULL && slot->committed->members_count > 0) {
+    bool has_members = slot != NULL && slot->committed->members_count > 0;
+    if (request->member_id.len == 0 && has_members) {
         log_non_member(c, req, slot->committed);
         return;
     }
@@ -108,7 +124,8 @@ int16_t commit_check_missing_group(struct coordinator *c, const struct request *
 {
     const struct offset_commit_request *request = req->body;
     if (request->generation_id_or_member_epoch >= 0) {
-        return req->api_version >= 9 ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_ILLEGAL_GENERATION;
+        bool knows_epochs = req->api_version >= COMMIT_MEMBER_EPOCHS_SINCE;
+        return knows_epochs ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_ILLEGAL_GENERATION;
     }
     if (state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
         c->counters.limit_groups++;

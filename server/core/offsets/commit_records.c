@@ -13,9 +13,9 @@ static void fill_offset(struct record_offset *offset,
     codec_set_defaults(record_offset_schema(), offset);
     offset->partition = (uint64_t)requested->partition_index;
     offset->offset = requested->committed_offset;
-    offset->leader_epoch =
-        requested->committed_leader_epoch < 0 ? -1 : requested->committed_leader_epoch;
-    offset->commit_ms = requested->commit_timestamp < 0 ? -1 : requested->commit_timestamp;
+    /* Any negative value means "none", which is stored as -1. */
+    offset->leader_epoch = max(requested->committed_leader_epoch, -1);
+    offset->commit_ms = max(requested->commit_timestamp, -1);
     offset->metadata =
         span_is_null(requested->committed_metadata) ? SPAN_EMPTY : requested->committed_metadata;
 }
@@ -29,14 +29,21 @@ static bool reserve_quota(struct coordinator *c,
                           struct span metadata)
 {
     const struct offset_commit_request *request = req->body;
-    int64_t more = state_size_of_offset(metadata) - (row == NULL ? 0 : state_size_of_row(row));
-    if (more <= 0) {
+    int64_t growth = state_size_of_offset(metadata);
+    if (row != NULL) {
+        growth -= state_size_of_row(row);
+    }
+    if (growth <= 0) {
         return true;
     }
+
     enum state_quota_use use = row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA;
-    commit->is_full[use] =
-        commit->is_full[use] ||
-        state_quota_reserve_offset(c, req, use, request->group_id, more).error != KAFKA_NONE;
+    if (commit->is_full[use]) {
+        return false;
+    }
+    struct request_error failure =
+        state_quota_reserve_offset(c, req, use, request->group_id, growth);
+    commit->is_full[use] = failure.error != KAFKA_NONE;
     return !commit->is_full[use];
 }
 
@@ -53,8 +60,9 @@ static int64_t put_topic(struct coordinator *c,
     struct offset_commit_response_topic *response = &commit->response->topics[at];
     int64_t added = 0;
     if (commit->topics[at] == 0) {
-        return 0;
+        return 0; /* unknown or denied, so all its partitions have an error already */
     }
+
     out->topic = commit->topics[at];
     out->offsets =
         arena_alloc(req->arena, sizeof *out->offsets * (size_t)requested->partitions_count);
@@ -68,16 +76,21 @@ static int64_t put_topic(struct coordinator *c,
             c->counters.limit_offset_metadata++;
             continue;
         }
+        /* A tool that resets to the latest offset may have this placeholder from ListOffsets. */
         if (from->committed_offset == OFFSET_UNBOUNDED && commit->member == 0) {
             response->partitions[i].error_code = KAFKA_OFFSET_OUT_OF_RANGE;
             continue;
         }
-        const struct offset_row *row =
-            group == NULL ? NULL : offsets_find(&group->offsets, out->topic, from->partition_index);
+
+        const struct offset_row *row = NULL;
+        if (group != NULL) {
+            row = offsets_find(&group->offsets, out->topic, from->partition_index);
+        }
         if (!reserve_quota(c, req, commit, row, from->committed_metadata)) {
             response->partitions[i].error_code = KAFKA_POLICY_VIOLATION;
             continue;
         }
+
         if (row == NULL) {
             added++;
         }
@@ -89,8 +102,10 @@ static int64_t put_topic(struct coordinator *c,
 
 static int64_t retention_of(const struct offset_commit_request *request)
 {
-    int64_t requested_ms = request->retention_time_ms;
-    return requested_ms < 0 ? -1 : min(requested_ms, OFFSET_RETENTION_MAX_MS);
+    if (request->retention_time_ms < 0) {
+        return -1; /* offsets.retention.minutes applies */
+    }
+    return min(request->retention_time_ms, OFFSET_RETENTION_MAX_MS);
 }
 
 /* Returns how many of the offsets are new to the group. */
@@ -109,6 +124,8 @@ static int64_t fill_record(struct coordinator *c,
     record->retention_ms = retention_of(request);
     record->rewind_policy = (int8_t)c->limits.rewind_policy;
     record->topics = arena_alloc(req->arena, sizeof *record->topics * count);
+
+    /* A topic without accepted offsets is left out, and the next one takes its place. */
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct record_topic_offsets *topic = &record->topics[record->topics_count];
         *topic = (struct record_topic_offsets){0};
@@ -132,11 +149,13 @@ int16_t commit_records_append(struct coordinator *c,
     if (record.topics_count == 0) {
         return KAFKA_NONE;
     }
+
     if (group == NULL) {
         struct record_group_created created = {.name = request->group_id,
                                                .creator = state_quota_creator(c, req)};
         record_append(records, RECORD_GROUP_CREATED, &created);
     }
+    /* Do not spend time on encoding a record whose metadata alone is too large. */
     bool may_fit = commit->metadata_bytes <= LIMIT_PROPOSAL_BYTES;
     if (may_fit) {
         record_append(records, RECORD_OFFSETS, &record);
@@ -145,6 +164,7 @@ int16_t commit_records_append(struct coordinator *c,
         c->counters.limit_proposal_bytes++;
         return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
     }
+
     if (added > 0 && (int64_t)state_totals(c->state)->offsets + added > c->limits.offsets_max) {
         c->counters.limit_offsets++;
         commit_check_log_limit(c, req, "coordinator.max.offsets");

@@ -35,17 +35,23 @@ struct expiry {
     bool is_in_flight; /* the batch is proposed but not yet applied */
 };
 
+/* Schedules the next batch: at [earliest_ms] during a pass, and otherwise when a pass is due. */
 static void set_due(struct coordinator *c, int64_t earliest_ms)
 {
     struct expiry *expiry = c->expiry;
-    int64_t next_ms = min(expiry->early_ms, expiry->regular_ms);
-    bool waits = expiry->pass == PASS_NONE && next_ms > earliest_ms;
-    deadline_set(&c->deadlines, &expiry->due, waits ? next_ms : earliest_ms);
+    int64_t due_ms = earliest_ms;
+    if (expiry->pass == PASS_NONE) {
+        int64_t next_pass_ms = min(expiry->early_ms, expiry->regular_ms);
+        due_ms = max(due_ms, next_pass_ms);
+    }
+    deadline_set(&c->deadlines, &expiry->due, due_ms);
 }
 
 void expiry_schedule_early(struct coordinator *c)
 {
-    if (c->role != ROLE_FOLLOWING && c->has_begun && c->expiry->early_ms == INT64_MAX) {
+    bool is_started = c->role != ROLE_FOLLOWING && c->has_begun;
+    bool is_scheduled = c->expiry->early_ms != INT64_MAX;
+    if (is_started && !is_scheduled) {
         c->expiry->early_ms = c->now_ms + LIMIT_EXPIRE_EARLY_MS;
         set_due(c, c->now_ms + 1);
     }
@@ -53,7 +59,8 @@ void expiry_schedule_early(struct coordinator *c)
 
 /* ---- Scanning ---- */
 
-/* Scans rows until the budget is spent. Returns true at the end of the group. */
+/* Scans rows until the budget is spent. Lists the [*expired] ones in expiry->expired, for the
+ * record, and behind the batch's rows, for the log. Returns true at the end of the group. */
 static bool scan_rows(struct coordinator *c, const struct group_slot *slot, int32_t *expired)
 {
     struct expiry *expiry = c->expiry;
@@ -62,9 +69,11 @@ static bool scan_rows(struct coordinator *c, const struct group_slot *slot, int3
     bool has_ended = false;
     expiry_rule_init(rule, c, slot);
     if (expiry->pass == PASS_EARLY) {
-        rule->scope = EXPIRES_NONE;
+        rule->scope = EXPIRES_NONE; /* the offsets of deleted topics expire in any scope */
     }
+
     *expired = 0;
+    /* The subscriptions that the rule has scanned count against the budget too. */
     while (expiry->work > rule->work / MEMBERS_PER_ROW) {
         const struct offset_row *row = offsets_next(&slot->committed->offsets, &expiry->row);
         if (row == NULL) {
@@ -86,12 +95,23 @@ static bool scan_rows(struct coordinator *c, const struct group_slot *slot, int3
     return has_ended;
 }
 
+/* Whether the group must be kept even without offsets. */
 static bool is_in_use(const struct state *state, const struct group_slot *slot)
 {
     const struct group *group = slot->committed;
-    return runtime_phase(slot) != GROUP_EMPTY || group->pending_count > 0 ||
-           group_cutover_needs_mirror(group, NULL) || group_start_keeps_group(state, group) ||
-           group_policy_exists(state, group) || group_ext(group)->was_paused_for_loss;
+    if (runtime_phase(slot) != GROUP_EMPTY || group->pending_count > 0) {
+        return true;
+    }
+    /* R29 (mirror): offsets that were deleted only here would be imported again. */
+    if (group_cutover_needs_mirror(group, NULL)) {
+        return true;
+    }
+    /* R34 (start): a new group of this name could start later. */
+    if (group_start_keeps_group(state, group)) {
+        return true;
+    }
+    /* Neither an operator's policy nor the pause of R35 (lost offsets) may be forgotten. */
+    return group_policy_exists(state, group) || group_ext(group)->was_paused_for_loss;
 }
 
 static void scan_group(struct coordinator *c, const struct group_slot *slot, struct buf *records)
@@ -101,15 +121,18 @@ static void scan_group(struct coordinator *c, const struct group_slot *slot, str
     int32_t expired = 0;
     uint32_t first_row = expiry->row;
     bool has_ended = scan_rows(c, slot, &expired);
-    bool is_deleted = expiry->pass == PASS_REGULAR && has_ended &&
-                      (uint32_t)expired == group->offsets.count && !is_in_use(c->state, slot);
     expiry->group = has_ended ? 0 : group->id;
     if (!has_ended && expired > 0) {
         expiry->row = first_row; /* removal moves other rows into these positions */
     }
+
+    bool has_nothing_left = has_ended && (uint32_t)expired == group->offsets.count;
+    bool may_delete = expiry->pass == PASS_REGULAR && has_nothing_left;
+    bool is_deleted = may_delete && !is_in_use(c->state, slot);
     if (expired == 0 && !is_deleted) {
         return;
     }
+
     struct expiry_group *found = expiry_batch_add(&expiry->batch, group);
     if (expired > 0) {
         struct record_offsets_expired record = {.group = group->id,
@@ -121,6 +144,7 @@ static void scan_group(struct coordinator *c, const struct group_slot *slot, str
         expiry->batch.rows_count += expired;
     }
     if (is_deleted) {
+        /* A commit may be applied first, and then the group stays. */
         struct record_group_deleted record = {.group = group->id, .only_without_offsets = true};
         record_append(records, RECORD_GROUP_DELETED, &record);
         found->is_deleted = true;
@@ -185,7 +209,9 @@ static void give_up(struct coordinator *c,
     (void)proposal;
     (void)error;
     expiry_schedule_early(c);
-    expiry->batch.is_rejected = expiry->batch.is_rejected || is_rejected;
+    if (is_rejected) {
+        expiry->batch.is_rejected = true;
+    }
 }
 
 static void drop(void *data)
@@ -240,6 +266,7 @@ static void run_batch(void *ctx, struct deadline *deadline)
         set_due(c, c->now_ms + RETRY_MS);
         return;
     }
+
     if (expiry->pass == PASS_NONE) {
         begin_pass(c);
     }
@@ -250,7 +277,9 @@ static void run_batch(void *ctx, struct deadline *deadline)
     if (expiry->batch.groups_count > 0) {
         propose(c, &records);
     }
-    set_due(c, c->now_ms + (expiry->is_in_flight ? RETRY_MS : 1));
+
+    int64_t pause_ms = expiry->is_in_flight ? RETRY_MS : 1;
+    set_due(c, c->now_ms + pause_ms);
 }
 
 /* ---- Lifecycle ---- */

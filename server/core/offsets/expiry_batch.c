@@ -75,20 +75,24 @@ bool expiry_batch_log(struct coordinator *c,
 {
     bool is_rejected = false;
     int at = 0;
+    /* A group has up to two records, and so two results: for its offsets, then for itself. */
     for (int32_t i = 0; i < batch->groups_count; i++) {
         const struct expiry_group *group = &batch->groups[i];
         if (group->rows_count > 0) {
             if (apply_results[at].error == KAFKA_NONE) {
                 log_rows(c, batch, group);
-            } else {
-                is_rejected = is_rejected || group->id == id;
+            } else if (group->id == id) {
+                is_rejected = true;
             }
             at++;
         }
-        if (group->is_deleted && apply_results[at++].error == KAFKA_NONE) {
-            c->counters.groups_deleted++;
-            effects_log(&c->effects, EFFECT_INFO, "group_deleted group=%s reason=nothing_left",
-                        effect_text(&c->effects, group->name));
+        if (group->is_deleted) {
+            if (apply_results[at].error == KAFKA_NONE) {
+                c->counters.groups_deleted++;
+                effects_log(&c->effects, EFFECT_INFO, "group_deleted group=%s reason=nothing_left",
+                            effect_text(&c->effects, group->name));
+            }
+            at++;
         }
     }
     ensure(at == count);

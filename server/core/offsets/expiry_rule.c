@@ -33,6 +33,7 @@ void expiry_rule_init(struct expiry_rule *rule,
     rule->scope = EXPIRES_NONE;
     rule->since_ms = max(group_ext(group)->empty_since_ms, group_ext(group)->retained_since_ms);
     rule->work = 0;
+
     if (group->had_workers) {
         return;
     }
@@ -55,23 +56,45 @@ static bool is_subscribed(struct expiry_rule *rule, const struct topic *topic)
     return rule->memo[bucket].is_subscribed;
 }
 
+/* Whether the row's retention is over, and which one. */
+static enum expiry_reason check_retention(const struct expiry_rule *rule,
+                                          const struct offset_row *row,
+                                          int64_t wall_ms)
+{
+    int64_t expire_ms = offset_row_expire_ms(row);
+    if (expire_ms >= 0) {
+        return expire_ms <= wall_ms ? EXPIRY_EXPLICIT : EXPIRY_KEEP;
+    }
+    int64_t unused_since_ms = max(rule->since_ms, offset_row_commit_ms(row));
+    bool is_over = unused_since_ms <= wall_ms - rule->c->limits.offsets_retention_ms;
+    return is_over ? EXPIRY_RETENTION : EXPIRY_KEEP;
+}
+
 enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_row *row)
 {
     const struct topic *topic = state_topic_by_id(rule->c->state, row->topic);
-    int64_t now = rule->c->wall_ms;
     if (topic == NULL) {
         return EXPIRY_TOPIC_DELETED;
     }
-    if (rule->scope == EXPIRES_NONE || now < 0 || now < rule->c->limits.offsets_kept_until_ms) {
+
+    /* Expiry is suspended by an unreliable clock, R19 (wall clock), and after a restore. */
+    int64_t wall_ms = rule->c->wall_ms;
+    bool is_suspended = wall_ms < 0 || wall_ms < rule->c->limits.offsets_kept_until_ms;
+    if (rule->scope == EXPIRES_NONE || is_suspended) {
         return EXPIRY_KEEP;
     }
-    int64_t base = max(rule->since_ms, offset_row_commit_ms(row));
-    bool is_due = offset_row_expire_ms(row) >= 0
-                      ? offset_row_expire_ms(row) <= now
-                      : base <= now - rule->c->limits.offsets_retention_ms;
-    if (!is_due || group_policy_stored_pause(rule->group, row->topic, row->partition) != NULL ||
-        (rule->scope == EXPIRES_UNSUBSCRIBED && is_subscribed(rule, topic))) {
+    enum expiry_reason reason = check_retention(rule, row, wall_ms);
+    if (reason == EXPIRY_KEEP) {
         return EXPIRY_KEEP;
     }
-    return offset_row_expire_ms(row) >= 0 ? EXPIRY_EXPLICIT : EXPIRY_RETENTION;
+
+    /* A paused shard gets no commits, but needs its offset when it is resumed. */
+    if (group_policy_stored_pause(rule->group, row->topic, row->partition) != NULL) {
+        return EXPIRY_KEEP;
+    }
+    /* This comes last, because it may scan all members. */
+    if (rule->scope == EXPIRES_UNSUBSCRIBED && is_subscribed(rule, topic)) {
+        return EXPIRY_KEEP;
+    }
+    return reason;
 }

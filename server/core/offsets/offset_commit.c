@@ -17,9 +17,32 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 
+static bool has_topic_ids(const struct request *req)
+{
+    return req->api_version >= COMMIT_TOPIC_IDS_SINCE;
+}
+
 static int16_t unknown_topic(const struct request *req)
 {
-    return req->api_version >= 10 ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    return has_topic_ids(req) ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static const struct topic *find_topic(struct coordinator *c,
+                                      const struct request *req,
+                                      const struct offset_commit_response_topic *named)
+{
+    if (!has_topic_ids(req)) {
+        return state_topic(c->state, named->name);
+    }
+    const struct topic *topic = state_topic_by_uuid(c->state, &named->topic_id);
+    if (topic == NULL) {
+        return NULL;
+    }
+    /* Kafka has not decided on a topic whose id was unknown when the request arrived. It stays
+     * unknown for this request, because most clients treat a denial as fatal. */
+    enum access_decision decision =
+        access_decide(&c->access, req->principal, ACL_READ, ACL_TOPIC, topic->name);
+    return decision == ACCESS_UNDECIDED ? NULL : topic;
 }
 
 /* An unknown topic id has no name to authorize. */
@@ -28,9 +51,11 @@ static bool is_denied(struct coordinator *c,
                       const struct topic *topic,
                       struct span requested)
 {
-    return (topic != NULL || req->api_version < 10) &&
-           !access_check(&c->access, req->principal, ACL_READ, ACL_TOPIC,
-                         topic != NULL ? topic->name : requested);
+    if (topic == NULL && has_topic_ids(req)) {
+        return false;
+    }
+    struct span name = topic != NULL ? topic->name : requested;
+    return !access_check(&c->access, req->principal, ACL_READ, ACL_TOPIC, name);
 }
 
 /* Rejects unauthorized and unknown partitions. Returns how many remain. */
@@ -40,16 +65,12 @@ static int32_t check_partitions(struct coordinator *c, struct request *req, stru
     int32_t remaining = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct offset_commit_response_topic *response = &commit->response->topics[i];
-        const struct topic *topic = req->api_version >= 10
-                                        ? state_topic_by_uuid(c->state, &response->topic_id)
-                                        : state_topic(c->state, response->name);
-        if (topic != NULL && req->api_version >= 10 &&
-            access_decide(&c->access, req->principal, ACL_READ, ACL_TOPIC, topic->name) ==
-                ACCESS_UNDECIDED) {
-            topic = NULL; /* its id was unknown when the request arrived */
-        }
+        const struct topic *topic = find_topic(c, req, response);
         bool is_rejected = is_denied(c, req, topic, response->name);
-        commit->topics[i] = topic == NULL || is_rejected ? 0 : topic->id;
+        bool is_usable = topic != NULL && !is_rejected;
+        commit->topics[i] = is_usable ? topic->id : 0;
+
+        /* The denial comes first, so that it does not reveal whether the topic exists. */
         for (int32_t k = 0; k < response->partitions_count; k++) {
             int32_t partition = response->partitions[k].partition_index;
             if (is_rejected) {
@@ -109,11 +130,15 @@ static void touch_member(struct coordinator *c, uint64_t group_id, uint64_t memb
         return;
     }
     const struct member *member = group_member_by_id(slot->committed, member_id);
-    enum group_phase phase = runtime_phase(slot);
-    if (member != NULL && member->consumer != NULL && !member->consumer->is_classic) {
+    if (member == NULL) {
         return;
     }
-    if (member != NULL && (phase == GROUP_STABLE || phase == GROUP_PREPARING)) {
+    bool is_classic = member->consumer == NULL || member->consumer->is_classic;
+    if (!is_classic) {
+        return;
+    }
+    enum group_phase phase = runtime_phase(slot);
+    if (phase == GROUP_STABLE || phase == GROUP_PREPARING) {
         runtime_renew_session(c, slot, member);
     }
 }
@@ -146,6 +171,8 @@ static void commit_done(struct coordinator *c,
         request_dispatch(c, req); /* The group was deleted first. The commit may create it again. */
         return;
     }
+
+    /* The offsets are the last record. One that creates the group precedes it. */
     ensure(count >= (creates ? 2 : 1));
     const struct apply_result *apply_result = &apply_results[count - 1];
     if (creates && apply_results[0].id != 0) {
@@ -153,6 +180,7 @@ static void commit_done(struct coordinator *c,
     }
     reject_rest(commit->response, apply_result->error);
     reject_deleted(c, req, commit);
+
     uint64_t accepted = count_accepted(commit->response);
     if (accepted > 0) {
         c->counters.commits += accepted - apply_result->ignored;
@@ -169,6 +197,19 @@ static void commit_done(struct coordinator *c,
 
 /* ---- The request ---- */
 
+static bool is_error_of_fenced_member(int16_t error)
+{
+    switch (error) {
+        case KAFKA_ILLEGAL_GENERATION:
+        case KAFKA_STALE_MEMBER_EPOCH:
+        case KAFKA_UNKNOWN_MEMBER_ID:
+        case KAFKA_FENCED_INSTANCE_ID:
+            return true;
+        default:
+            return false;
+    }
+}
+
 static void reject_commit(struct coordinator *c,
                           struct request *req,
                           struct offset_commit_response *response,
@@ -177,8 +218,7 @@ static void reject_commit(struct coordinator *c,
     if (read_barrier_delays_error(c, req, error)) {
         return;
     }
-    if (error == KAFKA_ILLEGAL_GENERATION || error == KAFKA_STALE_MEMBER_EPOCH ||
-        error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_FENCED_INSTANCE_ID) {
+    if (is_error_of_fenced_member(error)) {
         commit_check_log_fenced(c, req, error);
     }
     reject_rest(response, error);
@@ -206,6 +246,46 @@ static bool is_too_large(const struct offset_commit_request *request)
     return partitions > LIMIT_COMMIT_PARTITIONS || request->topics_count > LIMIT_COMMIT_PARTITIONS;
 }
 
+/* Checks the group and the member, and proposes the partitions that have no error yet. */
+static void commit_to_group(struct coordinator *c, struct request *req, struct commit *commit)
+{
+    const struct offset_commit_request *request = req->body;
+    struct group_slot *slot = state_group(c->state, request->group_id);
+    const struct group *group = NULL;
+    const struct member *member = NULL;
+    int16_t error;
+    if (slot == NULL) {
+        error = commit_check_missing_group(c, req);
+    } else {
+        error = commit_check_group(c, req, slot, &member);
+        group = slot->committed;
+        commit->group = group->id;
+    }
+    if (member != NULL) {
+        if (runtime_waits_for_removal(c, slot, member, req)) {
+            return; /* R6 (removal in flight) */
+        }
+        commit->member = member->id;
+    }
+
+    struct buf records = BUF_EMPTY;
+    if (error == KAFKA_NONE) {
+        error = check_order(c, req, commit->group);
+    }
+    if (error == KAFKA_NONE) {
+        error = commit_records_append(c, req, group, commit, &records);
+    }
+    /* There is no record if each partition has got an error of its own. */
+    if (error != KAFKA_NONE || records.len == 0) {
+        buf_close(&records);
+        reject_commit(c, req, commit->response, error);
+        return;
+    }
+
+    struct proposal *proposal = proposal_submit(c, req, &records, commit_done);
+    proposal->data = commit;
+}
+
 void offset_commit_handle(struct coordinator *c, struct request *req)
 {
     const struct offset_commit_request *request = req->body;
@@ -219,38 +299,18 @@ void offset_commit_handle(struct coordinator *c, struct request *req)
         request_reject(c, req, KAFKA_INVALID_COMMIT_OFFSET_SIZE);
         return;
     }
+
     req->attempts++;
     struct commit *commit = arena_alloc(req->arena, sizeof *commit);
     commit->response = offset_commit_error(req, KAFKA_NONE);
     commit->topics =
         arena_alloc(req->arena, sizeof *commit->topics * (size_t)request->topics_count);
-    if (check_partitions(c, req, commit) == 0) {
+    int32_t remaining = check_partitions(c, req, commit);
+    if (remaining == 0) {
         response_items(c, req, commit->response);
         return;
     }
-    struct group_slot *slot = state_group(c->state, request->group_id);
-    const struct member *member = NULL;
-    int16_t error = slot == NULL ? commit_check_missing_group(c, req)
-                                 : commit_check_group(c, req, slot, &member);
-    if (member != NULL && runtime_waits_for_removal(c, slot, member, req)) {
-        return; /* R6 (removal in flight) */
-    }
-    commit->group = slot == NULL ? 0 : slot->committed->id;
-    commit->member = member == NULL ? 0 : member->id;
-    struct buf records = BUF_EMPTY;
-    if (error == KAFKA_NONE) {
-        error = check_order(c, req, commit->group);
-    }
-    if (error == KAFKA_NONE) {
-        error =
-            commit_records_append(c, req, slot == NULL ? NULL : slot->committed, commit, &records);
-    }
-    if (error != KAFKA_NONE || records.len == 0) {
-        buf_close(&records);
-        reject_commit(c, req, commit->response, error);
-        return;
-    }
-    proposal_submit(c, req, &records, commit_done)->data = commit;
+    commit_to_group(c, req, commit);
 }
 
 void *offset_commit_error(struct request *req, int16_t error)

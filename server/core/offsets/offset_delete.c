@@ -52,6 +52,11 @@ static bool leaves_topic(const struct request *req,
     return last == topic->partitions_count - 1 && group_start_is_fixed(group, topic->id);
 }
 
+static bool has_partition(const struct topic *topic, int32_t partition)
+{
+    return partition >= 0 && partition < topic->partitions_count;
+}
+
 /* Fills in one topic's response, and adds a record that deletes its existing offsets. */
 static void decide_topic(struct coordinator *c,
                          struct request *req,
@@ -71,12 +76,13 @@ static void decide_topic(struct coordinator *c,
     response->partitions_count = requested->partitions_count;
     response->partitions = response_elements(req, offset_delete_response_partition_schema(),
                                              requested->partitions_count);
+
     for (int32_t i = 0; i < requested->partitions_count; i++) {
         int32_t partition = requested->partitions[i].partition_index;
         response->partitions[i].partition_index = partition;
         if (is_denied) {
             response->partitions[i].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
-        } else if (topic == NULL || partition < 0 || partition >= topic->partitions_count) {
+        } else if (topic == NULL || !has_partition(topic, partition)) {
             response->partitions[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (is_subscribed) {
             response->partitions[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
@@ -84,10 +90,15 @@ static void decide_topic(struct coordinator *c,
             record.partitions[record.partitions_count++] = (uint64_t)partition;
         }
     }
-    bool may_delete = !is_denied && topic != NULL && !is_subscribed;
-    record.leaves_topic = may_delete && leaves_topic(req, group, topic, requested);
+    bool is_rejected = is_denied || is_subscribed;
+    if (topic == NULL || is_rejected) {
+        return;
+    }
+
+    record.leaves_topic = leaves_topic(req, group, topic, requested);
     if (record.partitions_count > 0 || record.leaves_topic) {
         record.topic = topic->id;
+        /* The change's item is its number of offsets, which delete_done() counts. */
         audit_add(audit, record.partitions_count, RECORD_OFFSETS_DELETED, &record,
                   "offsets_deleted group=%s topic=%s count=%d reason=operator",
                   effect_text(&c->effects, group->name), effect_text(&c->effects, topic->name),
@@ -111,9 +122,11 @@ static void delete_done(struct coordinator *c,
         }
     }
     if (proposal->req != NULL) {
-        response_items(
-            c, proposal->req,
-            error == KAFKA_NONE ? audit->response : offset_delete_error(proposal->req, error));
+        const void *response = audit->response;
+        if (error != KAFKA_NONE) {
+            response = offset_delete_error(proposal->req, error);
+        }
+        response_items(c, proposal->req, response);
     }
     audit_free(audit);
 }
@@ -137,6 +150,7 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
         request_reject(c, req, KAFKA_INVALID_REQUEST);
         return;
     }
+
     const struct group_slot *slot = state_group(c->state, request->group_id);
     struct offset_delete_response *response = offset_delete_error(req, check_group(slot));
     bool is_in_use = response->error_code == KAFKA_NON_EMPTY_GROUP;
@@ -155,6 +169,8 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
     if (is_in_use) {
         runtime_log_in_use(c, slot, req);
     }
+
+    /* Without records this is a read barrier, so no error is based on stale state. */
     audit_propose(c, audit, req, delete_done);
 }
 

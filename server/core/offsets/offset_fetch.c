@@ -16,6 +16,9 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 
+/* The first versions with each feature. */
+enum { REQUEST_ERROR_SINCE = 2, GROUPS_SINCE = 8, MEMBER_SINCE = 9, TOPIC_IDS_SINCE = 10 };
+
 /* Approximate sizes in the response, excluding strings. */
 enum { PARTITION_BYTES = 32, TOPIC_BYTES = 32, GROUP_BYTES = 32 };
 
@@ -60,6 +63,19 @@ static void charge_acl_check(const struct fetch *fetch)
     }
 }
 
+/* A transaction's mark creates a row, which has no offset if Kafka turns out to have none. */
+static bool has_offset(const struct offset_row *row)
+{
+    return row->offset >= 0 || offset_row_authority(row) != AUTHORITY_KAFKA;
+}
+
+/* R30 (transactions): the client asks to be told if a transaction may still change the offset. */
+static bool is_unstable(const struct fetch *fetch, const struct offset_row *row)
+{
+    const struct offset_fetch_request *request = fetch->req->body;
+    return request->require_stable && offset_row_authority(row) == AUTHORITY_PENDING;
+}
+
 /* Returns whether the group has an offset for the partition. */
 static bool fill_partition(struct fetch *fetch,
                            struct offset_fetch_response_partition *partition,
@@ -67,36 +83,64 @@ static bool fill_partition(struct fetch *fetch,
 {
     const struct offset_row *row = offsets_find(offsets_of(fetch), key.topic, key.partition);
     struct span metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
-    bool exists = row != NULL && (row->offset >= 0 || offset_row_authority(row) != AUTHORITY_KAFKA);
     partition->partition_index = key.partition;
-    partition->committed_offset = exists ? row->offset : -1;
-    partition->committed_leader_epoch = exists ? offset_row_leader_epoch(row) : -1;
-    partition->metadata = metadata.len == 0 ? SPAN_EMPTY : arena_copy(fetch->req->arena, metadata);
-    if (exists && offset_row_authority(row) == AUTHORITY_PENDING &&
-        ((const struct offset_fetch_request *)fetch->req->body)->require_stable) {
-        partition->error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
-        partition->committed_offset = partition->committed_leader_epoch = -1;
-        partition->metadata = SPAN_EMPTY;
+    partition->committed_offset = -1;
+    partition->committed_leader_epoch = -1;
+    partition->metadata = SPAN_EMPTY;
+    if (metadata.len > 0) {
+        partition->metadata = arena_copy(fetch->req->arena, metadata);
     }
+
+    bool exists = row != NULL && has_offset(row);
+    if (exists && is_unstable(fetch, row)) {
+        partition->error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
+        partition->metadata = SPAN_EMPTY;
+    } else if (exists) {
+        partition->committed_offset = row->offset;
+        partition->committed_leader_epoch = offset_row_leader_epoch(row);
+    }
+
     fetch->bytes += PARTITION_BYTES + (int64_t)metadata.len;
     yield_step(fetch->yield, metadata.len);
     return exists;
+}
+
+/* Returns the error for all partitions of a topic. [*id] is 0, which has no offsets, if the topic
+ * is unknown or denied. An unknown name is no error. */
+static int16_t resolve_topic(const struct fetch *fetch,
+                             const struct offset_fetch_request_topic *requested,
+                             uint64_t *id)
+{
+    *id = 0;
+    const struct topic *topic;
+    if (fetch->req->api_version >= TOPIC_IDS_SINCE) {
+        topic = state_topic_by_uuid(fetch->c->state, &requested->topic_id);
+        if (topic == NULL) {
+            return KAFKA_UNKNOWN_TOPIC_ID; /* there is no name to authorize */
+        }
+    } else {
+        topic = state_topic(fetch->c->state, requested->name);
+    }
+
+    struct span name = topic != NULL ? topic->name : requested->name;
+    if (!access_check(&fetch->c->access, fetch->req->principal, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    }
+    if (topic != NULL) {
+        *id = topic->id;
+    }
+    return KAFKA_NONE;
 }
 
 static void fill_requested(struct fetch *fetch,
                            const struct offset_fetch_request_topic *requested,
                            struct offset_fetch_response_topic *topic)
 {
-    bool by_id = fetch->req->api_version >= 10;
-    const struct state *state = fetch->c->state;
-    const struct topic *known = by_id ? state_topic_by_uuid(state, &requested->topic_id)
-                                      : state_topic(state, requested->name);
-    bool is_denied = (known != NULL || !by_id) &&
-                     !access_check(&fetch->c->access, fetch->req->principal, ACL_DESCRIBE,
-                                   ACL_TOPIC, known != NULL ? known->name : requested->name);
-    uint64_t id = known == NULL || is_denied ? 0 : known->id;
+    uint64_t id;
+    int16_t error = resolve_topic(fetch, requested, &id);
     charge_acl_check(fetch);
     yield_steps(fetch->yield, 1);
+
     fetch->bytes += TOPIC_BYTES + (int64_t)requested->name.len;
     topic->name = requested->name;
     topic->topic_id = requested->topic_id;
@@ -106,10 +150,8 @@ static void fill_requested(struct fetch *fetch,
     for (int32_t k = 0; k < requested->partition_indexes_count && !is_too_large(fetch); k++) {
         fill_partition(fetch, &topic->partitions[k],
                        (struct key){id, requested->partition_indexes[k]});
-        if (is_denied) {
-            topic->partitions[k].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
-        } else if (by_id && id == 0) {
-            topic->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_ID;
+        if (error != KAFKA_NONE) {
+            topic->partitions[k].error_code = error;
         }
     }
 }
@@ -121,7 +163,10 @@ static bool is_before(const void *left, const void *right, struct yield *yield)
     const struct key *a = left;
     const struct key *b = right;
     yield_steps(yield, 1);
-    return a->topic != b->topic ? a->topic < b->topic : a->partition < b->partition;
+    if (a->topic != b->topic) {
+        return a->topic < b->topic;
+    }
+    return a->partition < b->partition;
 }
 
 /* Returns the sorted keys of the group's offsets, possibly with duplicates. */
@@ -129,10 +174,15 @@ static const struct key *list_keys(struct fetch *fetch, int32_t *count)
 {
     uint32_t at = offsets_of(fetch)->count;
     struct key *keys = arena_alloc_yielding(fetch->req->arena, at * sizeof *keys, fetch->yield);
-    keys += at; /* rows are often in order already */
-    for (const struct offset_row *row; (row = offsets_previous(offsets_of(fetch), &at)) != NULL;) {
-        ++*count;
-        *--keys = (struct key){row->topic, row->partition};
+
+    /* Rows are read backwards, so that one that moves during a yield is not missed. The
+     * array is filled from its end too, because the rows are often in order already. */
+    keys += at;
+    const struct offset_row *row;
+    while ((row = offsets_previous(offsets_of(fetch), &at)) != NULL) {
+        (*count)++;
+        keys--;
+        *keys = (struct key){row->topic, row->partition};
         yield_steps(fetch->yield, 1);
     }
     return sort_items(keys, (size_t)*count, sizeof *keys, is_before, fetch->req->arena,
@@ -162,40 +212,54 @@ static bool fill_listed(struct fetch *fetch,
         !authorize_allows(fetch->c, fetch->req, ACL_DESCRIBE, ACL_TOPIC, known->name)) {
         return false;
     }
+
     fetch->bytes += TOPIC_BYTES + (int64_t)known->name.len;
     topic->name = arena_copy(fetch->req->arena, known->name);
     topic->topic_id = known->uuid;
     topic->partitions = new_elements(fetch, offset_fetch_response_partition_schema(), count);
     for (int32_t k = 0; k < count && !is_too_large(fetch); k++) {
-        if (k == 0 || keys[k].partition != keys[k - 1].partition) {
-            if (fill_partition(fetch, &topic->partitions[topic->partitions_count], keys[k])) {
-                topic->partitions_count++;
-            }
+        bool is_duplicate = k > 0 && keys[k].partition == keys[k - 1].partition;
+        if (is_duplicate) {
+            continue;
+        }
+        /* The offset may have been deleted during a yield. Its element is then reused. */
+        if (fill_partition(fetch, &topic->partitions[topic->partitions_count], keys[k])) {
+            topic->partitions_count++;
         }
     }
     return true;
+}
+
+static int32_t count_topics(struct fetch *fetch, const struct key *keys, int32_t count)
+{
+    int32_t topics = 0;
+    int32_t at = 0;
+    while (at < count) {
+        at += same_topic(fetch, keys, count, at);
+        topics++;
+    }
+    return topics;
 }
 
 static struct offset_fetch_response_topic *fill_all(struct fetch *fetch, int32_t *topics_count)
 {
     int32_t count = 0;
     const struct key *keys = list_keys(fetch, &count);
-    int32_t max_count = 0;
-    for (int32_t at = 0; at < count; at += same_topic(fetch, keys, count, at)) {
-        max_count++;
-    }
+    int32_t topics_max = count_topics(fetch, keys, count);
     struct offset_fetch_response_topic *topics =
-        new_elements(fetch, offset_fetch_response_topic_schema(), max_count);
-    for (int32_t at = 0, n; at < count && !is_too_large(fetch); at += n) {
-        n = same_topic(fetch, keys, count, at);
-        if (fill_listed(fetch, keys + at, n, &topics[*topics_count])) {
-            if (topics[*topics_count].partitions_count > 0) {
-                (*topics_count)++;
-            }
-        } else {
-            fetch->bytes += (int64_t)n * PARTITION_BYTES; /* skipped rows also cost memory and
-                                                           * time */
+        new_elements(fetch, offset_fetch_response_topic_schema(), topics_max);
+
+    int32_t at = 0;
+    while (at < count && !is_too_large(fetch)) {
+        int32_t rows = same_topic(fetch, keys, count, at);
+        struct offset_fetch_response_topic *topic = &topics[*topics_count];
+        if (!fill_listed(fetch, keys + at, rows, topic)) {
+            /* Skipped rows also cost memory and time. */
+            fetch->bytes += (int64_t)rows * PARTITION_BYTES;
+        } else if (topic->partitions_count > 0) {
+            (*topics_count)++;
         }
+        at += rows;
     }
     return topics;
 }
@@ -212,12 +276,14 @@ static struct offset_fetch_response_topic *fill_group(
 {
     const struct group_slot *slot = state_group(fetch->c->state, name);
     fetch->group = slot == NULL ? 0 : slot->committed->id;
+
+    /* Up to the size of one commit, read without yielding, so that no commit is seen in part. */
     int64_t offsets = requested_count < 0 ? offsets_of(fetch)->count : 0;
     for (int32_t i = 0; i < requested_count; i++) {
-        offsets +=
-            requested[i].partition_indexes_count > 0 ? requested[i].partition_indexes_count : 1;
+        offsets += max(requested[i].partition_indexes_count, 1);
     }
     fetch->yield = offsets > LIMIT_FETCHED_AT_ONCE ? fetch->req->yield : NULL;
+
     *topics_count = 0;
     if (requested_count < 0) {
         return fill_all(fetch, topics_count);
@@ -248,18 +314,53 @@ static bool was_released(const struct fetch *fetch, struct span group)
 static int16_t check_member(const struct fetch *fetch,
                             const struct offset_fetch_request_group *requested)
 {
-    const struct group_slot *slot = state_group(fetch->c->state, requested->group_id);
     bool names_member = !span_is_null(requested->member_id) || requested->member_epoch >= 0;
-    if (fetch->req->api_version < 9 || !names_member || slot == NULL ||
-        slot->committed->consumer == NULL) {
+    if (fetch->req->api_version < MEMBER_SINCE || !names_member) {
         return KAFKA_NONE;
     }
+    const struct group_slot *slot = state_group(fetch->c->state, requested->group_id);
+    if (slot == NULL || slot->committed->consumer == NULL) {
+        return KAFKA_NONE;
+    }
+
     const struct member *member = group_find_member(slot->committed, requested->member_id);
     if (member == NULL || consumer_is_fenced(member)) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
     if (member->consumer->epoch != requested->member_epoch) {
         return member->consumer->is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
+    }
+    return KAFKA_NONE;
+}
+
+/* Checks and reads the request's group at index [at]. Returns its error code. */
+static int16_t read_group(struct fetch *fetch,
+                          int32_t at,
+                          const struct offset_fetch_request_group *requested,
+                          struct offset_fetch_response_group *group)
+{
+    if (!may_read(fetch, requested->group_id)) {
+        charge_acl_check(fetch); /* for the audit log */
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    }
+    int16_t error = import_result_error(fetch->req, at);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    error = check_member(fetch, requested);
+    if (error != KAFKA_NONE) {
+        /* Log only the first: a member fetches one group, a tool thousands. */
+        if (at == 0) {
+            rejection_log_fetch(fetch->c, fetch->req, requested, error);
+        }
+        return error;
+    }
+
+    group->topics = fill_group(fetch, requested->group_id, requested->topics,
+                               requested->topics_count, &group->topics_count);
+    if (was_released(fetch, requested->group_id)) {
+        group->topics_count = 0;
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
     return KAFKA_NONE;
 }
@@ -277,23 +378,8 @@ static void fill_groups(struct fetch *fetch,
         int64_t before = fetch->bytes;
         fetch->bytes += GROUP_BYTES + (int64_t)requested->group_id.len;
         group->group_id = requested->group_id;
-        bool is_denied = !may_read(fetch, requested->group_id);
-        group->error_code =
-            is_denied ? KAFKA_GROUP_AUTHORIZATION_FAILED : check_member(fetch, requested);
-        if (is_denied) {
-            charge_acl_check(fetch); /* for the audit log */
-        } else if (import_result_error(fetch->req, i) != KAFKA_NONE) {
-            group->error_code = import_result_error(fetch->req, i);
-        } else if (group->error_code == KAFKA_NONE) {
-            group->topics = fill_group(fetch, requested->group_id, requested->topics,
-                                       requested->topics_count, &group->topics_count);
-            if (was_released(fetch, requested->group_id)) {
-                group->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-                group->topics_count = 0;
-            }
-        } else if (i == 0) { /* log only the first: a member fetches one group, a tool thousands */
-            rejection_log_fetch(fetch->c, fetch->req, requested, group->error_code);
-        }
+        group->error_code = read_group(fetch, i, requested, group);
+        /* A small group is read without yielding, so its cost is counted here. */
         yield_steps(fetch->req->yield, (fetch->bytes - before) / PARTITION_BYTES);
     }
 }
@@ -305,7 +391,8 @@ static const void *build_response(struct coordinator *c, struct request *req)
     struct fetch fetch = {.c = c, .req = req};
     uint64_t restores = c->restores;
     c->counters.fetches++;
-    if (req->api_version >= 8) {
+
+    if (req->api_version >= GROUPS_SINCE) {
         fill_groups(&fetch, request, response);
     } else if (!may_read(&fetch, request->group_id)) {
         return offset_fetch_error(req, KAFKA_GROUP_AUTHORIZATION_FAILED);
@@ -313,10 +400,12 @@ static const void *build_response(struct coordinator *c, struct request *req)
         response->topics = fill_group(&fetch, request->group_id, request->topics,
                                       request->topics_count, &response->topics_count);
     }
-    if (c->restores != restores) { /* a snapshot reordered the rows, so some may be missing */
+
+    /* A snapshot that was restored during a yield reordered the rows, so some may be missing. */
+    if (c->restores != restores) {
         return offset_fetch_error(req, KAFKA_NOT_COORDINATOR);
     }
-    if (req->api_version < 8 && was_released(&fetch, request->group_id)) {
+    if (req->api_version < GROUPS_SINCE && was_released(&fetch, request->group_id)) {
         return offset_fetch_error(req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     }
     if (is_too_large(&fetch)) {
@@ -361,9 +450,9 @@ void *offset_fetch_error(struct request *req, int16_t error)
     const struct offset_fetch_request *request = req->body;
     struct offset_fetch_response *response = response_new(req, offset_fetch_response_schema());
     response->error_code = error;
-    if (req->api_version < 2) {
+    if (req->api_version < REQUEST_ERROR_SINCE) {
         fetch_partition_errors(req, request, response, error);
-    } else if (req->api_version >= 8) {
+    } else if (req->api_version >= GROUPS_SINCE) {
         response->groups_count = request->groups_count;
         response->groups =
             response_elements(req, offset_fetch_response_group_schema(), request->groups_count);

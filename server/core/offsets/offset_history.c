@@ -28,7 +28,8 @@ void offset_history_free(struct offset_history *history)
 /* The first minute that begins at [wall_ms] or later. */
 static int64_t next_minute(int64_t wall_ms)
 {
-    return wall_ms / MINUTE_MS + (wall_ms % MINUTE_MS > 0);
+    int64_t minute = wall_ms / MINUTE_MS;
+    return wall_ms % MINUTE_MS > 0 ? minute + 1 : minute;
 }
 
 void offset_history_add(struct offset_history *history, const struct overwrite *overwrite)
@@ -58,7 +59,8 @@ const struct offset_history_entry *offset_history_next(const struct offset_histo
     for (uint32_t i = *at; i < history->added && i < LIMIT_OFFSET_HISTORY; i++) {
         const struct offset_history_entry *entry =
             &history->blocks[i / BLOCK_OFFSETS][i % BLOCK_OFFSETS];
-        if (entry->group == group && entry->from_ms <= wall_ms && wall_ms < entry->until_ms) {
+        bool was_current = entry->from_ms <= wall_ms && wall_ms < entry->until_ms;
+        if (entry->group == group && was_current) {
             *at = i + 1;
             return entry;
         }

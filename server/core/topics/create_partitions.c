@@ -8,6 +8,9 @@
 #include "server/core/request/rate_quota.h"
 #include "server/core/topics/topics.h"
 
+/* The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
+enum { THROTTLING_SINCE = 3 };
+
 static void set_result(struct create_partitions_response_result *result,
                        struct request_error failure)
 {
@@ -55,7 +58,7 @@ static struct request_error check_topic(struct coordinator *c,
         failure = check_count(req, topic, requested);
     }
     if (failure.error == KAFKA_NONE) {
-        failure = rate_quota_check_mutation(c, req, 3);
+        failure = rate_quota_check_mutation(c, req, THROTTLING_SINCE);
     }
     if (failure.error == KAFKA_NONE) {
         failure =
@@ -94,6 +97,7 @@ void create_partitions_handle(struct coordinator *c, struct request *req)
     if (audit_rejects_count(c, req, count)) {
         return;
     }
+
     struct create_partitions_response *response = create_partitions_error(req, KAFKA_NONE);
     struct audit *audit = audit_new(c, req, response);
     struct span *names = arena_alloc(req->arena, sizeof *names * (size_t)count);
@@ -101,9 +105,13 @@ void create_partitions_handle(struct coordinator *c, struct request *req)
         names[i] = request->topics[i].name;
     }
     const uint8_t *is_repeated = repeated_names(req->arena, names, count);
+
     for (int32_t i = 0; i < count; i++) {
-        struct request_error failure =
-            is_repeated[i] ? topics_reject_repeated() : check_topic(c, req, &request->topics[i]);
+        if (is_repeated[i]) {
+            set_result(&response->results[i], topics_reject_repeated());
+            continue;
+        }
+        struct request_error failure = check_topic(c, req, &request->topics[i]);
         set_result(&response->results[i], failure);
         if (failure.error == KAFKA_NONE && !request->validate_only) {
             grow(c, req, audit, i, &request->topics[i]);

@@ -13,8 +13,11 @@
 #include "server/core/request/state_quota.h"
 #include "server/core/topics/topics.h"
 
-/* Used when the request has -1. */
-enum { PARTITIONS_DEFAULT = 1 };
+enum {
+    USE_DEFAULT = -1, /* in place of a number of partitions or a replication factor */
+    PARTITIONS_DEFAULT = 1,
+    THROTTLING_SINCE = 6, /* the first version whose clients know THROTTLING_QUOTA_EXCEEDED */
+};
 
 static struct request_error check_parameters(const struct coordinator *c,
                                              struct request *req,
@@ -31,7 +34,7 @@ static struct request_error check_parameters(const struct coordinator *c,
                                      "Topic configuration is not supported. Omit \"%.*s\".",
                                      RESPONSE_SPAN(requested->configs[0].name));
     }
-    if (requested->num_partitions != -1 && requested->num_partitions < 1) {
+    if (requested->num_partitions != USE_DEFAULT && requested->num_partitions < 1) {
         return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
             "A topic needs at least one partition, or -1 for the default of %d.",
@@ -41,8 +44,9 @@ static struct request_error check_parameters(const struct coordinator *c,
         return response_format_error(req, KAFKA_INVALID_PARTITIONS,
                                      "A topic has at most %d partitions.", LIMIT_PARTITIONS);
     }
-    if (requested->replication_factor != -1 &&
-        (requested->replication_factor < 1 || requested->replication_factor > nodes)) {
+    bool is_factor_possible =
+        requested->replication_factor >= 1 && requested->replication_factor <= nodes;
+    if (requested->replication_factor != USE_DEFAULT && !is_factor_possible) {
         return response_format_error(
             req, KAFKA_INVALID_REPLICATION_FACTOR,
             "The replication factor must be -1, or from 1 to the number of nodes, which is %d.",
@@ -64,18 +68,29 @@ static struct request_error check_topic(struct coordinator *c,
                                         struct create_topics_response_topic *result)
 {
     int32_t partitions =
-        requested->num_partitions == -1 ? PARTITIONS_DEFAULT : requested->num_partitions;
+        requested->num_partitions == USE_DEFAULT ? PARTITIONS_DEFAULT : requested->num_partitions;
     struct request_error failure = authorize_topic_or_cluster(c, req, ACL_CREATE, requested->name);
-    failure = failure.error != KAFKA_NONE ? failure : topics_check_new(c, req, requested->name);
-    failure = failure.error != KAFKA_NONE ? failure : check_parameters(c, req, requested);
-    failure = failure.error != KAFKA_NONE ? failure : rate_quota_check_mutation(c, req, 6);
-    failure = failure.error != KAFKA_NONE ? failure
-                                          : topics_reserve(c, req, requested->name, partitions, 0);
     if (failure.error == KAFKA_NONE) {
-        result->num_partitions = partitions;
-        result->replication_factor = requested->replication_factor == -1
-                                         ? topics_replication(c)
-                                         : requested->replication_factor;
+        failure = topics_check_new(c, req, requested->name);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = check_parameters(c, req, requested);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = rate_quota_check_mutation(c, req, THROTTLING_SINCE);
+    }
+    /* This comes last, so that a rejected topic takes no quota from the request's other topics. */
+    if (failure.error == KAFKA_NONE) {
+        failure = topics_reserve(c, req, requested->name, partitions, 0);
+    }
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    result->num_partitions = partitions;
+    result->replication_factor = requested->replication_factor;
+    if (result->replication_factor == USE_DEFAULT) {
+        result->replication_factor = topics_replication(c);
     }
     return failure;
 }
@@ -103,6 +118,7 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 {
     struct create_topics_response *message = response;
     struct create_topics_response_topic *result = &message->topics[item];
+    /* Take back the id and the description that the result has by now. */
     struct span name = result->name;
     codec_set_defaults(create_topics_response_topic_schema(), result);
     result->name = name;
@@ -116,18 +132,23 @@ void create_topics_handle(struct coordinator *c, struct request *req)
     if (audit_rejects_count(c, req, request->topics_count)) {
         return;
     }
+
     struct span *names = arena_alloc(req->arena, sizeof *names * (size_t)request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         names[i] = request->topics[i].name;
     }
     const uint8_t *is_repeated = repeated_names(req->arena, names, request->topics_count);
+
     struct create_topics_response *response = create_topics_error(req, KAFKA_NONE);
     struct audit *audit = audit_new(c, req, response);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct create_topics_request_topic *requested = &request->topics[i];
         struct create_topics_response_topic *result = &response->topics[i];
-        struct request_error failure =
-            is_repeated[i] ? topics_reject_repeated() : check_topic(c, req, requested, result);
+        if (is_repeated[i]) {
+            set_error(result, topics_reject_repeated());
+            continue;
+        }
+        struct request_error failure = check_topic(c, req, requested, result);
         set_error(result, failure);
         if (failure.error == KAFKA_NONE && !request->validate_only) {
             create(c, req, audit, i, result);

@@ -10,10 +10,13 @@
 #include "server/core/request/rate_quota.h"
 #include "server/core/topics/topics.h"
 
+/* The first versions with THROTTLING_QUOTA_EXCEEDED, and with topic ids. */
+enum { THROTTLING_SINCE = 5, TOPIC_IDS_SINCE = 6 };
+
 static int32_t count_of(const struct request *req)
 {
     const struct delete_topics_request *request = req->body;
-    return req->api_version < 6 ? request->topic_names_count : request->topics_count;
+    return req->api_version < TOPIC_IDS_SINCE ? request->topic_names_count : request->topics_count;
 }
 
 static void set_error(struct delete_topics_response_topic *result, struct request_error failure)
@@ -28,7 +31,10 @@ static struct request_error find_by_name(const struct coordinator *c,
                                          const struct topic **topic)
 {
     struct request_error denial = authorize_topic_or_cluster(c, req, ACL_DELETE, name);
-    return denial.error != KAFKA_NONE ? denial : topics_find_own(c, name, topic);
+    if (denial.error != KAFKA_NONE) {
+        return denial;
+    }
+    return topics_find_own(c, name, topic);
 }
 
 static struct request_error find_by_id(const struct coordinator *c,
@@ -52,16 +58,20 @@ static struct request_error find_topic(const struct coordinator *c,
                                        const struct topic **topic)
 {
     const struct delete_topics_request *request = req->body;
-    if (req->api_version < 6) {
+    if (req->api_version < TOPIC_IDS_SINCE) {
         return find_by_name(c, req, request->topic_names[item], topic);
     }
     const struct delete_topics_request_topic *requested = &request->topics[item];
-    if (span_is_null(requested->name) == uuid_is_zero(requested->topic_id)) {
+    bool has_name = !span_is_null(requested->name);
+    bool has_id = !uuid_is_zero(requested->topic_id);
+    if (has_name == has_id) {
         return (struct request_error){KAFKA_INVALID_REQUEST,
                                       SPAN_LITERAL("Specify either the topic's name or its id.")};
     }
-    return span_is_null(requested->name) ? find_by_id(c, req, &requested->topic_id, topic)
-                                         : find_by_name(c, req, requested->name, topic);
+    if (has_id) {
+        return find_by_id(c, req, &requested->topic_id, topic);
+    }
+    return find_by_name(c, req, requested->name, topic);
 }
 
 /* Resolves each item's topic and fills in its response. Rejected items are NULL. */
@@ -74,7 +84,8 @@ static const struct topic **find_topics(const struct coordinator *c,
     for (int32_t i = 0; i < count; i++) {
         struct delete_topics_response_topic *result = &response->responses[i];
         topics[i] = NULL;
-        set_error(result, find_topic(c, req, i, &topics[i]));
+        struct request_error failure = find_topic(c, req, i, &topics[i]);
+        set_error(result, failure);
         if (topics[i] != NULL) {
             /* Copied, because the topic is freed before the response is sent. */
             result->name = arena_copy(req->arena, topics[i]->name);
@@ -126,11 +137,14 @@ void delete_topics_handle(struct coordinator *c, struct request *req)
     struct audit *audit = audit_new(c, req, response);
     const struct topic **topics = find_topics(c, req, response);
     reject_repeated(req, response, topics);
+
     for (int32_t i = 0; i < response->responses_count; i++) {
-        if (topics[i] != NULL) {
-            set_error(&response->responses[i], rate_quota_check_mutation(c, req, 5));
+        if (topics[i] == NULL) {
+            continue;
         }
-        if (topics[i] != NULL && response->responses[i].error_code == KAFKA_NONE) {
+        struct request_error failure = rate_quota_check_mutation(c, req, THROTTLING_SINCE);
+        set_error(&response->responses[i], failure);
+        if (failure.error == KAFKA_NONE) {
             rate_quota_charge_mutation(c, req, topics[i]->partitions_count);
             struct record_topic_deleted record = {.topic = topics[i]->id};
             audit_add(audit, i, RECORD_TOPIC_DELETED, &record,
@@ -145,7 +159,7 @@ void *delete_topics_error(struct request *req, int16_t error)
 {
     const struct delete_topics_request *request = req->body;
     struct delete_topics_response *response = response_new(req, delete_topics_response_schema());
-    bool by_names = req->api_version < 6;
+    bool by_names = req->api_version < TOPIC_IDS_SINCE;
     int32_t count = count_of(req);
     response->responses_count = count;
     response->responses = response_elements(req, delete_topics_response_topic_schema(), count);

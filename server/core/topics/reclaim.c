@@ -31,17 +31,28 @@ struct reclaim {
 
 /* ---- Delayed requests ---- */
 
-static void complete_waiting(struct coordinator *c, bool is_over)
+/* Since the request began to wait, the topic may have been deleted, or created again smaller. */
+static bool is_still_ending(const struct coordinator *c, struct span topic_name, int32_t partition)
+{
+    const struct topic *topic = state_topic(c->state, topic_name);
+    if (topic == NULL || partition >= topic->partitions_count) {
+        return false;
+    }
+    return shard_names_phase(topic, partition) == SHARD_ENDING;
+}
+
+/* Responds to the requests whose shard is free, and to those that are due by [until_ms]. */
+static void complete_waiting(struct coordinator *c, int64_t until_ms)
 {
     struct request_list *waiting = &c->reclaim->waiting;
     for (struct request *req = waiting->first, *next; req != NULL; req = next) {
+        next = req->next;
         const struct shard_names_request *request = req->body;
         struct shard_names_response *response = (void *)(uintptr_t)req->deferred.response;
-        const struct topic *topic = state_topic(c->state, request->topic);
-        next = req->next;
-        response->ending = topic != NULL && response->partition < topic->partitions_count &&
-                           shard_names_phase(topic, response->partition) == SHARD_ENDING;
-        if (response->ending == 0 || is_over || req->gone || req->deadline_ms <= c->now_ms) {
+        response->ending = is_still_ending(c, request->topic, response->partition) ? 1 : 0;
+
+        bool may_wait = !req->gone && req->deadline_ms > until_ms;
+        if (response->ending == 0 || !may_wait) {
             request_list_remove(waiting, req);
             response_send(c, req, response);
         }
@@ -52,7 +63,8 @@ void reclaim_await(struct coordinator *c, struct request *req)
 {
     const struct shard_names_request *request = req->body;
     int32_t wait_ms = min(request->wait_ms, LIMIT_SHARD_WAIT_MS);
-    if (wait_ms <= 0 || c->is_stopping || c->reclaim->waiting.count >= LIMIT_SHARD_WAITS) {
+    bool can_wait = !c->is_stopping && c->reclaim->waiting.count < LIMIT_SHARD_WAITS;
+    if (wait_ms <= 0 || !can_wait) {
         response_send(c, req, req->deferred.response);
         return;
     }
@@ -73,20 +85,25 @@ static bool is_ending(const struct topic *topic, int32_t partition)
 }
 
 /* Fast path for groups that do not use the topic. Scans at most [max_count] offsets. */
-static bool is_unrelated(struct reclaim *r,
+static bool is_unrelated(struct reclaim *reclaim,
                          const struct group *group,
                          uint64_t topic,
                          int32_t max_count)
 {
-    if (group->offsets.count > (uint32_t)max_count ||
-        group_policy_of_topic(group, POLICY_PAUSE, topic).count > 0 ||
-        group_policy_of_topic(group, POLICY_PIN, topic).count > 0 ||
-        (group->consumer != NULL &&
-         !consumer_owners_is_unowned(group->consumer->owners,
-                                     (struct range){topic, 0, LIMIT_PARTITIONS}))) {
+    if (group->offsets.count > (uint32_t)max_count) {
+        return false; /* looking up each candidate is cheaper */
+    }
+    if (group_policy_of_topic(group, POLICY_PAUSE, topic).count > 0 ||
+        group_policy_of_topic(group, POLICY_PIN, topic).count > 0) {
         return false;
     }
-    r->scan.work -= group->offsets.count;
+    struct range whole_topic = {topic, 0, LIMIT_PARTITIONS};
+    if (group->consumer != NULL &&
+        !consumer_owners_is_unowned(group->consumer->owners, whole_topic)) {
+        return false;
+    }
+
+    reclaim->scan.work -= group->offsets.count;
     for (uint32_t i = 0; i < group->offsets.count; i++) {
         if (offsets_at(&group->offsets, i)->topic == topic) {
             return false;
@@ -103,10 +120,13 @@ static void fence_if_barred(struct coordinator *c,
                             int32_t partition)
 {
     const struct member *owner = consumer_owner(slot->committed, topic->id, partition);
+    if (consumer_is_fenced(owner)) {
+        return;
+    }
+
     int64_t steps = 0;
-    struct member_session *session = consumer_is_fenced(owner) ? NULL
-                                                               : member_principal_find_unauthorized(
-                                                                     c, slot, owner, topic, &steps);
+    struct member_session *session =
+        member_principal_find_unauthorized(c, slot, owner, topic, &steps);
     c->reclaim->scan.work -= steps;
     if (session != NULL && session->removal == CAUSE_NONE) {
         effects_log(&c->effects, EFFECT_WARN,
@@ -120,41 +140,59 @@ static void fence_if_barred(struct coordinator *c,
     }
 }
 
+/* Whether the group has anything that a new shard with this number must not inherit. */
+static bool refers_to_shard(const struct group *group, uint64_t topic, int32_t partition)
+{
+    if (offsets_find(&group->offsets, topic, partition) != NULL) {
+        return true;
+    }
+    return group_policy_find(group, POLICY_PAUSE, topic, partition) != NULL ||
+           group_policy_find(group, POLICY_PIN, topic, partition) != NULL;
+}
+
+/* See shard_scan_ops.filter. A group needs the shards that a member owns. For the others this adds
+ * a record that clears what the group still stores about them. */
 static int32_t filter(struct coordinator *c,
                       const struct group_slot *slot,
                       const struct topic *topic,
                       struct shard_candidate *shards,
                       int32_t count)
 {
-    struct reclaim *r = c->reclaim;
+    struct reclaim *reclaim = c->reclaim;
     const struct group *group = slot->committed;
-    struct record_shards_cleared record = {group->id, topic->id, r->partitions, 0};
-    int32_t kept = 0;
-    r->scan.work -= GROUP_WORK;
+    reclaim->scan.work -= GROUP_WORK;
     bool is_in_seek = group_seek_names_deleted(group, topic);
-    r->scan.work -= group_seek_of(group) == NULL ? 0 : group_seek_of(group)->shards_count;
-    if (!is_in_seek && is_unrelated(r, group, topic->id, count)) {
-        return count;
+    if (group_seek_of(group) != NULL) {
+        reclaim->scan.work -= group_seek_of(group)->shards_count;
     }
+    if (!is_in_seek) {
+        if (is_unrelated(reclaim, group, topic->id, count)) {
+            return count;
+        }
+    }
+
+    struct record_shards_cleared record = {
+        .group = group->id, .topic = topic->id, .partitions = reclaim->partitions};
+    int32_t kept = 0;
     for (int32_t i = 0; i < count; i++) {
         int32_t partition = shards[i].partition;
+        /* R26 (names): the shard keeps its name while its owner may work on it. */
         if (group->consumer != NULL && consumer_owner(group, topic->id, partition) != NULL) {
             fence_if_barred(c, slot, topic, partition);
             continue;
         }
         shards[kept++] = shards[i];
-        if (is_in_seek || offsets_find(&group->offsets, topic->id, partition) != NULL ||
-            group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
-            group_policy_find(group, POLICY_PIN, topic->id, partition) != NULL) {
+        if (is_in_seek || refers_to_shard(group, topic->id, partition)) {
             record.partitions[record.partitions_count++] = (uint64_t)partition;
         }
     }
+
     if (record.partitions_count > 0) {
-        record_append(&r->records, RECORD_SHARDS_CLEARED, &record);
-        r->scan.work -= REMOVAL_WORK * record.partitions_count;
-        r->scan.work -= group_policy_all(group).count;
+        record_append(&reclaim->records, RECORD_SHARDS_CLEARED, &record);
+        reclaim->scan.work -= REMOVAL_WORK * record.partitions_count;
+        reclaim->scan.work -= group_policy_all(group).count;
     }
-    r->scan.work -= count;
+    reclaim->scan.work -= count;
     return kept;
 }
 
@@ -162,15 +200,33 @@ static int32_t filter(struct coordinator *c,
 
 static void schedule_next(struct coordinator *c)
 {
-    struct reclaim *r = c->reclaim;
+    struct reclaim *reclaim = c->reclaim;
     int64_t pause_ms = 1;
-    complete_waiting(c, false);
-    if (r->scan.stage == SHARD_SCAN_IDLE) {
-        pause_ms += r->pause_ms;
-        r->pause_ms = 0;
+    complete_waiting(c, c->now_ms);
+    /* Scans repeat until the owners release. The longer one took, the longer the next one waits. */
+    if (reclaim->scan.stage == SHARD_SCAN_IDLE) {
+        pause_ms += reclaim->pause_ms;
+        reclaim->pause_ms = 0;
     }
     if (!c->is_stopping) {
-        deadline_set(&c->deadlines, &r->due, c->now_ms + pause_ms);
+        deadline_set(&c->deadlines, &reclaim->due, c->now_ms + pause_ms);
+    }
+}
+
+static void log_freed(struct coordinator *c, const struct shard_scan *scan)
+{
+    int32_t at = 0;
+    while (at < scan->count) {
+        const struct topic *topic = state_topic_by_id(c->state, scan->shards[at].topic);
+        int32_t freed = shard_scan_same_topic(scan, at);
+        if (topic != NULL) {
+            c->counters.shards_freed += (uint64_t)freed;
+            effects_log(&c->effects, EFFECT_INFO,
+                        "shards_freed topic=%s count=%" PRId32 " still_ending=%" PRId32,
+                        effect_text(&c->effects, topic->name), freed,
+                        shard_names_counts(topic).ending);
+        }
+        at += freed;
     }
 }
 
@@ -179,20 +235,12 @@ static void applied(struct coordinator *c,
                     const struct apply_result *apply_results,
                     int count)
 {
-    const struct shard_scan *scan = &c->reclaim->scan;
     (void)proposal;
     (void)apply_results;
     (void)count;
-    for (int32_t at = 0, freed; scan->stage == SHARD_SCAN_IDLE && at < scan->count; at += freed) {
-        const struct topic *topic = state_topic_by_id(c->state, scan->shards[at].topic);
-        freed = shard_scan_same_topic(scan, at);
-        if (topic != NULL) {
-            c->counters.shards_freed += (uint64_t)freed;
-            effects_log(&c->effects, EFFECT_INFO,
-                        "shards_freed topic=%s count=%" PRId32 " still_ending=%" PRId32,
-                        effect_text(&c->effects, topic->name), freed,
-                        shard_names_counts(topic).ending);
-        }
+    /* Only the last step of a scan frees shards. */
+    if (c->reclaim->scan.stage == SHARD_SCAN_IDLE) {
+        log_freed(c, &c->reclaim->scan);
     }
     c->reclaim->is_proposed = false;
     schedule_next(c);
@@ -203,48 +251,51 @@ static void given_up(struct coordinator *c,
                      int16_t error,
                      bool is_rejected)
 {
-    struct reclaim *r = c->reclaim;
+    struct reclaim *reclaim = c->reclaim;
     (void)proposal;
     (void)error;
     if (!is_rejected) {
-        complete_waiting(c, true); /* the log is stalled: R11 (deadlines) */
+        complete_waiting(c, INT64_MAX); /* the log is stalled: R11 (deadlines) */
         return;
     }
-    r->is_proposed = false;
-    r->scan.stage = SHARD_SCAN_IDLE; /* the offsets were not removed, so restart */
-    r->pause_ms += LIMIT_RETRY_MS;
+    reclaim->is_proposed = false;
+    reclaim->scan.stage = SHARD_SCAN_IDLE; /* the offsets were not removed, so restart */
+    reclaim->pause_ms += LIMIT_RETRY_MS;
     schedule_next(c);
 }
 
-static void free_candidates(struct reclaim *r)
+/* Adds one record per topic for the shards that no group needs. */
+static void free_candidates(struct reclaim *reclaim)
 {
-    for (int32_t at = 0; at < r->scan.count;) {
-        struct record_shards_freed record = {r->scan.shards[at].topic, r->partitions,
-                                             shard_scan_same_topic(&r->scan, at)};
+    for (int32_t at = 0; at < reclaim->scan.count;) {
+        struct record_shards_freed record = {reclaim->scan.shards[at].topic, reclaim->partitions,
+                                             shard_scan_same_topic(&reclaim->scan, at)};
         for (int32_t i = 0; i < record.partitions_count; i++) {
-            record.partitions[i] = (uint64_t)r->scan.shards[at++].partition;
+            record.partitions[i] = (uint64_t)reclaim->scan.shards[at++].partition;
         }
-        record_append(&r->records, RECORD_SHARDS_FREED, &record);
+        record_append(&reclaim->records, RECORD_SHARDS_FREED, &record);
     }
 }
 
 static void run_batch(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
-    struct reclaim *r = c->reclaim;
+    struct reclaim *reclaim = c->reclaim;
     (void)deadline;
     if (state_totals(c->state)->ending == 0) {
         reclaim_stop(c);
         return;
     }
-    if (shard_scan_step(c, &r->scan)) {
-        free_candidates(r);
+
+    if (shard_scan_step(c, &reclaim->scan)) {
+        free_candidates(reclaim);
     }
-    if (r->records.len > 0) {
-        r->is_proposed = true;
-        proposal_submit(c, NULL, &r->records, applied)->failed = given_up;
+    if (reclaim->records.len > 0) {
+        reclaim->is_proposed = true;
+        struct proposal *proposal = proposal_submit(c, NULL, &reclaim->records, applied);
+        proposal->failed = given_up;
     } else {
-        r->pause_ms += PAUSE_MS;
+        reclaim->pause_ms += PAUSE_MS;
         schedule_next(c);
     }
 }
@@ -267,11 +318,14 @@ void reclaim_close(struct coordinator *c)
 
 void reclaim_start(struct coordinator *c)
 {
-    struct reclaim *r = c->reclaim;
-    bool is_running = r->is_proposed || deadline_is_set(&r->due);
-    if (!is_running && !c->is_stopping && state_totals(c->state)->ending > 0) {
-        r->scan.stage = SHARD_SCAN_IDLE;
-        deadline_set(&c->deadlines, &r->due, c->now_ms);
+    struct reclaim *reclaim = c->reclaim;
+    bool is_running = reclaim->is_proposed || deadline_is_set(&reclaim->due);
+    if (is_running || c->is_stopping) {
+        return;
+    }
+    if (state_totals(c->state)->ending > 0) {
+        reclaim->scan.stage = SHARD_SCAN_IDLE;
+        deadline_set(&c->deadlines, &reclaim->due, c->now_ms);
     }
 }
 
@@ -279,5 +333,5 @@ void reclaim_stop(struct coordinator *c)
 {
     c->reclaim->is_proposed = false;
     deadline_clear(&c->deadlines, &c->reclaim->due);
-    complete_waiting(c, true);
+    complete_waiting(c, INT64_MAX);
 }

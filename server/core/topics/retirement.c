@@ -21,8 +21,9 @@ struct retirement {
 
 static void end_scan(struct coordinator *c)
 {
-    struct retirement *r = c->retirement;
-    deadline_set(&c->deadlines, &r->due, r->began_ms + c->limits.offsets_check_interval_ms);
+    struct retirement *retirement = c->retirement;
+    deadline_set(&c->deadlines, &retirement->due,
+                 retirement->began_ms + c->limits.offsets_check_interval_ms);
 }
 
 /* ---- The sealed shards ---- */
@@ -61,6 +62,7 @@ static enum search find_subscriber(struct coordinator *c,
     return NOT_FOUND;
 }
 
+/* See shard_scan_ops.filter. */
 static int32_t filter(struct coordinator *c,
                       const struct group_slot *slot,
                       const struct topic *topic,
@@ -72,15 +74,21 @@ static int32_t filter(struct coordinator *c,
     for (int32_t i = 0; i < count; i++) {
         holds[i] = (uint8_t)member_principal_hold_of(c, slot, topic, shards[i].partition, &steps);
     }
-    bool matters = memchr(holds, LINEAGE_HELD_IF_SUBSCRIBED, (size_t)count) != NULL;
-    enum search subscriber = matters ? find_subscriber(c, slot, topic) : NOT_FOUND;
+
+    /* The search visits every member, so it runs only if a shard depends on its result. */
+    enum search subscriber = NOT_FOUND;
+    if (memchr(holds, LINEAGE_HELD_IF_SUBSCRIBED, (size_t)count) != NULL) {
+        subscriber = find_subscriber(c, slot, topic);
+    }
     c->retirement->scan.work -= steps; /* charged last, so that each step makes progress */
     if (subscriber == UNFINISHED) {
         return SHARD_SCAN_AGAIN;
     }
+
     int32_t kept = 0;
     for (int32_t i = 0; i < count; i++) {
-        if (holds[i] == LINEAGE_PAST || (holds[i] != LINEAGE_HELD && subscriber == NOT_FOUND)) {
+        bool is_held_by_subscriber = holds[i] == LINEAGE_HELD_IF_SUBSCRIBED && subscriber == FOUND;
+        if (holds[i] != LINEAGE_HELD && !is_held_by_subscriber) {
             shards[kept++] = shards[i];
         }
     }
@@ -94,18 +102,21 @@ static void retire_done(struct coordinator *c,
                         const struct apply_result *apply_results,
                         int count)
 {
-    struct retirement *r = c->retirement;
+    struct retirement *retirement = c->retirement;
     (void)proposal;
     (void)apply_results;
     (void)count;
-    for (int32_t i = 0; i < r->scan.count; i++) {
-        const struct topic *topic = state_topic_by_id(c->state, r->scan.shards[i].topic);
-        const struct shard *shard =
-            topic == NULL ? NULL : lineage_shard(topic, r->scan.shards[i].partition);
-        if (shard != NULL && shard->state == SHARD_RETIRED) {
+    for (int32_t i = 0; i < retirement->scan.count; i++) {
+        const struct topic *topic = state_topic_by_id(c->state, retirement->scan.shards[i].topic);
+        if (topic == NULL) {
+            continue;
+        }
+        /* Apply may have skipped the shard. */
+        const struct shard *shard = lineage_shard(topic, retirement->scan.shards[i].partition);
+        if (shard->state == SHARD_RETIRED) {
             c->counters.shards_retired++;
             effects_log(&c->effects, EFFECT_INFO, "shard_retired topic=%s partition=%d end=%lld",
-                        effect_text(&c->effects, topic->name), r->scan.shards[i].partition,
+                        effect_text(&c->effects, topic->name), retirement->scan.shards[i].partition,
                         (long long)shard->end);
         }
     }
@@ -127,21 +138,27 @@ static void give_up(struct coordinator *c,
 
 static void propose(struct coordinator *c)
 {
-    struct retirement *r = c->retirement;
+    struct retirement *retirement = c->retirement;
     struct record_shard_seen *seen =
-        arena_alloc(&c->effects.arena, (size_t)r->scan.count * sizeof *seen);
-    struct buf records = BUF_EMPTY;
-    for (int32_t i = 0; i < r->scan.count;) {
-        struct record_shards_retired record = {.topic = r->scan.shards[i].topic,
-                                               .shards = &seen[i]};
-        for (; i < r->scan.count && r->scan.shards[i].topic == record.topic; i++) {
-            seen[i] = (struct record_shard_seen){.partition = (uint64_t)r->scan.shards[i].partition,
-                                                 .version = r->scan.shards[i].version};
-            record.shards_count++;
-        }
-        record_append(&records, RECORD_SHARDS_RETIRED, &record);
+        arena_alloc(&c->effects.arena, (size_t)retirement->scan.count * sizeof *seen);
+    for (int32_t i = 0; i < retirement->scan.count; i++) {
+        seen[i].partition = (uint64_t)retirement->scan.shards[i].partition;
+        seen[i].version = retirement->scan.shards[i].version;
     }
-    proposal_submit(c, NULL, &records, retire_done)->failed = give_up;
+
+    struct buf records = BUF_EMPTY;
+    int32_t at = 0;
+    while (at < retirement->scan.count) {
+        struct record_shards_retired record = {
+            .topic = retirement->scan.shards[at].topic,
+            .shards = &seen[at],
+            .shards_count = shard_scan_same_topic(&retirement->scan, at),
+        };
+        record_append(&records, RECORD_SHARDS_RETIRED, &record);
+        at += record.shards_count;
+    }
+    struct proposal *proposal = proposal_submit(c, NULL, &records, retire_done);
+    proposal->failed = give_up;
 }
 
 /* A restore removes the members whose subscriptions blocked retirement. Give them time to
@@ -154,14 +171,14 @@ static bool is_after_restore(const struct coordinator *c)
 static void run_batch(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
-    struct retirement *r = c->retirement;
+    struct retirement *retirement = c->retirement;
     (void)deadline;
-    if (r->scan.stage == SHARD_SCAN_IDLE) {
-        r->began_ms = c->now_ms;
+    if (retirement->scan.stage == SHARD_SCAN_IDLE) {
+        retirement->began_ms = c->now_ms;
     }
-    if (!shard_scan_step(c, &r->scan)) {
-        deadline_set(&c->deadlines, &r->due, c->now_ms + 1); /* one step per tick */
-    } else if (r->scan.count > 0 && !is_after_restore(c)) {
+    if (!shard_scan_step(c, &retirement->scan)) {
+        deadline_set(&c->deadlines, &retirement->due, c->now_ms + 1); /* one step per tick */
+    } else if (retirement->scan.count > 0 && !is_after_restore(c)) {
         propose(c);
     } else {
         end_scan(c);

@@ -39,11 +39,13 @@ static void describe(struct coordinator *c, struct request *req)
         shard_requests_reject(c, req, failure);
         return;
     }
+
     struct shard_describe_response *response = response_new(req, shard_describe_response_schema());
     response->topic_id = topic->uuid;
     response->partitions = topic->partitions_count;
+
     int32_t first = max(request->first, 0);
-    int32_t left = first < topic->partitions_count ? topic->partitions_count - first : 0;
+    int32_t left = max(topic->partitions_count - first, 0);
     int32_t max_count = max(request->limit, 0);
     max_count = min(max_count, LIMIT_DESCRIBED_SHARDS);
     response->shards_count = min(left, max_count);
@@ -80,10 +82,14 @@ static const struct group *find_holder(struct coordinator *c,
     if (hold != LINEAGE_HELD_IF_SUBSCRIBED) {
         return hold == LINEAGE_HELD ? slot->committed : NULL;
     }
+
+    /* A yield invalidates [slot] and [topic], so they are looked up again by id. */
     uint64_t group_id = slot->committed->id;
     uint64_t topic_id = topic->id;
-    for (int32_t left = slot->committed->members_count; left > 0; steps = 0) {
-        if (member_principal_subscribes(c, slot, slot->committed->members[--left], topic, &steps)) {
+    int32_t left = slot->committed->members_count;
+    while (left > 0) {
+        left--;
+        if (member_principal_subscribes(c, slot, slot->committed->members[left], topic, &steps)) {
             return slot->committed;
         }
         if (yield_steps(req->yield, steps)) {
@@ -94,8 +100,21 @@ static const struct group *find_holder(struct coordinator *c,
             }
             left = min(left, slot->committed->members_count);
         }
+        steps = 0;
     }
     return NULL;
+}
+
+static void list_holder(struct request *req,
+                        const struct group *group,
+                        uint64_t topic_id,
+                        struct shard_holders_response *response)
+{
+    const struct shard_holders_request *request = req->body;
+    const struct offset_row *row = offsets_find(&group->offsets, topic_id, request->partition);
+    struct shard_holders_response_group *out = &response->groups[response->groups_count++];
+    out->group_id = arena_copy(req->arena, group->name);
+    out->committed_offset = row == NULL ? -1 : row->offset;
 }
 
 static void fill_holders(struct coordinator *c,
@@ -107,25 +126,24 @@ static void fill_holders(struct coordinator *c,
     int32_t max_count = max(request->limit, 0);
     max_count = min(max_count, LIMIT_DESCRIBED_HOLDERS);
     response->groups = response_elements(req, shard_holders_response_group_schema(), max_count);
+
     uint64_t at = 0;
-    const struct topic *topic;
-    for (const struct group_slot *slot; (topic = state_topic_by_id(c->state, topic_id)) != NULL &&
-                                        (slot = state_next_group(c->state, &at)) != NULL;
-         yield_steps(req->yield, 1)) {
+    const struct group_slot *slot;
+    while ((slot = state_next_group(c->state, &at)) != NULL) {
+        const struct topic *topic = state_topic_by_id(c->state, topic_id);
+        if (topic == NULL) {
+            return; /* deleted during a yield */
+        }
         const struct group *group = find_holder(c, req, slot, topic);
-        if (group == NULL) {
-            continue;
+        if (group != NULL) {
+            bool has_room = response->groups_count < max_count;
+            if (has_room && authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, group->name)) {
+                list_holder(req, group, topic_id, response);
+            }
+            response->groups_total++;
+            yield_step(req->yield, group->bytes); /* cost of the matching subscription */
         }
-        if (response->groups_count < max_count &&
-            authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, group->name)) {
-            const struct offset_row *row =
-                offsets_find(&group->offsets, topic_id, request->partition);
-            struct shard_holders_response_group *out = &response->groups[response->groups_count++];
-            out->group_id = arena_copy(req->arena, group->name);
-            out->committed_offset = row == NULL ? -1 : row->offset;
-        }
-        response->groups_total++;
-        yield_step(req->yield, group->bytes); /* cost of the matching subscription */
+        yield_steps(req->yield, 1);
     }
 }
 

@@ -18,6 +18,7 @@ static struct request_error check(struct coordinator *c,
     if (failure.error != KAFKA_NONE) {
         return failure;
     }
+
     record->topic = topic->id;
     record->shards =
         arena_alloc(req->arena, (size_t)request->shards_count * sizeof *record->shards);
@@ -68,15 +69,15 @@ void shard_end_handle(struct coordinator *c, struct request *req)
         shard_requests_reject(c, req, failure);
         return;
     }
+
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_ENDS_REPORTED, &record);
     if (records.len > LIMIT_PROPOSAL_BYTES) {
         c->counters.limit_proposal_bytes++;
         buf_close(&records);
-        shard_requests_reject(
-            c, req,
-            response_format_error(req, KAFKA_INVALID_REQUEST,
-                                  "The request is too large. Report fewer shards at once."));
+        failure = response_format_error(req, KAFKA_INVALID_REQUEST,
+                                        "The request is too large. Report fewer shards at once.");
+        shard_requests_reject(c, req, failure);
         return;
     }
     proposal_submit(c, req, &records, end_done);

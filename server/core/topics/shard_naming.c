@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
 #include "server/core/request/audit.h"
@@ -26,15 +27,27 @@ struct name_list {
 static struct name_list current_list(const struct request *req)
 {
     const struct shard_names_request *request = req->body;
-    bool is_deletion = req->done >= request->create_count && request->remove_count > 0;
-    return is_deletion ? (struct name_list){true, request->remove, request->remove_count}
-                       : (struct name_list){false, request->create, request->create_count};
+    bool has_created = req->done >= request->create_count;
+    if (has_created && request->remove_count > 0) {
+        return (struct name_list){
+            .is_deletion = true, .names = request->remove, .count = request->remove_count};
+    }
+    return (struct name_list){.names = request->create, .count = request->create_count};
+}
+
+/* Returns the live or ending partition with this name, or -1. [topic] may be NULL. */
+static int32_t find_shard(const struct topic *topic, struct span name)
+{
+    if (topic == NULL) {
+        return -1;
+    }
+    return shard_names_find(topic, name);
 }
 
 /* Formats names for the log as "a,b", truncating a long list. */
 static const char *join_names(struct request *req, const struct span *names, int32_t count)
 {
-    enum { BYTES = 160, WORD = 66 };
+    enum { BYTES = 160, WORD = 66 }; /* a word is a comma, a RESPONSE_SPAN and a NUL */
     char *text = arena_alloc(req->arena, BYTES);
     int len = 0;
     for (int32_t i = 0; i < count && len < BYTES - WORD; i++) {
@@ -57,13 +70,15 @@ static struct request_error reserve_quota(struct coordinator *c,
     if (topic == NULL) {
         record->uuid = topics_make_uuid(req, 0);
         record->creator = state_quota_creator(c, req);
-        record->growth = count > 0 ? count : 1;
+        record->growth = max(count, 1); /* a topic has at least one partition */
         bytes += STATE_SIZE_LABELS;
     } else {
         record->growth =
             shard_names_partitions_needed(topic, count, state_totals(c->state)->stamp_ms);
     }
+
     if (topic != NULL && record->growth > LIMIT_PARTITIONS - topic->partitions_count) {
+        /* The request is decided again after the barrier, and must be counted only once. */
         if (!read_barrier_is_needed(c)) {
             c->counters.limit_partitions++;
         }
@@ -73,9 +88,12 @@ static struct request_error reserve_quota(struct coordinator *c,
             "an hour. This topic has %" PRId32 " shards. Delete some, wait, or use another topic.",
             LIMIT_PARTITIONS, shard_names_counts(topic).live);
     }
+
     bytes += (int64_t)record->growth * STATE_SIZE_LABEL;
-    return bytes == 0 ? REQUEST_ERROR_NONE
-                      : topics_reserve(c, req, record->topic, record->growth, bytes);
+    if (bytes == 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    return topics_reserve(c, req, record->topic, record->growth, bytes);
 }
 
 /* An application that declares its shards at each start may not know that one was split. */
@@ -95,6 +113,15 @@ static void warn_if_former_parent(struct coordinator *c,
                 effect_host(effects, req->client_host));
 }
 
+static bool changes_weight(const struct shard_names_request *request,
+                           const struct topic *topic,
+                           int32_t partition)
+{
+    return request->weight >= 0 && request->weight != shard_names_label(topic, partition).weight;
+}
+
+/* Adds the record that creates the new shards, and sets the weight of existing ones. It also
+ * creates the topic if [topic] is NULL. The item of its change is the record's type. */
 static struct request_error add_named(struct coordinator *c,
                                       struct request *req,
                                       const struct topic *topic,
@@ -105,33 +132,41 @@ static struct request_error add_named(struct coordinator *c,
     struct span *names = arena_alloc_raw(&c->effects.arena, (size_t)list.count * sizeof *names);
     struct record_shards_named record = {
         .topic = request->topic, .weight = request->weight, .names = names};
-    int32_t count = 0;
-    int64_t bytes = 0;
+    int32_t new_count = 0;
+    int64_t new_bytes = 0;
     for (int32_t i = 0; i < list.count; i++) {
-        int32_t partition = topic == NULL ? -1 : shard_names_find(topic, list.names[i]);
+        struct span name = list.names[i];
+        int32_t partition = find_shard(topic, name);
         if (partition < 0) {
-            warn_if_former_parent(c, req, topic, list.names[i]);
-            count++;
-            bytes += (int64_t)list.names[i].len;
-        } else if (request->weight < 0 ||
-                   request->weight == shard_names_label(topic, partition).weight) {
-            continue;
+            warn_if_former_parent(c, req, topic, name);
+            new_count++;
+            new_bytes += (int64_t)name.len;
+            names[record.names_count++] = name;
+        } else if (changes_weight(request, topic, partition)) {
+            names[record.names_count++] = name;
         }
-        names[record.names_count++] = list.names[i];
     }
-    struct request_error failure =
-        topic == NULL ? topics_check_new(c, req, request->topic) : REQUEST_ERROR_NONE;
+
+    struct request_error failure = REQUEST_ERROR_NONE;
+    if (topic == NULL) {
+        failure = topics_check_new(c, req, request->topic);
+    }
     if (failure.error == KAFKA_NONE) {
-        failure = reserve_quota(c, req, topic, &record, count, bytes);
+        failure = reserve_quota(c, req, topic, &record, new_count, new_bytes);
     }
-    if (failure.error == KAFKA_NONE && (topic == NULL || record.names_count > 0)) {
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    bool creates = topic == NULL || new_count > 0;
+    if (creates || record.names_count > 0) {
         audit_add(audit, RECORD_SHARDS_NAMED, RECORD_SHARDS_NAMED, &record,
                   "%s topic=%s names=%s count=%" PRId32,
-                  count == 0 && topic != NULL ? "shard_weights_changed" : "shards_created",
+                  creates ? "shards_created" : "shard_weights_changed",
                   effect_text(&c->effects, request->topic),
                   join_names(req, names, record.names_count), record.names_count);
     }
-    return failure;
+    return REQUEST_ERROR_NONE;
 }
 
 static void add_deleted(struct coordinator *c,
@@ -167,18 +202,25 @@ static bool add_to_response(struct coordinator *c,
     const struct shard_names_request *request = req->body;
     const struct topic *topic = state_topic(c->state, request->topic);
     struct name_list list = current_list(req);
+    /* No shard of the list is in this phase, unless another request has interfered. */
+    enum shard_phase unwanted = list.is_deletion ? SHARD_LIVE : SHARD_VACANT;
     int32_t ending = 0;
     for (int32_t i = 0; i < list.count; i++) {
-        response->partition = topic == NULL ? -1 : shard_names_find(topic, list.names[i]);
-        enum shard_phase phase =
-            response->partition < 0 ? SHARD_VACANT : shard_names_phase(topic, response->partition);
-        if (phase == (list.is_deletion ? SHARD_LIVE : SHARD_VACANT)) {
+        response->partition = find_shard(topic, list.names[i]);
+        enum shard_phase phase = SHARD_VACANT;
+        if (response->partition >= 0) {
+            phase = shard_names_phase(topic, response->partition);
+        }
+        if (phase == unwanted) {
             return false;
         }
-        if (phase == SHARD_ENDING) {
-            ending++;
+        if (phase != SHARD_ENDING) {
+            continue;
         }
-        if (phase == SHARD_ENDING && !list.is_deletion && response->error_code == KAFKA_NONE) {
+
+        ending++;
+        /* R26 (names): the name is not free yet, so the new shard was not created. */
+        if (!list.is_deletion && response->error_code == KAFKA_NONE) {
             response->error_code = KAFKA_REASSIGNMENT_IN_PROGRESS;
             response->error_message =
                 response_text(req,
@@ -192,6 +234,29 @@ static bool add_to_response(struct coordinator *c,
     return true;
 }
 
+/* Continues after the current list has been applied without an error. */
+static void finish_list(struct coordinator *c,
+                        struct request *req,
+                        struct shard_names_response *response)
+{
+    const struct shard_names_request *request = req->body;
+    if (!add_to_response(c, req, response)) {
+        request_dispatch(c, req); /* the same list again */
+        return;
+    }
+    if (req->done < request->create_count + request->remove_count) {
+        request_dispatch(c, req); /* now the deletions */
+        return;
+    }
+
+    bool is_single_deletion = req->done == 1 && request->remove_count == 1;
+    if (is_single_deletion && response->ending == 1) {
+        reclaim_await(c, req);
+    } else {
+        response_send(c, req, response);
+    }
+}
+
 static void list_applied(struct coordinator *c,
                          struct proposal *proposal,
                          const struct apply_result *apply_results,
@@ -200,24 +265,31 @@ static void list_applied(struct coordinator *c,
     struct audit *audit = proposal->data;
     struct request *req = proposal->req;
     struct shard_names_response *response = audit->response;
+
+    /* A list that changes nothing has no record. A result's id is the number of its shards. */
     struct apply_result apply_result = count == 0 ? (struct apply_result){0} : apply_results[0];
     bool is_deletion = count > 0 && audit->changes[0].item == RECORD_SHARDS_DELETED;
-    *(is_deletion ? &c->counters.shards_deleted : &c->counters.shards_created) += apply_result.id;
+    if (is_deletion) {
+        c->counters.shards_deleted += apply_result.id;
+    } else {
+        c->counters.shards_created += apply_result.id;
+    }
     audit_log(audit, apply_results, count);
     audit_free(audit);
     reclaim_start(c);
     if (req == NULL) {
         return;
     }
-    const struct shard_names_request *request = req->body;
-    *(is_deletion ? &response->deleted : &response->created) += (int32_t)apply_result.id;
-    if (apply_result.error != KAFKA_NONE || !add_to_response(c, req, response) ||
-        req->done < request->create_count + request->remove_count) {
-        request_dispatch(c, req);
-    } else if (req->done == 1 && request->remove_count == 1 && response->ending == 1) {
-        reclaim_await(c, req);
+
+    if (is_deletion) {
+        response->deleted += (int32_t)apply_result.id;
     } else {
-        response_send(c, req, response);
+        response->created += (int32_t)apply_result.id;
+    }
+    if (apply_result.error == KAFKA_NONE) {
+        finish_list(c, req, response);
+    } else {
+        request_dispatch(c, req); /* the state has changed since the list was decided */
     }
 }
 
@@ -241,9 +313,9 @@ static struct request_error check_request(struct request *req)
             "A request may have at most %d shards. Nothing was changed. Split the request.",
             LIMIT_SHARD_NAMES);
     }
-    if (total_bytes(request->create, request->create_count) +
-            total_bytes(request->remove, request->remove_count) >
-        LIMIT_SHARD_NAMES_BYTES) {
+    size_t bytes = total_bytes(request->create, request->create_count) +
+                   total_bytes(request->remove, request->remove_count);
+    if (bytes > LIMIT_SHARD_NAMES_BYTES) {
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
             "The names in a request may total at most %d bytes. Nothing was changed. Split the "
@@ -256,22 +328,40 @@ static struct request_error check_request(struct request *req)
     }
     struct request_error failure =
         shard_requests_check_names(req, request->create, request->create_count);
-    return failure.error != KAFKA_NONE
-               ? failure
-               : shard_requests_check_names(req, request->remove, request->remove_count);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    return shard_requests_check_names(req, request->remove, request->remove_count);
 }
 
 /* Whether the request only creates shards that already exist. */
 static bool is_done_already(const struct request *req, const struct topic *topic)
 {
     const struct shard_names_request *request = req->body;
-    struct name_list list = current_list(req);
-    bool is_done = topic != NULL && topic->labels != NULL && request->create_count > 0 &&
-                   request->remove_count == 0 && request->weight < 0;
-    for (int32_t i = 0; is_done && i < list.count; i++) {
-        is_done = shard_names_find(topic, list.names[i]) >= 0;
+    bool is_named_topic = topic != NULL && topic->labels != NULL;
+    if (!is_named_topic || request->create_count <= 0) {
+        return false;
     }
-    return is_done;
+    if (request->remove_count != 0 || request->weight >= 0) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->create_count; i++) {
+        if (shard_names_find(topic, request->create[i]) < 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the request creates its topic, or has done so. */
+static bool creates_topic(const struct request *req, const struct topic *topic)
+{
+    const struct shard_names_request *request = req->body;
+    if (topic == NULL) {
+        return request->create_count > 0 || request->remove_count == 0;
+    }
+    /* For its deletions, the request may find a topic that it has created itself. */
+    return uuid_equal(topic->uuid, topics_make_uuid(req, 0));
 }
 
 /* Creating the topic needs CREATE, and changing it ALTER. Workers declare their shards on every
@@ -282,14 +372,21 @@ static bool is_denied(struct coordinator *c, struct request *req)
     const struct topic *topic = state_topic(c->state, request->topic);
     bool may_create = authorize_allows(c, req, ACL_CREATE, ACL_TOPIC, request->topic) ||
                       authorize_allows(c, req, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME);
-    /* For its deletions, the request may find a topic that it has created itself. */
-    bool creates = topic == NULL ? request->create_count > 0 || request->remove_count == 0
-                                 : uuid_equal(topic->uuid, topics_make_uuid(req, 0));
-    if (may_create && (creates || is_done_already(req, topic))) {
-        return false;
+    bool creates = creates_topic(req, topic);
+    if (may_create) {
+        if (creates || is_done_already(req, topic)) {
+            return false;
+        }
     }
-    return authorize_rejects(c, req, ACL_ALTER, ACL_TOPIC, request->topic) ||
-           (creates && authorize_rejects(c, req, ACL_CREATE, ACL_TOPIC, request->topic));
+
+    /* ALTER comes first, so that a denial does not reveal whether the topic exists. */
+    if (authorize_rejects(c, req, ACL_ALTER, ACL_TOPIC, request->topic)) {
+        return true;
+    }
+    if (creates) {
+        return authorize_rejects(c, req, ACL_CREATE, ACL_TOPIC, request->topic);
+    }
+    return false;
 }
 
 static struct request_error decide(struct coordinator *c, struct request *req, struct audit *audit)
@@ -298,13 +395,15 @@ static struct request_error decide(struct coordinator *c, struct request *req, s
     const struct topic *topic;
     struct request_error missing = topics_find_own(c, request->topic, &topic);
     if (missing.error == KAFKA_POLICY_VIOLATION) {
-        return missing;
+        return missing; /* the topic is Kafka's */
     }
     if (topic != NULL && topic->labels == NULL) {
         return response_format_error(
             req, KAFKA_TOPIC_ALREADY_EXISTS,
             "This topic's shards are numbered. Create named shards in a new topic.");
     }
+
+    /* A missing topic is an error only for deletions. */
     if (!current_list(req).is_deletion) {
         return add_named(c, req, topic, audit);
     }
@@ -319,9 +418,12 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
     if (is_denied(c, req)) {
         return;
     }
-    if (req->attempts++ == 0) {
+
+    /* The handler runs again for each list and each conflict, and keeps one response throughout. */
+    if (req->attempts == 0) {
         req->deferred.response = shard_requests_error(req, check_request(req));
     }
+    req->attempts++;
     const struct shard_names_response *response = req->deferred.response;
     if (response->error_code == KAFKA_INVALID_REQUEST) {
         response_send(c, req, response);
@@ -331,6 +433,7 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
         respond_timed_out(c, req);
         return;
     }
+
     struct audit *audit = audit_new(c, req, (void *)(uintptr_t)req->deferred.response);
     struct request_error failure = decide(c, req, audit);
     if (failure.error == KAFKA_NONE) {

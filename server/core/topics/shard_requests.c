@@ -71,17 +71,20 @@ struct request_error shard_requests_find_active(struct request *req,
                                                 const struct shard_request_end *requested,
                                                 int32_t *partition)
 {
-    *partition = span_is_null(requested->name) ? requested->partition
-                                               : shard_names_find(topic, requested->name);
-    if (*partition < 0 && !span_is_null(requested->name)) {
-        return response_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                     "The topic has no shard \"%.*s\".",
-                                     RESPONSE_SPAN(requested->name));
+    *partition = requested->partition;
+    if (!span_is_null(requested->name)) {
+        *partition = shard_names_find(topic, requested->name);
+        if (*partition < 0) {
+            return response_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                         "The topic has no shard \"%.*s\".",
+                                         RESPONSE_SPAN(requested->name));
+        }
     }
     struct request_error failure = shard_requests_check(req, topic, *partition);
     if (failure.error != KAFKA_NONE) {
         return failure;
     }
+
     const struct shard *shard = lineage_shard(topic, *partition);
     struct shard_digits digits;
     struct span name = shard_names_of(topic, *partition, &digits);
@@ -120,8 +123,8 @@ struct request_error shard_requests_check_group(struct coordinator *c,
                                                 struct span name)
 {
     /* As in Kafka, the group with the empty id can have offsets, but no members. */
-    if ((span_is_empty(name) && req->api_key != SHARD_REQUEST_GroupSeek) ||
-        name.len > LIMIT_GROUP_ID_BYTES) {
+    size_t len_min = req->api_key == SHARD_REQUEST_GroupSeek ? 0 : 1;
+    if (name.len < len_min || name.len > LIMIT_GROUP_ID_BYTES) {
         return response_format_error(req, KAFKA_INVALID_GROUP_ID,
                                      "A group id must be 1 to %d bytes.", LIMIT_GROUP_ID_BYTES);
     }

@@ -26,6 +26,7 @@ static bool collect_topic(struct shard_scan *scan, const struct topic *topic)
     return true;
 }
 
+/* Returns the topic in which collection stopped, or the next one; NULL at the end. */
 static const struct topic *next_topic(struct coordinator *c, struct shard_scan *scan)
 {
     if (scan->topic != 0) {
@@ -61,6 +62,7 @@ static void collect(struct coordinator *c, struct shard_scan *scan)
 
 int32_t shard_scan_same_topic(const struct shard_scan *scan, int32_t first)
 {
+    /* The candidates of a topic are adjacent, so a binary search finds their end. */
     int32_t low = first + 1;
     int32_t high = scan->count;
     while (low < high) {
@@ -76,6 +78,8 @@ int32_t shard_scan_same_topic(const struct shard_scan *scan, int32_t first)
 
 /* ---- Filtering by group ---- */
 
+/* Passes the candidates to the filter, one topic at a time, and compacts the array in place. Those
+ * before scan->filtered have passed, and those from [at] on have not been visited yet. */
 static void filter_group(struct coordinator *c,
                          struct shard_scan *scan,
                          const struct group_slot *slot)
@@ -85,7 +89,10 @@ static void filter_group(struct coordinator *c,
         struct shard_candidate *shards = &scan->shards[at];
         const struct topic *topic = state_topic_by_id(c->state, shards->topic);
         int32_t count = shard_scan_same_topic(scan, at);
-        int32_t left = topic == NULL ? 0 : scan->ops->filter(c, slot, topic, shards, count);
+        int32_t left = 0; /* the candidates of a deleted topic are dropped */
+        if (topic != NULL) {
+            left = scan->ops->filter(c, slot, topic, shards, count);
+        }
         if (left == SHARD_SCAN_AGAIN) {
             break;
         }
@@ -97,20 +104,25 @@ static void filter_group(struct coordinator *c,
         scan->work--;
         at += count;
     }
+
+    /* Close the gap. If the budget has run out, the next step continues in this group. */
     int32_t rest = scan->count - at;
     memmove(&scan->shards[scan->filtered], &scan->shards[at], (size_t)rest * sizeof *scan->shards);
     scan->count = scan->filtered + rest;
     scan->group = rest > 0 ? slot->committed->id : 0;
 }
 
+/* Returns the group in which the last step stopped, or the next one; NULL at the end. */
 static const struct group_slot *next_group(struct coordinator *c, struct shard_scan *scan)
 {
-    const struct group_slot *slot =
-        scan->group == 0 ? NULL : state_group_by_id(c->state, scan->group);
-    if (slot != NULL) {
-        return slot;
+    if (scan->group != 0) {
+        const struct group_slot *slot = state_group_by_id(c->state, scan->group);
+        if (slot != NULL) {
+            return slot;
+        }
     }
-    scan->filtered = scan->members_left = 0;
+    scan->filtered = 0;
+    scan->members_left = 0;
     return state_next_group(c->state, &scan->at_group);
 }
 
@@ -122,6 +134,7 @@ bool shard_scan_step(struct coordinator *c, struct shard_scan *scan)
         scan->at_group = 0;
         scan->group = 0;
     }
+
     scan->work = WORK_PER_STEP;
     if (scan->stage == SHARD_SCAN_COLLECTING) {
         collect(c, scan);

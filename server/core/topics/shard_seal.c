@@ -23,20 +23,45 @@ struct kind {
 
 static const struct kind *kind_of(const struct request *req)
 {
-    static const struct kind split = {"shard_split", 1, 1, 2, "A split takes one shard."};
-    static const struct kind merge = {"shard_merged", 2, 2, 1, "A merge takes two shards."};
-    static const struct kind seal = {"shard_sealed", 1, INT32_MAX, 0,
-                                     "Specify at least one shard."};
-    return req->api_key == SHARD_REQUEST_ShardSplit   ? &split
-           : req->api_key == SHARD_REQUEST_ShardMerge ? &merge
-                                                      : &seal;
+    static const struct kind split = {
+        .event = "shard_split",
+        .min_count = 1,
+        .max_count = 1,
+        .children = 2,
+        .usage = "A split takes one shard.",
+    };
+    static const struct kind merge = {
+        .event = "shard_merged",
+        .min_count = 2,
+        .max_count = 2,
+        .children = 1,
+        .usage = "A merge takes two shards.",
+    };
+    static const struct kind seal = {
+        .event = "shard_sealed",
+        .min_count = 1,
+        .max_count = INT32_MAX,
+        .children = 0,
+        .usage = "Specify at least one shard.",
+    };
+    switch (req->api_key) {
+        case SHARD_REQUEST_ShardSplit:
+            return &split;
+        case SHARD_REQUEST_ShardMerge:
+            return &merge;
+        default:
+            return &seal;
+    }
 }
 
 static int by_partition(const void *a, const void *b)
 {
     const struct record_shard_end *x = a;
     const struct record_shard_end *y = b;
-    return x->partition < y->partition ? -1 : x->partition > y->partition;
+    if (x->partition == y->partition) {
+        return 0;
+    }
+    return x->partition < y->partition ? -1 : 1;
 }
 
 /* Validates one shard of the request and fills in [out]. */
@@ -50,8 +75,11 @@ static struct request_error check_shard(struct request *req,
     if (failure.error != KAFKA_NONE) {
         return failure;
     }
-    int64_t end =
-        requested->end_offset == -1 ? lineage_shard(topic, partition)->end : requested->end_offset;
+
+    int64_t end = requested->end_offset;
+    if (end == -1) {
+        end = lineage_shard(topic, partition)->end; /* as last reported */
+    }
     if (end < 0) {
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
@@ -94,14 +122,17 @@ static struct request_error check_children(struct coordinator *c,
     for (int32_t i = 0; i < names; i++) {
         labels_bytes += STATE_SIZE_LABEL + (int64_t)request->children[i].len;
     }
+
     if (children > LIMIT_PARTITIONS - topic->partitions_count) {
         return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
             "A topic has at most %d partitions, sealed and retired ones included.",
             LIMIT_PARTITIONS);
     }
-    return children == 0 ? REQUEST_ERROR_NONE
-                         : topics_reserve(c, req, topic->name, children, labels_bytes);
+    if (children == 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    return topics_reserve(c, req, topic->name, children, labels_bytes);
 }
 
 /* Checks the request and fills in [record]. */
@@ -120,6 +151,7 @@ static struct request_error check(struct coordinator *c,
     if (count < kind->min_count || count > kind->max_count) {
         return (struct request_error){KAFKA_INVALID_REQUEST, span_from_cstr(kind->usage)};
     }
+
     record->topic = topic->id;
     record->children = kind->children;
     record->shards = arena_alloc(req->arena, (size_t)count * sizeof *record->shards);
@@ -130,6 +162,7 @@ static struct request_error check(struct coordinator *c,
             return failure;
         }
     }
+
     qsort(record->shards, (size_t)count, sizeof *record->shards, by_partition);
     for (int32_t i = 1; i < count; i++) {
         if (record->shards[i].partition == record->shards[i - 1].partition) {
@@ -174,6 +207,8 @@ static void seal_done(struct coordinator *c,
         shard_requests_reject(c, req, shard_requests_conflict(error));
         return;
     }
+
+    /* The children are consecutive partitions, and the result's id is the first. */
     struct shard_response *response = response_new(req, shard_response_schema());
     response->children_count = kind_of(req)->children;
     response->children =
@@ -193,14 +228,20 @@ void shard_seal_handle(struct coordinator *c, struct request *req)
         shard_requests_reject(c, req, failure);
         return;
     }
-    struct audit *audit = audit_new(c, req, NULL);
+
+    /* Children with names need another type of record. */
     struct record_shards_resharded named = {record.topic, record.shards, record.shards_count,
                                             request->children, request->children_count};
-    bool is_named = request->children_count > 0;
-    audit_add(audit, 0, is_named ? RECORD_SHARDS_RESHARDED : RECORD_SHARDS_SEALED,
-              is_named ? (const void *)&named : &record, "%s topic=%s shards=%s count=%" PRId32,
-              kind_of(req)->event, effect_text(&c->effects, request->topic), list(req, &record),
-              record.shards_count);
+    enum record_type type = RECORD_SHARDS_SEALED;
+    const void *chosen = &record;
+    if (request->children_count > 0) {
+        type = RECORD_SHARDS_RESHARDED;
+        chosen = &named;
+    }
+
+    struct audit *audit = audit_new(c, req, NULL);
+    audit_add(audit, 0, type, chosen, "%s topic=%s shards=%s count=%" PRId32, kind_of(req)->event,
+              effect_text(&c->effects, request->topic), list(req, &record), record.shards_count);
     audit_propose(c, audit, req, seal_done);
 }
 

@@ -20,16 +20,22 @@ static void start_done(struct coordinator *c,
 {
     struct audit *audit = proposal->data;
     struct request *req = proposal->req;
-    const struct apply_result *last = &apply_results[count - 1];
+
+    /* A record that creates the group may come first. It has no line in the audit. */
     ensure(count >= 1);
+    const struct apply_result *last = &apply_results[count - 1];
     audit_log(audit, last, 1);
     if (count > 1 && apply_results[0].id != 0) {
         c->counters.groups_created++;
     }
     audit_free(audit);
-    if (req != NULL && last->error == KAFKA_UNKNOWN_MEMBER_ID) {
+    if (req == NULL) {
+        return;
+    }
+
+    if (last->error == KAFKA_UNKNOWN_MEMBER_ID) {
         request_dispatch(c, req); /* the group was deleted concurrently; create it again */
-    } else if (req != NULL) {
+    } else {
         response_send_error(c, req, last->error);
     }
 }
@@ -84,6 +90,7 @@ void shard_start_handle(struct coordinator *c, struct request *req)
         shard_requests_reject(c, req, failure);
         return;
     }
+
     const struct group_slot *slot = state_group(c->state, request->group_id);
     struct audit *audit = audit_new(c, req, NULL);
     if (slot == NULL) {

@@ -58,9 +58,14 @@ struct uuid topics_make_uuid(const struct request *req, int32_t item)
     for (int i = 0; i < 4; i++) {
         uuid.bytes[12 + i] ^= (uint8_t)((uint32_t)item >> (8 * (3 - i)));
     }
+
+    /* The version and the variant (RFC 4122, section 4.4). */
     uuid.bytes[6] = (uint8_t)((uuid.bytes[6] & 0x0f) | 0x40);
     uuid.bytes[8] = (uint8_t)((uuid.bytes[8] & 0x3f) | 0x80);
-    if (uuid.bytes[0] >> 2 == 62) {
+
+    enum { BASE64_DASH = 62 };
+    int first_digit = uuid.bytes[0] >> 2;
+    if (first_digit == BASE64_DASH) {
         uuid.bytes[0] &= 0x7f;
     }
     return uuid;
@@ -73,25 +78,27 @@ struct request_error topics_reserve(struct coordinator *c,
                                     int64_t labels_bytes)
 {
     uint64_t topics = state_totals(c->state)->topics;
-    if (state_topic(c->state, name) == NULL &&
-        topics + (uint64_t)c->reservations.total.topics >= (uint64_t)c->limits.topics_max) {
+    uint64_t topics_taken = topics + (uint64_t)c->reservations.total.topics;
+    bool is_new = state_topic(c->state, name) == NULL;
+    if (is_new && topics_taken >= (uint64_t)c->limits.topics_max) {
         c->counters.limit_topics++;
         return response_format_error(req, KAFKA_POLICY_VIOLATION,
                                      "The cluster has %" PRIu64 " topics, and the limit is %" PRId32
                                      ": delete some or raise coordinator.max.topics.",
                                      topics, c->limits.topics_max);
     }
-    int64_t have = (int64_t)state_totals(c->state)->partitions;
-    if (partitions == 0 ||
-        have + c->reservations.total.partitions + partitions <= c->limits.partitions_max) {
-        return state_quota_reserve_partitions(c, req, name, partitions, labels_bytes);
+
+    int64_t existing = (int64_t)state_totals(c->state)->partitions;
+    int64_t partitions_taken = existing + c->reservations.total.partitions;
+    if (partitions != 0 && partitions_taken + partitions > c->limits.partitions_max) {
+        c->counters.limit_partitions++;
+        return response_format_error(
+            req, KAFKA_POLICY_VIOLATION,
+            "The cluster has %lld partitions, and the limit is %lld: delete topics or raise "
+            "coordinator.max.partitions.",
+            (long long)existing, (long long)c->limits.partitions_max);
     }
-    c->counters.limit_partitions++;
-    return response_format_error(
-        req, KAFKA_POLICY_VIOLATION,
-        "The cluster has %lld partitions, and the limit is %lld: delete topics or raise "
-        "coordinator.max.partitions.",
-        (long long)have, (long long)c->limits.partitions_max);
+    return state_quota_reserve_partitions(c, req, name, partitions, labels_bytes);
 }
 
 int16_t topics_replication(const struct coordinator *c)
