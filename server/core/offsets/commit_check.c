@@ -6,11 +6,6 @@
 #include "server/core/offsets/commit.h"
 #include "server/core/state/group/group_policy.h"
 
-static bool matches_instance(const struct member *member, struct span instance_id)
-{
-    return span_is_null(instance_id) || span_equal(instance_id, member->instance_id);
-}
-
 static int16_t check_member(struct coordinator *c,
                             struct group_slot *slot,
                             const struct offset_commit_request *request,
@@ -18,7 +13,7 @@ static int16_t check_member(struct coordinator *c,
 {
     struct span instance_id = request->group_instance_id;
     const struct member *found = group_find_member(slot->committed, request->member_id);
-    if (found != NULL && matches_instance(found, instance_id)) {
+    if (found != NULL && session_matches_instance(found, instance_id)) {
         *member = found;
         /* A worker stores its offsets with its heartbeats, which name the owner epochs. */
         if (consumer_is_fenced(found) || consumer_is_worker(found)) {

@@ -16,54 +16,75 @@
 /* Kafka's values of MemberType. */
 enum { MEMBER_CLASSIC = 0, MEMBER_CONSUMER = 1 };
 
+/* The epochs with which members leave (KIP-848). */
+enum { EPOCH_LEFT = -1, EPOCH_LEFT_TEMPORARILY = -2 };
+
 /* Approximate sizes in the response, without strings. */
 enum { GROUP_BYTES = 64, DESCRIBED_BYTES = 64, TOPIC_BYTES = 32, PARTITION_BYTES = 4 };
 
 enum { COPIED_AT_ONCE = 256 }; /* ranges */
 
-/* May yield before range [done] is copied. Returns NULL if the group has changed. */
-static const struct group *step(struct group_reader *reader,
-                                const struct group *group,
-                                int32_t done)
+/* May yield before the next chunk of ranges is copied, and so looks up member [at] again. Returns
+ * NULL if the group has changed. */
+static const struct member *begin_chunk(struct group_reader *reader, int32_t at, int32_t copied)
 {
-    if (done % COPIED_AT_ONCE != 0) {
-        return group;
-    }
-    yield_steps(reader->yield, done == 0 ? 0 : COPIED_AT_ONCE);
+    int32_t last_chunk = copied == 0 ? 0 : COPIED_AT_ONCE;
+    yield_steps(reader->yield, last_chunk);
     const struct group_slot *slot = group_reader_step(reader, 0);
-    return slot == NULL ? NULL : slot->committed;
+    return slot == NULL ? NULL : slot->committed->members[at];
 }
 
-/* Copies the [count] ranges that member [at] owns or is revoking. */
+static bool is_owned_next(const struct assigned_ranges *owned,
+                          const struct assigned_ranges *revoking)
+{
+    if (revoking->count == 0) {
+        return true;
+    }
+    return owned->count > 0 && assigned_range_is_before(owned->at, revoking->at);
+}
+
+/* Merges the [count] ranges that member [at] owns or is revoking into one sorted copy. */
 static struct range_set copy_assignment(struct group_reader *reader, int32_t at, int32_t count)
 {
     struct range_set set = range_set_new(reader->req->arena, count);
-    const struct group *group = NULL;
-    struct assigned_ranges owned = {0}, revoking = {0};
-    for (int32_t i = 0, passed = 0; i < count && (group = step(reader, group, i)) != NULL; i++) {
+    struct assigned_ranges owned = {0};
+    struct assigned_ranges revoking = {0};
+    int32_t owned_copied = 0;
+    for (int32_t i = 0; i < count; i++) {
         if (i % COPIED_AT_ONCE == 0) {
-            owned = assigned_ranges_from(consumer_owned(group->members[at]), passed);
-            revoking = assigned_ranges_from(consumer_revoking(group->members[at]), i - passed);
+            const struct member *member = begin_chunk(reader, at, i);
+            if (member == NULL) {
+                break;
+            }
+            /* A yield invalidates both cursors. */
+            owned = assigned_ranges_from(consumer_owned(member), owned_copied);
+            revoking = assigned_ranges_from(consumer_revoking(member), i - owned_copied);
         }
-        bool is_owned = revoking.count == 0 ||
-                        (owned.count > 0 && assigned_range_is_before(owned.at, revoking.at));
-        range_set_push(&set, reader->req->arena,
-                       assigned_range_plain(is_owned ? owned.at : revoking.at));
-        assigned_ranges_next(is_owned ? &owned : &revoking);
-        if (is_owned) {
-            passed++;
+
+        struct assigned_ranges *next = &revoking;
+        if (is_owned_next(&owned, &revoking)) {
+            next = &owned;
+            owned_copied++;
         }
+        range_set_push(&set, reader->req->arena, assigned_range_plain(next->at));
+        assigned_ranges_next(next);
     }
     return set;
 }
 
-/* The same for its target assignment. */
+/* Copies the [count] ranges of its target assignment. */
 static struct range_set copy_target(struct group_reader *reader, int32_t at, int32_t count)
 {
     struct range_set set = range_set_new(reader->req->arena, count);
-    const struct group *group = NULL;
-    for (int32_t i = 0; i < count && (group = step(reader, group, i)) != NULL; i++) {
-        range_set_push(&set, reader->req->arena, consumer_target_of(group->members[at]).at[i]);
+    const struct member *member = NULL;
+    for (int32_t i = 0; i < count; i++) {
+        if (i % COPIED_AT_ONCE == 0) {
+            member = begin_chunk(reader, at, i);
+        }
+        if (member == NULL) {
+            break;
+        }
+        range_set_push(&set, reader->req->arena, consumer_target_of(member).at[i]);
     }
     return set;
 }
@@ -79,6 +100,29 @@ static int32_t count_topics(const struct range_set *set)
     return topics;
 }
 
+/* Lists the partitions of [ranges], which are all in [topic]. May yield at the end. */
+static void fill_topic(struct group_reader *reader,
+                       const struct topic *topic,
+                       const struct range *ranges,
+                       int32_t ranges_count,
+                       struct consumer_group_describe_response_topic *out)
+{
+    size_t partitions = 0;
+    for (int32_t i = 0; i < ranges_count; i++) {
+        partitions += (size_t)ranges[i].count;
+    }
+
+    out->topic_id = topic->uuid;
+    out->topic_name = group_reader_copy(reader, topic->name);
+    out->partitions = arena_alloc(reader->req->arena, partitions * sizeof *out->partitions);
+    for (int32_t i = 0; i < ranges_count; i++) {
+        for (int32_t k = 0; k < ranges[i].count; k++) {
+            out->partitions[out->partitions_count++] = ranges[i].first + k;
+        }
+    }
+    group_reader_step(reader, TOPIC_BYTES + partitions * PARTITION_BYTES);
+}
+
 static void fill_assignment(struct group_reader *reader,
                             const struct range_set *set,
                             struct consumer_group_describe_response_assignment *out)
@@ -87,27 +131,48 @@ static void fill_assignment(struct group_reader *reader,
     int32_t max = count_topics(set);
     out->topic_partitions = codec_new_yielding(
         arena, consumer_group_describe_response_topic_schema(), max, reader->yield);
-    for (int32_t i = 0; i < set->count;) {
-        const struct topic *topic = state_topic_by_id(reader->state, set->ranges[i].topic);
-        int32_t end = i;
-        int32_t count = 0;
-        while (end < set->count && set->ranges[end].topic == set->ranges[i].topic) {
-            count += set->ranges[end++].count;
+
+    int32_t first = 0;
+    while (first < set->count) {
+        uint64_t topic_id = set->ranges[first].topic;
+        int32_t end = first;
+        while (end < set->count && set->ranges[end].topic == topic_id) {
+            end++;
         }
+        /* A member may still hold partitions of a deleted topic. */
+        const struct topic *topic = state_topic_by_id(reader->state, topic_id);
         if (topic != NULL) {
-            struct consumer_group_describe_response_topic *to =
-                &out->topic_partitions[out->topic_partitions_count++];
-            to->topic_id = topic->uuid;
-            to->topic_name = group_reader_copy(reader, topic->name);
-            to->partitions = arena_alloc(arena, (size_t)count * sizeof *to->partitions);
-            for (int32_t r = i; r < end; r++) {
-                for (int32_t k = 0; k < set->ranges[r].count; k++) {
-                    to->partitions[to->partitions_count++] = set->ranges[r].first + k;
-                }
-            }
-            group_reader_step(reader, TOPIC_BYTES + (size_t)count * PARTITION_BYTES);
+            fill_topic(reader, topic, &set->ranges[first], end - first,
+                       &out->topic_partitions[out->topic_partitions_count]);
+            out->topic_partitions_count++;
         }
-        i = end;
+        first = end;
+    }
+}
+
+static int32_t shown_epoch(const struct member *member)
+{
+    if (member->consumer->is_away) {
+        return EPOCH_LEFT_TEMPORARILY;
+    }
+    if (consumer_is_fenced(member)) {
+        return EPOCH_LEFT;
+    }
+    return member->consumer->epoch;
+}
+
+/* May yield before each name. */
+static void copy_topic_names(struct group_reader *reader,
+                             int32_t at,
+                             struct consumer_group_describe_response_member *out)
+{
+    for (int32_t i = 0; i < out->subscribed_topic_names_count; i++) {
+        const struct group_slot *slot = group_reader_step(reader, 1);
+        if (slot == NULL) {
+            return;
+        }
+        struct span name = slot->committed->members[at]->consumer->subscription->topics[i];
+        out->subscribed_topic_names[i] = group_reader_copy(reader, name);
     }
 }
 
@@ -121,27 +186,25 @@ static void fill_member(struct group_reader *reader,
     const struct consumer_member *consumer = member->consumer;
     int32_t assigned_count = consumer_count_ranges(member);
     int32_t target_count = consumer_target_of(member).count;
+
     out->member_id = group_reader_copy(reader, member->member_id);
     out->instance_id = group_reader_copy(reader, member->instance_id);
     out->rack_id = group_reader_copy(reader, consumer->subscription->rack_id);
-    out->member_epoch = consumer->is_away ? -2 : consumer_is_fenced(member) ? -1 : consumer->epoch;
+    out->member_epoch = shown_epoch(member);
     out->client_id = group_reader_copy(reader, member->client_id);
     out->client_host = group_reader_copy(reader, member->client_host);
     out->subscribed_topic_names =
         arena_alloc_raw(arena, (size_t)consumer->subscription->topics_count *
                                    sizeof *consumer->subscription->topics);
     out->subscribed_topic_names_count = consumer->subscription->topics_count;
-    out->subscribed_topic_regex = span_is_null(consumer->subscription->regex)
-                                      ? SPAN_EMPTY
-                                      : group_reader_copy(reader, consumer->subscription->regex);
-    out->member_type = consumer->is_classic ? MEMBER_CLASSIC : MEMBER_CONSUMER;
-    const struct group_slot *slot;
-    for (int32_t i = 0;
-         i < out->subscribed_topic_names_count && (slot = group_reader_step(reader, 1)) != NULL;
-         i++) {
-        out->subscribed_topic_names[i] = group_reader_copy(
-            reader, slot->committed->members[at]->consumer->subscription->topics[i]);
+    out->subscribed_topic_regex = SPAN_EMPTY;
+    if (!span_is_null(consumer->subscription->regex)) {
+        out->subscribed_topic_regex = group_reader_copy(reader, consumer->subscription->regex);
     }
+    out->member_type = consumer->is_classic ? MEMBER_CLASSIC : MEMBER_CONSUMER;
+
+    /* These may yield, which invalidates [group] and [member]. */
+    copy_topic_names(reader, at, out);
     struct range_set assigned = copy_assignment(reader, at, assigned_count);
     fill_assignment(reader, &assigned, &out->assignment);
     struct range_set target = copy_target(reader, at, target_count);
@@ -168,9 +231,12 @@ static void fill_group(struct group_reader *reader,
         reader, span_is_null(group->consumer->assignor) ? SPAN_EMPTY : group->consumer->assignor);
     out->members = codec_new_yielding(
         reader->req->arena, consumer_group_describe_response_member_schema(), count, reader->yield);
-    for (int32_t i = 0; i < count && reader->bytes <= LIMIT_RESPONSE_BYTES &&
-                        (slot = group_reader_step(reader, DESCRIBED_BYTES)) != NULL;
-         i++) {
+
+    for (int32_t i = 0; i < count && reader->bytes <= LIMIT_RESPONSE_BYTES; i++) {
+        slot = group_reader_step(reader, DESCRIBED_BYTES);
+        if (slot == NULL) {
+            return;
+        }
         fill_member(reader, slot->committed, i, &out->members[out->members_count++]);
     }
 }
@@ -232,34 +298,52 @@ static void look_up_topics(struct coordinator *c,
     }
 }
 
+static bool may_describe_topics(struct coordinator *c,
+                                struct request *req,
+                                const struct consumer_group_describe_response_group *group)
+{
+    if (req->principal != NULL && req->principal->is_relayed) {
+        for (int32_t i = 0; i < group->members_count; i++) {
+            look_up_topics(c, req, &group->members[i].assignment);
+            look_up_topics(c, req, &group->members[i].target_assignment);
+        }
+    }
+
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (access_is_super(&c->access, req->principal)) {
+            return true;
+        }
+        if (!may_describe(c, req, &group->members[i].assignment)) {
+            return false;
+        }
+        if (!may_describe(c, req, &group->members[i].target_assignment)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void describe_one(struct coordinator *c,
                          struct request *req,
                          int64_t *bytes,
                          struct consumer_group_describe_response_group *out)
 {
-    set_error(out, authorize_item(c, req, ACL_DESCRIBE, ACL_GROUP, out->group_id));
-    if (out->error_code != KAFKA_NONE) {
+    struct request_error denial = authorize_item(c, req, ACL_DESCRIBE, ACL_GROUP, out->group_id);
+    set_error(out, denial);
+    if (denial.error != KAFKA_NONE) {
         yield_steps(req->yield, ACCESS_STEPS);
         return;
     }
     group_reader_run(c, req, out->group_id, bytes, fill_requested, out);
-    for (int32_t i = 0;
-         i < out->members_count && req->principal != NULL && req->principal->is_relayed; i++) {
-        look_up_topics(c, req, &out->members[i].assignment);
-        look_up_topics(c, req, &out->members[i].target_assignment);
-    }
+
     /* As in Kafka, one forbidden topic fails the whole group, since assignments reveal topic
      * names. */
-    for (int32_t i = 0; i < out->members_count && !access_is_super(&c->access, req->principal);
-         i++) {
-        if (!may_describe(c, req, &out->members[i].assignment) ||
-            !may_describe(c, req, &out->members[i].target_assignment)) {
-            clear(out);
-            set_error(out,
-                      response_format_error(
-                          req, KAFKA_TOPIC_AUTHORIZATION_FAILED,
-                          "Permission denied: the user may not describe all topics of the group."));
-        }
+    if (!may_describe_topics(c, req, out)) {
+        clear(out);
+        denial = response_format_error(
+            req, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+            "Permission denied: the user may not describe all topics of the group.");
+        set_error(out, denial);
     }
 }
 
@@ -277,6 +361,7 @@ static const void *describe(struct coordinator *c, struct request *req)
         } else if (fits) {
             describe_one(c, req, &bytes, out);
         }
+        /* The group that crosses the limit may lack members, so it is dropped too. */
         if (!fits || bytes > LIMIT_RESPONSE_BYTES) {
             clear(out);
             set_error(out, group_state_too_large_error());

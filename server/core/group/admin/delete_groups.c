@@ -46,10 +46,14 @@ static void set_error(struct delete_groups_response_result *result, int16_t erro
  * members or ids are in flight, since the deletion might then fail. */
 static bool can_withdraw(const struct group_slot *slot, const struct audit *audit)
 {
+    if (audit->records.len > LIMIT_PART_BYTES) {
+        return false; /* all deletions of the request must fit into one log entry */
+    }
     const struct group_runtime *runtime = slot->runtime;
-    bool is_settled =
-        runtime == NULL || (runtime->pending_proposed == 0 && runtime->pending_writes == 0);
-    return is_settled && audit->records.len <= LIMIT_PART_BYTES;
+    if (runtime == NULL) {
+        return true;
+    }
+    return runtime->pending_proposed == 0 && runtime->pending_writes == 0;
 }
 
 static int16_t check_group(const struct group_slot *slot, const struct audit *audit)
@@ -59,8 +63,10 @@ static int16_t check_group(const struct group_slot *slot, const struct audit *au
     }
     /* Kafka still has such a group, or has a new one. */
     bool is_imported = group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN;
-    if (is_imported || !deletable_group(slot) ||
-        (slot->committed->pending_count > 0 && !can_withdraw(slot, audit))) {
+    if (is_imported || !deletable_group(slot)) {
+        return KAFKA_NON_EMPTY_GROUP;
+    }
+    if (slot->committed->pending_count > 0 && !can_withdraw(slot, audit)) {
         return KAFKA_NON_EMPTY_GROUP;
     }
     return KAFKA_NONE;
@@ -82,6 +88,7 @@ static void withdraw_ids(struct coordinator *c, struct audit *audit, const struc
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
     struct delete_groups_response *deletion = response;
+    /* Kafka has deleted the group, so whoever uses it now has begun a new one. */
     bool is_new =
         error == KAFKA_NON_EMPTY_GROUP && import_result_of(req, item) == IMPORT_RESULT_DELETED;
     set_error(&deletion->results[item], is_new ? KAFKA_NONE : error);
@@ -96,6 +103,42 @@ static void log_rejected(struct coordinator *c, const struct request *req, int32
     }
 }
 
+/* Adds the records that delete one group of the request, or sets its error. */
+static void decide_group(struct coordinator *c,
+                         struct request *req,
+                         struct audit *audit,
+                         int32_t item)
+{
+    struct delete_groups_response *response = audit->response;
+    struct delete_groups_response_result *result = &response->results[item];
+    struct request_error denial = authorize_item(c, req, ACL_DELETE, ACL_GROUP, result->group_id);
+    if (denial.error != KAFKA_NONE) {
+        result->error_code = denial.error;
+        result->error_message = denial.text;
+        return;
+    }
+
+    const struct group_slot *slot = state_group(c->state, result->group_id);
+    int16_t error = import_result_error(req, item);
+    if (error == KAFKA_NONE) {
+        error = check_group(slot, audit);
+    }
+    if (error != KAFKA_NONE) {
+        reject_item(req, response, item, error);
+        log_rejected(c, req, item);
+        return;
+    }
+
+    const struct group *group = slot->committed;
+    if (group->pending_count > 0) {
+        withdraw_ids(c, audit, group);
+    }
+    struct record_group_deleted record = {.group = group->id};
+    audit_add(audit, item, RECORD_GROUP_DELETED, &record,
+              "group_deleted group=%s offsets=%u reason=operator",
+              effect_text(&c->effects, group->name), group->offsets.count);
+}
+
 void delete_groups_handle(struct coordinator *c, struct request *req)
 {
     const struct delete_groups_request *request = req->body;
@@ -106,31 +149,10 @@ void delete_groups_handle(struct coordinator *c, struct request *req)
     struct audit *audit = audit_new(c, req, response);
     audit->counter = &c->counters.groups_deleted;
     audit->log_rejected = log_rejected;
-    req->deferred.response = response;
+    req->deferred.response = response; /* for log_rejected() */
+
     for (int32_t i = 0; i < response->results_count; i++) {
-        struct delete_groups_response_result *result = &response->results[i];
-        struct request_error denial =
-            authorize_item(c, req, ACL_DELETE, ACL_GROUP, result->group_id);
-        if (denial.error != KAFKA_NONE) {
-            result->error_code = denial.error;
-            result->error_message = denial.text;
-            continue;
-        }
-        const struct group_slot *slot = state_group(c->state, result->group_id);
-        int16_t error = import_result_error(req, i) != KAFKA_NONE ? import_result_error(req, i)
-                                                                  : check_group(slot, audit);
-        reject_item(req, response, i, error);
-        log_rejected(c, req, i);
-        if (error == KAFKA_NONE) {
-            if (slot->committed->pending_count > 0) {
-                withdraw_ids(c, audit, slot->committed);
-            }
-            struct record_group_deleted record = {.group = slot->committed->id};
-            audit_add(audit, i, RECORD_GROUP_DELETED, &record,
-                      "group_deleted group=%s offsets=%u reason=operator",
-                      effect_text(&c->effects, slot->committed->name),
-                      slot->committed->offsets.count);
-        }
+        decide_group(c, req, audit, i);
     }
     audit_propose_items(c, audit, req, reject_item);
 }

@@ -28,6 +28,21 @@
 /* Approximate sizes in the response, without strings. */
 enum { GROUP_BYTES = 64, DESCRIBED_BYTES = 64 };
 
+/* The first version in which a missing group is an error. */
+enum { NOT_FOUND_SINCE = 6 };
+
+static struct span metadata_of(const struct group *group, const struct member *member)
+{
+    if (group->consumer == NULL) {
+        return group_member_metadata(group, member);
+    }
+    if (consumer_is_fenced(member)) {
+        return SPAN_EMPTY; /* it has no protocols */
+    }
+    /* A consumer group selects no protocol. Each classic member is told its own first one. */
+    return member->protocols->at[0].metadata;
+}
+
 /* Metadata belongs to the chosen protocol, so only a Stable group shows it. May yield. */
 static void fill_member(struct group_reader *reader,
                         const struct group *group,
@@ -39,9 +54,8 @@ static void fill_member(struct group_reader *reader,
     out->group_instance_id = group_reader_copy(reader, member->instance_id);
     out->client_id = group_reader_copy(reader, member->client_id);
     out->client_host = group_reader_copy(reader, member->client_host);
-    struct span metadata = group->consumer == NULL      ? group_member_metadata(group, member)
-                           : consumer_is_fenced(member) ? SPAN_EMPTY
-                                                        : member->protocols->at[0].metadata;
+
+    struct span metadata = metadata_of(group, member);
     if (is_stable) {
         out->member_metadata = group_reader_copy(reader, metadata);
     }
@@ -78,36 +92,59 @@ static void add_candidates(struct group_reader *reader,
     }
 }
 
+/* A consumer group that is not settled, or has a fenced member, appears as rebalancing. */
+static enum group_phase shown_phase(const struct group_slot *slot)
+{
+    const struct group *group = slot->committed;
+    if (group->consumer != NULL) {
+        bool has_fenced = group->consumer->classic_count < group->members_count;
+        if (has_fenced || group_state_all[group_state_of(slot)].is_rebalancing) {
+            return GROUP_PREPARING;
+        }
+    }
+    return runtime_phase(slot);
+}
+
+static struct span shown_protocol(const struct group *group)
+{
+    if (group->consumer == NULL) {
+        return group_protocol_name(group);
+    }
+    return group->members[0]->protocols->at[0].name;
+}
+
 static void fill_group(struct group_reader *reader,
                        const struct group_slot *slot,
                        struct describe_groups_response_group *out)
 {
     const struct group *group = slot->committed;
-    enum group_phase phase = runtime_phase(slot);
-    if (group->consumer != NULL && (group_state_all[group_state_of(slot)].is_rebalancing ||
-                                    group->consumer->classic_count < group->members_count)) {
-        phase = GROUP_PREPARING;
-    }
+    enum group_phase phase = shown_phase(slot);
     bool is_stable = phase == GROUP_STABLE;
     out->group_state = span_from_cstr(group_state_all[phase].name);
     out->protocol_type = group_reader_copy(reader, group_protocol_type(group));
     if (is_stable) {
-        out->protocol_data = group_reader_copy(
-            reader, group->consumer == NULL ? group_protocol_name(group)
-                                            : group->members[0]->protocols->at[0].name);
+        out->protocol_data = group_reader_copy(reader, shown_protocol(group));
     }
+
+    /* From here on it may yield, which invalidates [group]. Each step returns the current slot. */
     int32_t candidates = slot->runtime == NULL ? 0 : slot->runtime->candidates_joined;
     out->members_count = group->members_count;
     out->members = codec_new_yielding(reader->req->arena, describe_groups_response_member_schema(),
                                       out->members_count + candidates, reader->yield);
-    for (int32_t i = 0;
-         i < out->members_count && (slot = group_reader_step(reader, DESCRIBED_BYTES)) != NULL;
-         i++) {
+    for (int32_t i = 0; i < out->members_count; i++) {
+        slot = group_reader_step(reader, DESCRIBED_BYTES);
+        if (slot == NULL) {
+            break;
+        }
         fill_member(reader, slot->committed, slot->committed->members[i], is_stable,
                     &out->members[i]);
     }
-    if (candidates > 0 && (slot = group_reader_step(reader, 0)) != NULL && slot->runtime != NULL) {
-        add_candidates(reader, slot->runtime, candidates, out);
+
+    if (candidates > 0) {
+        slot = group_reader_step(reader, 0);
+        if (slot != NULL && slot->runtime != NULL) {
+            add_candidates(reader, slot->runtime, candidates, out);
+        }
     }
 }
 
@@ -135,10 +172,13 @@ static struct request_error explain_dead(struct request *req,
 /* A fenced member has no protocols, and no longer counts as classic. */
 static bool appears_classic(const struct group *group)
 {
-    for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
+    if (group->consumer == NULL) {
+        return true;
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
-        if (consumer_is_worker(member) ||
-            (!member->consumer->is_classic && !consumer_is_fenced(member))) {
+        bool may_be_classic = member->consumer->is_classic || consumer_is_fenced(member);
+        if (consumer_is_worker(member) || !may_be_classic) {
             return false;
         }
     }
@@ -154,13 +194,15 @@ static void fill_requested(struct group_reader *reader, const struct group_slot 
     codec_set_defaults(describe_groups_response_group_schema(), out);
     out->group_id = name;
     reader->bytes += GROUP_BYTES;
+
     if (slot != NULL && appears_classic(slot->committed)) {
         fill_group(reader, slot, out);
     } else {
         out->group_state = SPAN_LITERAL("Dead");
-        if (req->api_version >= 6) {
+        if (req->api_version >= NOT_FOUND_SINCE) {
             set_error(out, explain_dead(req, slot, out->group_id));
         }
+        /* This accounts for the members that appears_classic() has visited. */
         yield_steps(reader->yield, slot == NULL ? 0 : slot->committed->consumer->classic_count);
     }
     if (request->include_authorized_operations) {
@@ -182,7 +224,10 @@ static const void *describe(struct coordinator *c, struct request *req)
             yield_steps(req->yield, 1);
             continue;
         }
-        set_error(out, authorize_item(c, req, ACL_DESCRIBE, ACL_GROUP, out->group_id));
+
+        struct request_error denial =
+            authorize_item(c, req, ACL_DESCRIBE, ACL_GROUP, out->group_id);
+        set_error(out, denial);
         yield_steps(req->yield, ACCESS_STEPS);
         if (import_result_error(req, i) != KAFKA_NONE) {
             out->error_code = import_result_error(req, i);

@@ -8,24 +8,27 @@ static struct group_reader begin(struct coordinator *c,
                                  const struct group_slot *slot,
                                  int64_t bytes)
 {
-    return (struct group_reader){
+    struct group_reader reader = {
         .state = c->state,
         .access = &c->access,
         .req = req,
         .yield = req->yield,
         .bytes = bytes,
-        .group = slot == NULL ? 0 : slot->committed->id,
-        .hash = slot == NULL ? 0 : slot->committed->hash,
     };
+    if (slot != NULL) {
+        reader.group = slot->committed->id;
+        reader.hash = slot->committed->hash;
+    }
+    return reader;
 }
 
-static bool is_large(const struct group_slot *slot)
+static bool is_large(const struct group *group)
 {
-    const struct group *group = slot == NULL ? NULL : slot->committed;
-    return group != NULL &&
-           group->bytes +
-                   (group->consumer == NULL ? 0 : state_size_of_assignments(group->consumer)) >
-               LIMIT_READ_AT_ONCE_BYTES;
+    int64_t bytes = group->bytes;
+    if (group->consumer != NULL) {
+        bytes += state_size_of_assignments(group->consumer);
+    }
+    return bytes > LIMIT_READ_AT_ONCE_BYTES;
 }
 
 /* The group has changed during the first attempt. Another such attempt might never finish in a busy
@@ -37,14 +40,19 @@ static struct group_reader begin_again(struct coordinator *c,
                                        int64_t bytes)
 {
     const struct group_slot *slot = state_group(c->state, name);
-    bool must_pause = is_large(slot);
-    if (must_pause) {
-        /* If pins overlapped continuously, old versions would never be freed. */
+    bool needs_pin = slot != NULL && is_large(slot->committed);
+    if (needs_pin) {
+        /* Become a long task, of which only one runs at a time. If pins overlapped continuously,
+         * old versions would never be freed. */
         yield_steps(req->yield, YIELD_LONG_STEPS);
         slot = state_group(c->state, name);
     }
+
     struct group_reader reader = begin(c, req, slot, bytes);
-    req->deferred.has_pin = must_pause && slot != NULL && state_pin(c->state);
+    req->deferred.has_pin = false;
+    if (needs_pin && slot != NULL) {
+        req->deferred.has_pin = state_pin(c->state);
+    }
     if (req->deferred.has_pin) {
         reader.pinned = arena_alloc(req->arena, sizeof *reader.pinned);
         reader.pinned->committed = slot->committed;

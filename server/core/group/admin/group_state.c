@@ -18,9 +18,10 @@ const struct group_state group_state_all[GROUP_STATES] = {
 
 int group_state_of(const struct group_slot *slot)
 {
-    return slot->committed->consumer == NULL
-               ? (int)runtime_phase(slot)
-               : CONSUMER_FIRST + (int)consumer_phase(slot->committed);
+    if (slot->committed->consumer == NULL) {
+        return (int)runtime_phase(slot);
+    }
+    return CONSUMER_FIRST + (int)consumer_phase(slot->committed);
 }
 
 struct span group_state_name(const struct group_slot *slot)

@@ -73,6 +73,18 @@ static bool passes(struct filter *filter, struct span value, struct yield *yield
     return filter->known[at].passes;
 }
 
+static bool is_listed(const struct coordinator *c,
+                      const struct request *req,
+                      struct span group,
+                      bool sees_all)
+{
+    /* Roster has at most a copy of the offsets of Kafka's groups, which Kafka's brokers list. */
+    if (group_routes_is_upstream(c->state, group)) {
+        return false;
+    }
+    return sees_all || authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, group);
+}
+
 /* Groups that are created during the scan come last, so they displace no older group. */
 static const void *list(struct coordinator *c, struct request *req)
 {
@@ -84,16 +96,19 @@ static const void *list(struct coordinator *c, struct request *req)
     bool sees_all = authorize_allows(c, req, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
     uint64_t at = 0;
     response->groups = response_elements(req, list_groups_response_group_schema(), max);
-    for (const struct group_slot *slot;
-         response->groups_count < max && (slot = state_next_group(c->state, &at)) != NULL;) {
-        /* Roster has at most a copy of the offsets of Kafka's groups, which Kafka's brokers
-         * list. */
-        if (group_routes_is_upstream(c->state, slot->committed->name) ||
-            (!sees_all &&
-             !authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, slot->committed->name))) {
+
+    while (response->groups_count < max) {
+        const struct group_slot *slot = state_next_group(c->state, &at);
+        if (slot == NULL) {
+            break;
+        }
+        if (!is_listed(c, req, slot->committed->name, sees_all)) {
             yield_steps(req->yield, ACCESS_STEPS);
             continue;
         }
+
+        /* The filters may yield, so the group is copied first. If it does not pass them, the next
+         * one overwrites it. */
         struct list_groups_response_group *out = &response->groups[response->groups_count];
         out->group_id = arena_copy(req->arena, slot->committed->name);
         out->protocol_type = arena_copy(req->arena, group_protocol_type(slot->committed));
@@ -101,8 +116,10 @@ static const void *list(struct coordinator *c, struct request *req)
         out->group_type =
             slot->committed->consumer == NULL ? SPAN_LITERAL("classic") : SPAN_LITERAL("consumer");
         yield_step(req->yield, out->group_id.len);
-        if (passes(&states, out->group_state, req->yield) &&
-            passes(&types, out->group_type, req->yield)) {
+        if (!passes(&states, out->group_state, req->yield)) {
+            continue;
+        }
+        if (passes(&types, out->group_type, req->yield)) {
             response->groups_count++;
         }
     }

@@ -11,9 +11,8 @@
 int32_t join_request_timeout_ms(const struct request *req)
 {
     const struct join_group_request *request = req->body;
-    return req->api_version == 0 || request->rebalance_timeout_ms < 0
-               ? request->session_timeout_ms
-               : request->rebalance_timeout_ms;
+    bool has_timeout = req->api_version > 0 && request->rebalance_timeout_ms >= 0;
+    return has_timeout ? request->rebalance_timeout_ms : request->session_timeout_ms;
 }
 
 struct span join_request_reason(const struct join_group_request *request)
@@ -60,22 +59,29 @@ int64_t join_request_state_size(struct request *req)
 bool join_request_has_same_names(const struct join_group_request *request,
                                  const struct member *member)
 {
-    bool is_same = request->protocols_count == member->protocols->count;
-    for (int32_t i = 0; is_same && i < request->protocols_count; i++) {
-        is_same = span_compare(request->protocols[i].name, member->protocols->at[i].name) == 0;
+    if (request->protocols_count != member->protocols->count) {
+        return false;
     }
-    return is_same;
+    for (int32_t i = 0; i < request->protocols_count; i++) {
+        if (span_compare(request->protocols[i].name, member->protocols->at[i].name) != 0) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool join_request_is_unchanged(const struct join_group_request *request,
                                const struct member *member)
 {
-    bool is_same = join_request_has_same_names(request, member);
-    for (int32_t i = 0; is_same && i < request->protocols_count; i++) {
-        is_same =
-            span_compare(request->protocols[i].metadata, member->protocols->at[i].metadata) == 0;
+    if (!join_request_has_same_names(request, member)) {
+        return false;
     }
-    return is_same;
+    for (int32_t i = 0; i < request->protocols_count; i++) {
+        if (span_compare(request->protocols[i].metadata, member->protocols->at[i].metadata) != 0) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- The member that joins ---- */
@@ -83,7 +89,14 @@ bool join_request_is_unchanged(const struct join_group_request *request,
 bool join_request_is_without_id(const struct request *req)
 {
     const struct join_group_request *request = req->body;
-    return req->api_version < 4 && request->member_id.len == 0;
+    return req->api_version < JOIN_REQUEST_MEMBER_ID_REQUIRED_SINCE && request->member_id.len == 0;
+}
+
+bool join_request_needs_id(const struct request *req)
+{
+    const struct join_group_request *request = req->body;
+    bool is_anonymous = request->member_id.len == 0 && span_is_null(request->group_instance_id);
+    return is_anonymous && req->api_version >= JOIN_REQUEST_MEMBER_ID_REQUIRED_SINCE;
 }
 
 struct record_member join_request_record(struct request *req, struct span member_id, uint64_t id)
@@ -114,11 +127,14 @@ bool join_request_keeps_member(const struct request *req, const struct member *m
     const struct join_group_request *request = req->body;
     /* A member that rejoins has evidently learned its id. Its row is written again to clear
      * joined_without_id: R3 (unlearned member ids). */
-    return !member->joined_without_id && join_request_is_unchanged(request, member) &&
-           request->session_timeout_ms == member->session_timeout_ms &&
-           join_request_timeout_ms(req) == member->rebalance_timeout_ms &&
-           span_compare(req->client_id, member->client_id) == 0 &&
-           span_compare(req->client_host, member->client_host) == 0;
+    if (member->joined_without_id || !join_request_is_unchanged(request, member)) {
+        return false;
+    }
+    bool has_same_timeouts = request->session_timeout_ms == member->session_timeout_ms &&
+                             join_request_timeout_ms(req) == member->rebalance_timeout_ms;
+    bool is_same_client = span_compare(req->client_id, member->client_id) == 0 &&
+                          span_compare(req->client_host, member->client_host) == 0;
+    return has_same_timeouts && is_same_client;
 }
 
 void join_request_log_rejected(struct coordinator *c,

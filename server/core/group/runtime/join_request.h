@@ -7,6 +7,9 @@
 #include "server/core/state/group/group.h"
 #include "server/core/state/records/record.h"
 
+/* The first version whose clients know MEMBER_ID_REQUIRED (KIP-394). */
+enum { JOIN_REQUEST_MEMBER_ID_REQUIRED_SINCE = 4 };
+
 /* The rebalance timeout. Version 0 has none, and uses the session timeout. */
 int32_t join_request_timeout_ms(const struct request *req);
 /* Why the client joins (KIP-800), cut to the length that the history keeps; null if not given. */
@@ -27,6 +30,9 @@ bool join_request_is_unchanged(const struct join_group_request *request,
 /* Whether the client learns its member id only from the response, so that a lost response loses the
  * id: R3 (unlearned member ids). */
 bool join_request_is_without_id(const struct request *req);
+/* Whether the client only gets an id, and joins with its next request (KIP-394). A static member
+ * needs none, since its retries are recognized by its instance id. */
+bool join_request_needs_id(const struct request *req);
 /* Builds the member's record, which borrows from the request. [id]: member->id; 0: a new member. */
 struct record_member join_request_record(struct request *req, struct span member_id, uint64_t id);
 /* Whether the request leaves the committed member unchanged. */

@@ -9,14 +9,16 @@ enum { UUID_BYTES = 16, UUID_CHARS = 36 };
 static void format_uuid(const uint8_t entropy[UUID_BYTES], uint8_t *out)
 {
     static const char digits[] = "0123456789abcdef";
+    static const bool follows_dash[UUID_BYTES] = {[4] = true, [6] = true, [8] = true, [10] = true};
+    enum { VERSION_AT = 6, VARIANT_AT = 8 };
     for (int i = 0; i < UUID_BYTES; i++) {
         uint8_t byte = entropy[i];
-        if (i == 6) {
+        if (i == VERSION_AT) {
             byte = (uint8_t)((byte & 0x0f) | 0x40);
-        } else if (i == 8) {
+        } else if (i == VARIANT_AT) {
             byte = (uint8_t)((byte & 0x3f) | 0x80);
         }
-        if (i == 4 || i == 6 || i == 8 || i == 10) {
+        if (follows_dash[i]) {
             *out++ = '-';
         }
         *out++ = (uint8_t)digits[byte >> 4];

@@ -21,20 +21,22 @@ void member_principal_set(const struct coordinator *c,
     }
 }
 
-/* Returns where the member's principal is stored; NULL: it has no session. */
-static struct principal **find(const struct group_slot *slot, struct span member_id)
+/* Does not create the group's runtime. */
+static struct member_session *find_session(const struct group_slot *slot, struct span member_id)
 {
-    struct member_session *session =
-        slot->runtime == NULL ? NULL : session_find(slot->runtime, member_id);
-    return session == NULL ? NULL : &session->principal;
+    if (slot->runtime == NULL) {
+        return NULL;
+    }
+    return session_find(slot->runtime, member_id);
 }
 
-static bool is_worker(const struct group_slot *slot, struct span member_id)
+static bool is_worker(const struct member_session *session)
 {
-    const struct member_session *session =
-        slot->runtime == NULL ? NULL : session_find(slot->runtime, member_id);
-    const struct member *member = session == NULL ? NULL : session_member(session);
-    return member != NULL && member->consumer != NULL && consumer_is_worker(member);
+    const struct member *member = session_member(session);
+    if (member == NULL || member->consumer == NULL) {
+        return false;
+    }
+    return consumer_is_worker(member);
 }
 
 static void update(struct coordinator *c,
@@ -43,12 +45,17 @@ static void update(struct coordinator *c,
                    struct span member_id)
 {
     const struct group_slot *slot = state_group(c->state, group_id);
-    struct principal **stored = slot == NULL ? NULL : find(slot, member_id);
+    if (slot == NULL) {
+        return;
+    }
+    struct member_session *session = find_session(slot, member_id);
+    if (session == NULL || session->principal == req->principal) {
+        return;
+    }
     /* A denied request must not change the principal, or any client could make a member count as
      * unauthorized by naming its id. */
-    if (stored != NULL && *stored != req->principal && authorize_allows_api(c, req) &&
-        !is_worker(slot, member_id)) {
-        replace(stored, req->principal);
+    if (authorize_allows_api(c, req) && !is_worker(session)) {
+        replace(&session->principal, req->principal);
     }
 }
 
@@ -80,10 +87,16 @@ bool member_principal_is_other(const struct request *req,
                                const struct group_slot *slot,
                                const struct member *member)
 {
-    struct principal **stored = find(slot, member->member_id);
-    return authorize_is_other_user(req, member) ||
-           (stored != NULL && principal_is_user(*stored) && req->principal != NULL &&
-            !span_equal((*stored)->name, req->principal->name));
+    /* A worker's user is in the state, and a consumer's only in its session. */
+    if (authorize_is_other_user(req, member)) {
+        return true;
+    }
+    const struct member_session *session = find_session(slot, member->member_id);
+    bool is_user_known = session != NULL && principal_is_user(session->principal);
+    if (!is_user_known || req->principal == NULL) {
+        return false;
+    }
+    return !span_equal(session->principal->name, req->principal->name);
 }
 
 static bool is_unauthorized(const struct coordinator *c,
@@ -95,9 +108,12 @@ static bool is_unauthorized(const struct coordinator *c,
     if (!access_is_on(&c->access)) {
         return false;
     }
-    struct principal **stored = find(slot, member->member_id);
     *steps += ACCESS_STEPS;
-    return stored != NULL && !access_allows(&c->access, *stored, ACL_READ, ACL_TOPIC, topic->name);
+    const struct member_session *session = find_session(slot, member->member_id);
+    if (session == NULL) {
+        return false;
+    }
+    return !access_allows(&c->access, session->principal, ACL_READ, ACL_TOPIC, topic->name);
 }
 
 struct member_session *member_principal_find_unauthorized(struct coordinator *c,
@@ -119,9 +135,15 @@ bool member_principal_subscribes(const struct coordinator *c,
                                  int64_t *steps)
 {
     /* A consumer group's subscription is searched, while a classic member's has to be parsed. */
-    *steps += 1 + (member->consumer != NULL ? 0 : member_bytes(member) / YIELD_STEP_BYTES);
-    return group_member_subscribes(slot->committed, member, topic) &&
-           !is_unauthorized(c, slot, member, topic, steps);
+    (*steps)++;
+    if (member->consumer == NULL) {
+        *steps += member_bytes(member) / YIELD_STEP_BYTES;
+    }
+
+    if (!group_member_subscribes(slot->committed, member, topic)) {
+        return false;
+    }
+    return !is_unauthorized(c, slot, member, topic, steps);
 }
 
 enum lineage_hold member_principal_hold_of(const struct coordinator *c,
@@ -131,9 +153,13 @@ enum lineage_hold member_principal_hold_of(const struct coordinator *c,
                                            int64_t *steps)
 {
     const struct group *group = slot->committed;
-    const struct member *owner =
-        group->consumer == NULL ? NULL : consumer_owner(group, topic->id, partition);
-    bool is_owned = owner != NULL && !is_unauthorized(c, slot, owner, topic, steps);
-    ++*steps;
+    bool is_owned = false;
+    if (group->consumer != NULL) {
+        const struct member *owner = consumer_owner(group, topic->id, partition);
+        if (owner != NULL) {
+            is_owned = !is_unauthorized(c, slot, owner, topic, steps);
+        }
+    }
+    (*steps)++;
     return lineage_hold_of(group, topic, partition, is_owned);
 }

@@ -61,9 +61,7 @@ void pending_leaves_mark_proposed(struct coordinator *c, struct pending_leaves *
 {
     ensure(leaves->proposed.count == 0);
     deadline_clear(&c->deadlines, &leaves->due);
-    while (leaves->scheduled.count > 0) {
-        request_list_push(&leaves->proposed, request_list_pop(&leaves->scheduled));
-    }
+    request_list_move(&leaves->proposed, &leaves->scheduled);
 }
 
 static void complete(struct coordinator *c, struct request_list *list, int16_t error)

@@ -12,12 +12,13 @@ bool pending_write_blocks(const struct group_slot *slot, const struct request *r
     if (runtime == NULL || runtime->pending_writes == 0) {
         return false;
     }
-    const struct request *first = runtime->waiting.first;
+    if (replacement == NULL || !runtime->is_shared) {
+        return true;
+    }
     /* A replacement must not overtake a queued request. Otherwise a stream of replacements could
      * keep writes in flight, and starve the queue. */
-    bool is_next =
-        replacement != NULL && (first == NULL || replacement->sequence < first->sequence);
-    return !(is_next && runtime->is_shared);
+    const struct request *first = runtime->waiting.first;
+    return first != NULL && first->sequence <= replacement->sequence;
 }
 
 void pending_write_expire_waiting(void *ctx, struct deadline *deadline)
@@ -25,7 +26,8 @@ void pending_write_expire_waiting(void *ctx, struct deadline *deadline)
     struct coordinator *c = ctx;
     struct group_runtime *runtime = container_of(deadline, struct group_runtime, waiting_due);
     while (runtime->waiting.first != NULL && runtime->waiting.first->deadline_ms <= c->now_ms) {
-        ready_timed_out(c, request_list_pop(&runtime->waiting));
+        struct request *req = request_list_pop(&runtime->waiting);
+        ready_timed_out(c, req);
     }
     if (runtime->waiting.first != NULL) {
         deadline_set(&c->deadlines, &runtime->waiting_due, runtime->waiting.first->deadline_ms);
@@ -152,7 +154,8 @@ static void propose_parts(struct coordinator *c, struct group_runtime *runtime, 
     struct record_part part = {.group = runtime->slot->committed->id};
     *records = BUF_EMPTY;
     for (size_t at = 0; at < whole.len; at += part.bytes.len) {
-        part.bytes = span_of(whole.data + at, (whole.len - at - 1) % LIMIT_PART_BYTES + 1);
+        size_t remainder = (whole.len - at) % LIMIT_PART_BYTES;
+        part.bytes = span_of(whole.data + at, remainder > 0 ? remainder : LIMIT_PART_BYTES);
         part.is_first = at == 0;
         part.is_last = at + part.bytes.len == whole.len;
         record_append(records, RECORD_PART, &part);

@@ -50,7 +50,9 @@ static uint32_t unsupported(const struct protocol_set *set,
                             uint32_t mask)
 {
     const uint64_t *keys = session_view_keys(view);
-    uint64_t found = 0; /* bit 0 takes the keys that are not in the set */
+    /* A slot holds an index plus 1, or 0. So keys that are not in the set land on bit 0, which the
+     * final shift drops, and the loop needs no branch for them. */
+    uint64_t found = 0;
     for (int32_t i = 0, count = session_view_protocols(view); i < count; i++) {
         found |= UINT64_C(1) << set->slots[slot_of(set, keys[i])];
     }
@@ -79,8 +81,10 @@ bool protocol_set_block(const struct protocol_set *set,
 {
     uint32_t mask = unsupported(set, view, full_mask(set) & ~blockers->found);
     blockers->found |= mask;
-    for (; mask != 0; mask &= mask - 1) {
-        blockers->at[__builtin_ctz(mask)] = number;
+    while (mask != 0) {
+        int lowest_bit = __builtin_ctz(mask);
+        blockers->at[lowest_bit] = number;
+        mask &= ~(UINT32_C(1) << lowest_bit);
     }
     return blockers->found == full_mask(set);
 }

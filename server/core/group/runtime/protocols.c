@@ -13,9 +13,10 @@ enum { BLOCKED_SHOWN = 4 /* protocols listed when a rejected join is logged */ }
 struct span protocols_type(const struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
-    return group->members_count > 0 || runtime->candidates_joined == 0
-               ? group_protocol_type(group)
-               : buf_span(&runtime->candidates_type);
+    if (group->members_count == 0 && runtime->candidates_joined > 0) {
+        return buf_span(&runtime->candidates_type);
+    }
+    return group_protocol_type(group);
 }
 
 /* ---- Common protocols ---- */
@@ -44,9 +45,13 @@ static void find_common(struct group_runtime *runtime)
     if (next_view(runtime, &walk, &view)) {
         protocol_set_init_from(&set, &view);
     }
-    while (set.count > 0 && next_view(runtime, &walk, &view)) {
+    while (set.count > 0) {
+        if (!next_view(runtime, &walk, &view)) {
+            break;
+        }
         protocol_set_narrow(&set, &view);
     }
+
     free(runtime->common);
     runtime->common = memory_alloc((size_t)set.count * sizeof *set.keys + 1);
     memcpy(runtime->common, set.keys, (size_t)set.count * sizeof *set.keys);
@@ -68,10 +73,12 @@ bool protocols_accept(const struct group_slot *slot, struct request *req)
 {
     const struct join_group_request *request = req->body;
     struct group_runtime *runtime = slot->runtime;
-    if (slot->committed->members_count == 0 &&
-        (runtime == NULL || runtime->candidates_joined == 0)) {
+    bool has_candidates = runtime != NULL && runtime->candidates_joined > 0;
+    if (slot->committed->members_count == 0 && !has_candidates) {
+        /* The first client has nobody to agree with. */
         return request->protocol_type.len > 0 && request->protocols_count > 0;
     }
+
     ensure(runtime != NULL);
     if (span_compare(request->protocol_type, protocols_type(runtime)) != 0) {
         return false;
@@ -97,7 +104,12 @@ static void find_blockers(struct coordinator *c,
     struct session_view own = session_view_of_join(req);
     protocol_set_init_from(&set, &own);
     protocol_set_init(&set, set.keys, min(set.count, BLOCKED_SHOWN));
-    for (int32_t i = 0; i < count && !protocol_set_block(&set, &views[i], i, &first); i++) {
+
+    for (int32_t i = 0; i < count; i++) {
+        bool are_all_blocked = protocol_set_block(&set, &views[i], i, &first);
+        if (are_all_blocked) {
+            break;
+        }
     }
     for (int32_t k = 0; k < set.count; k++) {
         if ((first.found >> k & 1) != 0) {
@@ -143,7 +155,9 @@ void protocols_changed(struct group_runtime *runtime,
     bool is_first = runtime->candidates + runtime->slot->committed->members_count == 1;
     /* A new client can only narrow the intersection, which is cheap to update. Replacing a client's
      * protocols can widen it, which takes a pass over all members. */
-    if (had_join || is_first || (member != NULL && !join_request_has_same_names(request, member))) {
+    bool has_other_names = member != NULL && !join_request_has_same_names(request, member);
+    bool replaces_protocols = had_join || has_other_names;
+    if (is_first || replaces_protocols) {
         runtime->common_is_known = false;
     } else if (member == NULL) {
         struct protocol_set set;

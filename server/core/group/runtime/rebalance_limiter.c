@@ -46,8 +46,10 @@ static uint32_t key_of_member(const struct member *member)
 
 static bool is_less_active(const struct limited_client *a, const struct limited_client *b)
 {
-    return a->backoff_end_ms != b->backoff_end_ms ? a->backoff_end_ms < b->backoff_end_ms
-                                                  : a->drained_ms < b->drained_ms;
+    if (a->backoff_end_ms != b->backoff_end_ms) {
+        return a->backoff_end_ms < b->backoff_end_ms;
+    }
+    return a->drained_ms < b->drained_ms;
 }
 
 /* Finds the client with this key, or else the least active one, which untracked clients share. */
@@ -59,7 +61,9 @@ static struct limited_client *find(struct rebalance_limiter *limiter, uint32_t k
         if (client->key == key) {
             return client;
         }
-        least_active = is_less_active(client, least_active) ? client : least_active;
+        if (is_less_active(client, least_active)) {
+            least_active = client;
+        }
     }
     return least_active;
 }
@@ -84,7 +88,8 @@ void rebalance_limiter_release(struct coordinator *c, struct group_runtime *runt
         return;
     }
     deadline_clear(&c->deadlines, &limiter->delayed_due);
-    for (struct request *req; (req = request_list_pop(&limiter->delayed)) != NULL;) {
+    struct request *req;
+    while ((req = request_list_pop(&limiter->delayed)) != NULL) {
         req->deadline_ms = INT64_MAX;
         pending_write_wait(c, runtime, req);
     }
@@ -145,7 +150,8 @@ static void start_backoff(const struct coordinator *c,
     client->is_logged = false;
 }
 
-/* [event_s]: the time of the event that is counted. */
+/* Charges the group's next generation to the client [key], and backs it off if its bucket has no
+ * room for another. [event_s] is the time of the event that is counted. */
 static void count(struct coordinator *c,
                   struct group_runtime *runtime,
                   uint32_t key,
@@ -154,22 +160,30 @@ static void count(struct coordinator *c,
     if (c->limits.rebalances_per_minute_max == 0) {
         return;
     }
-    struct limited_client *client = find(limiter_of(runtime), key);
-    int32_t generation = runtime->slot->committed->generation;
-    bool is_known = client->key == key;
-    /* Changes that share a generation disturb the group only once. */
-    if (c->now_ms < client->backoff_end_ms || runtime->limiter->generation == generation) {
+    struct rebalance_limiter *limiter = limiter_of(runtime);
+    struct limited_client *client = find(limiter, key);
+    if (c->now_ms < client->backoff_end_ms) {
         return;
     }
-    int64_t level_ms = client->drained_ms > c->now_ms ? client->drained_ms - c->now_ms : 0;
-    level_ms += leak_ms(c);
+    /* Changes that share a generation disturb the group only once. */
+    int32_t generation = runtime->slot->committed->generation;
+    if (limiter->generation == generation) {
+        return;
+    }
+    limiter->generation = generation;
+
+    /* An untracked client inherits the bucket as it is, so that clients gain nothing by taking
+     * turns. A bucket's level is the time that it takes to drain. */
+    bool is_known = client->key == key;
+    int64_t level_ms = max(client->drained_ms - c->now_ms, 0) + leak_ms(c);
     client->key = key;
-    runtime->limiter->generation = generation;
     client->drained_ms = c->now_ms + min(level_ms, MINUTE_MS);
+
     if (client->backoff_ms > 0 && event_s <= client->backoff_start_s) {
         /* The last backoff covers this event, but the client still counts as recently limited. */
-        client->backoff_end_ms =
-            was_limited_recently(c, client) ? c->now_ms : client->backoff_end_ms;
+        if (was_limited_recently(c, client)) {
+            client->backoff_end_ms = c->now_ms;
+        }
     } else if (is_known && was_limited_recently(c, client)) {
         /* The client has caused another rebalance right after its backoff. */
         start_backoff(c, client, 2 * client->backoff_ms);
@@ -179,7 +193,7 @@ static void count(struct coordinator *c,
         client->backoff_ms = 0;
         client->backoff_end_ms = 0;
     }
-    deadline_set(&c->deadlines, &runtime->limiter->idle_due, c->now_ms + MINUTE_MS);
+    deadline_set(&c->deadlines, &limiter->idle_due, c->now_ms + MINUTE_MS);
 }
 
 void rebalance_limiter_count_change(struct coordinator *c,
@@ -201,8 +215,8 @@ void rebalance_limiter_count_leave(struct coordinator *c, struct member_session 
 {
     /* Only short-lived members count, so that scaling down is not limited. A static member that is
      * replaced has not left. */
-    if (session->joined_from != 0 && !session->is_replaced &&
-        now_s(c) - session->joined_s < MINUTE_S) {
+    bool is_short_lived = session->joined_from != 0 && now_s(c) - session->joined_s < MINUTE_S;
+    if (is_short_lived && !session->is_replaced) {
         count(c, session->runtime, session->joined_from, session->joined_s);
         session->joined_from = 0;
     }
@@ -210,7 +224,10 @@ void rebalance_limiter_count_leave(struct coordinator *c, struct member_session 
 
 void rebalance_limiter_shorten(const struct coordinator *c, struct group_runtime *runtime)
 {
-    for (int i = 0; runtime->limiter != NULL && i < LIMIT_BACKOFF_CLIENTS; i++) {
+    if (runtime->limiter == NULL) {
+        return;
+    }
+    for (int i = 0; i < LIMIT_BACKOFF_CLIENTS; i++) {
         struct limited_client *client = &runtime->limiter->clients[i];
         if (client->backoff_ms > LIMIT_BACKOFF_INITIAL_MS) {
             start_backoff(c, client, LIMIT_BACKOFF_INITIAL_MS);
@@ -226,15 +243,18 @@ static void log_backoff(struct coordinator *c,
                         const struct request *req,
                         int32_t backoff_ms)
 {
+    struct span member_id = SPAN_EMPTY;
+    const char *symptom = "members from this host leave soon after they have joined";
+    if (member != NULL) {
+        member_id = member->member_id;
+        symptom = "this member keeps rejoining or changing its subscription";
+    }
     effects_log(&c->effects, EFFECT_WARN,
                 "rebalance_storm group=%s member=%s client_id=%s host=%s held_ms=%d "
                 "limit=group.max.rebalances.per.minute hint=\"find out why %s\"",
                 effect_text(&c->effects, runtime->slot->committed->name),
-                effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member->member_id),
-                effect_text(&c->effects, req->client_id),
-                effect_host(&c->effects, req->client_host), backoff_ms,
-                member == NULL ? "members from this host leave soon after they have joined"
-                               : "this member keeps rejoining or changing its subscription");
+                effect_text(&c->effects, member_id), effect_text(&c->effects, req->client_id),
+                effect_host(&c->effects, req->client_host), backoff_ms, symptom);
 }
 
 /* Requests that time out within this interval fail together. Otherwise each timeout would dispatch
@@ -247,11 +267,12 @@ static void delay_request(struct coordinator *c,
                           int64_t backoff_end_ms)
 {
     int64_t last_ms = req->arrived_ms + LIMIT_BACKOFF_WAIT_MS;
-    if (req->gone || c->now_ms + COALESCE_MS > last_ms ||
-        limiter->delayed.count >= LIMIT_BACKOFF_REQUESTS) {
+    bool may_wait = !req->gone && c->now_ms + COALESCE_MS <= last_ms;
+    if (!may_wait || limiter->delayed.count >= LIMIT_BACKOFF_REQUESTS) {
         response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
+
     int64_t due_ms = min(backoff_end_ms, last_ms);
     if (limiter->delayed.count == 0 ||
         due_ms < deadline_at_ms(&c->deadlines, &limiter->delayed_due)) {
@@ -281,6 +302,7 @@ bool rebalance_limiter_delays(struct coordinator *c,
     if (c->now_ms >= client->backoff_end_ms) {
         return false;
     }
+
     if (!client->is_logged) {
         client->is_logged = true;
         c->counters.limit_rebalances++;

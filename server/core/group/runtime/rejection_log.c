@@ -40,12 +40,13 @@ void rejection_log_leave(struct coordinator *c,
 {
     const struct leave_group_request *request = req->body;
     struct effects *effects = &c->effects;
+    const char *hint = "rosterctl group describe shows the members";
+    if (state_group(c->state, request->group_id) == NULL) {
+        hint = "group not found; see rosterctl group list";
+    }
     effects_log(effects, EFFECT_WARN,
                 "leave_rejected group=%s member=%s instance=%s by=%s host=%s error=%s hint=\"%s\"",
                 effect_text(effects, request->group_id), effect_text(effects, member_id),
                 effect_text(effects, instance_id), effect_text(effects, req->client_id),
-                effect_host(effects, req->client_host), kafka_error_name(error),
-                state_group(c->state, request->group_id) == NULL
-                    ? "group not found; see rosterctl group list"
-                    : "rosterctl group describe shows the members");
+                effect_host(effects, req->client_host), kafka_error_name(error), hint);
 }

@@ -89,6 +89,7 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
     while (!TAILQ_EMPTY(&runtime->sessions)) {
         session_free(c, TAILQ_FIRST(&runtime->sessions));
     }
+
     if (runtime->is_dirty) {
         unmark(c, runtime);
     }
@@ -97,7 +98,9 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
     if (runtime->consumer != NULL) {
         c->kinds->server_assigned.free(c, runtime);
     }
+    /* This follows the sessions, because freeing one may create the limiter. */
     rebalance_limiter_free(c, runtime);
+
     deadline_clear(&c->deadlines, &runtime->join_due);
     deadline_clear(&c->deadlines, &runtime->late_due);
     deadline_clear(&c->deadlines, &runtime->sync_due);
@@ -105,6 +108,7 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &runtime->retry);
     deadline_clear(&c->deadlines, &runtime->pause);
     deadline_clear(&c->deadlines, &runtime->grace);
+
     table_close(&runtime->by_id);
     table_close(&runtime->by_instance);
     free(runtime->common);
@@ -119,9 +123,12 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
 
 static bool is_idle(const struct coordinator *c, const struct group_runtime *runtime)
 {
-    return TAILQ_EMPTY(&runtime->sessions) && runtime->pending_writes == 0 &&
-           runtime->waiting.count == 0 && runtime->pending_proposed == 0 &&
-           kind_of(c, runtime)->is_idle(runtime);
+    bool has_clients = !TAILQ_EMPTY(&runtime->sessions) || runtime->waiting.count > 0;
+    bool has_proposals = runtime->pending_writes > 0 || runtime->pending_proposed > 0;
+    if (has_clients || has_proposals) {
+        return false;
+    }
+    return kind_of(c, runtime)->is_idle(runtime);
 }
 
 void runtime_on_group_deleted(struct coordinator *c, struct group_slot *slot)
@@ -130,8 +137,11 @@ void runtime_on_group_deleted(struct coordinator *c, struct group_slot *slot)
     if (runtime == NULL) {
         return;
     }
+
+    /* The limiter goes first, since it moves its requests to the wait queue. */
     rebalance_limiter_release(c, runtime);
-    for (struct request *req; (req = request_list_pop(&runtime->waiting)) != NULL;) {
+    struct request *req;
+    while ((req = request_list_pop(&runtime->waiting)) != NULL) {
         request_list_push(&c->orphans, req);
     }
     pending_leaves_complete_scheduled(c, &runtime->leaves, KAFKA_UNKNOWN_MEMBER_ID);
@@ -185,6 +195,7 @@ void runtime_process_dirty(struct coordinator *c)
         struct group_runtime *runtime = c->runtime.dirty;
         unmark(c, runtime);
         kind_of(c, runtime)->advance(c, runtime);
+        /* An empty group has no members to protect from rebalances. */
         if (runtime->slot->committed->members_count == 0) {
             rebalance_limiter_release(c, runtime);
         }
@@ -210,8 +221,27 @@ int32_t runtime_next_generation(const struct group_runtime *runtime)
 enum group_phase runtime_phase(const struct group_slot *slot)
 {
     const struct group_runtime *runtime = slot->runtime;
-    return runtime != NULL && runtime->stage != REBALANCE_IDLE ? GROUP_PREPARING
-                                                               : group_phase(slot->committed);
+    /* The start of a rebalance is not replicated, so only the runtime knows of it. */
+    if (runtime != NULL && runtime->stage != REBALANCE_IDLE) {
+        return GROUP_PREPARING;
+    }
+    return group_phase(slot->committed);
+}
+
+/* The id of a member, or else of a client that is joining; empty if there is neither. */
+static struct span any_member_id(const struct group_slot *slot)
+{
+    const struct group *group = slot->committed;
+    if (group->members_count > 0) {
+        return group->members[0]->member_id;
+    }
+    if (slot->runtime != NULL && !TAILQ_EMPTY(&slot->runtime->sessions)) {
+        return session_id(TAILQ_FIRST(&slot->runtime->sessions));
+    }
+    if (group->pending_count > 0) {
+        return group_ext(group)->pending[0].member_id;
+    }
+    return SPAN_EMPTY;
 }
 
 void runtime_log_in_use(struct coordinator *c,
@@ -219,19 +249,15 @@ void runtime_log_in_use(struct coordinator *c,
                         const struct request *req)
 {
     const struct group *group = slot->committed;
-    const struct member *member = group->members_count > 0 ? group->members[0] : NULL;
-    struct span user = member != NULL ? member->member_id
-                       : slot->runtime != NULL && !TAILQ_EMPTY(&slot->runtime->sessions)
-                           ? session_id(TAILQ_FIRST(&slot->runtime->sessions))
-                       : group->pending_count > 0 ? group_ext(group)->pending[0].member_id
-                                                  : SPAN_EMPTY;
+    struct span user = any_member_id(slot);
+    struct span host = group->members_count > 0 ? group->members[0]->client_host : SPAN_EMPTY;
     effects_log(
         &c->effects, EFFECT_WARN,
         "delete_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s hint=\"stop the "
         "members, or wait until their sessions expire\"",
         effect_text(&c->effects, group->name), group->members_count, effect_text(&c->effects, user),
-        effect_host(&c->effects, member == NULL ? SPAN_EMPTY : member->client_host),
-        effect_text(&c->effects, req->client_id), effect_host(&c->effects, req->client_host));
+        effect_host(&c->effects, host), effect_text(&c->effects, req->client_id),
+        effect_host(&c->effects, req->client_host));
 }
 
 bool runtime_waits_for_removal(struct coordinator *c,

@@ -9,7 +9,7 @@ static void check_members(const struct group_runtime *runtime)
         const struct member_session *session = session_of(runtime, group->members[i]);
         ensure(session != NULL && session->kind == SESSION_MEMBER);
         ensure(session->member == group->members[i]->id);
-        ensure(deadline_is_set(&session->expiry) || session->removal != 0);
+        ensure(deadline_is_set(&session->expiry) || session->removal != CAUSE_NONE);
     }
 }
 
@@ -17,11 +17,14 @@ static void check_session(const struct member_session *session)
 {
     ensure(session->join == NULL || session->join->session == session);
     ensure(session->sync == NULL || session->sync->session == session);
-    ensure(session->kind == SESSION_MEMBER || session->sync == NULL);
-    ensure(session->kind != SESSION_PENDING || session->join == NULL);
-    ensure(session->kind != SESSION_CANDIDATE || session->removal == 0);
-    ensure(session->kind != SESSION_CANDIDATE || session->join != NULL ||
-           session->runtime->pending_writes > 0);
+    if (session->kind == SESSION_PENDING) {
+        ensure(session->join == NULL && session->sync == NULL);
+    }
+    if (session->kind == SESSION_CANDIDATE) {
+        ensure(session->sync == NULL && session->removal == CAUSE_NONE);
+        /* It outlives its JoinGroup only while its generation is in flight. */
+        ensure(session->join != NULL || session->runtime->pending_writes > 0);
+    }
 }
 
 static void check_group(const struct group_runtime *runtime)
@@ -54,6 +57,7 @@ static void check_group(const struct group_runtime *runtime)
             unconfirmed++;
         }
     }
+
     ensure(sessions == runtime->by_id.count && bytes == runtime->bytes);
     ensure(joined == runtime->members_joined && unconfirmed == runtime->members_unconfirmed);
     ensure(candidates == runtime->candidates && pending == runtime->pending);

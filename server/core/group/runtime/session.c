@@ -45,8 +45,10 @@ struct member_session *session_find_candidate(const struct group_runtime *runtim
 
 const struct member *session_member(const struct member_session *session)
 {
-    const struct group *group = session->runtime->slot->committed;
-    return session->kind == SESSION_MEMBER ? group_member_by_id(group, session->member) : NULL;
+    if (session->kind != SESSION_MEMBER) {
+        return NULL;
+    }
+    return group_member_by_id(session->runtime->slot->committed, session->member);
 }
 
 void session_add_consumer(struct member_session *session)
@@ -81,6 +83,7 @@ struct member_session *session_add(struct group_runtime *runtime,
     session->kind = kind;
     session->member_id_len = (uint32_t)member_id.len;
     memcpy(session->member_id, member_id.data, member_id.len);
+
     table_put(&runtime->by_id, key_hash(session_id(session)), session);
     TAILQ_INSERT_TAIL(&runtime->sessions, session, link);
     if (kind == SESSION_PENDING) {
@@ -133,6 +136,7 @@ void session_free(struct coordinator *c, struct member_session *session)
     if (session->consumer != NULL) {
         session_forget_principal(session);
     }
+
     table_remove(&runtime->by_id, key_hash(session_id(session)), session);
     TAILQ_REMOVE(&session->runtime->sessions, session, link);
     if (session->kind == SESSION_PENDING) {
@@ -205,7 +209,9 @@ static void candidate_joined(struct group_runtime *runtime,
     if (!span_is_null(request->group_instance_id)) {
         table_put(&runtime->by_instance, key_hash(request->group_instance_id), session);
     }
-    if (runtime->candidates_joined++ == 0) {
+    runtime->candidates_joined++;
+    /* The first candidate sets the protocol type that later ones must have. */
+    if (runtime->candidates_joined == 1) {
         runtime->candidates_type.len = 0;
         buf_append(&runtime->candidates_type, request->protocol_type.data,
                    request->protocol_type.len);
@@ -222,15 +228,19 @@ void session_delay_join(struct coordinator *c, struct member_session *session, s
     if (old != NULL) {
         response_send_error(c, old, KAFKA_REBALANCE_IN_PROGRESS);
     }
+
     const struct member *member = session_member(session);
     ensure(req->link == NULL && req->session == NULL);
     req->session = session;
     session->join = req;
+
+    /* A member's new protocols replace its committed ones, so only the difference counts. */
     session->bytes = join_request_bytes(request);
     if (member != NULL) {
         session->bytes -= join_request_member_bytes(member);
     }
     runtime->bytes += session->bytes;
+
     if (session->kind == SESSION_MEMBER) {
         runtime->members_joined++;
     }
@@ -256,6 +266,7 @@ struct request *session_take_join(struct member_session *session)
     if (session->kind == SESSION_CANDIDATE) {
         runtime->candidates_joined--;
     }
+
     runtime->bytes -= session->bytes;
     runtime->common_is_known = false;
     session->bytes = 0;

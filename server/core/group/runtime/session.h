@@ -53,18 +53,17 @@ struct consumer_session {
     struct deadline revoke_due;    /* the revocation timeout */
     int64_t began_ms;              /* when the member joined, or this leader took it over */
     int64_t heard_ms;              /* the last renewal by the client; -1: none */
-    int64_t worked_ms; /* for how long it has had shards, between began_ms and heard_ms */
-    uint64_t batch;    /* the last batch of the group with a record of this member */
-    struct principal
-        *principal; /* a reference, for group/consumer/subscription/regex_acl.h; may be NULL */
-    uint32_t delegate_version;  /* of [principal] at the last heartbeat */
-    bool is_sample;             /* [principal] is a sample principal of the group */
-    bool is_inherited;          /* it joined under an earlier leader */
-    bool had_shards;            /* at heard_ms */
-    bool is_revoke_extended;    /* the rebalance limiter extends revoke_due only once */
-    bool awaits_first_response; /* this member id has had no response, so it holds no lease */
-    int32_t uncertain_epoch;    /* the member epoch, if the client may never have received the
-                                 * partitions that it must revoke in it; else 0 */
+    int64_t worked_ms;           /* for how long it has had shards, between began_ms and heard_ms */
+    uint64_t batch;              /* the last batch of the group with a record of this member */
+    struct principal *principal; /* a reference, for regex_acl.h; may be NULL */
+    uint32_t delegate_version;   /* of [principal] at the last heartbeat */
+    bool is_sample;              /* [principal] is a sample principal of the group */
+    bool is_inherited;           /* it joined under an earlier leader */
+    bool had_shards;             /* at heard_ms */
+    bool is_revoke_extended;     /* the rebalance limiter extends revoke_due only once */
+    bool awaits_first_response;  /* this member id has had no response, so it holds no lease */
+    int32_t uncertain_epoch;     /* the member epoch, if the client may never have received the
+                                  * partitions that it must revoke in it; else 0 */
 };
 
 struct member_session {
@@ -174,6 +173,14 @@ void session_reject(struct coordinator *c,
 
 /* ---- session_fence.c ---- */
 
+/* The session of the member or candidate that holds the instance id; NULL: none does. */
+struct member_session *session_find_holder(const struct group_runtime *runtime,
+                                           struct span instance_id);
+/* Whether a request's [instance_id] is the member's, or SPAN_NULL. */
+static inline bool session_matches_instance(const struct member *member, struct span instance_id)
+{
+    return span_is_null(instance_id) || span_equal(instance_id, member->instance_id);
+}
 /* Whether [member_id] holds the instance id: KAFKA_NONE, UNKNOWN_MEMBER_ID if nobody holds it, or
  * FENCED_INSTANCE_ID if another member does, which is logged. */
 int16_t session_check_instance(struct coordinator *c,

@@ -8,11 +8,14 @@ static void log_fenced(struct coordinator *c,
                        const struct group_slot *slot,
                        struct span instance_id,
                        struct span member_id,
-                       const struct member *holder,
                        const struct member_session *session)
 {
+    const struct member *holder = group_member_by_instance(slot->committed, instance_id);
+    struct span holder_host = SPAN_EMPTY;
     int64_t heartbeat_ms = -1;
-    if (holder != NULL && session != NULL) {
+    if (holder != NULL) { /* else it is a candidate */
+        holder_host = holder->client_host;
+        /* Its last heartbeat has set its session to expire one timeout later. */
         int64_t end_ms = deadline_at_ms(&c->deadlines, &session->expiry);
         heartbeat_ms = c->now_ms - (end_ms - holder->session_timeout_ms);
     }
@@ -21,9 +24,18 @@ static void log_fenced(struct coordinator *c,
                 "holder_heartbeat_ms_ago=%lld",
                 effect_text(&c->effects, slot->committed->name),
                 effect_text(&c->effects, instance_id), effect_text(&c->effects, member_id),
-                effect_text(&c->effects, session == NULL ? SPAN_EMPTY : session_id(session)),
-                effect_host(&c->effects, holder == NULL ? SPAN_EMPTY : holder->client_host),
-                (long long)heartbeat_ms);
+                effect_text(&c->effects, session_id(session)),
+                effect_host(&c->effects, holder_host), (long long)heartbeat_ms);
+}
+
+struct member_session *session_find_holder(const struct group_runtime *runtime,
+                                           struct span instance_id)
+{
+    const struct member *holder = group_member_by_instance(runtime->slot->committed, instance_id);
+    if (holder != NULL) {
+        return session_of(runtime, holder);
+    }
+    return session_find_candidate(runtime, instance_id);
 }
 
 int16_t session_check_instance(struct coordinator *c,
@@ -32,9 +44,7 @@ int16_t session_check_instance(struct coordinator *c,
                                struct span member_id)
 {
     struct group_runtime *runtime = runtime_of(c, slot);
-    const struct member *holder = group_member_by_instance(slot->committed, instance_id);
-    const struct member_session *session =
-        holder != NULL ? session_of(runtime, holder) : session_find_candidate(runtime, instance_id);
+    const struct member_session *session = session_find_holder(runtime, instance_id);
     if (session == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
@@ -44,7 +54,7 @@ int16_t session_check_instance(struct coordinator *c,
     /* The handler runs again after the read barrier; count and log only that run. */
     if (!read_barrier_is_needed(c)) {
         c->counters.members_fenced++;
-        log_fenced(c, slot, instance_id, member_id, holder, session);
+        log_fenced(c, slot, instance_id, member_id, session);
     }
     return KAFKA_FENCED_INSTANCE_ID;
 }

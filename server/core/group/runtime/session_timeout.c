@@ -3,6 +3,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
+#include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/group/runtime/runtime.h"
 
@@ -29,11 +30,13 @@ void session_schedule_removal(struct coordinator *c,
     if (session->removal != CAUSE_NONE) {
         return;
     }
+
     session->removal = cause;
     session->next_removal = NULL;
     session->removal_link = runtime->removals_last;
     *runtime->removals_last = session;
     runtime->removals_last = &session->next_removal;
+
     if (session->kind == SESSION_MEMBER && runtime->cause == CAUSE_NONE) {
         const struct member *member = group_member_by_id(runtime->slot->committed, session->member);
         ensure(member != NULL);
@@ -76,9 +79,12 @@ static void log_expiry(struct coordinator *c,
                        const char *event)
 {
     const struct member *member = session_member(session);
-    struct span client_id = member != NULL          ? member->client_id
-                            : session->join != NULL ? session->join->client_id
-                                                    : SPAN_EMPTY;
+    struct span client_id = SPAN_EMPTY;
+    if (member != NULL) {
+        client_id = member->client_id;
+    } else if (session->join != NULL) {
+        client_id = session->join->client_id;
+    }
     effects_log(&c->effects, EFFECT_INFO, "%s group=%s member=%s client_id=%s", event,
                 effect_text(&c->effects, session->runtime->slot->committed->name),
                 effect_text(&c->effects, session_id(session)), effect_text(&c->effects, client_id));
@@ -106,6 +112,7 @@ static void member_due(struct coordinator *c, struct member_session *session)
         deadline_set(&c->deadlines, &session->expiry, c->now_ms + RECHECK_MS);
         return;
     }
+
     log_expiry(c, session, "member_expired");
     c->counters.sessions_expired++;
     session_schedule_removal(c, session, CAUSE_SESSION);
@@ -143,18 +150,25 @@ void session_timed_out(void *ctx, struct deadline *deadline)
     session_expire(ctx, container_of(deadline, struct member_session, expiry));
 }
 
+/* Whether the response to [req] is a candidate's only way to learn its member id. */
+static bool awaits_id(const struct member_session *session, const struct request *req)
+{
+    if (session->kind != SESSION_CANDIDATE || session->join != req) {
+        return false;
+    }
+    return req->api_version < JOIN_REQUEST_MEMBER_ID_REQUIRED_SINCE && !session->was_pending;
+}
+
 void session_disconnected(struct coordinator *c,
                           struct member_session *session,
                           const struct request *req)
 {
     const struct member *member = session_member(session);
     const struct join_group_request *join = session->join == NULL ? NULL : session->join->body;
-    /* Such a client retries as a new member, so this one would be assigned partitions that nobody
-     * consumes: R3 (unlearned member ids). If the generation is already in flight, complete_joins()
-     * removes the member afterwards. */
-    bool is_id_lost = session->join == req && session->kind == SESSION_CANDIDATE &&
-                      req->api_version < 4 && !session->was_pending &&
-                      session->runtime->stage != REBALANCE_GENERATING;
+    /* A client without its id retries as a new member, so this one would be assigned partitions
+     * that nobody consumes: R3 (unlearned member ids). If the generation is already in flight,
+     * complete_joins() removes the member afterwards. */
+    bool is_id_lost = awaits_id(session, req) && session->runtime->stage != REBALANCE_GENERATING;
     if (is_id_lost) {
         session_reject(c, session, KAFKA_UNKNOWN_MEMBER_ID, CAUSE_NONE);
     } else if (member != NULL) {

@@ -18,14 +18,16 @@ struct session_view session_view_of_join(struct request *join)
 
 struct session_view session_view(struct member_session *session, const struct member *member)
 {
-    bool has_joined = session != NULL && session->join != NULL;
-    struct session_view view =
-        has_joined ? session_view_of_join(session->join) : (struct session_view){0};
+    struct session_view view = {.instance_id = SPAN_NULL};
+    if (session != NULL && session->join != NULL) {
+        view = session_view_of_join(session->join);
+        view.instance_id = view.request->group_instance_id;
+    }
+    if (member != NULL) {
+        view.instance_id = member->instance_id; /* also if its JoinGroup names none */
+    }
     view.member = member;
     view.session = session;
-    view.instance_id = member != NULL         ? member->instance_id
-                       : view.request != NULL ? view.request->group_instance_id
-                                              : SPAN_NULL;
     return view;
 }
 
@@ -40,12 +42,14 @@ bool session_walk_next(const struct group_runtime *runtime,
         *view = session_view(walk->session, member);
         return true;
     }
+
     int32_t candidates = walk->passed - group->members_count;
     if (candidates == runtime->candidates_joined) {
         return false;
     }
     struct member_session *session =
         candidates == 0 ? TAILQ_FIRST(&runtime->sessions) : TAILQ_NEXT(walk->session, link);
+    /* The count above shows that another candidate has joined, so this finds one. */
     while (session->kind != SESSION_CANDIDATE || session->join == NULL) {
         session = TAILQ_NEXT(session, link);
     }
@@ -80,20 +84,24 @@ int32_t session_view_protocols(const struct session_view *view)
 
 const uint64_t *session_view_keys(const struct session_view *view)
 {
-    return view->request != NULL ? view->keys : member_protocols_keys(view->member->protocols);
+    if (view->request != NULL) {
+        return view->keys;
+    }
+    return member_protocols_keys(view->member->protocols);
 }
 
 struct record_member_protocol session_view_protocol(const struct session_view *view, uint64_t key)
 {
     const uint64_t *keys = session_view_keys(view);
     for (int32_t i = 0, count = session_view_protocols(view); i < count; i++) {
-        if (keys[i] == key && view->request == NULL) {
+        if (keys[i] != key) {
+            continue;
+        }
+        if (view->request == NULL) {
             return view->member->protocols->at[i];
         }
-        if (keys[i] == key) {
-            const struct join_group_request_protocol *asked = &view->request->protocols[i];
-            return (struct record_member_protocol){asked->name, asked->metadata};
-        }
+        const struct join_group_request_protocol *asked = &view->request->protocols[i];
+        return (struct record_member_protocol){asked->name, asked->metadata};
     }
     return (struct record_member_protocol){SPAN_EMPTY, SPAN_EMPTY};
 }
