@@ -32,6 +32,7 @@ void classic_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     if (group_phase(group) == GROUP_COMPLETING) {
         rebalance_arm_sync(c, runtime);
     }
+    /* R3 (unlearned member ids): these members may never rejoin, so the wait is short. */
     if (runtime->members_unconfirmed > 0) {
         deadline_set(&c->deadlines, &runtime->grace, c->now_ms + LIMIT_FAILOVER_GRACE_MS);
     }
@@ -43,19 +44,23 @@ void classic_runtime_orphan(struct coordinator *c, struct group_runtime *runtime
     TAILQ_FOREACH (session, &runtime->sessions, link) {
         /* Apply cannot see candidates, so the group may have been deleted as empty while they
          * waited. */
-        struct request *join =
-            session->kind == SESSION_CANDIDATE ? session_take_join(session) : NULL;
-        if (join != NULL) {
+        if (session->kind == SESSION_CANDIDATE && session->join != NULL) {
+            struct request *join = session_take_join(session);
             request_list_push(&c->orphans, join);
         }
         session_fail_requests(c, session, KAFKA_UNKNOWN_MEMBER_ID);
     }
 }
 
-static void redirect(struct coordinator *c, struct request *req)
+static void redirect_requests(struct coordinator *c, struct member_session *session)
 {
-    if (req != NULL) {
-        ready_redirect(c, req);
+    struct request *join = session_take_join(session);
+    if (join != NULL) {
+        ready_redirect(c, join);
+    }
+    struct request *sync = session_take_sync(session);
+    if (sync != NULL) {
+        ready_redirect(c, sync);
     }
 }
 
@@ -67,8 +72,7 @@ void classic_runtime_redirect(struct coordinator *c, struct group_runtime *runti
     for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
          session = next) {
         next = TAILQ_NEXT(session, link);
-        redirect(c, session_take_join(session));
-        redirect(c, session_take_sync(session));
+        redirect_requests(c, session);
         if (session->kind == SESSION_CANDIDATE) {
             session_reject(c, session, KAFKA_NOT_COORDINATOR, CAUSE_NONE);
         }

@@ -24,22 +24,29 @@ void heartbeat(struct coordinator *c, struct group_slot *slot, struct request *r
         session_identify(c, slot, request->group_instance_id, request->member_id, &session);
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
-    } else if (session->removal != CAUSE_NONE) {
+        return;
+    }
+    if (session->removal != CAUSE_NONE) {
         pending_write_wait(c, session->runtime, req);
-    } else if (request->generation_id != slot->committed->generation) {
+        return;
+    }
+    if (request->generation_id != slot->committed->generation) {
         request_reject(c, req, KAFKA_ILLEGAL_GENERATION);
+        return;
+    }
+
+    /* The session is renewed during a rebalance too. A member may take up to its rebalance
+     * timeout to finish its work and rejoin (KIP-62), and the error below tells it to do so. */
+    if (session->kind == SESSION_MEMBER) {
+        session_touch(c, session, session_timeout_ms(slot->committed, session));
+    }
+    c->counters.heartbeats++;
+
+    /* R32 (moves): the members of a group that moves give up their partitions by rejoining. */
+    if (runtime_phase(slot) == GROUP_PREPARING ||
+        group_routes_is_leaving(c->state, request->group_id)) {
+        request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
     } else {
-        /* The session is renewed during a rebalance too. A member may take up to its rebalance
-         * timeout to finish its work and rejoin (KIP-62), and the error below tells it to do so. */
-        if (session->kind == SESSION_MEMBER) {
-            session_touch(c, session, session_timeout_ms(slot->committed, session));
-        }
-        c->counters.heartbeats++;
-        if (runtime_phase(slot) == GROUP_PREPARING ||
-            group_routes_is_leaving(c->state, request->group_id)) {
-            request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
-        } else {
-            respond_ok(c, req);
-        }
+        respond_ok(c, req);
     }
 }

@@ -14,6 +14,18 @@
 
 /* ---- Checks of the request ---- */
 
+static void log_session_timeout(struct coordinator *c, const struct request *req)
+{
+    const struct join_group_request *request = req->body;
+    char reason[160];
+    snprintf(reason, sizeof reason,
+             "Its session.timeout.ms is %d. Set it from %d (group.min.session.timeout.ms) to "
+             "%d (group.max.session.timeout.ms).",
+             request->session_timeout_ms, c->limits.session_timeout_min_ms,
+             c->limits.session_timeout_max_ms);
+    join_request_log_invalid(c, req, reason, "");
+}
+
 static int16_t check_request(struct coordinator *c, const struct request *req)
 {
     const struct join_group_request *request = req->body;
@@ -22,18 +34,12 @@ static int16_t check_request(struct coordinator *c, const struct request *req)
     }
     if (request->session_timeout_ms < c->limits.session_timeout_min_ms ||
         request->session_timeout_ms > c->limits.session_timeout_max_ms) {
-        char reason[160];
-        snprintf(reason, sizeof reason,
-                 "Its session.timeout.ms is %d. Set it from %d (group.min.session.timeout.ms) to "
-                 "%d (group.max.session.timeout.ms).",
-                 request->session_timeout_ms, c->limits.session_timeout_min_ms,
-                 c->limits.session_timeout_max_ms);
-        join_request_log_invalid(c, req, reason, "");
+        log_session_timeout(c, req);
         return KAFKA_INVALID_SESSION_TIMEOUT;
     }
-    if (!span_is_null(request->group_instance_id) &&
-        (request->group_instance_id.len == 0 ||
-         request->group_instance_id.len > LIMIT_INSTANCE_ID_BYTES)) {
+    struct span instance_id = request->group_instance_id;
+    bool has_valid_length = instance_id.len > 0 && instance_id.len <= LIMIT_INSTANCE_ID_BYTES;
+    if (!span_is_null(instance_id) && !has_valid_length) {
         return KAFKA_INVALID_REQUEST;
     }
     if (request->protocol_type.len > LIMIT_PROTOCOL_TYPE_BYTES ||
@@ -42,9 +48,9 @@ static int16_t check_request(struct coordinator *c, const struct request *req)
             c, req, "The request has too many protocols, or its protocol type is too long.", "");
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    int64_t max = c->limits.member_metadata_bytes_max;
-    max = min(max, LIMIT_MEMBER_BYTES);
-    if (join_request_bytes(request) > max) {
+
+    if (join_request_bytes(request) >
+        min(c->limits.member_metadata_bytes_max, LIMIT_MEMBER_BYTES)) {
         c->counters.limit_member_metadata++;
         effects_log(
             &c->effects, EFFECT_WARN,
@@ -89,10 +95,7 @@ static struct member_session *own_session(const struct group_slot *slot,
     if (span_is_null(request->group_instance_id)) {
         return NULL;
     }
-    const struct member *holder =
-        group_member_by_instance(slot->committed, request->group_instance_id);
-    return holder != NULL ? session_of(slot->runtime, holder)
-                          : session_find_candidate(slot->runtime, request->group_instance_id);
+    return session_find_holder(slot->runtime, request->group_instance_id);
 }
 
 /* Whether the group has group.max.size members. During a rebalance only clients that have joined
@@ -103,18 +106,16 @@ static bool is_full(const struct coordinator *c,
                     const struct member_session *own)
 {
     const struct group_runtime *runtime = slot->runtime;
-    bool is_member = own != NULL && own->kind == SESSION_MEMBER;
-    switch (runtime_phase(slot)) {
-        case GROUP_EMPTY:
-            return false;
-        case GROUP_PREPARING:
-            return !(own != NULL && own->join != NULL) &&
-                   (runtime == NULL ? 0 : runtime->members_joined + runtime->candidates) >=
-                       c->limits.group_size_max;
-        case GROUP_COMPLETING:
-        case GROUP_STABLE:
-            break;
+    enum group_phase phase = runtime_phase(slot);
+    if (phase == GROUP_EMPTY) {
+        return false;
     }
+    if (phase == GROUP_PREPARING) {
+        bool has_joined = own != NULL && own->join != NULL;
+        int32_t joined = runtime == NULL ? 0 : runtime->members_joined + runtime->candidates;
+        return !has_joined && joined >= c->limits.group_size_max;
+    }
+    bool is_member = own != NULL && own->kind == SESSION_MEMBER;
     return !is_member && slot->committed->members_count >= c->limits.group_size_max;
 }
 
@@ -122,7 +123,10 @@ static bool is_full(const struct coordinator *c,
 static int64_t bytes_of(const struct member_session *session)
 {
     const struct member *member = session_member(session);
-    return session->bytes + (member == NULL ? 0 : join_request_member_bytes(member));
+    if (member == NULL) {
+        return session->bytes;
+    }
+    return session->bytes + join_request_member_bytes(member);
 }
 
 /* Whether the join would exceed group.max.metadata.bytes. Assignments count too, so the group may
@@ -132,10 +136,24 @@ static bool exceeds_metadata_limit(const struct coordinator *c,
                                    const struct member_session *own,
                                    const struct join_group_request *request)
 {
-    const struct group_runtime *runtime = slot->runtime;
-    int64_t bytes = (int64_t)slot->committed->bytes + (runtime == NULL ? 0 : runtime->bytes);
-    int64_t more = join_request_bytes(request) - (own == NULL ? 0 : bytes_of(own));
+    int64_t bytes = slot->committed->bytes;
+    if (slot->runtime != NULL) {
+        bytes += slot->runtime->bytes;
+    }
+    int64_t more = join_request_bytes(request);
+    if (own != NULL) {
+        more -= bytes_of(own);
+    }
     return more > 0 && bytes + more > c->limits.group_metadata_bytes_max;
+}
+
+/* What the client takes up in the state already, as a pending id or as a member. */
+static int64_t state_size_of_session(const struct member_session *session)
+{
+    if (session->kind == SESSION_PENDING || session->was_pending) {
+        return STATE_SIZE_MEMBER + (int64_t)session_id(session).len;
+    }
+    return state_size_of_member(session_member(session));
 }
 
 /* Reserves state quota for the growth beyond the client's committed member or pending id. A
@@ -147,33 +165,38 @@ static bool reserve_state(struct coordinator *c,
     const struct join_group_request *request = req->body;
     int64_t more = join_request_state_size(req);
     if (own != NULL) {
-        bool is_pending = own->kind == SESSION_PENDING || own->was_pending;
-        more -= is_pending ? STATE_SIZE_MEMBER + (int64_t)session_id(own).len
-                           : state_size_of_member(session_member(own));
+        more -= state_size_of_session(own);
     }
-    if (own != NULL && own->join != NULL && more <= reservation_size(&own->join->reserved)) {
-        reservation_add(&c->reservations, &req->reserved, own->join->reserved.creator,
-                        own->join->reserved.usage);
+
+    const struct request *earlier = own == NULL ? NULL : own->join;
+    if (earlier != NULL && more <= reservation_size(&earlier->reserved)) {
+        reservation_add(&c->reservations, &req->reserved, earlier->reserved.creator,
+                        earlier->reserved.usage);
         return true;
     }
-    return state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, request->group_id, more).error ==
-           KAFKA_NONE;
+    struct request_error failure =
+        state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, request->group_id, more);
+    return failure.error == KAFKA_NONE;
 }
 
 bool join_check_group_rejects(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct join_group_request *request = req->body;
     struct member_session *own = own_session(slot, request);
-    bool is_over = is_full(c, slot, own);
-    if (is_over || exceeds_metadata_limit(c, slot, own, request)) {
-        join_request_log_rejected(
-            c, is_over ? &c->counters.limit_group_size : &c->counters.limit_group_metadata,
-            is_over ? "group.max.size" : "group.max.metadata.bytes", request->group_id, req);
+    if (is_full(c, slot, own)) {
+        join_request_log_rejected(c, &c->counters.limit_group_size, "group.max.size",
+                                  request->group_id, req);
         join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         /* The error is fatal to the client, so the rebalance should not wait for it (KIP-389). */
-        if (is_over && own != NULL && own->kind != SESSION_CANDIDATE) {
+        if (own != NULL && own->kind != SESSION_CANDIDATE) {
             session_schedule_removal(c, own, CAUSE_SIZE);
         }
+        return true;
+    }
+    if (exceeds_metadata_limit(c, slot, own, request)) {
+        join_request_log_rejected(c, &c->counters.limit_group_metadata, "group.max.metadata.bytes",
+                                  request->group_id, req);
+        join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         return true;
     }
     if (!protocols_accept(slot, req)) {

@@ -17,12 +17,16 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
 
+/* Returns true if the rate limiter has taken over the member's request. */
 static bool is_rate_limited(struct coordinator *c,
                             struct group_runtime *runtime,
                             const struct member *member,
                             struct request *req)
 {
-    return rebalance_is_churn(runtime, member) && rebalance_limiter_delays(c, runtime, member, req);
+    if (!rebalance_is_churn(runtime, member)) {
+        return false;
+    }
+    return rebalance_limiter_delays(c, runtime, member, req);
 }
 
 static void join_as_new(struct coordinator *c,
@@ -71,7 +75,7 @@ static void rejoin(struct coordinator *c,
     const struct join_group_request *request = req->body;
     const struct group *group = slot->committed;
     struct member_session *session = session_of(slot->runtime, member);
-    bool is_unchanged = join_request_is_unchanged(request, member);
+    bool may_be_retry = false;
     switch (runtime_phase(slot)) {
         case GROUP_EMPTY:
             request_reject(c, req, KAFKA_UNKNOWN_MEMBER_ID);
@@ -79,19 +83,17 @@ static void rejoin(struct coordinator *c,
         case GROUP_PREPARING:
             break;
         case GROUP_COMPLETING: /* the client may have missed the response */
-            if (is_unchanged) {
-                session_touch(c, session, member->session_timeout_ms);
-                join_respond_current(c, slot, member, req);
-                return;
-            }
+            may_be_retry = true;
             break;
         case GROUP_STABLE: /* the leader rejoins to compute a new assignment */
-            if (is_unchanged && member->id != group_ext(group)->leader) {
-                session_touch(c, session, member->session_timeout_ms);
-                join_respond_current(c, slot, member, req);
-                return;
-            }
+            may_be_retry = member->id != group_ext(group)->leader;
             break;
+    }
+
+    if (may_be_retry && join_request_is_unchanged(request, member)) {
+        session_touch(c, session, member->session_timeout_ms);
+        join_respond_current(c, slot, member, req);
+        return;
     }
     if (!is_rate_limited(c, slot->runtime, member, req)) {
         rebalance_join(c, session, req, CAUSE_CHANGE);
@@ -145,8 +147,7 @@ static void wait_for_write(struct coordinator *c, struct group_slot *slot, struc
 {
     const struct join_group_request *request = req->body;
     const struct member *member = group_find_member(slot->committed, request->member_id);
-    if (member != NULL && (span_is_null(request->group_instance_id) ||
-                           span_equal(request->group_instance_id, member->instance_id))) {
+    if (member != NULL && session_matches_instance(member, request->group_instance_id)) {
         runtime_renew_session(c, slot, member);
     }
     pending_write_wait(c, slot->runtime, req);
@@ -160,11 +161,13 @@ static bool is_rate_limited_without_id(struct coordinator *c,
 {
     const struct join_group_request *request = req->body;
     struct span instance_id = request->group_instance_id;
-    const struct member *old =
-        span_is_null(instance_id) ? NULL
-                                  : group_member_by_instance(runtime->slot->committed, instance_id);
-    return old != NULL ? is_rate_limited(c, runtime, old, req)
-                       : rebalance_limiter_delays(c, runtime, NULL, req);
+    if (!span_is_null(instance_id)) {
+        const struct member *old = group_member_by_instance(runtime->slot->committed, instance_id);
+        if (old != NULL) {
+            return is_rate_limited(c, runtime, old, req);
+        }
+    }
+    return rebalance_limiter_delays(c, runtime, NULL, req);
 }
 
 /* A JoinGroup is one of three kinds:
@@ -179,12 +182,13 @@ static bool is_rate_limited_without_id(struct coordinator *c,
 void join_group(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct join_group_request *request = req->body;
-    bool is_dynamic = span_is_null(request->group_instance_id);
     bool has_id = request->member_id.len > 0;
+    bool is_static_start = !has_id && !span_is_null(request->group_instance_id);
     /* After a failover the runtime may not exist yet, and the checks need its sessions. */
     runtime_of(c, slot);
-    bool gets_id = !has_id && is_dynamic && req->api_version >= 4;
-    bool is_replacement = !has_id && !is_dynamic && runtime_phase(slot) == GROUP_STABLE;
+    bool gets_id = join_request_needs_id(req);
+    bool is_replacement = is_static_start && runtime_phase(slot) == GROUP_STABLE;
+
     /* Handlers see only applied state, so a join that is decided during a membership write would be
      * based on members that are about to change. There are two exceptions. Issuing an id changes no
      * member. Replacements of different static members in a stable group are independent, so a mass
@@ -193,15 +197,20 @@ void join_group(struct coordinator *c, struct group_slot *slot, struct request *
         wait_for_write(c, slot, req);
         return;
     }
+    if (join_check_group_rejects(c, slot, req)) {
+        return;
+    }
+
     /* A request with an id is limited in rejoin(), once it is known to cause a rebalance. */
-    if (join_check_group_rejects(c, slot, req) ||
-        (!has_id && is_rate_limited_without_id(c, slot->runtime, req))) {
+    if (has_id) {
+        join_with_id(c, slot, req);
+        return;
+    }
+    if (is_rate_limited_without_id(c, slot->runtime, req)) {
         return;
     }
     if (gets_id) {
         join_issue_member_id(c, slot, req);
-    } else if (has_id) {
-        join_with_id(c, slot, req);
     } else {
         join_without_id(c, slot, req);
     }

@@ -21,10 +21,13 @@ struct issued_id {
     uint8_t member_id[];
 };
 
+/* The id's record is no longer in flight. */
 static void count_down(struct coordinator *c, const struct issued_id *issued_id)
 {
-    struct group_slot *slot =
-        issued_id->group == 0 ? NULL : state_group_by_id(c->state, issued_id->group);
+    if (issued_id->group == 0) {
+        return; /* there was no runtime to count it in */
+    }
+    struct group_slot *slot = state_group_by_id(c->state, issued_id->group);
     if (slot == NULL || slot->runtime == NULL) {
         return;
     }
@@ -75,11 +78,15 @@ static void issue_done(struct coordinator *c,
         add_pending_session(c, slot, issued_id);
     }
     free(issued_id);
+
     struct request *req = proposal->req;
-    if (req != NULL && apply_result->error == KAFKA_NONE) {
+    if (req == NULL) {
+        return;
+    }
+    if (apply_result->error == KAFKA_NONE) {
         /* member_id_make() is deterministic for a request, so this is the committed id. */
         join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, member_id_make(req, req->client_id));
-    } else if (req != NULL) {
+    } else {
         request_dispatch(c, req); /* the group was deleted in the meantime */
     }
 }
@@ -109,6 +116,7 @@ static void propose_member_id(struct coordinator *c,
         .session_timeout_ms = request->session_timeout_ms,
     };
     record_append(records, RECORD_MEMBER_PENDING, &pending);
+
     struct issued_id *issued_id = memory_new(sizeof *issued_id + member_id.len);
     issued_id->group = group;
     issued_id->session_timeout_ms = request->session_timeout_ms;
@@ -158,6 +166,7 @@ void join_missing_group(struct coordinator *c, struct request *req)
         request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
+
     if (state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
         join_request_log_rejected(c, &c->counters.limit_groups, "coordinator.max.groups",
                                   request->group_id, req);
@@ -165,16 +174,19 @@ void join_missing_group(struct coordinator *c, struct request *req)
         return;
     }
     int64_t size = join_request_state_size(req);
-    if (state_quota_reserve(c, req, STATE_QUOTA_NEW, request->group_id, size).error != KAFKA_NONE) {
+    struct request_error failure =
+        state_quota_reserve(c, req, STATE_QUOTA_NEW, request->group_id, size);
+    if (failure.error != KAFKA_NONE) {
         request_reject(c, req, KAFKA_POLICY_VIOLATION);
         return;
     }
+
     struct record_group_created created = {.name = request->group_id,
                                            .creator = state_quota_creator(c, req)};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_GROUP_CREATED, &created);
     /* One proposal creates the group and issues the id, which saves a Raft round trip. */
-    if (req->api_version >= 4 && span_is_null(request->group_instance_id)) {
+    if (join_request_needs_id(req)) {
         propose_member_id(c, 0, req, &records);
     } else {
         proposal_submit(c, req, &records, created_done);

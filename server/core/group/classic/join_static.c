@@ -18,6 +18,9 @@
 #include "server/core/group/runtime/session_view.h"
 #include "server/core/request/response.h"
 
+/* The first version of JoinGroup with SkipAssignment (KIP-814). */
+enum { SKIP_ASSIGNMENT_SINCE = 9 };
+
 /* A replacement whose record is in flight. It is on the heap, since the request may time out
  * first. */
 struct replacement {
@@ -41,10 +44,12 @@ static struct member_session *replace_session(struct coordinator *c,
     if (old != NULL) {
         has_synced = old->has_synced;
         session_fail_requests(c, old, KAFKA_FENCED_INSTANCE_ID);
+        /* session_free() drops the cached common protocols, but the same names keep them valid. */
         bool common_is_known = runtime->common_is_known && has_same_names;
         session_free(c, old);
         runtime->common_is_known = common_is_known;
     }
+
     struct member_session *session = session_of(runtime, member);
     if (session == NULL) { /* else runtime_of() has just created it */
         session = session_add(runtime, member->member_id, SESSION_MEMBER);
@@ -73,7 +78,7 @@ static void respond_in_stable(struct coordinator *c,
         .leader = leader == NULL ? SPAN_EMPTY : leader->member_id,
         .member_id = member->member_id,
     };
-    if (member == leader && req->api_version >= 9) {
+    if (member == leader && req->api_version >= SKIP_ASSIGNMENT_SINCE) {
         result.skip_assignment = true;
         result.members = session_views(c, slot->runtime, &result.members_count);
     } else if (member == leader) {
@@ -120,11 +125,13 @@ static void complete_replacement(struct coordinator *c,
                 effect_text(&c->effects, member->instance_id), effect_text(&c->effects, new_id),
                 effect_text(&c->effects, old_id), effect_text(&c->effects, member->client_id));
     c->counters.static_replacements++;
+
     struct member_session *session =
         replace_session(c, slot, old_id, member, replacement->has_same_names);
     struct group_runtime *runtime = session->runtime;
     runtime->vote_is_known = runtime->vote_is_known && replacement->has_same_names;
     runtime_mark_dirty(c, runtime);
+
     /* The request has timed out. The client's retry will replace this member in turn. */
     if (req == NULL) {
         return;
@@ -189,6 +196,7 @@ void join_replace(struct coordinator *c,
         pending_write_wait(c, runtime, req);
         return;
     }
+
     struct span new_id = member_id_make(req, request->group_instance_id);
     struct record_member member = join_request_record(req, new_id, 0);
     struct record_member_replaced record = {
@@ -199,6 +207,9 @@ void join_replace(struct coordinator *c,
     };
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_MEMBER_REPLACED, &record);
+
+    /* Whether all writes in flight are replacements. Proposing clears that flag, so read it first.
+     */
     bool is_shared = runtime->pending_writes == 0 || runtime->is_shared;
     struct proposal *proposal =
         pending_write_propose(c, runtime, &records, replace_done, replace_failed);

@@ -31,13 +31,13 @@ struct leave_result {
     struct leave_group_response *response;
     bool is_deferred; /* the response must wait for a removal to be applied */
     int32_t removed;
-    int32_t unknown;
+    int32_t unknown_logged;
 };
 
 static int32_t departures_count(const struct request *req)
 {
     const struct leave_group_request *request = req->body;
-    return req->api_version < 3 ? 1 : request->members_count;
+    return req->api_version < LEAVE_GROUP_MEMBERS_SINCE ? 1 : request->members_count;
 }
 
 /* Bounds the cost of a lookup. A truncated id is still too long to match. */
@@ -51,7 +51,7 @@ static struct span truncate_id(struct span id)
 static struct departure departure_at(const struct request *req, int32_t i)
 {
     const struct leave_group_request *request = req->body;
-    if (req->api_version < 3) {
+    if (req->api_version < LEAVE_GROUP_MEMBERS_SINCE) {
         return (struct departure){.member_id = request->member_id};
     }
     const struct leave_group_request_member *member = &request->members[i];
@@ -68,48 +68,57 @@ static struct member_session *find_leaving(struct coordinator *c,
                                            const struct departure *departure,
                                            int16_t *error)
 {
-    struct group_runtime *runtime = slot->runtime;
-    *error = KAFKA_NONE;
-    struct span member_id = departure->member_id;
-    struct member_session *session = session_find(runtime, member_id);
-    if (!span_is_null(departure->instance_id) &&
-        (session == NULL || session->kind != SESSION_PENDING)) {
-        if (member_id.len > 0) {
-            *error = session_check_instance(c, slot, departure->instance_id, member_id);
-        } else {
-            const struct member *holder =
-                group_member_by_instance(slot->committed, departure->instance_id);
-            struct member_session *candidate =
-                session_find_candidate(runtime, departure->instance_id);
-            session = holder != NULL ? session_of(runtime, holder) : candidate;
+    struct member_session *session = session_find(slot->runtime, departure->member_id);
+
+    /* A pending id is never static, so an instance id that comes with it is ignored. */
+    bool is_pending = session != NULL && session->kind == SESSION_PENDING;
+    bool names_instance = !span_is_null(departure->instance_id) && !is_pending;
+    if (names_instance && departure->member_id.len == 0) {
+        session = session_find_holder(slot->runtime, departure->instance_id);
+    } else if (names_instance) {
+        *error = session_check_instance(c, slot, departure->instance_id, departure->member_id);
+        if (*error != KAFKA_NONE) {
+            return NULL;
         }
     }
-    if (session == NULL && *error == KAFKA_NONE) {
-        *error = KAFKA_UNKNOWN_MEMBER_ID;
-    }
-    return *error == KAFKA_NONE ? session : NULL;
+
+    *error = session == NULL ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE;
+    return session;
 }
 
-/* Delays the request and returns true if a member is already being removed: R6 (removal in flight).
- * The same if one may be rejoining, since a removal in that batch would name the previous
- * incarnation. */
-static bool must_wait(struct coordinator *c, struct group_slot *slot, struct request *req)
+/* Unlike find_leaving(), this neither validates nor logs. */
+static const struct member_session *find_named(const struct group_slot *slot,
+                                               const struct departure *departure)
+{
+    if (!span_is_null(departure->instance_id)) {
+        const struct member *holder =
+            group_member_by_instance(slot->committed, departure->instance_id);
+        if (holder != NULL) {
+            return session_of(slot->runtime, holder);
+        }
+    }
+    return session_find(slot->runtime, departure->member_id);
+}
+
+/* Whether a member is already being removed: R6 (removal in flight). Or whether one may be
+ * rejoining, since a removal in that batch would name the previous incarnation. */
+static bool must_wait(const struct group_slot *slot, const struct request *req)
 {
     uint64_t rejoin_batch = slot->runtime->rejoin_batch;
-    bool may_wait = slot->runtime->removals != NULL || rejoin_batch != 0;
-    for (int32_t i = 0; may_wait && i < departures_count(req); i++) {
+    if (slot->runtime->removals == NULL && rejoin_batch == 0) {
+        return false;
+    }
+
+    for (int32_t i = 0; i < departures_count(req); i++) {
         struct departure departure = departure_at(req, i);
-        const struct member_session *session = session_find(slot->runtime, departure.member_id);
-        const struct member *holder =
-            span_is_null(departure.instance_id)
-                ? NULL
-                : group_member_by_instance(slot->committed, departure.instance_id);
-        if (holder != NULL) {
-            session = session_of(slot->runtime, holder);
+        const struct member_session *session = find_named(slot, &departure);
+        if (session == NULL) {
+            continue;
         }
-        if (session != NULL && (session->removal != CAUSE_NONE ||
-                                (rejoin_batch != 0 && session->consumer->batch == rejoin_batch))) {
-            pending_write_wait(c, slot->runtime, req);
+        if (session->removal != CAUSE_NONE) {
+            return true;
+        }
+        if (rejoin_batch != 0 && session->consumer->batch == rejoin_batch) {
             return true;
         }
     }
@@ -123,11 +132,14 @@ static bool waits_for_read_barrier(struct coordinator *c,
                                    struct group_slot *slot,
                                    struct request *req)
 {
-    for (int32_t i = 0; read_barrier_is_needed(c) && i < departures_count(req); i++) {
+    if (!read_barrier_is_needed(c)) {
+        return false;
+    }
+    for (int32_t i = 0; i < departures_count(req); i++) {
         struct departure departure = departure_at(req, i);
         int16_t error;
-        if (find_leaving(c, slot, &departure, &error) == NULL &&
-            read_barrier_delays_error(c, req, error)) {
+        find_leaving(c, slot, &departure, &error);
+        if (read_barrier_delays_error(c, req, error)) {
             return true;
         }
     }
@@ -139,8 +151,8 @@ static bool waits_for_read_barrier(struct coordinator *c,
 static bool is_denied(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct group *group = slot->committed;
-    if (group->consumer == NULL || group->consumer->workers_count == 0 ||
-        authorize_allows(c, req, ACL_DELETE, ACL_GROUP, group->name)) {
+    bool has_workers = group->consumer != NULL && group->consumer->workers_count > 0;
+    if (!has_workers || authorize_allows(c, req, ACL_DELETE, ACL_GROUP, group->name)) {
         return false;
     }
     for (int32_t i = 0; i < departures_count(req); i++) {
@@ -160,9 +172,12 @@ static void log_left(struct coordinator *c,
                      struct span reason)
 {
     const struct session_view view = session_view(session, session_member(session));
-    struct span client_id = view.member != NULL     ? view.member->client_id
-                            : session->join != NULL ? session->join->client_id
-                                                    : SPAN_EMPTY;
+    struct span client_id = SPAN_EMPTY;
+    if (view.member != NULL) {
+        client_id = view.member->client_id;
+    } else if (session->join != NULL) {
+        client_id = session->join->client_id;
+    }
     effects_log(&c->effects, EFFECT_INFO,
                 "member_left group=%s member=%s client_id=%s by=%s host=%s reason=%s",
                 effect_text(&c->effects, session->runtime->slot->committed->name),
@@ -171,41 +186,59 @@ static void log_left(struct coordinator *c,
                 effect_host(&c->effects, req->client_host), effect_text(&c->effects, reason));
 }
 
-/* Returns true if the member is committed, so that the response must wait for its removal. */
-static bool remove_member(struct coordinator *c,
+/* Tells a member that leaves from one that somebody else removes. [member] may be NULL. */
+static enum rebalance_cause cause_of(const struct request *req,
+                                     const struct departure *departure,
+                                     const struct member *member)
+{
+    if (req->is_operator || departure->member_id.len == 0) {
+        return CAUSE_OPERATOR;
+    }
+    /* KIP-848 members leave with a heartbeat, so this request is not their own. */
+    bool is_in_consumer_group = member != NULL && member->consumer != NULL;
+    if (is_in_consumer_group && !member->consumer->is_classic) {
+        return CAUSE_OPERATOR;
+    }
+    return CAUSE_LEAVE;
+}
+
+static void remove_member(struct coordinator *c,
                           struct member_session *session,
                           const struct request *req,
                           const struct departure *departure,
-                          int32_t *removed)
+                          struct leave_result *result)
 {
-    bool is_classic = session->runtime->slot->committed->consumer == NULL;
-    const struct member *member = is_classic ? NULL : session_member(session);
+    const struct member *member = NULL; /* needed only in a consumer group */
+    if (session->runtime->slot->committed->consumer != NULL) {
+        member = session_member(session);
+    }
     /* A fenced member is kept only because it may still be working on its partitions. Repeating the
      * removal must not free them (guarantee 3). */
     if (member != NULL && consumer_is_fenced(member)) {
-        return false;
+        return;
     }
-    /* KIP-848 members leave with a heartbeat, so this request is not their own. */
-    bool is_operator =
-        req->is_operator || departure->member_id.len == 0 ||
-        (member != NULL && member->consumer != NULL && !member->consumer->is_classic);
-    enum rebalance_cause cause = is_operator ? CAUSE_OPERATOR : CAUSE_LEAVE;
-    if ((*removed)++ < LOGGED_MEMBERS) {
+
+    if (result->removed < LOGGED_MEMBERS) {
         log_left(c, session, req, departure->reason);
     }
-    if (session->kind == SESSION_CANDIDATE) {
-        bool is_committed = session->was_pending;
-        session_reject(c, session, KAFKA_UNKNOWN_MEMBER_ID, cause);
-        return is_committed;
+    result->removed++;
+
+    /* Only a client that is in the state needs a record, for which the response must wait. */
+    if (session->kind != SESSION_CANDIDATE || session->was_pending) {
+        result->is_deferred = true;
     }
-    session_schedule_removal(c, session, cause);
-    return true;
+    enum rebalance_cause cause = cause_of(req, departure, member);
+    if (session->kind == SESSION_CANDIDATE) {
+        session_reject(c, session, KAFKA_UNKNOWN_MEMBER_ID, cause);
+    } else {
+        session_schedule_removal(c, session, cause);
+    }
 }
 
 static struct leave_result new_result(struct request *req)
 {
     struct leave_group_response *response = response_new(req, leave_group_response_schema());
-    if (req->api_version >= 3) {
+    if (req->api_version >= LEAVE_GROUP_MEMBERS_SINCE) {
         response->members_count = departures_count(req);
         response->members = arena_alloc_raw(
             req->arena, (size_t)response->members_count * sizeof *response->members);
@@ -227,11 +260,13 @@ static void remove_members(struct coordinator *c,
         if (session != NULL && session->removal != CAUSE_NONE) {
             error = KAFKA_UNKNOWN_MEMBER_ID; /* a duplicate in the request */
         } else if (session != NULL) {
-            result->is_deferred |= remove_member(c, session, req, &departure, &result->removed);
-        } else if (result->unknown++ < LOGGED_UNKNOWN) {
+            remove_member(c, session, req, &departure, result);
+        } else if (result->unknown_logged < LOGGED_UNKNOWN) {
+            result->unknown_logged++;
             rejection_log_leave(c, req, departure.member_id, departure.instance_id, error);
         }
-        if (req->api_version < 3) {
+
+        if (req->api_version < LEAVE_GROUP_MEMBERS_SINCE) {
             result->response->error_code = error;
             break;
         }
@@ -249,15 +284,20 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct request 
     if (audit_rejects_count(c, req, departures_count(req) - slot->committed->members_count)) {
         return;
     }
+
+    /* A delayed request starts over, so every wait comes before the first removal. */
     struct group_runtime *runtime = runtime_of(c, slot);
-    if (pending_write_blocks(slot, NULL)) {
+    if (pending_write_blocks(slot, NULL) || must_wait(slot, req)) {
         pending_write_wait(c, runtime, req);
         return;
     }
-    if (must_wait(c, slot, req) || is_denied(c, slot, req) ||
-        waits_for_read_barrier(c, slot, req)) {
+    if (is_denied(c, slot, req)) {
         return;
     }
+    if (waits_for_read_barrier(c, slot, req)) {
+        return;
+    }
+
     struct leave_result result = new_result(req);
     remove_members(c, slot, req, &result);
     if (result.removed > LOGGED_MEMBERS) {
@@ -266,6 +306,7 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct request 
                     result.removed - LOGGED_MEMBERS, effect_text(&c->effects, req->client_id),
                     effect_host(&c->effects, req->client_host));
     }
+
     if (result.is_deferred && runtime->removals != NULL) {
         pending_leaves_add(c, &runtime->leaves, req, result.response);
     } else {

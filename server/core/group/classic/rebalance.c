@@ -10,6 +10,7 @@
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
 
+/* How often a join phase records its late members: see rebalance_delay_track(). */
 static int32_t step_ms(const struct group_runtime *runtime)
 {
     int32_t ms = runtime->timeout_ms / 4;
@@ -31,7 +32,10 @@ static struct record_members_late list_late(struct coordinator *c,
     size_t bytes = 0;
     for (const struct member_session *session = TAILQ_FIRST(&runtime->sessions);
          session != NULL && bytes < LIMIT_PROPOSAL_BYTES; session = TAILQ_NEXT(session, link)) {
-        const struct member *member = session->join == NULL ? session_member(session) : NULL;
+        if (session->join != NULL) {
+            continue;
+        }
+        const struct member *member = session_member(session);
         if (member != NULL && (int64_t)member->late_ms + record.waited_ms < runtime->timeout_ms) {
             record.members[record.members_count++] = member->id;
             bytes += member_bytes(member);
@@ -66,12 +70,14 @@ static void late_due(void *ctx, struct deadline *deadline)
     if (runtime->pending_writes > 0) {
         return; /* JoinGroups may be queued behind the pending write */
     }
+
     struct record_members_late record = list_late(c, runtime);
     if (record.members_count > 0) {
         struct buf records = BUF_EMPTY;
         record_append(&records, RECORD_MEMBERS_LATE, &record);
         pending_write_propose(c, runtime, &records, NULL, NULL);
     } else if (!awaits_new_id(runtime)) {
+        /* Every missing member has used up the timeout, under this leader or earlier ones. */
         runtime->is_overdue = true;
         runtime_mark_dirty(c, runtime);
     }
@@ -102,18 +108,20 @@ static int32_t rebalance_timeout_ms(const struct group_runtime *runtime)
     int32_t joins = runtime->members_joined + runtime->candidates_joined;
     for (const struct member_session *session = TAILQ_FIRST(&runtime->sessions); joins > 0;
          session = TAILQ_NEXT(session, link)) {
-        int32_t timeout_ms = session->join == NULL ? 0 : join_request_timeout_ms(session->join);
-        longest_ms = max(longest_ms, timeout_ms);
         if (session->join != NULL) {
+            longest_ms = max(longest_ms, join_request_timeout_ms(session->join));
             joins--;
         }
     }
+
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         if (member->rebalance_timeout_ms > longest_ms) {
             const struct member_session *session = session_of(runtime, member);
             bool has_joined = session != NULL && session->join != NULL;
-            longest_ms = has_joined ? longest_ms : member->rebalance_timeout_ms;
+            if (!has_joined) {
+                longest_ms = member->rebalance_timeout_ms;
+            }
         }
     }
     return longest_ms;
@@ -133,7 +141,7 @@ static void await_quiet(struct coordinator *c, struct group_runtime *runtime)
 {
     int64_t left_ms = runtime->delay_end_ms - c->now_ms;
     int32_t quiet_ms = c->limits.initial_rebalance_quiet_ms;
-    rebalance_expect_joins(c, runtime, left_ms < quiet_ms ? (int32_t)left_ms : quiet_ms);
+    rebalance_expect_joins(c, runtime, (int32_t)min(left_ms, quiet_ms));
 }
 
 void rebalance_fail_joins(struct coordinator *c, struct group_runtime *runtime, int16_t error)
@@ -166,10 +174,14 @@ static void join_due(void *ctx, struct deadline *deadline)
     bool expects_more = runtime->pending + runtime->pending_proposed > 0; /* KIP-394 */
     /* A client that has been issued an id is about to join. Starting without it would cost a second
      * rebalance. */
-    if (runtime->stage == REBALANCE_DELAYED && expects_more && c->now_ms < runtime->delay_end_ms) {
+    bool may_extend = runtime->stage == REBALANCE_DELAYED && c->now_ms < runtime->delay_end_ms;
+    if (expects_more && may_extend) {
         await_quiet(c, runtime);
         return;
     }
+
+    /* rebalance_advance() proposes the generation once no write is pending. The same timer now
+     * limits that wait. */
     runtime->is_overdue = true;
     runtime_mark_dirty(c, runtime);
     deadline->fire = generation_overdue;
@@ -214,10 +226,12 @@ void rebalance_begin(struct coordinator *c,
     runtime->initiator = 0;
     runtime->last_rejoined = 0;
     runtime->is_second_round = false;
+
     /* The generation is obsolete, so clients that wait for its assignment must rejoin. */
     deadline_clear(&c->deadlines, &runtime->sync_due);
     fail_syncs(c, runtime, KAFKA_REBALANCE_IN_PROGRESS);
     rebalance_limiter_release(c, runtime); /* the rebalance needs their JoinGroups */
+
     runtime->started_ms = c->now_ms;
     rebalance_restart(c, runtime);
     c->counters.classic_rebalances[runtime->cause]++;
@@ -243,10 +257,11 @@ static void sync_due(void *ctx, struct deadline *deadline)
         }
         return;
     }
+
     struct member_session *session;
     TAILQ_FOREACH (session, &runtime->sessions, link) {
-        if (session->kind != SESSION_MEMBER || session->has_synced ||
-            session->removal != CAUSE_NONE) {
+        bool is_missing = session->kind == SESSION_MEMBER && !session->has_synced;
+        if (!is_missing || session->removal != CAUSE_NONE) {
             continue;
         }
         effects_log(&c->effects, EFFECT_INFO, "sync_expired group=%s generation=%d member=%s",
@@ -285,9 +300,13 @@ void rebalance_arm_sync(struct coordinator *c, struct group_runtime *runtime)
  * An unrelated rejoin in these circumstances also passes, so at most every second one is free. */
 bool rebalance_is_churn(const struct group_runtime *runtime, const struct member *member)
 {
-    bool is_second_round = runtime->slot->committed->has_assignment && !runtime->is_second_round &&
-                           runtime->initiator != member->id;
-    return runtime->stage == REBALANCE_IDLE && !is_second_round;
+    if (runtime->stage != REBALANCE_IDLE) {
+        return false;
+    }
+    bool follows_first_round =
+        runtime->slot->committed->has_assignment && !runtime->is_second_round;
+    bool is_second_round = follows_first_round && runtime->initiator != member->id;
+    return !is_second_round;
 }
 
 void rebalance_join(struct coordinator *c,
@@ -303,6 +322,7 @@ void rebalance_join(struct coordinator *c,
     if (is_churn) {
         rebalance_limiter_count_change(c, runtime, session_member(session));
     }
+
     if (session->kind == SESSION_MEMBER) {
         runtime->last_rejoined = session->member;
         session_delay_join(c, session, req);
@@ -315,6 +335,8 @@ void rebalance_join(struct coordinator *c,
             await_quiet(c, runtime);
         }
     }
+
+    /* The client's reason is kept only if this request becomes the cause of the rebalance. */
     if (runtime->stage == REBALANCE_IDLE && runtime->cause == CAUSE_NONE) {
         struct span reason = join_request_reason(request);
         buf_append(&runtime->cause_reason, reason.data, reason.len);

@@ -4,20 +4,36 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 
-/* Dispatches the wait queue in order. If a request starts a write, the later ones queue again.
- * Yields after LIMIT_READY_REQUESTS requests or when the budget is spent, unless that would reorder
- * a requeued request or delay a scheduled removal. */
+/* Yielding must neither delay a scheduled removal nor reorder the queue. A request that has queued
+ * again is behind the [remaining] ones, although it arrived before them. */
+static bool may_yield(const struct group_runtime *runtime, size_t remaining)
+{
+    if (runtime->pending_writes > 0 || runtime->removals != NULL) {
+        return false;
+    }
+    return runtime->waiting.count == remaining;
+}
+
+/* At least one request is resumed in any case, so that the queue makes progress. */
+static bool is_budget_spent(const struct coordinator *c, size_t resumed)
+{
+    if (resumed == 0) {
+        return false;
+    }
+    return resumed >= LIMIT_READY_REQUESTS || !ready_has_budget(c);
+}
+
+/* Dispatches the wait queue in order. If a request starts a write, the later ones queue again. */
 static void resume_waiting(struct coordinator *c, struct group_runtime *runtime)
 {
     size_t count = runtime->waiting.count;
-    for (size_t n = count; n > 0; n--) {
-        bool may_pause = runtime->pending_writes == 0 && runtime->removals == NULL &&
-                         runtime->waiting.count == n;
-        if (may_pause && n < count && (count - n >= LIMIT_READY_REQUESTS || !ready_has_budget(c))) {
+    for (size_t resumed = 0; resumed < count; resumed++) {
+        if (may_yield(runtime, count - resumed) && is_budget_spent(c, resumed)) {
             pending_write_yield(c, runtime);
             return;
         }
-        request_dispatch(c, request_list_pop(&runtime->waiting));
+        struct request *req = request_list_pop(&runtime->waiting);
+        request_dispatch(c, req);
     }
 }
 
@@ -35,23 +51,28 @@ static void cancel_rebalance(struct coordinator *c, struct group_runtime *runtim
  * members are awaited only during the grace period. */
 static bool have_all_joined(const struct group_runtime *runtime)
 {
+    /* A client that has been issued an id is about to join (KIP-394). */
+    bool expects_more = runtime->pending > 0 || runtime->pending_proposed > 0;
+    bool has_joins = runtime->members_joined + runtime->candidates > 0;
+    if (expects_more || !has_joins) {
+        return false;
+    }
     int32_t excused = deadline_is_set(&runtime->grace) ? 0 : runtime->members_unconfirmed;
-    return runtime->members_joined + excused == runtime->slot->committed->members_count &&
-           runtime->members_joined + runtime->candidates > 0 && runtime->pending == 0 &&
-           runtime->pending_proposed == 0;
+    return runtime->members_joined + excused == runtime->slot->committed->members_count;
 }
 
 /* Starts a rebalance if the state requires one. Completes it when all have joined or on timeout. */
 static void advance_stage(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
-    bool is_changed = group->is_changed;
+    bool needs_rebalance = group->is_changed && group->members_count > 0;
     /* Removals start their rebalance here, from the committed flag, so a failover right after one
      * cannot lose it: R1 (state implies action). The cause given here counts only if this leader
      * knows of no other. */
-    if (runtime->stage == REBALANCE_IDLE && group->members_count > 0 && is_changed) {
+    if (runtime->stage == REBALANCE_IDLE && needs_rebalance) {
         rebalance_begin(c, runtime, CAUSE_FAILOVER, SPAN_EMPTY, SPAN_EMPTY);
     }
+
     bool is_complete = runtime->is_overdue;
     switch (runtime->stage) {
         case REBALANCE_IDLE:
@@ -64,6 +85,7 @@ static void advance_stage(struct coordinator *c, struct group_runtime *runtime)
             is_complete = is_complete || have_all_joined(runtime);
             break;
     }
+
     if (runtime->candidates == 0 && group->members_count == 0) {
         cancel_rebalance(c, runtime);
     } else if (is_complete) {
@@ -79,13 +101,20 @@ void rebalance_advance(struct coordinator *c, struct group_runtime *runtime)
     if (runtime->pending_writes == 0) {
         resume_waiting(c, runtime);
     }
-    if (runtime->pending_writes == 0 && c->is_stopping) {
+    if (runtime->pending_writes > 0) {
+        return;
+    }
+    if (c->is_stopping) {
         runtime_redirect(c, runtime);
-    } else if (runtime->pending_writes == 0 && !deadline_is_set(&runtime->retry)) {
-        if (runtime->removals != NULL) {
-            removal_propose(c, runtime);
-        } else {
-            advance_stage(c, runtime);
-        }
+        return;
+    }
+    if (deadline_is_set(&runtime->retry)) {
+        return; /* the log has just rejected a write of this group */
+    }
+
+    if (runtime->removals != NULL) {
+        removal_propose(c, runtime);
+    } else {
+        advance_stage(c, runtime);
     }
 }

@@ -17,7 +17,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/runtime/session_view.h"
 
-/* Determines the members, the leader and the protocol of a classic group's next generation. */
+/* ---- The members, the leader and the protocol of the next generation ---- */
 
 /* The first client of the highest rank leads the generation. An absent static member gets no
  * response, so it cannot assign. A rate-limited one is likely to rejoin instead of assigning.
@@ -45,12 +45,19 @@ static enum leader_rank rank_of(const struct coordinator *c,
     return has_led ? RANK_LAST_LEADER : RANK_JOINED;
 }
 
+static bool is_unchanged_member(const struct session_view *view)
+{
+    if (view->request == NULL) {
+        return true; /* an absent static member */
+    }
+    return view->member != NULL && join_request_keeps_member(view->session->join, view->member);
+}
+
 static struct record_member record_of(const struct session_view *view)
 {
     /* An unchanged member is named by id, so that its metadata is not replicated with every
      * generation. */
-    if (view->request == NULL ||
-        (view->member != NULL && join_request_keeps_member(view->session->join, view->member))) {
+    if (is_unchanged_member(view)) {
         return (struct record_member){.id = view->member->id, .is_kept = true};
     }
     uint64_t id = view->member == NULL ? 0 : view->member->id;
@@ -81,7 +88,7 @@ static void next_generation_build(struct coordinator *c,
             record->leader = session_id(views[i].session);
         }
         record->members[kept] = record_of(&views[i]);
-        views[kept++] = views[i];
+        views[kept++] = views[i]; /* only those that stay have a vote */
     }
     record->members_count = kept;
     record->protocol_name = protocol_vote(views, kept);
@@ -93,33 +100,48 @@ static void next_generation_build(struct coordinator *c,
 /* The client has disconnected before it learned its id: R3 (unlearned member ids). */
 static bool is_id_lost(const struct member_session *session, const struct request *join)
 {
-    return join->gone && join_request_is_without_id(join) && session->kind == SESSION_MEMBER;
+    if (session->kind != SESSION_MEMBER) {
+        return false;
+    }
+    return join->gone && join_request_is_without_id(join);
 }
 
 /* [views] covers all members; [first] is the index of the group leader. */
+static void complete_join(struct coordinator *c,
+                          struct member_session *session,
+                          struct join_result *result)
+{
+    struct request *join = session_take_join(session);
+    if (join == NULL) {
+        return; /* an absent static member, or the request has timed out */
+    }
+    result->member_id = session_id(session);
+    join_response(c, join, result);
+    if (is_id_lost(session, join)) {
+        session_schedule_removal(c, session, CAUSE_LEAVE);
+    }
+}
+
+/* [views] covers all members; [leader] is the index of the group leader. */
 static void complete_joins(struct coordinator *c,
                            struct group_runtime *runtime,
                            struct session_view *views,
                            int32_t count,
-                           int32_t first,
+                           int32_t leader,
                            struct join_result result)
 {
     result.protocol_type = protocols_type(runtime);
-    result.leader = session_id(views[first].session);
-    result.members_count = count;
+    result.leader = session_id(views[leader].session);
+
     /* The leader's response goes first, since its member list borrows from the other JoinGroups. */
-    for (int32_t n = 0; n < count; n++) {
-        int32_t i = n == 0 ? first : n <= first ? n - 1 : n;
-        struct session_view *view = &views[i];
-        struct request *join = session_take_join(view->session);
-        if (join == NULL) {
-            continue;
-        }
-        result.member_id = session_id(view->session);
-        result.members = i == first ? views : NULL;
-        join_response(c, join, &result);
-        if (is_id_lost(view->session, join)) {
-            session_schedule_removal(c, view->session, CAUSE_LEAVE);
+    result.members = views;
+    result.members_count = count;
+    complete_join(c, views[leader].session, &result);
+
+    result.members = NULL;
+    for (int32_t i = 0; i < count; i++) {
+        if (i != leader) {
+            complete_join(c, views[i].session, &result);
         }
     }
 }
@@ -177,7 +199,9 @@ static void start_generation(struct coordinator *c, struct group_runtime *runtim
         const struct member *member = group->members[i];
         struct member_session *session = promote_session(c, runtime, member);
         views[i] = session_view(session, member);
-        leader = member->id == group_ext(group)->leader ? i : leader;
+        if (member->id == group_ext(group)->leader) {
+            leader = i;
+        }
     }
     complete_joins(c, runtime, views, count, leader,
                    (struct join_result){.generation = group->generation,
@@ -209,6 +233,7 @@ static void generation_done(struct coordinator *c,
     ensure(outcome->error == KAFKA_NONE);
     c->counters.generations++;
     durations_add(&c->counters.join_phases, (c->now_ms - runtime->started_ms) * 1000);
+
     remove_absent(c, runtime);
     runtime->vote_is_known = false;
     table_close(&runtime->by_instance); /* all candidates become members */
@@ -217,6 +242,8 @@ static void generation_done(struct coordinator *c,
         rebalance_cause_log_empty(c, runtime);
         return;
     }
+
+    /* The cause is cleared before the responses, which may schedule a removal with a new one. */
     log_begun(c, runtime);
     rebalance_cause_clear(runtime);
     start_generation(c, runtime);
@@ -251,6 +278,7 @@ static void propose(struct coordinator *c, struct group_runtime *runtime, bool h
     runtime->stage = REBALANCE_GENERATING;
     runtime->is_overdue = false;
     deadline_clear(&c->deadlines, &runtime->join_due);
+
     struct record_generation record = {
         .group = runtime->slot->committed->id,
         .generation = runtime_next_generation(runtime),
@@ -287,12 +315,10 @@ static bool wait_for_static(struct coordinator *c, struct group_runtime *runtime
     if (!has_static) {
         return false;
     }
+
     struct member_session *session;
     TAILQ_FOREACH (session, &runtime->sessions, link) {
-        const struct member *member =
-            session->kind == SESSION_MEMBER
-                ? group_member_by_id(runtime->slot->committed, session->member)
-                : NULL;
+        const struct member *member = session_member(session);
         if (member != NULL && span_is_null(member->instance_id)) {
             c->counters.joins_expired++;
             session_schedule_removal(c, session, CAUSE_REJOIN);
@@ -318,6 +344,7 @@ static void reject_excess(struct coordinator *c, struct group_runtime *runtime)
             kept++;
         }
     }
+
     for (int32_t i = count - 1; i >= 0 && kept > c->limits.group_size_max; i--) {
         if (views[i].member != NULL) {
             return; /* candidates come last */
@@ -326,8 +353,8 @@ static void reject_excess(struct coordinator *c, struct group_runtime *runtime)
 
         join_request_log_rejected(c, &c->counters.limit_group_size, "group.max.size",
                                   runtime->slot->committed->name, views[i].session->join);
-        join_respond_error(c, session_take_join(views[i].session), KAFKA_GROUP_MAX_SIZE_REACHED,
-                           SPAN_EMPTY);
+        struct request *join = session_take_join(views[i].session);
+        join_respond_error(c, join, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         session_reject(c, views[i].session, KAFKA_GROUP_MAX_SIZE_REACHED, CAUSE_SIZE);
     }
 }
@@ -337,7 +364,10 @@ void rebalance_end(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &runtime->late_due);
     reject_excess(c, runtime);
     bool has_joins = runtime->members_joined + runtime->candidates_joined > 0;
-    if (has_joins || !wait_for_static(c, runtime)) {
-        propose(c, runtime, has_joins);
+    if (!has_joins) {
+        if (wait_for_static(c, runtime)) {
+            return;
+        }
     }
+    propose(c, runtime, has_joins);
 }

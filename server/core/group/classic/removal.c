@@ -7,11 +7,16 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 
+/* An upper bound of what a removal takes in a record, besides its member id. */
+enum { REMOVAL_OVERHEAD_BYTES = 16 };
+
 static bool is_still_there(const struct member_session *session)
 {
     const struct group *group = session->runtime->slot->committed;
-    return session->kind == SESSION_MEMBER ? group_member_by_id(group, session->member) != NULL
-                                           : group_pending(group, session_id(session)) != NULL;
+    if (session->kind == SESSION_MEMBER) {
+        return group_member_by_id(group, session->member) != NULL;
+    }
+    return group_pending(group, session_id(session)) != NULL;
 }
 
 static void removal_done(struct coordinator *c,
@@ -30,8 +35,10 @@ static void removal_done(struct coordinator *c,
         }
     }
     pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_NONE);
-    if (runtime->slot->committed->members_count == 0 && runtime->slot->committed->generation > 0 &&
-        runtime->cause != CAUSE_NONE) {
+
+    const struct group *group = runtime->slot->committed;
+    bool has_become_empty = group->members_count == 0 && group->generation > 0;
+    if (has_become_empty && runtime->cause != CAUSE_NONE) {
         rebalance_cause_log_empty(c, runtime);
     }
 }
@@ -54,7 +61,7 @@ static bool list_removals(const struct group_runtime *runtime,
     size_t bytes = 0;
     for (const struct member_session *session = runtime->removals; session != NULL;
          session = session->next_removal) {
-        bytes += session->member_id_len + 16;
+        bytes += session->member_id_len + REMOVAL_OVERHEAD_BYTES;
         if (bytes > LIMIT_PART_BYTES ||
             members->members_count + pending->member_ids_count == LIMIT_REMOVED_SESSIONS) {
             return false;
@@ -68,6 +75,28 @@ static bool list_removals(const struct group_runtime *runtime,
     return true;
 }
 
+/* Nobody is left to rebalance, so the empty generation begins at once. As in Kafka, becoming Empty
+ * takes a generation number. */
+static void append_empty_generation(const struct coordinator *c,
+                                    const struct group_runtime *runtime,
+                                    struct buf *records)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct member_session *first = runtime->removals;
+    struct record_generation empty = {
+        .group = group->id,
+        .generation = runtime_next_generation(runtime),
+        .protocol_type = group_protocol_type(group),
+        .cause = (int8_t)first->removal,
+    };
+    rebalance_cause_fill_record(c, runtime, &empty);
+    /* The member must match the record's cause, and the runtime's cause may be an earlier one. */
+    if (empty.cause_member.len > 0) {
+        empty.cause_member = session_id(first);
+    }
+    record_append(records, RECORD_GENERATION, &empty);
+}
+
 void removal_propose(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
@@ -77,34 +106,24 @@ void removal_propose(struct coordinator *c, struct group_runtime *runtime)
         count++;
     }
     ensure(count > 0);
+
     struct record_members_removed members = {.group = group->id};
     struct record_pending_removed pending = {.group = group->id};
     members.members = arena_alloc(&c->effects.arena, count * sizeof *members.members);
     pending.member_ids = arena_alloc(&c->effects.arena, count * sizeof *pending.member_ids);
     bool is_all = list_removals(runtime, &members, &pending);
-    enum rebalance_cause cause = runtime->removals->removal; /* of the first removal */
+
     struct buf records = BUF_EMPTY;
     if (pending.member_ids_count > 0) {
         record_append(&records, RECORD_PENDING_REMOVED, &pending);
     }
-    /* Nobody is left to rebalance, so the empty generation begins at once. As in Kafka, becoming
-     * Empty takes a generation number. */
     if (members.members_count > 0 && members.members_count == group->members_count) {
-        struct record_generation empty = {
-            .group = group->id,
-            .generation = runtime_next_generation(runtime),
-            .protocol_type = group_protocol_type(group),
-            .cause = (int8_t)cause,
-        };
-        rebalance_cause_fill_record(c, runtime, &empty);
-        if (empty.cause_member.len > 0) { /* must match the record's cause */
-            empty.cause_member = session_id(runtime->removals);
-        }
-        record_append(&records, RECORD_GENERATION, &empty);
+        append_empty_generation(c, runtime, &records);
     } else if (members.members_count > 0) {
-        members.cause = (int8_t)cause;
+        members.cause = (int8_t)runtime->removals->removal; /* of the first removal */
         record_append(&records, RECORD_MEMBERS_REMOVED, &members);
     }
+
     if (is_all) { /* else LeaveGroups wait for the rest, too */
         pending_leaves_mark_proposed(c, &runtime->leaves);
     }

@@ -108,10 +108,10 @@ static int64_t measure(const struct coordinator *c, const struct sync_group_requ
     return bytes <= c->limits.group_metadata_bytes_max ? bytes : -1;
 }
 
-void sync_assignment_propose(struct coordinator *c, struct member_session *leader)
+/* Reserves state quota for the assignments. Beyond a limit, logs that and returns false. */
+static bool reserve_quota(struct coordinator *c, struct member_session *leader)
 {
-    struct group_runtime *runtime = leader->runtime;
-    const struct group *group = runtime->slot->committed;
+    const struct group *group = leader->runtime->slot->committed;
     int64_t bytes = measure(c, leader->sync->body);
     if (bytes < 0) {
         c->counters.limit_group_metadata++;
@@ -119,15 +119,22 @@ void sync_assignment_propose(struct coordinator *c, struct member_session *leade
                     "assignment_rejected group=%s limit=group.max.metadata.bytes member=%s",
                     effect_text(&c->effects, group->name),
                     effect_text(&c->effects, session_id(leader)));
+        return false;
     }
-    if (bytes < 0 ||
-        state_quota_reserve(c, leader->sync, STATE_QUOTA_ASSIGNMENTS, group->name, bytes).error !=
-            KAFKA_NONE) {
+    struct request_error failure =
+        state_quota_reserve(c, leader->sync, STATE_QUOTA_ASSIGNMENTS, group->name, bytes);
+    return failure.error == KAFKA_NONE;
+}
+
+void sync_assignment_propose(struct coordinator *c, struct member_session *leader)
+{
+    if (!reserve_quota(c, leader)) {
         /* Kafka responds in the same way to an assignment that is too large to store. The rebalance
          * releases the members that are waiting for it. */
-        response_send_error(c, session_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
-        rebalance_begin(c, runtime, CAUSE_SYNC, session_id(leader), SPAN_EMPTY);
+        struct request *sync = session_take_sync(leader);
+        response_send_error(c, sync, KAFKA_UNKNOWN_SERVER_ERROR);
+        rebalance_begin(c, leader->runtime, CAUSE_SYNC, session_id(leader), SPAN_EMPTY);
         return;
     }
-    propose(c, runtime, leader->sync->body);
+    propose(c, leader->runtime, leader->sync->body);
 }

@@ -18,11 +18,18 @@ static int16_t check(const struct request *req, const struct group *group)
     }
     bool has_other_type = !span_is_null(request->protocol_type) &&
                           span_compare(request->protocol_type, group_protocol_type(group)) != 0;
+    if (has_other_type) {
+        return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    }
+
     /* A member that joined before a downgrade from a consumer group was sent its own first
      * protocol. The group is then marked as changed, and another generation follows. */
-    bool has_other_name = !span_is_null(request->protocol_name) && !group->is_changed &&
+    bool has_other_name = !span_is_null(request->protocol_name) &&
                           span_compare(request->protocol_name, group_protocol_name(group)) != 0;
-    return has_other_type || has_other_name ? KAFKA_INCONSISTENT_GROUP_PROTOCOL : KAFKA_NONE;
+    if (has_other_name && !group->is_changed) {
+        return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    }
+    return KAFKA_NONE;
 }
 
 static void sync_member(struct coordinator *c,
@@ -59,8 +66,7 @@ static void wait_for_write(struct coordinator *c, struct group_slot *slot, struc
 {
     const struct sync_group_request *request = req->body;
     const struct member *member = group_find_member(slot->committed, request->member_id);
-    bool is_own = member != NULL && (span_is_null(request->group_instance_id) ||
-                                     span_equal(request->group_instance_id, member->instance_id));
+    bool is_own = member != NULL && session_matches_instance(member, request->group_instance_id);
     if (is_own && check(req, slot->committed) == KAFKA_NONE) {
         runtime_renew_session(c, slot, member);
         session_find(slot->runtime, request->member_id)->has_synced = true;
@@ -77,22 +83,25 @@ void sync_group(struct coordinator *c, struct group_slot *slot, struct request *
         wait_for_write(c, slot, req);
         return;
     }
+
     struct member_session *session = NULL;
     int16_t error =
         session_identify(c, slot, request->group_instance_id, request->member_id, &session);
-    if (error == KAFKA_NONE && session->removal != CAUSE_NONE) {
-        pending_write_wait(c, session->runtime, req);
-        return;
-    }
-    if (error == KAFKA_NONE) {
-        error = check(req, slot->committed);
-        rejection_log_sync(c, req, error);
-    }
-    if (error == KAFKA_NONE && session->kind != SESSION_MEMBER) {
-        error = KAFKA_REBALANCE_IN_PROGRESS;
-    }
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
+        return;
+    }
+    if (session->removal != CAUSE_NONE) {
+        pending_write_wait(c, session->runtime, req); /* R6 (removal in flight) */
+        return;
+    }
+
+    error = check(req, slot->committed);
+    if (error != KAFKA_NONE) {
+        rejection_log_sync(c, req, error);
+        request_reject(c, req, error);
+    } else if (session->kind != SESSION_MEMBER) {
+        request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS); /* it awaits its first generation */
     } else {
         sync_member(c, slot, session, req);
     }

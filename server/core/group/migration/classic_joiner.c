@@ -28,6 +28,34 @@ void classic_joiner_init(struct classic_joiner *joiner, struct request *req)
     }
 }
 
+/* Validates a request with a member id. [old] is that member, or NULL. */
+static int16_t check_rejoin(struct coordinator *c,
+                            struct group_slot *slot,
+                            const struct join_group_request *request,
+                            const struct member *old)
+{
+    if (!span_is_null(request->group_instance_id)) {
+        int16_t error =
+            session_check_instance(c, slot, request->group_instance_id, request->member_id);
+        if (error != KAFKA_NONE) {
+            return error;
+        }
+    }
+    if (old != NULL && !old->consumer->is_classic) {
+        return KAFKA_UNKNOWN_MEMBER_ID; /* the member uses the consumer protocol */
+    }
+    return KAFKA_NONE;
+}
+
+/* A running worker holds a lease, and the place of one that is away is reserved for its user. */
+static bool may_replace(const struct request *req, const struct member *old)
+{
+    if (!consumer_is_worker(old)) {
+        return true;
+    }
+    return old->consumer->is_away && !authorize_is_other_user(req, old);
+}
+
 bool classic_joiner_find_old(struct classic_joiner *joiner,
                              struct coordinator *c,
                              struct group_slot *slot,
@@ -37,19 +65,17 @@ bool classic_joiner_find_old(struct classic_joiner *joiner,
     struct span instance_id = request->group_instance_id;
     bool has_id = request->member_id.len > 0;
     bool is_static = !span_is_null(instance_id);
+    if (is_static && !has_id) {
+        joiner->old = group_member_by_instance(slot->committed, instance_id);
+    } else {
+        joiner->old = group_find_member(slot->committed, joiner->member_id);
+    }
+
     int16_t error = KAFKA_NONE;
-    joiner->old = is_static && !has_id ? group_member_by_instance(slot->committed, instance_id)
-                                       : group_find_member(slot->committed, joiner->member_id);
-    if (has_id && is_static) {
-        error = session_check_instance(c, slot, instance_id, request->member_id);
-    }
-    if (error == KAFKA_NONE && has_id && joiner->old != NULL &&
-        !joiner->old->consumer->is_classic) {
-        error = KAFKA_UNKNOWN_MEMBER_ID; /* the member uses the consumer protocol */
-    }
-    if (!has_id && joiner->old != NULL && consumer_is_worker(joiner->old) &&
-        (!joiner->old->consumer->is_away || authorize_is_other_user(req, joiner->old))) {
-        error = KAFKA_FENCED_INSTANCE_ID; /* replacing it would violate its lease or reservation */
+    if (has_id) {
+        error = check_rejoin(c, slot, request, joiner->old);
+    } else if (joiner->old != NULL && !may_replace(req, joiner->old)) {
+        error = KAFKA_FENCED_INSTANCE_ID;
     }
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
@@ -110,8 +136,18 @@ bool classic_joiner_read_subscription(struct classic_joiner *joiner,
 
 /* ---- Admission ---- */
 
-/* Whether all classic members support one of the protocols. If not, [blockers] names for each
- * protocol a member that lacks it. */
+/* [member] may be NULL. Only classic members have to agree on a protocol. */
+static bool accepts_protocol(const struct member *member, uint64_t key)
+{
+    if (member == NULL || !member->consumer->is_classic) {
+        return true;
+    }
+    struct session_view view = {.member = member};
+    return session_view_protocol(&view, key).name.len > 0;
+}
+
+/* Whether all classic members but [except] support one of the protocols. If not, [blockers] names
+ * for each protocol a member that lacks it. */
 static bool has_common(struct coordinator *c,
                        const struct group_runtime *runtime,
                        const struct member *except,
@@ -120,25 +156,44 @@ static bool has_common(struct coordinator *c,
 {
     const struct group *group = runtime->slot->committed;
     struct consumer_runtime *own = runtime->consumer;
-    if (own->common_changes == group->members_changes && protocol_set_find(set, own->common) >= 0) {
+    /* One common protocol is cached until the members change, which spares most joins the scan. */
+    bool is_cache_valid = own->common_changes == group->members_changes;
+    if (is_cache_valid && protocol_set_find(set, own->common) >= 0) {
         return true;
     }
+
     ready_charge(c, group->members_count, 0);
     for (int32_t i = 0; i < group->members_count && group->consumer->classic_count > 0; i++) {
         const struct member *member = group->members[i];
-        if (member != except && member->consumer->is_classic &&
-            protocol_set_block(set, &(struct session_view){.member = member}, i, blockers)) {
+        if (member == except || !member->consumer->is_classic) {
+            continue;
+        }
+        struct session_view view = {.member = member};
+        bool are_all_blocked = protocol_set_block(set, &view, i, blockers);
+        if (are_all_blocked) {
             return false;
         }
     }
-    uint64_t key = set->keys[__builtin_ctz(~blockers->found)];
+
+    int first_unblocked = __builtin_ctz(~blockers->found);
+    uint64_t key = set->keys[first_unblocked];
     /* The cached protocol must suit all members, including the one that this check left out. */
-    if (except == NULL || !except->consumer->is_classic ||
-        session_view_protocol(&(struct session_view){.member = except}, key).name.len > 0) {
+    if (accepts_protocol(except, key)) {
         own->common = key;
         own->common_changes = group->members_changes;
     }
     return true;
+}
+
+/* The server enforces a policy by assigning, and cannot stand in for a custom assignor. */
+static bool conflicts_with_policy(const struct coordinator *c,
+                                  const struct group *group,
+                                  const struct join_group_request *request)
+{
+    if (request->protocols_count == 0 || !group_policy_affects_assignment(c->state, group)) {
+        return false;
+    }
+    return !consumer_protocol_is_builtin(request->protocols[0].name);
 }
 
 /* Whether the request has a protocol that all classic members support, as a downgrade requires.
@@ -154,22 +209,24 @@ static bool is_compatible(struct coordinator *c,
         join_request_log_invalid(c, req, "The group's members use another protocol type.", "");
         return false;
     }
-    if (old == NULL && request->protocols_count > 0 &&
-        group_policy_affects_assignment(c->state, runtime->slot->committed) &&
-        !consumer_protocol_is_builtin(request->protocols[0].name)) {
+    if (old == NULL && conflicts_with_policy(c, runtime->slot->committed, request)) {
         join_request_log_invalid(c, req,
                                  "A custom assignor cannot run in a group with settings, pauses, "
                                  "pins or drains: remove them.",
                                  "");
         return false;
     }
+
     struct protocol_blockers first = {0};
     struct protocol_set set;
     struct session_view own = session_view_of_join(req);
     protocol_set_init_from(&set, &own);
-    if (set.count > 0 && has_common(c, runtime, old, &set, &first)) {
-        return true;
+    if (set.count > 0) {
+        if (has_common(c, runtime, old, &set, &first)) {
+            return true;
+        }
     }
+
     for (int32_t i = 0; i < set.count; i++) {
         join_request_add_blocker(c, blockers, session_view_protocol(&own, set.keys[i]).name,
                                  runtime->slot->committed->members[first.at[i]]->member_id);
@@ -188,14 +245,17 @@ static bool is_full(struct coordinator *c,
                     const struct request *req,
                     const struct member *old)
 {
-    int64_t bytes =
-        join_request_bytes(req->body) - (old == NULL ? 0 : join_request_member_bytes(old));
     if (old == NULL && members_count >= c->limits.consumer_group_size_max) {
         join_request_log_rejected(c, &c->counters.limit_group_size, "group.consumer.max.size",
                                   group->name, req);
         return true;
     }
-    if (bytes > 0 && (int64_t)group->bytes + bytes > c->limits.consumer_metadata_bytes_max) {
+
+    int64_t growth = join_request_bytes(req->body);
+    if (old != NULL) {
+        growth -= join_request_member_bytes(old);
+    }
+    if (growth > 0 && (int64_t)group->bytes + growth > c->limits.consumer_metadata_bytes_max) {
         join_request_log_rejected(c, &c->counters.limit_group_metadata,
                                   "group.consumer.max.metadata.bytes", group->name, req);
         return true;
@@ -228,12 +288,17 @@ struct record_consumer_member classic_joiner_record(const struct classic_joiner 
                                                     struct request *req)
 {
     struct record_member member = join_request_record(req, joiner->member_id, 0);
+    if (joiner->old != NULL) {
+        member.id = joiner->old->id;
+        member.instance_id = joiner->old->instance_id; /* also if the request names none */
+    }
+
     const struct consumer_protocol_subscription *subscription = &joiner->subscription;
     return (struct record_consumer_member){
         .group = group->id,
-        .member = joiner->old == NULL ? 0 : joiner->old->id,
+        .member = member.id,
         .member_id = member.member_id,
-        .instance_id = joiner->old == NULL ? member.instance_id : joiner->old->instance_id,
+        .instance_id = member.instance_id,
         .rack_id = span_is_empty(subscription->rack_id) ? SPAN_NULL : subscription->rack_id,
         .client_id = member.client_id,
         .client_host = member.client_host,
@@ -258,9 +323,18 @@ enum consumer_member_change classic_joiner_compare(const struct classic_joiner *
     const struct join_group_request *request = req->body;
     const struct member *old = joiner->old;
     enum consumer_member_change change = consumer_member_compare(req, group, old, record);
-    bool is_same = change == MEMBER_SAME && old->consumer->is_classic &&
-                   old->session_timeout_ms == record->session_timeout_ms &&
-                   join_request_has_same_names(request, old) &&
-                   consumer_protocol_version(old->protocols->at[0].metadata) == joiner->version;
-    return change == MEMBER_SAME && !is_same ? MEMBER_OTHER : change;
+    if (change != MEMBER_SAME) {
+        return change;
+    }
+
+    /* The rest concerns only classic members. */
+    if (!old->consumer->is_classic || old->session_timeout_ms != record->session_timeout_ms) {
+        return MEMBER_OTHER;
+    }
+    if (!join_request_has_same_names(request, old)) {
+        return MEMBER_OTHER;
+    }
+    /* SyncGroup encodes the assignment in the version of the stored subscription. */
+    int16_t stored_version = consumer_protocol_version(old->protocols->at[0].metadata);
+    return stored_version == joiner->version ? MEMBER_SAME : MEMBER_OTHER;
 }

@@ -12,21 +12,37 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
 
+static bool has_work_outstanding(const struct group_runtime *runtime)
+{
+    if (runtime->removals != NULL || runtime->waiting.count > 0) {
+        return true;
+    }
+    return runtime->consumer->target_job != 0 || !consumer_runtime_is_idle(runtime);
+}
+
 /* All members must be reconciled and nothing may be in flight, so that the classic group starts
  * with the generation and assignments that its members already know. */
 static bool is_due(const struct coordinator *c, const struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
     const struct consumer_group *consumer = group->consumer;
-    return (c->limits.consumer_migration & MIGRATION_DOWNGRADE) != 0 && group->members_count > 0 &&
-           consumer->classic_count == group->members_count &&
-           consumer->reconciled_count == group->members_count &&
-           consumer->assignment_epoch == group->generation &&
-           group->members_count <= c->limits.group_size_max &&
-           (int64_t)group->bytes <= c->limits.group_metadata_bytes_max &&
-           runtime->removals == NULL && runtime->waiting.count == 0 &&
-           runtime->consumer->target_job == 0 && consumer_runtime_is_idle(runtime) &&
-           !group_policy_affects_assignment(c->state, group);
+    bool is_allowed = (c->limits.consumer_migration & MIGRATION_DOWNGRADE) != 0;
+    bool is_all_classic =
+        group->members_count > 0 && consumer->classic_count == group->members_count;
+    if (!is_allowed || !is_all_classic) {
+        return false;
+    }
+
+    bool is_reconciled = consumer->reconciled_count == group->members_count &&
+                         consumer->assignment_epoch == group->generation;
+    if (!is_reconciled || has_work_outstanding(runtime)) {
+        return false;
+    }
+
+    /* A classic group has limits of its own, and cannot enforce a policy. */
+    bool fits = group->members_count <= c->limits.group_size_max &&
+                (int64_t)group->bytes <= c->limits.group_metadata_bytes_max;
+    return fits && !group_policy_affects_assignment(c->state, group);
 }
 
 static void downgraded(struct coordinator *c,
@@ -43,6 +59,7 @@ static void downgraded(struct coordinator *c,
                 effect_text(&c->effects, group->name), group->generation, group->members_count);
     consumer_runtime_orphan(c, runtime);
     consumer_runtime_free(c, runtime);
+
     /* The last member of the consumer protocol has left. */
     rebalance_cause_set(runtime, CAUSE_LEAVE, SPAN_EMPTY, SPAN_EMPTY);
     runtime->common_is_known = false;
@@ -67,6 +84,7 @@ void downgrade_group(struct coordinator *c, struct group_runtime *runtime)
     if (span_is_null(name)) {
         return; /* unreachable: each join was checked for a common protocol */
     }
+
     struct buf records = BUF_EMPTY;
     /* The group has no group leader yet to watch its topics, so it is marked for a rebalance. */
     struct record_group_downgraded record = {
@@ -98,17 +116,19 @@ void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct requ
 {
     const struct group *group = slot->committed;
     struct group_runtime *runtime = runtime_of(c, slot);
-    bool is_gathering = runtime->consumer->batch.records.len > 0;
+    bool has_writes = runtime->pending_writes > 0 || runtime->consumer->batch.records.len > 0;
     /* Only a consumer group can end a seek. Without members it does so at once. */
-    if (runtime->pending_writes > 0 || is_gathering || group_seek_is_waiting(group)) {
+    if (has_writes || group_seek_is_waiting(group)) {
         pending_write_wait(c, runtime, req);
         return;
     }
+
     const struct join_group_request *request = req->body;
     if (request->member_id.len > 0 && group_pending(group, request->member_id) == NULL) {
         request_reject(c, req, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
+
     struct buf records = BUF_EMPTY;
     struct record_group_downgraded record = {
         .group = group->id,
@@ -116,5 +136,6 @@ void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct requ
         .protocol_name = SPAN_NULL,
     };
     record_append(&records, RECORD_GROUP_DOWNGRADED, &record);
-    pending_write_propose(c, runtime, &records, ended, NULL)->req = req;
+    struct proposal *proposal = pending_write_propose(c, runtime, &records, ended, NULL);
+    proposal->req = req;
 }

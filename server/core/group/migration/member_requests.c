@@ -24,13 +24,19 @@
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 
+/* Charges the loop's budget for handling the member that a request names. */
 static void charge(struct coordinator *c,
                    const struct group *group,
                    struct span member_id,
                    struct span instance_id)
 {
-    consumer_runtime_charge(c, member_id.len > 0 ? group_find_member(group, member_id)
-                                                 : group_member_by_instance(group, instance_id));
+    const struct member *member;
+    if (member_id.len > 0) {
+        member = group_find_member(group, member_id);
+    } else {
+        member = group_member_by_instance(group, instance_id);
+    }
+    consumer_runtime_charge(c, member);
 }
 
 /* ---- JoinGroup ---- */
@@ -40,11 +46,16 @@ static bool policy_applies(const struct coordinator *c,
                            const struct group *group,
                            const struct join_group_request *request)
 {
-    return group_policy_affects_assignment(c->state, group) &&
-           c->limits.consumer_migration != MIGRATION_DISABLED &&
-           span_equal(request->protocol_type, SPAN_LITERAL("consumer")) &&
-           (request->protocols_count == 0 ||
-            consumer_protocol_is_builtin(request->protocols[0].name));
+    if (!group_policy_affects_assignment(c->state, group)) {
+        return false;
+    }
+    /* The client has to become a member of a consumer group, without its own assignor. */
+    bool is_consumer = span_equal(request->protocol_type, SPAN_LITERAL("consumer"));
+    if (c->limits.consumer_migration == MIGRATION_DISABLED || !is_consumer) {
+        return false;
+    }
+    return request->protocols_count == 0 ||
+           consumer_protocol_is_builtin(request->protocols[0].name);
 }
 
 static bool has_operator_pause(const struct state *state, const struct group *group)
@@ -64,9 +75,29 @@ static bool may_downgrade(const struct coordinator *c,
                           const struct group *group,
                           const struct join_group_request *request)
 {
+    if (group->members_count > 0 || policy_applies(c, group, request)) {
+        return false;
+    }
     bool had_members = group_ext(group)->empty_since_ms >= 0;
-    return group->members_count == 0 && !policy_applies(c, group, request) &&
-           !(had_members && has_operator_pause(c->state, group));
+    return !had_members || !has_operator_pause(c->state, group);
+}
+
+/* A classic group ignores its policy, so it is upgraded at the first opportunity. */
+static void join_classic_group(struct coordinator *c, struct group_slot *slot, struct request *req)
+{
+    bool has_policy = policy_applies(c, slot->committed, req->body);
+    if (has_policy && runtime_phase(slot) == GROUP_EMPTY) {
+        upgrade_for(c, slot, req);
+    } else if (has_policy && has_operator_pause(c->state, slot->committed)) {
+        /* The client retries until the group is empty or resumed. */
+        join_request_log_invalid(c, req,
+                                 "The group is paused, and a member uses a custom assignor: "
+                                 "stop that member, or resume the group.",
+                                 "");
+        request_reject(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    } else {
+        join_group(c, slot, req);
+    }
 }
 
 void join_group_handle(struct coordinator *c, struct request *req)
@@ -78,19 +109,8 @@ void join_group_handle(struct coordinator *c, struct request *req)
     struct group_slot *slot = state_group(c->state, request->group_id);
     if (slot == NULL) {
         join_missing_group(c, req);
-    } else if (slot->committed->consumer == NULL && runtime_phase(slot) == GROUP_EMPTY &&
-               policy_applies(c, slot->committed, request)) {
-        upgrade_for(c, slot, req);
-    } else if (slot->committed->consumer == NULL && policy_applies(c, slot->committed, request) &&
-               has_operator_pause(c->state, slot->committed)) {
-        /* The client retries until the group is empty or resumed. */
-        join_request_log_invalid(c, req,
-                                 "The group is paused, and a member uses a custom assignor: "
-                                 "stop that member, or resume the group.",
-                                 "");
-        request_reject(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else if (slot->committed->consumer == NULL) {
-        join_group(c, slot, req);
+        join_classic_group(c, slot, req);
     } else if (may_downgrade(c, slot->committed, request)) {
         downgrade_empty(c, slot, req);
     } else {
@@ -115,29 +135,43 @@ static struct group_slot *find_group(struct coordinator *c,
                                      struct request *req,
                                      struct span group_id)
 {
-    struct group_slot *slot = group_id.len == 0 ? NULL : state_group(c->state, group_id);
+    if (group_id.len == 0) {
+        request_reject(c, req, KAFKA_INVALID_GROUP_ID);
+        return NULL;
+    }
+    struct group_slot *slot = state_group(c->state, group_id);
     if (slot == NULL) {
-        request_reject(c, req,
-                       group_id.len == 0 ? KAFKA_INVALID_GROUP_ID : KAFKA_UNKNOWN_MEMBER_ID);
+        request_reject(c, req, KAFKA_UNKNOWN_MEMBER_ID);
     }
     return slot;
+}
+
+/* From v5 on, both fields are required (KIP-559). */
+static bool lacks_protocol(const struct request *req)
+{
+    const struct sync_group_request *request = req->body;
+    bool is_incomplete =
+        span_is_null(request->protocol_type) || span_is_null(request->protocol_name);
+    return req->api_version >= 5 && is_incomplete;
 }
 
 void sync_group_handle(struct coordinator *c, struct request *req)
 {
     const struct sync_group_request *request = req->body;
-    bool is_incomplete =
-        span_is_null(request->protocol_type) || span_is_null(request->protocol_name);
-    /* From v5 on, both fields are required (KIP-559). */
-    if (req->api_version >= 5 && is_incomplete && request->group_id.len > 0) {
+    /* The error for an empty group id takes precedence, but not that for a missing group. */
+    if (request->group_id.len > 0 && lacks_protocol(req)) {
         rejection_log_sync(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
     struct group_slot *slot = find_group(c, req, request->group_id);
-    if (slot != NULL && slot->committed->consumer == NULL) {
+    if (slot == NULL) {
+        return;
+    }
+
+    if (slot->committed->consumer == NULL) {
         sync_group(c, slot, req);
-    } else if (slot != NULL) {
+    } else {
         charge(c, slot->committed, request->member_id, SPAN_NULL);
         mixed_sync(c, slot, req);
     }
@@ -154,9 +188,12 @@ void heartbeat_handle(struct coordinator *c, struct request *req)
 {
     const struct heartbeat_request *request = req->body;
     struct group_slot *slot = find_group(c, req, request->group_id);
-    if (slot != NULL && slot->committed->consumer != NULL) {
+    if (slot == NULL) {
+        return;
+    }
+    if (slot->committed->consumer != NULL) {
         mixed_heartbeat(c, slot, req);
-    } else if (slot != NULL) {
+    } else {
         heartbeat(c, slot, req);
     }
 }
@@ -172,7 +209,7 @@ void *heartbeat_error(struct request *req, int16_t error)
 static void log_missing_group(struct coordinator *c, const struct request *req)
 {
     const struct leave_group_request *request = req->body;
-    if (req->api_version < 3) {
+    if (req->api_version < LEAVE_GROUP_MEMBERS_SINCE) {
         rejection_log_leave(c, req, request->member_id, SPAN_NULL, KAFKA_UNKNOWN_MEMBER_ID);
     } else if (request->members_count > 0) {
         rejection_log_leave(c, req, request->members[0].member_id,
@@ -183,17 +220,20 @@ static void log_missing_group(struct coordinator *c, const struct request *req)
 void leave_group_handle(struct coordinator *c, struct request *req)
 {
     const struct leave_group_request *request = req->body;
-    if (request->group_id.len > 0 && state_group(c->state, request->group_id) == NULL) {
-        if (read_barrier_delays_error(c, req, KAFKA_UNKNOWN_MEMBER_ID)) {
-            return;
-        }
-        log_missing_group(c, req);
-        response_send_error(c, req, KAFKA_UNKNOWN_MEMBER_ID);
+    if (request->group_id.len == 0) {
+        request_reject(c, req, KAFKA_INVALID_GROUP_ID);
         return;
     }
-    struct group_slot *slot = find_group(c, req, request->group_id);
+    struct group_slot *slot = state_group(c->state, request->group_id);
     if (slot != NULL) {
         leave_group(c, slot, req);
+        return;
+    }
+
+    /* The handler runs again after the read barrier, and logs only then. */
+    if (!read_barrier_delays_error(c, req, KAFKA_UNKNOWN_MEMBER_ID)) {
+        log_missing_group(c, req);
+        response_send_error(c, req, KAFKA_UNKNOWN_MEMBER_ID);
     }
 }
 
@@ -203,7 +243,7 @@ void *leave_group_error(struct request *req, int16_t error)
 {
     const struct leave_group_request *request = req->body;
     struct leave_group_response *response = response_new(req, leave_group_response_schema());
-    if (req->api_version < 3 || error != KAFKA_UNKNOWN_MEMBER_ID) {
+    if (req->api_version < LEAVE_GROUP_MEMBERS_SINCE || error != KAFKA_UNKNOWN_MEMBER_ID) {
         response->error_code = error;
         return response;
     }

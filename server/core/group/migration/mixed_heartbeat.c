@@ -35,9 +35,11 @@ static bool is_released(const struct group *group, const struct member *member)
 static bool must_rejoin(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
-    return consumer->epoch < group->consumer->assignment_epoch ||
-           consumer->state == CONSUMER_UNREVOKED ||
-           (consumer->state == CONSUMER_UNRELEASED && is_released(group, member));
+    bool has_new_target = consumer->epoch < group->consumer->assignment_epoch;
+    if (has_new_target || consumer->state == CONSUMER_UNREVOKED) {
+        return true;
+    }
+    return consumer->state == CONSUMER_UNRELEASED && is_released(group, member);
 }
 
 void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct request *req)
@@ -47,30 +49,34 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
     const struct member *member;
     struct group_runtime *runtime = runtime_of(c, slot);
     int16_t error = consumer_session_identify(c, slot, request->group_instance_id,
-                                              request->member_id, true, &member);
+                                              request->member_id, /* is_classic */ true, &member);
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
         return;
     }
+
     consumer_runtime_check_topics(c, runtime);
     struct member_session *session = session_of(runtime, member);
     if (session->removal != CAUSE_NONE) {
-        pending_write_wait(c, runtime, req);
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
         return;
     }
     if (request->generation_id != member->consumer->epoch) {
         request_reject(c, req, KAFKA_ILLEGAL_GENERATION);
         return;
     }
+
     consumer_session_touch(c, session, member);
     session->consumer->progress.named_epoch = member->consumer->epoch;
     consumer_runtime_charge(c, member);
     c->counters.heartbeats++;
+
     if (must_rejoin(group, member)) {
         /* Heartbeats alone must not let a stuck client keep partitions that it has to revoke. */
         mixed_join_start_timeout(c, session, member);
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
     } else if (group_routes_is_leaving(c->state, group->name)) {
+        /* R32 (moves): the member gives up its partitions by rejoining. */
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
     } else {
         respond_ok(c, req);

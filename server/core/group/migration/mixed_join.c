@@ -29,7 +29,8 @@ enum { GENERATION_SINCE = 2 };
 static bool predates(const struct classic_joiner *joiner, int32_t epoch)
 {
     int32_t generation = joiner->subscription.generation_id;
-    return joiner->version >= GENERATION_SINCE && generation >= 0 && generation < epoch;
+    bool has_generation = joiner->version >= GENERATION_SINCE && generation >= 0;
+    return has_generation && generation < epoch;
 }
 
 /* ---- Assignment ---- */
@@ -63,12 +64,14 @@ static void advance(struct coordinator *c,
 {
     const struct group *group = runtime->slot->committed;
     struct member_session *session = session_of(runtime, member);
+    /* The handler runs again when its record is applied, and must not take a second step then. */
     bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
     bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
     if (has_advanced || is_settled) {
         respond(c, session, member, req);
         return;
     }
+
     /* A request that may be a delayed duplicate must release nothing. After an upgrade or a
      * failover, the client's last epoch is unknown at first, and may be the member's. */
     int32_t named_epoch = session->consumer->progress.named_epoch;
@@ -84,18 +87,21 @@ static void advance(struct coordinator *c,
         respond(c, session, member, req);
         return;
     }
+
+    /* The outcome is based on applied state, so the member must have no other record under way. */
     if (!batch_is_open(runtime) || batch_has_session(runtime, session)) {
         pending_write_wait(c, runtime, req);
         return;
     }
-    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, false)) {
+    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, /* is_away */ false)) {
         req->done |= STEP_JOINED | STEP_ADVANCED;
     }
 }
 
 /* ---- Membership ---- */
 
-/* Whether the client has sent a newer JoinGroup, which makes these owned partitions stale. */
+/* Whether the client has sent a newer JoinGroup, which makes these owned partitions stale. If not,
+ * this one is recorded as the newest. */
 static bool is_superseded(struct member_session *session, const struct request *req)
 {
     if (req->sequence < session->consumer->progress.last_request) {
@@ -115,7 +121,7 @@ static void continue_join(struct coordinator *c,
     const struct group *group = runtime->slot->committed;
     const struct member *member;
     int16_t error = consumer_session_identify(c, runtime->slot, request->group_instance_id,
-                                              joiner->member_id, true, &member);
+                                              joiner->member_id, /* is_classic */ true, &member);
     bool is_waiting =
         group->consumer->assignment_epoch < req->join.epoch && (req->done & STEP_AWAITED) == 0;
     if (error != KAFKA_NONE) {
@@ -153,6 +159,7 @@ static void rejoin(struct coordinator *c,
     }
     consumer_session_extend(c, session, member); /* the wait may exceed the session timeout */
     mixed_join_stop_timeout(c, session);
+
     struct record_consumer_member record =
         classic_joiner_record(joiner, runtime->slot->committed, req);
     enum consumer_member_change change =
@@ -167,21 +174,30 @@ static void rejoin(struct coordinator *c,
     }
 }
 
-/* Adds a new member, or replaces a static one (KIP-345). If the replaced member uses the consumer
- * protocol, its client may still be running, so the group epoch is bumped to fence its commits. */
+/* If the replaced member uses the consumer protocol, its client may still be running, so the group
+ * epoch is bumped to fence its commits. */
+static bool needs_fencing(const struct member *old)
+{
+    return !old->consumer->is_classic && !old->consumer->is_away;
+}
+
+/* Adds a new member, or replaces a static one (KIP-345). */
 static void join(struct coordinator *c,
                  struct group_runtime *runtime,
                  struct request *req,
                  struct classic_joiner *joiner)
 {
     const struct member *old = joiner->old;
-    struct member_session *session = old == NULL ? NULL : session_of(runtime, old);
-    struct record_consumer_member record =
-        classic_joiner_record(joiner, runtime->slot->committed, req);
-    bool bumps_epoch = old == NULL ||
-                       classic_joiner_compare(joiner, runtime->slot->committed, req, &record) ==
-                           MEMBER_SUBSCRIBES ||
-                       (!old->consumer->is_classic && !old->consumer->is_away);
+    const struct group *group = runtime->slot->committed;
+    struct record_consumer_member record = classic_joiner_record(joiner, group, req);
+    struct member_session *session = NULL;
+    bool bumps_epoch = true;
+    if (old != NULL) {
+        session = session_of(runtime, old);
+        enum consumer_member_change change = classic_joiner_compare(joiner, group, req, &record);
+        bumps_epoch = change == MEMBER_SUBSCRIBES || needs_fencing(old);
+    }
+
     record.is_rejoin = old != NULL;
     record.cause = CAUSE_JOIN;
     if (batch_add_join(c, runtime, req, session, &record, bumps_epoch)) {
@@ -195,8 +211,10 @@ static void join(struct coordinator *c,
 /* A classic client with a rack expects rack-aware assignment (KIP-881) of Kafka's partitions. */
 static void warn_of_rack(struct coordinator *c, struct group_runtime *runtime, struct span rack)
 {
-    if (rack.len > 0 && !runtime->consumer->has_warned_of_racks &&
-        kafka_cluster_of(c->state) != NULL) {
+    if (rack.len == 0 || runtime->consumer->has_warned_of_racks) {
+        return;
+    }
+    if (kafka_cluster_of(c->state) != NULL) {
         runtime->consumer->has_warned_of_racks = true;
         effects_log(
             &c->effects, EFFECT_WARN,
@@ -206,9 +224,34 @@ static void warn_of_rack(struct coordinator *c, struct group_runtime *runtime, s
     }
 }
 
+/* Decides a valid request that has no applied record yet. */
+static void begin_join(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       struct request *req,
+                       struct classic_joiner *joiner)
+{
+    if (join_request_needs_id(req)) {
+        /* Unlike in a classic group, the id is not stored. No rebalance waits for it, and a join
+         * with an unknown id adds a member, so it also survives a failover. */
+        join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, joiner->member_id);
+        return;
+    }
+
+    struct member_session *session = NULL;
+    if (joiner->old != NULL) {
+        session = session_of(runtime, joiner->old);
+    }
+    if (session != NULL && session->removal != CAUSE_NONE) {
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
+    } else if (session != NULL && span_equal(joiner->old->member_id, joiner->member_id)) {
+        rejoin(c, runtime, session, req, joiner);
+    } else {
+        join(c, runtime, req, joiner);
+    }
+}
+
 void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
-    const struct join_group_request *request = req->body;
     struct group_runtime *runtime = runtime_of(c, slot);
     struct classic_joiner joiner;
     classic_joiner_init(&joiner, req);
@@ -221,32 +264,26 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *
         return;
     }
     consumer_runtime_check_topics(c, runtime);
-    bool is_known = (req->done & STEP_JOINED) != 0;
-    if (!is_known && (!classic_joiner_find_old(&joiner, c, slot, req) ||
-                      !classic_joiner_may_join(&joiner, c, runtime, req))) {
-        return;
+
+    /* The handler runs again when its record is applied. The member is admitted by then. */
+    bool has_joined = (req->done & STEP_JOINED) != 0;
+    if (!has_joined) {
+        if (!classic_joiner_find_old(&joiner, c, slot, req)) {
+            return;
+        }
+        if (!classic_joiner_may_join(&joiner, c, runtime, req)) {
+            return;
+        }
     }
     if (!classic_joiner_read_subscription(&joiner, c, req)) {
         return;
     }
     warn_of_rack(c, runtime, joiner.subscription.rack_id);
-    if (is_known) {
+
+    if (has_joined) {
         continue_join(c, runtime, req, &joiner);
-        return;
-    }
-    bool gets_id = request->member_id.len == 0 && span_is_null(request->group_instance_id) &&
-                   req->api_version >= 4;
-    struct member_session *session = joiner.old == NULL ? NULL : session_of(runtime, joiner.old);
-    if (gets_id) {
-        /* Unlike in a classic group, the id is not stored. No rebalance waits for it, and a join
-         * with an unknown id adds a member, so it also survives a failover. */
-        join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, joiner.member_id);
-    } else if (session != NULL && session->removal != CAUSE_NONE) {
-        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
-    } else if (session != NULL && span_equal(joiner.old->member_id, joiner.member_id)) {
-        rejoin(c, runtime, session, req, &joiner);
     } else {
-        join(c, runtime, req, &joiner);
+        begin_join(c, runtime, req, &joiner);
     }
 }
 

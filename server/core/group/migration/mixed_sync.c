@@ -27,12 +27,32 @@ static int16_t check(const struct group *group,
     if (has_other_type || has_other_name) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
+
     /* A newer target would replace this assignment at once. A member that is revoking still gets
      * it: it stays at the old epoch until it has revoked, and only this response tells it what to
      * give up. */
     bool is_behind = group->consumer->assignment_epoch > consumer->epoch;
-    return is_behind && consumer->state != CONSUMER_UNREVOKED ? KAFKA_REBALANCE_IN_PROGRESS
-                                                              : KAFKA_NONE;
+    if (is_behind && consumer->state != CONSUMER_UNREVOKED) {
+        return KAFKA_REBALANCE_IN_PROGRESS;
+    }
+    return KAFKA_NONE;
+}
+
+static void respond(struct coordinator *c, const struct member *member, struct request *req)
+{
+    const struct sync_group_request *request = req->body;
+    struct sync_group_response *response = response_new(req, sync_group_response_schema());
+    response->protocol_type = SPAN_LITERAL("consumer");
+    response->protocol_name = request->protocol_name;
+    if (span_is_null(request->protocol_name)) {
+        response->protocol_name = arena_copy(req->arena, member->protocols->at[0].name);
+    }
+
+    /* The client can read the version in which it has written its subscription. */
+    int16_t version = consumer_protocol_version(member->protocols->at[0].metadata);
+    response->assignment =
+        consumer_assignment_write(c->state, consumer_owned(member), version, req->arena);
+    response_send(c, req, response);
 }
 
 void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *req)
@@ -41,18 +61,20 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *
     const struct member *member;
     struct group_runtime *runtime = runtime_of(c, slot);
     int16_t error = consumer_session_identify(c, slot, request->group_instance_id,
-                                              request->member_id, true, &member);
+                                              request->member_id, /* is_classic */ true, &member);
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
         return;
     }
     struct member_session *session = session_of(runtime, member);
     if (session->removal != CAUSE_NONE) {
-        pending_write_wait(c, runtime, req);
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
         return;
     }
+
     error = check(slot->committed, member, request);
     rejection_log_sync(c, req, error);
+    /* In both cases the client has shown that it is alive, and knows its epoch. */
     if (error == KAFKA_NONE || error == KAFKA_REBALANCE_IN_PROGRESS) {
         consumer_session_touch(c, session, member);
         session->consumer->progress.named_epoch = member->consumer->epoch;
@@ -62,13 +84,5 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *
         return;
     }
     mixed_join_stop_timeout(c, session);
-    struct sync_group_response *response = response_new(req, sync_group_response_schema());
-    response->protocol_type = SPAN_LITERAL("consumer");
-    response->protocol_name = span_is_null(request->protocol_name)
-                                  ? arena_copy(req->arena, member->protocols->at[0].name)
-                                  : request->protocol_name;
-    int16_t version = consumer_protocol_version(member->protocols->at[0].metadata);
-    response->assignment =
-        consumer_assignment_write(c->state, consumer_owned(member), version, req->arena);
-    response_send(c, req, response);
+    respond(c, member, req);
 }

@@ -54,52 +54,67 @@ static const char *check_group(const struct coordinator *c, const struct group_r
     return NULL;
 }
 
-/* The same for its members. Adds their growth in state size to [*growth]. */
-static const char *check_members(const struct coordinator *c,
-                                 const struct group *group,
-                                 struct arena *arena,
-                                 int64_t *growth)
+/* Sums over the members that check_member() has seen. */
+struct upgrade_totals {
+    int64_t assigned; /* partitions in their assignments */
+    int64_t owned;    /* partitions that their subscriptions report */
+    int64_t growth;   /* in state size */
+};
+
+static bool read_member(const struct group *group,
+                        const struct member *member,
+                        struct arena *arena,
+                        struct consumer_protocol_subscription *subscription,
+                        struct consumer_protocol_assignment *assignment)
 {
-    int64_t total_owned = 0;
-    int64_t total = 0;
-    for (int32_t i = 0; i < group->members_count; i++) {
-        const struct member *member = group->members[i];
-        struct consumer_protocol_subscription subscription;
-        struct consumer_protocol_assignment assignment;
-        arena_reset(arena, SCRATCH_BYTES_KEPT);
-        if (!consumer_protocol_read_subscription(group_member_metadata(group, member), arena,
-                                                 &subscription) ||
-            !consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
-            return "The classic group cannot be upgraded: a member's subscription or assignment "
-                   "cannot be parsed.";
-        }
-        if (assignment.user_data.len > 0 && group_has_custom_assignor(group)) {
-            return "The classic group cannot be upgraded: its assignments contain custom user "
-                   "data.";
-        }
-        if (subscription.topics_count > c->limits.member_topics_max ||
-            subscription.owned_partitions_count > c->limits.member_topics_max ||
-            assignment.assigned_partitions_count > c->limits.member_topics_max) {
-            return "The classic group cannot be upgraded: a member exceeds "
-                   "group.consumer.max.member.topics.";
-        }
-        int64_t assigned =
-            count_partitions(assignment.assigned_partitions, assignment.assigned_partitions_count);
-        int64_t owned =
-            count_partitions(subscription.owned_partitions, subscription.owned_partitions_count);
-        if (assigned > c->limits.member_partitions_max || owned > c->limits.member_partitions_max) {
-            return "The classic group cannot be upgraded: a member exceeds "
-                   "group.consumer.max.member.partitions.";
-        }
-        total += assigned;
-        total_owned += owned;
-        if (total > c->limits.group_partitions_max ||
-            total_owned > c->limits.group_partitions_max) {
-            return "The classic group cannot be upgraded: it exceeds "
-                   "group.consumer.max.partitions.";
-        }
-        *growth += growth_of(&subscription, assigned + owned);
+    struct span metadata = group_member_metadata(group, member);
+    if (!consumer_protocol_read_subscription(metadata, arena, subscription)) {
+        return false;
     }
+    return consumer_protocol_read_assignment(member_assignment(member), arena, assignment);
+}
+
+/* Returns why the member prevents the upgrade, or NULL. A classic group treats subscriptions and
+ * assignments as opaque bytes, so nothing has validated them yet. */
+static const char *check_member(const struct coordinator *c,
+                                const struct group *group,
+                                const struct member *member,
+                                struct arena *arena,
+                                struct upgrade_totals *totals)
+{
+    struct consumer_protocol_subscription subscription;
+    struct consumer_protocol_assignment assignment;
+    if (!read_member(group, member, arena, &subscription, &assignment)) {
+        return "The classic group cannot be upgraded: a member's subscription or assignment "
+               "cannot be parsed.";
+    }
+    /* The server's assignments would lack it. */
+    if (assignment.user_data.len > 0 && group_has_custom_assignor(group)) {
+        return "The classic group cannot be upgraded: its assignments contain custom user data.";
+    }
+
+    /* Both lists of partitions have one element per topic. */
+    int32_t held_topics =
+        max(subscription.owned_partitions_count, assignment.assigned_partitions_count);
+    if (max(subscription.topics_count, held_topics) > c->limits.member_topics_max) {
+        return "The classic group cannot be upgraded: a member exceeds "
+               "group.consumer.max.member.topics.";
+    }
+    int64_t assigned =
+        count_partitions(assignment.assigned_partitions, assignment.assigned_partitions_count);
+    int64_t owned =
+        count_partitions(subscription.owned_partitions, subscription.owned_partitions_count);
+    if (max(assigned, owned) > c->limits.member_partitions_max) {
+        return "The classic group cannot be upgraded: a member exceeds "
+               "group.consumer.max.member.partitions.";
+    }
+
+    totals->assigned += assigned;
+    totals->owned += owned;
+    if (max(totals->assigned, totals->owned) > c->limits.group_partitions_max) {
+        return "The classic group cannot be upgraded: it exceeds group.consumer.max.partitions.";
+    }
+    totals->growth += growth_of(&subscription, assigned + owned);
     return NULL;
 }
 
@@ -108,19 +123,29 @@ static void reject_upgrade(struct coordinator *c, struct request *req, const cha
     consumer_respond_error(c, req, KAFKA_GROUP_ID_NOT_FOUND, span_from_cstr(why));
 }
 
+/* Returns why the group or a member prevents the upgrade. Otherwise returns NULL, and sets
+ * [*growth] to what the upgrade may add to the state's size. */
 static const char *check_upgrade(struct coordinator *c,
                                  const struct group_runtime *runtime,
                                  int64_t *growth)
 {
     const struct group *group = runtime->slot->committed;
     const char *why = check_group(c, runtime);
-    if (why == NULL) {
-        struct arena scratch;
-        arena_init(&scratch, SIZE_MAX);
-        why = check_members(c, group, &scratch, growth);
-        arena_close(&scratch);
-        ready_charge(c, group->members_count, (size_t)group->bytes);
+    if (why != NULL) {
+        return why;
     }
+
+    struct upgrade_totals totals = {0};
+    struct arena scratch;
+    arena_init(&scratch, SIZE_MAX);
+    for (int32_t i = 0; i < group->members_count && why == NULL; i++) {
+        arena_reset(&scratch, SCRATCH_BYTES_KEPT);
+        why = check_member(c, group, group->members[i], &scratch, &totals);
+    }
+    arena_close(&scratch);
+
+    ready_charge(c, group->members_count, (size_t)group->bytes);
+    *growth = totals.growth;
     return why;
 }
 
@@ -157,6 +182,7 @@ static void clear_runtime(struct coordinator *c, struct group_runtime *runtime)
         }
     }
     consumer_runtime_begin(c, runtime);
+
     runtime->stage = REBALANCE_IDLE;
     runtime->is_overdue = false;
     runtime->common_is_known = false;
@@ -164,6 +190,9 @@ static void clear_runtime(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &runtime->join_due);
     deadline_clear(&c->deadlines, &runtime->sync_due);
     deadline_clear(&c->deadlines, &runtime->grace);
+
+    /* Scheduled removals carry over to the consumer group. Without any, no LeaveGroup has a reason
+     * to wait. */
     if (runtime->removals == NULL) {
         rebalance_cause_clear(runtime);
         pending_leaves_complete_scheduled(c, &runtime->leaves, KAFKA_NONE);
@@ -180,9 +209,13 @@ static void upgraded(struct coordinator *c,
                     effect_text(&c->effects, group->name), group->generation, group->members_count);
         clear_runtime(c, runtime);
     }
-    if (outcome->req != NULL && outcome->error == KAFKA_NONE) {
+
+    if (outcome->req == NULL) {
+        return;
+    }
+    if (outcome->error == KAFKA_NONE) {
         request_dispatch(c, outcome->req);
-    } else if (outcome->req != NULL) {
+    } else {
         reject_upgrade(c, outcome->req, "The classic group cannot be upgraded.");
     }
 }
@@ -202,7 +235,8 @@ static void propose(struct coordinator *c,
     struct buf records = BUF_EMPTY;
     struct record_group_upgraded record = {.group = group->id, .epoch = epoch_of(group)};
     record_append(&records, RECORD_GROUP_UPGRADED, &record);
-    pending_write_propose(c, runtime, &records, on_applied, NULL)->req = req;
+    struct proposal *proposal = pending_write_propose(c, runtime, &records, on_applied, NULL);
+    proposal->req = req;
 }
 
 /* ---- With members ---- */
@@ -215,9 +249,12 @@ static bool is_rate_limited(struct coordinator *c,
 {
     struct requester requester = requester_of(req);
     const struct group *group = runtime->slot->committed;
-    const struct member *old = span_is_null(requester.instance_id)
-                                   ? group_find_member(group, requester.member_id)
-                                   : group_member_by_instance(group, requester.instance_id);
+    const struct member *old;
+    if (span_is_null(requester.instance_id)) {
+        old = group_find_member(group, requester.member_id);
+    } else {
+        old = group_member_by_instance(group, requester.instance_id);
+    }
     return rebalance_limiter_delays(c, runtime, old, req);
 }
 
@@ -240,11 +277,14 @@ static bool must_wait(const struct group_runtime *runtime)
     if (runtime->pending_writes > 0 || runtime->pending_proposed > 0) {
         return true;
     }
-    /* Ownership is unknown until the generation has its assignment. A group of another protocol
-     * type is rejected without waiting. */
-    return group->members_count > 0 &&
-           span_equal(group_protocol_type(group), SPAN_LITERAL("consumer")) &&
-           (!group->has_assignment || is_changing_protocol(group));
+    /* A group of another protocol type is rejected without waiting. */
+    bool has_consumers = group->members_count > 0 &&
+                         span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
+    if (!has_consumers) {
+        return false;
+    }
+    /* Ownership is unknown until the generation has its assignment. */
+    return !group->has_assignment || is_changing_protocol(group);
 }
 
 static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct request *req)
@@ -318,11 +358,12 @@ struct request_error upgrade_check_policy(struct coordinator *c,
     const struct group *group = slot->committed;
     struct span type = group_protocol_type(group);
     if (group->consumer != NULL && group_policy_affects_assignment(c->state, group)) {
-        return REQUEST_ERROR_NONE;
+        return REQUEST_ERROR_NONE; /* it enforces a policy already */
     }
     if (type.len > 0 && !span_equal(type, SPAN_LITERAL("consumer"))) {
         return conflict(req, "Its protocol type is not consumer, as with Connect's workers.");
     }
+
     ready_charge(c, group->members_count, 0);
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member_protocols *protocols = group->members[i]->protocols;
@@ -333,6 +374,7 @@ struct request_error upgrade_check_policy(struct coordinator *c,
     if (group_has_custom_assignor(group)) {
         return conflict(req, "It last ran with a custom assignor, as Kafka Streams does.");
     }
+
     /* An upgrade keeps the clients' assignment, which would violate the ignored rules. */
     if (group->members_count > 0 && group_policy_is_ignored(c->state, group)) {
         return conflict(req, "First remove its settings, pauses and pins, which do not apply.");
@@ -365,16 +407,20 @@ struct request_error upgrade_for_policy(struct coordinator *c,
     if ((c->limits.consumer_migration & MIGRATION_UPGRADE) == 0) {
         return conflict(req, "group.consumer.migration.policy does not allow upgrading it.");
     }
+
     struct group_runtime *runtime = runtime_of(c, slot);
     if (must_wait(runtime)) {
         pending_write_wait(c, runtime, req);
         return REQUEST_ERROR_NONE;
     }
+
     int64_t growth = 0;
     const char *why = check_upgrade(c, runtime, &growth);
-    struct request_error failure = why != NULL ? conflict(req, why)
-                                               : state_quota_reserve(c, req, STATE_QUOTA_MEMBERS,
-                                                                     slot->committed->name, growth);
+    if (why != NULL) {
+        return conflict(req, why);
+    }
+    struct request_error failure =
+        state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, slot->committed->name, growth);
     if (failure.error == KAFKA_NONE) {
         propose(c, runtime, req, upgraded_for_policy);
     }
