@@ -78,6 +78,7 @@ bool gateway_open(struct gateway *gateway, struct server *server, char *message,
     if (!config->gateway.is_on) {
         return true;
     }
+
     *gateway = (struct gateway){.server = server, .kafka = kafka_client_new(server)};
     gateway->metadata_sync = metadata_sync_new(server, gateway->kafka);
     gateway->offset_sync = offset_sync_new(server, gateway->kafka);
@@ -85,6 +86,7 @@ bool gateway_open(struct gateway *gateway, struct server *server, char *message,
                   (struct rewrite_hooks){report_topic, report_broker, report_deleted,
                                          gateway->metadata_sync});
     sasl_relay_install(&gateway->frontend);
+
     struct proxy_owner owner = {&gateway->frontend, gateway->kafka, cannot_serve,
                                 gateway->metadata_sync};
     gateway->proxy = proxy_new(server, &owner, message, message_len);
@@ -92,6 +94,7 @@ bool gateway_open(struct gateway *gateway, struct server *server, char *message,
         return false;
     }
     frontend_watch(&gateway->frontend, on_broker_map, gateway->proxy);
+
     server->to_kafka = gateway;
     server->gateway = (struct server_part){
         .stopping = stop_parts, .is_busy = is_busy, .close = close_parts, .ctx = gateway};

@@ -462,6 +462,7 @@ struct intercept *intercept_begin(struct frontend *frontend,
         intercept->rewrite.heartbeat = *client->heartbeat;
     }
     arena_init(&intercept->arena, RPC_REQUEST_ARENA_BYTES);
+
     if (needs_metadata(frame) && frontend_expects_metadata(frontend)) {
         intercept->stage = AWAITING_METADATA;
         intercept->due_ms = driver_now_ms(&frontend->server->driver) + config->gateway_metadata_ms;

@@ -91,6 +91,7 @@ static void request_permissions_look_up(const struct access *access,
         memcpy(&group, (const uint8_t *)req->body + handler->permission.name_at, sizeof group);
         need(lookup, handler->permission.operation, ACL_GROUP, group);
     }
+
     if (req->api_key == API_OffsetCommit) {
         need_for_commit(lookup, req->body);
     } else if (req->api_key == API_LeaveGroup) {
@@ -346,6 +347,7 @@ static void on_response(void *ctx, struct buf *response)
         }
         return;
     }
+
     for (int32_t i = 0; i < probe.count; i++) {
         struct entry *entry = dequeue(authz, probe.kind);
         if (entry->allowed != probe.allowed[i]) {

@@ -91,7 +91,11 @@ static bool should_reconnect(const struct listener_session *session)
 static void on_response(void *ctx, struct buf *response)
 {
     struct listener_session *session = ctx;
-    if (response == NULL && should_reconnect(session)) {
+    bool reconnects = false;
+    if (response == NULL) {
+        reconnects = should_reconnect(session);
+    }
+    if (reconnects) {
         intercept_cancel(session->intercept);
         reject(session);
     } else {

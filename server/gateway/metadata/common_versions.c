@@ -120,6 +120,7 @@ void common_versions_add(struct common_versions *common,
         .features_count = min(response->supported_features_count, LIMIT_KAFKA_FEATURES),
         .features_epoch = response->finalized_features_epoch,
     };
+
     for (int32_t i = 0; i < reported.apis_count; i++) {
         const struct api_versions_response_api_key *api = &response->api_keys[i];
         apis[i] = (struct record_kafka_api){api->api_key, api->min_version, api->max_version};
@@ -136,6 +137,7 @@ void common_versions_add(struct common_versions *common,
             }
         }
     }
+
     intersect(common, &reported);
 }
 

@@ -374,6 +374,7 @@ static bool write_next(struct refresher *refresher)
                                refresher->gone.len / sizeof(struct uuid));
         return true;
     }
+
     if (refresher->phase != REFRESH_WRITING) {
         return false;
     }

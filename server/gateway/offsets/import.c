@@ -411,7 +411,7 @@ static bool delete_in_kafka(struct sync_task *task)
 bool import_for_deletion(struct sync_task *task)
 {
     bool was_taken = sync_task_owned_group(task) != NULL;
-    /* The copy shows the coordinator a group that only Kafka has. */
+    /* A group that only Kafka has is copied first, so that the coordinator finds it. */
     if (!was_taken) {
         if (!import_copy(task)) {
             return false;

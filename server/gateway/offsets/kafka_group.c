@@ -279,6 +279,7 @@ bool kafka_group_probe(struct sync_task *task,
     struct offset_fetch_request *request = req->request;
     req->max_version = OFFSET_FETCH_WITH_TOPIC_IDS - 1;
     request->require_stable = true;
+
     request->topics_count = 0;
     for (size_t at = 0; at < topics.len; at++) {
         if (topics.data[at] == 0) {
@@ -287,6 +288,7 @@ bool kafka_group_probe(struct sync_task *task,
     }
     request->topics =
         codec_new(&req->arena, offset_fetch_request_topic_schema(), request->topics_count);
+
     const char *name = (const char *)topics.data;
     for (int32_t i = 0; i < request->topics_count; i++) {
         request->topics[i].name = span_from_cstr(name);
@@ -502,6 +504,7 @@ bool kafka_group_delete_offsets(struct sync_task *task, const struct offset_batc
             topic->partitions[k].partition_index = (int32_t)from->offsets[k].partition;
         }
     }
+
     foreign_changes_expect_deletion(task);
     const struct offset_delete_response *response = send_write(task, req);
     if (response == NULL) {

@@ -703,6 +703,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
                                           "stop the members that bypass the gateway");
         return MOVE_REJECTED;
     }
+
     struct span starts;
     result = move_starts_choose(task, &missing, options.start, &starts);
     if (result != MOVE_OK) {
@@ -712,6 +713,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
         warn_of_cancellation(task);
         return MOVE_OK;
     }
+
     /* The handover would have to wait for it, with the members stopped. */
     if (has_outstanding_write(task)) {
         return MOVE_RETRY;

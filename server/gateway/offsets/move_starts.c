@@ -141,6 +141,7 @@ static enum move_result judge(struct sync_task *task,
     if (found->with_records.count == 0) {
         return MOVE_OK;
     }
+
     const char *partitions = partitions_text(task, &found->with_records);
     if (choice == GROUP_START_UNSET) {
         task->note = NULL; /* it would repeat this */
@@ -152,6 +153,7 @@ static enum move_result judge(struct sync_task *task,
                              "begins at the present end, which may skip records",
                              partitions));
     }
+
     const char *where = choice == GROUP_START_LATEST ? "the present end, which may skip records"
                                                      : "the first record";
     sync_task_add_caveat(
@@ -182,6 +184,7 @@ static enum move_result choose_by_query(struct sync_task *task,
     if (!start_offsets_query(task, query)) {
         return MOVE_RETRY;
     }
+
     struct findings found = {.starts = BUF_EMPTY};
     buf_put_u8(&found.starts, (uint8_t)choice);
     for (int32_t i = 0; i < query->ranges_count; i++) {

@@ -113,6 +113,7 @@ void offset_batch_fill(struct offset_batch *batch,
         cursor->has_begun = true;
         cursor->at = group->offsets.count;
     }
+
     for (int n = 0; n < OFFSET_SYNC_SCAN_ROWS && !offset_batch_is_full(batch); n++) {
         const struct offset_row *row = NULL;
         if (group != NULL) {
@@ -122,6 +123,7 @@ void offset_batch_fill(struct offset_batch *batch,
             cursor->has_ended = true;
             return;
         }
+
         const struct topic *topic = state_topic_by_id(offset_sync_state(task->sync), row->topic);
         if (topic == NULL) {
             continue;

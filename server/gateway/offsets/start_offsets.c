@@ -107,6 +107,7 @@ static bool store(struct sync_task *task,
                 .metadata = SPAN_EMPTY,
             };
         }
+
         bool is_full = batch.offsets_count == OFFSET_SYNC_BATCH_OFFSETS;
         /* A topic without any offset to store needs no record. The worker's join starts it. */
         bool needs_record = has_begun || batch.offsets_count > 0;

@@ -329,6 +329,7 @@ static void on_resolved(struct dns_lookup *lookup)
         .request_ms = config->gateway_request_ms};
     memcpy(settings.host, downstream->endpoint->at.host, sizeof settings.host);
     memcpy(settings.address, lookup->address, sizeof settings.address);
+
     downstream->thread = least_busy(proxy);
     downstream->thread->downstreams++;
     downstream->session = proxy_session_new(downstream->thread, &settings);

@@ -147,6 +147,7 @@ struct proxy *proxy_new(struct server *server,
     proxy->owner = *owner;
     proxy->pool.count = thread_count(config);
     copy_addresses(proxy);
+
     int64_t capacity = max_downstreams(proxy);
     if (capacity < 1) {
         snprintf(message, message_len, "no open files are left for gateway.ports; %s", remedy);
@@ -158,10 +159,12 @@ struct proxy *proxy_new(struct server *server,
                   (long long)config->gateway_connections_max, (long long)capacity, remedy);
     }
     proxy->downstreams_max = (size_t)capacity;
+
     addresses_init(&proxy->clients);
     addresses_init(&proxy->networks);
     TAILQ_INIT(&proxy->unauthenticated);
     alarm_init(&proxy->alarm, &server->loop, listen_all, proxy);
+
     proxy->pool.pause_max_ms = server->config->gateway_pause_ms;
     mailbox_init(&proxy->pool.main, &server->loop, on_message, server);
     proxy->threads = memory_new_array(proxy->pool.count, sizeof(struct proxy_thread *));

@@ -209,6 +209,7 @@ static void await_broker(struct proxy_session *session)
     if (broker->fd < 0) {
         return; /* between two addresses */
     }
+
     if (broker->tls == NULL) {
         /* The socket becomes writable when connect() has succeeded or failed. */
         if (!broker->is_writable) {
@@ -227,6 +228,7 @@ static void await_broker(struct proxy_session *session)
             proxy_socket_start_tls(broker, ssl, /* is_crowded */ false);
         }
     }
+
     if (step_handshake(session, broker, SESSION_END_BROKER_TLS)) {
         session->phase = SESSION_OPEN;
     }

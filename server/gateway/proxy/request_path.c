@@ -62,6 +62,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     if (session->is_stalled || bytes.len < FRAME_PREFIX_BYTES) {
         return 0;
     }
+
     struct reader reader = reader_of(bytes);
     size_t len = reader_be32(&reader);
     size_t frame_len = FRAME_PREFIX_BYTES + len;
@@ -71,6 +72,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     if (!session->is_authenticated) { /* may be a raw SASL token without a header */
         return intercept(session, bytes, frame_len);
     }
+
     struct request_head head;
     enum request_head_status status =
         request_head_read(span_of(reader.at, reader_left(&reader)), len, &head);
@@ -80,6 +82,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
         }
         return 0;
     }
+
     enum route_action action = routes_at_endpoint(head.key, head.version);
     if (action == ROUTE_CLOSE) {
         proxy_session_end(session, SESSION_END_REQUEST,

@@ -109,6 +109,7 @@ struct request_error group_configs_prepare(struct rewrite *rewrite,
     if (!span_is_null(change->invalid)) {
         return (struct request_error){KAFKA_INVALID_CONFIG, change->invalid};
     }
+
     struct group_policy_request *request =
         codec_new(rewrite->arena, group_policy_request_schema(), 1);
     request->group_id = arena_copy(rewrite->arena, change->name);
@@ -124,6 +125,7 @@ struct request_error group_configs_prepare(struct rewrite *rewrite,
                 key, change->is_given[key] ? change->values[key] : -1};
         }
     }
+
     rewrite->call =
         (struct request){.api_key = SHARD_REQUEST_GroupPolicy,
                          .body = request,

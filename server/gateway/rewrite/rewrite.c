@@ -70,6 +70,7 @@ enum rewrite_step rewrite_begin(struct rewrite *rewrite, struct yield *yield)
                                     .principal = rewrite->principal,
                                     .arena = rewrite->arena,
                                     .yield = yield};
+
     enum route_action action = action_of(rewrite);
     if (error == CODEC_MALFORMED || error == CODEC_LIMIT) {
         return reject(rewrite, codec_error_name(error));

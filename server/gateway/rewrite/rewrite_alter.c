@@ -130,6 +130,7 @@ enum rewrite_step rewrite_alter_begin(struct rewrite *rewrite)
     struct wire wire = rewrite_message_request_body(rewrite);
     int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
     wire_copy_since(&wire, rewrite->frame.data, &rewrite->out);
+
     for (int32_t i = 0; i < count && !reader_is_failed(&wire.reader); i++) {
         struct wire start = wire;
         struct resource resource = read_resource(rewrite, &wire, NULL);
@@ -156,6 +157,7 @@ enum rewrite_step rewrite_alter_begin(struct rewrite *rewrite)
         rewrite->fault = codec_error_name(CODEC_MALFORMED);
         return REWRITE_CLOSE;
     }
+
     /* In AlterConfigs, a resource without entries loses its settings. Kafka must therefore only
      * validate, which would also keep it from altering its own resources. */
     bool must_only_validate =

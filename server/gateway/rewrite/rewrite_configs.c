@@ -120,6 +120,7 @@ enum rewrite_step rewrite_configs_end(struct rewrite *rewrite, struct span encod
     if (names_group && !rewrite->local.has_caught_up) {
         return REWRITE_CLOSE;
     }
+
     for (int32_t i = 0; i < response->results_count; i++) {
         struct describe_configs_response_result *result = &response->results[i];
         result->error_message = rewrite_message_redact(rewrite, result->error_message);
@@ -129,6 +130,7 @@ enum rewrite_step rewrite_configs_end(struct rewrite *rewrite, struct span encod
             redact(rewrite, &result->configs[k]);
         }
     }
+
     group_configs_describe(rewrite, response);
     if (rewrite->own != NULL) {
         const struct describe_configs_response *own = rewrite_message_local(rewrite, rewrite->own);

@@ -133,6 +133,7 @@ enum rewrite_step rewrite_coordinator_end(struct rewrite *rewrite, struct span e
     if (response == NULL) {
         response = without_kafka(rewrite);
     }
+
     for (int32_t i = 0; i < response->coordinators_count; i++) {
         redirect(rewrite, &response->coordinators[i]);
     }
@@ -142,6 +143,7 @@ enum rewrite_step rewrite_coordinator_end(struct rewrite *rewrite, struct span e
             rewrite, REWRITE_ITEMS(response->coordinators), REWRITE_ITEMS(own->coordinators));
         response->coordinators_count += own->coordinators_count;
     }
+
     if (rewrite->req.api_version < VERSION_WITH_BATCHES) {
         struct find_coordinator_response_coordinator one = {
             .node_id = response->node_id,

@@ -81,6 +81,7 @@ static enum rewrite_step respond_from_state(struct rewrite *rewrite)
     if (response == NULL) {
         return REWRITE_CLOSE;
     }
+
     const struct broker_map *broker_map = rewrite->broker_map;
     struct metadata_response_broker *served =
         arena_alloc(rewrite->arena, (size_t)broker_map->brokers_count * sizeof *served);

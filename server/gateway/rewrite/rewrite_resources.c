@@ -63,6 +63,7 @@ enum rewrite_step rewrite_resources_end(struct rewrite *rewrite, struct span enc
         }
         yield_step(wire.yield, name.len);
     }
+
     const struct group_slot *slot;
     for (uint64_t at = 0; (slot = state_next_group(rewrite->local.state, &at)) != NULL;) {
         if (is_listed_by_roster(rewrite, slot)) {
@@ -71,6 +72,7 @@ enum rewrite_step rewrite_resources_end(struct rewrite *rewrite, struct span enc
         }
         yield_step(wire.yield, slot->committed->name.len);
     }
+
     rewrite_message_begin_response(rewrite);
     buf_put_be32(&rewrite->out, throttle_ms);
     buf_put_be16(&rewrite->out, KAFKA_NONE);
