@@ -10,10 +10,9 @@
  * client. Only the leader says that a client may not describe the group: that ends the client, and
  * a follower's ACLs may be old. A follower names the leader, which rejects the next request. */
 #include "rpc/kafka/codec.h"
+#include "rpc/kafka/coordinator_key.h"
 #include "rpc/kafka/errors.h"
 #include "server/kafka/local_handler.h"
-
-enum key_type { KEY_GROUP = 0, KEY_TRANSACTION = 1 };
 
 static void reject(struct find_coordinator_response_coordinator *out,
                    int16_t error,
@@ -69,11 +68,11 @@ static void fill_coordinator(const struct local_context *ctx,
                              int8_t key_type,
                              struct find_coordinator_response_coordinator *out)
 {
-    if (key_type == KEY_GROUP) {
+    if (key_type == COORDINATOR_KEY_GROUP) {
         if (authorize_group(ctx, req, out)) {
             fill_group(cluster, out);
         }
-    } else if (key_type == KEY_TRANSACTION) {
+    } else if (key_type == COORDINATOR_KEY_TRANSACTION) {
         reject(out, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                "Roster coordinates consumer groups and does not support transactions.");
         local_hint(ctx, "transaction_rejected", out->key,
