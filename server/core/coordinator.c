@@ -37,10 +37,15 @@ static void group_deleted(void *ctx, struct group_slot *slot)
     runtime_on_group_deleted(ctx, slot);
 }
 
+static bool has_consumer_runtime(const struct group_slot *slot)
+{
+    return slot->runtime != NULL && slot->runtime->consumer != NULL;
+}
+
 static void shards_changed(void *ctx, struct group_slot *slot)
 {
     struct coordinator *c = ctx;
-    if (slot->runtime != NULL && slot->runtime->consumer != NULL) {
+    if (has_consumer_runtime(slot)) {
         consumer_runtime_shards_changed(c, slot->runtime);
     }
 }
@@ -52,7 +57,7 @@ static void owners_changed(void *ctx,
 {
     struct coordinator *c = ctx;
     const struct group_slot *slot = state_group_by_id(c->state, group->id);
-    if (slot != NULL && slot->runtime != NULL && slot->runtime->consumer != NULL) {
+    if (slot != NULL && has_consumer_runtime(slot)) {
         long_poll_check_ranges(c, slot->runtime, ranges, count);
     }
 }
@@ -94,7 +99,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     c->kinds = &group_types;
     c->wall_ms = -1;
     c->frozen_ms = -1;
-    c->contact_term = UINT64_MAX;
+    c->contact_term = UINT64_MAX; /* a node that starts cannot rule out an outage */
 
     c->state = state_new();
     state_set_events(c->state, &events, c);

@@ -175,6 +175,7 @@ static void commit_done(struct coordinator *c,
     /* The offsets are the last record. One that creates the group precedes it. */
     ensure(count >= (creates ? 2 : 1));
     const struct apply_result *apply_result = &apply_results[count - 1];
+    /* The id is 0 if another request has created the group first. */
     if (creates && apply_results[0].id != 0) {
         c->counters.groups_created++;
     }
@@ -183,6 +184,7 @@ static void commit_done(struct coordinator *c,
 
     uint64_t accepted = count_accepted(commit->response);
     if (accepted > 0) {
+        /* An ignored entry, such as a rewind, is acknowledged but not stored. */
         c->counters.commits += accepted - apply_result->ignored;
         c->counters.commits_ignored += apply_result->ignored;
         touch_member(c, apply_result->group, commit->member);

@@ -131,6 +131,39 @@ static void delete_done(struct coordinator *c,
     audit_free(audit);
 }
 
+static int32_t count_partitions(const struct offset_delete_request *request)
+{
+    int32_t partitions = 0;
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        partitions += request->topics[i].partitions_count;
+    }
+    return partitions;
+}
+
+/* Decides each topic of the request. Logs once if subscribers prevent a deletion. */
+static void decide_topics(struct coordinator *c,
+                          struct request *req,
+                          const struct group_slot *slot,
+                          struct audit *audit)
+{
+    const struct offset_delete_request *request = req->body;
+    struct offset_delete_response *response = audit->response;
+    const bool *subscribed = find_subscribed(c, req, slot->committed);
+    response->topics_count = request->topics_count;
+    response->topics =
+        response_elements(req, offset_delete_response_topic_schema(), request->topics_count);
+
+    bool is_in_use = false;
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        is_in_use = is_in_use || subscribed[i];
+        decide_topic(c, req, slot->committed, audit, subscribed[i], &request->topics[i],
+                     &response->topics[i]);
+    }
+    if (is_in_use) {
+        runtime_log_in_use(c, slot, req);
+    }
+}
+
 void offset_delete_handle(struct coordinator *c, struct request *req)
 {
     const struct offset_delete_request *request = req->body;
@@ -141,32 +174,18 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
     if (audit_rejects_count(c, req, request->topics_count)) {
         return;
     }
-    int32_t partitions = 0;
-    for (int32_t i = 0; i < request->topics_count; i++) {
-        partitions += request->topics[i].partitions_count;
-    }
-    if (partitions > LIMIT_COMMIT_PARTITIONS) {
+    if (count_partitions(request) > LIMIT_COMMIT_PARTITIONS) {
         c->counters.limit_proposal_bytes++;
         request_reject(c, req, KAFKA_INVALID_REQUEST);
         return;
     }
 
     const struct group_slot *slot = state_group(c->state, request->group_id);
-    struct offset_delete_response *response = offset_delete_error(req, check_group(slot));
-    bool is_in_use = response->error_code == KAFKA_NON_EMPTY_GROUP;
-    struct audit *audit = audit_new(c, req, response);
-    if (response->error_code == KAFKA_NONE) {
-        const bool *subscribed = find_subscribed(c, req, slot->committed);
-        response->topics_count = request->topics_count;
-        response->topics =
-            response_elements(req, offset_delete_response_topic_schema(), request->topics_count);
-        for (int32_t i = 0; i < request->topics_count; i++) {
-            is_in_use |= subscribed[i];
-            decide_topic(c, req, slot->committed, audit, subscribed[i], &request->topics[i],
-                         &response->topics[i]);
-        }
-    }
-    if (is_in_use) {
+    int16_t error = check_group(slot);
+    struct audit *audit = audit_new(c, req, offset_delete_error(req, error));
+    if (error == KAFKA_NONE) {
+        decide_topics(c, req, slot, audit);
+    } else if (error == KAFKA_NON_EMPTY_GROUP) {
         runtime_log_in_use(c, slot, req);
     }
 

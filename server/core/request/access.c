@@ -10,7 +10,10 @@ bool access_is_on(const struct access *access)
 
 uint64_t access_version(const struct access *access)
 {
-    return access_is_on(access) ? acls_of(access->state)->version : 0;
+    if (!access_is_on(access)) {
+        return 0;
+    }
+    return acls_of(access->state)->version;
 }
 
 static bool is_blank(uint8_t byte)

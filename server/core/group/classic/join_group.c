@@ -193,7 +193,8 @@ void join_group(struct coordinator *c, struct group_slot *slot, struct request *
      * based on members that are about to change. There are two exceptions. Issuing an id changes no
      * member. Replacements of different static members in a stable group are independent, so a mass
      * restart need not take one Raft round trip per member. */
-    if (!gets_id && pending_write_blocks(slot, is_replacement ? req : NULL)) {
+    const struct request *replacement = is_replacement ? req : NULL;
+    if (!gets_id && pending_write_blocks(slot, replacement)) {
         wait_for_write(c, slot, req);
         return;
     }

@@ -13,9 +13,12 @@
 #include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 
+/* In place of a group's id: the group that the same proposal creates. */
+enum { NEW_GROUP = 0 };
+
 /* An id whose record is in flight. It is on the heap, since the request may time out first. */
 struct issued_id {
-    uint64_t group; /* 0: the same proposal creates it */
+    uint64_t group; /* or NEW_GROUP */
     int32_t session_timeout_ms;
     size_t member_id_len;
     uint8_t member_id[];
@@ -24,7 +27,7 @@ struct issued_id {
 /* The id's record is no longer in flight. */
 static void count_down(struct coordinator *c, const struct issued_id *issued_id)
 {
-    if (issued_id->group == 0) {
+    if (issued_id->group == NEW_GROUP) {
         return; /* there was no runtime to count it in */
     }
     struct group_slot *slot = state_group_by_id(c->state, issued_id->group);
@@ -70,7 +73,7 @@ static void issue_done(struct coordinator *c,
     struct issued_id *issued_id = proposal->data;
     const struct apply_result *apply_result = &apply_results[count - 1];
     struct group_slot *slot = state_group_by_id(c->state, apply_result->group);
-    if (issued_id->group == 0) {
+    if (issued_id->group == NEW_GROUP) {
         log_created(c, &apply_results[0]);
     }
     count_down(c, issued_id);
@@ -187,7 +190,7 @@ void join_missing_group(struct coordinator *c, struct request *req)
     record_append(&records, RECORD_GROUP_CREATED, &created);
     /* One proposal creates the group and issues the id, which saves a Raft round trip. */
     if (join_request_needs_id(req)) {
-        propose_member_id(c, 0, req, &records);
+        propose_member_id(c, NEW_GROUP, req, &records);
     } else {
         proposal_submit(c, req, &records, created_done);
     }

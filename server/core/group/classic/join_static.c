@@ -208,8 +208,7 @@ void join_replace(struct coordinator *c,
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_MEMBER_REPLACED, &record);
 
-    /* Whether all writes in flight are replacements. Proposing clears that flag, so read it first.
-     */
+    /* Whether all writes in flight are replacements. Read it now: proposing clears the flag. */
     bool is_shared = runtime->pending_writes == 0 || runtime->is_shared;
     struct proposal *proposal =
         pending_write_propose(c, runtime, &records, replace_done, replace_failed);

@@ -88,7 +88,7 @@ static const char *check_member(const struct coordinator *c,
         return "The classic group cannot be upgraded: a member's subscription or assignment "
                "cannot be parsed.";
     }
-    /* The server's assignments would lack it. */
+    /* The server's assignments have no user data, on which a custom assignor may depend. */
     if (assignment.user_data.len > 0 && group_has_custom_assignor(group)) {
         return "The classic group cannot be upgraded: its assignments contain custom user data.";
     }

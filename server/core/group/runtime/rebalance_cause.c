@@ -25,7 +25,10 @@ void rebalance_cause_clear(struct group_runtime *runtime)
 
 struct span rebalance_cause_reason(const struct group_runtime *runtime)
 {
-    return runtime->cause_reason.len == 0 ? SPAN_NULL : buf_span(&runtime->cause_reason);
+    if (runtime->cause_reason.len == 0) {
+        return SPAN_NULL;
+    }
+    return buf_span(&runtime->cause_reason);
 }
 
 uint64_t rebalance_cause_awaited(const struct group_runtime *runtime)
