@@ -33,23 +33,23 @@ static inline uint8_t *buf_reserve(struct buf *buf, size_t more)
 void buf_append(struct buf *buf, const void *data, size_t len);
 
 /* Numbers are big-endian, as everywhere in Kafka's protocol. */
-void buf_put_u8(struct buf *buf, uint8_t v);
-void buf_put_be16(struct buf *buf, uint16_t v);
-void buf_put_be32(struct buf *buf, uint32_t v);
-void buf_put_be64(struct buf *buf, uint64_t v);
-void buf_set_be32(struct buf *buf, size_t at, uint32_t v);
+void buf_put_u8(struct buf *buf, uint8_t value);
+void buf_put_be16(struct buf *buf, uint16_t value);
+void buf_put_be32(struct buf *buf, uint32_t value);
+void buf_put_be64(struct buf *buf, uint64_t value);
+void buf_set_be32(struct buf *buf, size_t at, uint32_t value);
 
 /* LEB128, at most 10 bytes. buf_put_varint() uses the zig-zag form, for negative numbers. */
-void buf_put_uvarint(struct buf *buf, uint64_t v);
-void buf_put_varint(struct buf *buf, int64_t v);
+void buf_put_uvarint(struct buf *buf, uint64_t value);
+void buf_put_varint(struct buf *buf, int64_t value);
 /* Writes a uvarint into reserved space. Returns a pointer past its last byte. */
 enum { BUF_VARINT_BYTES = 10 };
-static inline uint8_t *buf_set_uvarint(uint8_t *at, uint64_t v)
+static inline uint8_t *buf_set_uvarint(uint8_t *at, uint64_t value)
 {
-    for (; v >= 0x80; v >>= 7) {
-        *at++ = (uint8_t)(v | 0x80);
+    for (; value >= 0x80; value >>= 7) {
+        *at++ = (uint8_t)(value | 0x80);
     }
-    *at = (uint8_t)v;
+    *at = (uint8_t)value;
     return at + 1;
 }
 

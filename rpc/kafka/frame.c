@@ -10,52 +10,52 @@ enum frame_status frame_parse(struct span bytes, size_t size_max, struct frame *
         frame->missing = FRAME_PREFIX_BYTES - bytes.len;
         return FRAME_INCOMPLETE;
     }
-    struct reader r = reader_of(bytes);
-    int32_t size = (int32_t)reader_be32(&r);
+    struct reader reader = reader_of(bytes);
+    int32_t size = (int32_t)reader_be32(&reader);
     if (size <= 0 || (size_t)size > size_max) {
         return FRAME_INVALID;
     }
     frame->size = (size_t)size;
-    if (reader_left(&r) < frame->size) {
-        frame->missing = frame->size - reader_left(&r);
+    if (reader_left(&reader) < frame->size) {
+        frame->missing = frame->size - reader_left(&reader);
         return FRAME_INCOMPLETE;
     }
-    frame->content = span_of(r.at, frame->size);
+    frame->content = span_of(reader.at, frame->size);
     return FRAME_COMPLETE;
 }
 
 /* The client id has the older encoding in all versions, so the header can always be read. */
-static struct span read_client_id(struct reader *r)
+static struct span read_client_id(struct reader *reader)
 {
-    int16_t n = (int16_t)reader_be16(r);
+    int16_t n = (int16_t)reader_be16(reader);
     if (n < -1) {
-        reader_fail(r);
+        reader_fail(reader);
     }
     if (n <= 0) {
         return SPAN_EMPTY;
     }
-    const uint8_t *bytes = reader_take(r, (size_t)n);
+    const uint8_t *bytes = reader_take(reader, (size_t)n);
     return bytes == NULL ? SPAN_EMPTY : span_of(bytes, (size_t)n);
 }
 
 /* Skips the tagged fields of a request header, since this program knows none. */
-static enum codec_error skip_tagged_section(struct reader *r)
+static enum codec_error skip_tagged_section(struct reader *reader)
 {
-    uint32_t count = reader_uvarint32(r);
+    uint32_t count = reader_uvarint32(reader);
     if (count > RPC_TAGGED_FIELDS_MAX) {
         return CODEC_LIMIT;
     }
     int64_t last = -1;
     for (; count > 0; count--) {
-        uint32_t tag = reader_uvarint32(r);
-        uint32_t size = reader_uvarint32(r);
-        const uint8_t *value = reader_take(r, size);
+        uint32_t tag = reader_uvarint32(reader);
+        uint32_t size = reader_uvarint32(reader);
+        const uint8_t *value = reader_take(reader, size);
         if (value == NULL || tag <= last) { /* tags must ascend (KIP-482) */
             return CODEC_MALFORMED;
         }
         last = tag;
     }
-    return reader_is_failed(r) ? CODEC_MALFORMED : CODEC_OK;
+    return reader_is_failed(reader) ? CODEC_MALFORMED : CODEC_OK;
 }
 
 enum codec_error frame_read_header(struct reader *reader,

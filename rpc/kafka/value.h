@@ -38,9 +38,9 @@ static inline bool value_is_varint(enum kafka_kind kind)
     return kind == KIND_uvarint || kind == KIND_varint;
 }
 
-static inline bool value_is_on_wire(const struct kafka_field *f, int version)
+static inline bool value_is_on_wire(const struct kafka_field *field, int version)
 {
-    return version >= f->since && version <= f->until;
+    return version >= field->since && version <= field->until;
 }
 
 /* Whether the struct has only unsigned varints in this version, one behind the other in memory.
@@ -48,11 +48,11 @@ static inline bool value_is_on_wire(const struct kafka_field *f, int version)
 static inline bool value_is_numbers(const struct kafka_schema *schema, int version)
 {
     for (unsigned i = 0; i < schema->field_count; i++) {
-        const struct kafka_field *f = &schema->fields[i];
-        if (f->kind != KIND_uvarint || f->tag >= 0) {
+        const struct kafka_field *field = &schema->fields[i];
+        if (field->kind != KIND_uvarint || field->tag >= 0) {
             return false;
         }
-        if (!value_is_on_wire(f, version) || f->offset != i * sizeof(uint64_t)) {
+        if (!value_is_on_wire(field, version) || field->offset != i * sizeof(uint64_t)) {
             return false;
         }
     }
@@ -60,28 +60,28 @@ static inline bool value_is_numbers(const struct kafka_schema *schema, int versi
 }
 
 /* The count of an array or list; -1 means null. */
-static inline int32_t *value_count(const struct kafka_field *f, uint8_t *out)
+static inline int32_t *value_count(const struct kafka_field *field, uint8_t *out)
 {
-    return (int32_t *)(void *)(out + f->count_offset);
+    return (int32_t *)(void *)(out + field->count_offset);
 }
 
-static inline int32_t value_get_count(const struct kafka_field *f, const uint8_t *in)
+static inline int32_t value_get_count(const struct kafka_field *field, const uint8_t *in)
 {
-    return *(const int32_t *)(const void *)(in + f->count_offset);
+    return *(const int32_t *)(const void *)(in + field->count_offset);
 }
 
 /* The pointer of an array, list or optional struct. */
-static inline const uint8_t *value_pointer(const struct kafka_field *f, const uint8_t *in)
+static inline const uint8_t *value_pointer(const struct kafka_field *field, const uint8_t *in)
 {
-    return *(const uint8_t *const *)(const void *)(in + f->offset);
+    return *(const uint8_t *const *)(const void *)(in + field->offset);
 }
 
 /* Write and read the scalar at [at], which is the member itself. A double is its 64 bits. */
-void value_store(enum kafka_kind kind, uint8_t *at, int64_t v);
+void value_store(enum kafka_kind kind, uint8_t *at, int64_t value);
 int64_t value_load(enum kafka_kind kind, const uint8_t *at);
 
 /* Sets the member to its default, or compares it with that. */
-void value_set_default(const struct kafka_field *f, uint8_t *out);
-bool value_is_default(const struct kafka_field *f, const uint8_t *in);
+void value_set_default(const struct kafka_field *field, uint8_t *out);
+bool value_is_default(const struct kafka_field *field, const uint8_t *in);
 
 #endif
