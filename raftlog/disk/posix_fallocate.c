@@ -68,7 +68,10 @@ int posix_fallocate(int fd, off_t offset, off_t len)
     /* O_DSYNC makes the length durable only as far as the file is written. After a power loss it
      * could end within a torn batch, and would then look like a truncated file. */
     if (!needs_zeros) {
-        return fsync(fd) == 0 ? 0 : errno;
+        if (fsync(fd) != 0) {
+            return errno;
+        }
+        return 0;
     }
     off_t from = max(before.st_size, offset);
     return write_zeros(fd, from, offset + len);

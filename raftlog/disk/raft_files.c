@@ -221,7 +221,10 @@ static int remove_one(void *ctx, int dir, const char *name)
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
         return 0;
     }
-    return unlinkat(dir, name, 0) == 0 ? 0 : -errno;
+    if (unlinkat(dir, name, 0) != 0) {
+        return -errno;
+    }
+    return 0;
 }
 
 int raft_files_remove_all(const char *path)
@@ -253,7 +256,8 @@ static int sync_and_close(int fd)
     if (fd < 0) {
         return -errno;
     }
-    int rv = fsync(fd) == 0 ? 0 : -errno;
+    int status = fsync(fd);
+    int rv = status == 0 ? 0 : -errno;
     close(fd);
     return rv;
 }

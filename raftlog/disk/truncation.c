@@ -94,7 +94,10 @@ static int remove_rest(void *ctx, int dir, const char *name)
         return held;
     }
     finishing->removed++;
-    return unlinkat(dir, name, 0) == 0 ? 0 : -errno;
+    if (unlinkat(dir, name, 0) != 0) {
+        return -errno;
+    }
+    return 0;
 }
 
 /* Whether removing files is all that is left to do. If the index lies within a segment, its shorter
