@@ -1,6 +1,7 @@
 #include "server/system/alarm.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 void alarm_init(struct alarm *alarm, uv_loop_t *loop, void (*callback)(void *ctx), void *ctx)
 {
@@ -32,5 +33,5 @@ void alarm_schedule(struct alarm *alarm, int64_t at_ms)
     }
     int64_t wait_ms = at_ms - (int64_t)uv_now(alarm->timer.loop);
     alarm->at_ms = at_ms;
-    ensure(uv_timer_start(&alarm->timer, on_timer, wait_ms < 0 ? 0 : (uint64_t)wait_ms, 0) == 0);
+    ensure(uv_timer_start(&alarm->timer, on_timer, (uint64_t)max(wait_ms, 0), 0) == 0);
 }

@@ -17,8 +17,38 @@ static int sync_directory_of(const char *path)
     if (fd < 0) {
         return errno;
     }
-    int error = fsync(fd) == 0 || errno == EINVAL ? 0 : errno; /* not every file system can */
+    int error = 0;
+    if (fsync(fd) != 0 && errno != EINVAL) { /* not every file system can sync a directory */
+        error = errno;
+    }
     close(fd);
+    return error;
+}
+
+static bool write_durably(FILE *file, struct span bytes)
+{
+    if (fwrite(bytes.data, bytes.len, 1, file) != 1) {
+        return false;
+    }
+    if (fflush(file) != 0) {
+        return false;
+    }
+    return fsync(fileno(file)) == 0;
+}
+
+/* Returns 0, or the errno of the first failure. */
+static int write_and_close(int fd, struct span bytes)
+{
+    FILE *file = fdopen(fd, "w");
+    ensure(file != NULL);
+    int error = 0;
+    if (!write_durably(file, bytes)) {
+        error = errno;
+    }
+    int rv = fclose(file);
+    if (rv != 0 && error == 0) {
+        error = errno;
+    }
     return error;
 }
 
@@ -28,13 +58,13 @@ int atomic_file_write(const char *path, const char *part, struct span bytes)
     if (fd < 0) {
         return errno;
     }
-    FILE *file = fdopen(fd, "w");
-    ensure(file != NULL);
-    bool is_written =
-        fwrite(bytes.data, bytes.len, 1, file) == 1 && fflush(file) == 0 && fsync(fd) == 0;
-    int error = is_written ? 0 : errno;
-    if (fclose(file) != 0 || error != 0 || rename(part, path) != 0) {
-        error = error != 0 ? error : errno;
+    int error = write_and_close(fd, bytes);
+    if (error == 0) {
+        if (rename(part, path) != 0) {
+            error = errno;
+        }
+    }
+    if (error != 0) {
         unlink(part);
         return error;
     }

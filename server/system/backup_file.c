@@ -35,6 +35,8 @@ const char *backup_file_read(struct span bytes, struct backup_file *file)
         memcmp(bytes.data, MAGIC, strlen(MAGIC)) != 0) {
         return "is not a Roster backup; if it is compressed, unpack it first";
     }
+
+    /* Checked before the version, so that damage is not reported as another format. */
     const uint8_t *end = bytes.data + bytes.len - sizeof sum;
     ensure(SHA256(bytes.data, bytes.len - sizeof sum, sum) != NULL);
     if (memcmp(sum, end, sizeof sum) != 0) {

@@ -29,16 +29,17 @@ struct open_context {
     int version;
 };
 
-static bool fail(const struct open_context *o, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static bool fail(const struct open_context *o, const char *format, ...)
+/* Sets the error message. Always returns false, so that a function that has failed can return this.
+ */
+__attribute__((format(printf, 2, 3))) static bool fail(const struct open_context *dir,
+                                                       const char *format,
+                                                       ...)
 {
     va_list arguments;
-    int len = snprintf(o->message, o->message_len, "data.dir %s: ", o->path);
-    if (len > 0 && (size_t)len < o->message_len) {
+    int len = snprintf(dir->message, dir->message_len, "data.dir %s: ", dir->path);
+    if (len > 0 && (size_t)len < dir->message_len) {
         va_start(arguments, format);
-        vsnprintf(o->message + len, o->message_len - (size_t)len, format, arguments);
+        vsnprintf(dir->message + len, dir->message_len - (size_t)len, format, arguments);
         va_end(arguments);
     }
     return false;
@@ -64,130 +65,127 @@ static const char *advice(int error)
     }
 }
 
-static bool fail_errno(const struct open_context *o, const char *what)
+static bool fail_errno(const struct open_context *dir, const char *what)
 {
     int error = errno;
-    return fail(o, "%s: %s%s", what, strerror(error), advice(error));
+    return fail(dir, "%s: %s%s", what, strerror(error), advice(error));
 }
 
 /* Makes sure that the name of the directory survives a power loss. If the parent may not be read,
  * this node did not create the directory, and there is nothing to do. */
-static bool sync_parent(const struct open_context *o)
+static bool sync_parent(const struct open_context *dir)
 {
-    int fd = openat(o->fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return errno == EACCES || fail_errno(o, "cannot open its parent directory");
+    int fd = openat(dir->fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 && errno == EACCES) {
+        return true;
     }
-    bool is_synced = fsync(fd) == 0 || fail_errno(o, "cannot sync its parent directory");
+    if (fd < 0) {
+        return fail_errno(dir, "cannot open its parent directory");
+    }
+    bool is_synced = fsync(fd) == 0;
+    if (!is_synced) {
+        fail_errno(dir, "cannot sync its parent directory");
+    }
     close(fd);
     return is_synced;
 }
 
-static bool open_directory(struct open_context *o)
+static bool open_directory(struct open_context *dir)
 {
-    if (mkdir(o->path, 0750) != 0 && errno != EEXIST) {
-        return fail_errno(o, "cannot create this directory");
+    if (mkdir(dir->path, 0750) != 0 && errno != EEXIST) {
+        return fail_errno(dir, "cannot create this directory");
     }
-    o->fd = open(o->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (o->fd < 0) {
-        return fail_errno(o, "cannot open this directory");
+    dir->fd = open(dir->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir->fd < 0) {
+        return fail_errno(dir, "cannot open this directory");
     }
-    return sync_parent(o);
+    return sync_parent(dir);
 }
 
-static bool take_lock(const struct open_context *o, struct datadir *datadir)
+static bool take_lock(const struct open_context *dir, struct datadir *datadir)
 {
-    datadir->lock_fd = openat(o->fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    datadir->lock_fd = openat(dir->fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0640);
     if (datadir->lock_fd < 0) {
-        return fail_errno(o, "cannot write to this directory");
+        return fail_errno(dir, "cannot write to this directory");
     }
     if (flock(datadir->lock_fd, LOCK_EX | LOCK_NB) == 0) {
         return true;
     }
     if (errno == EWOULDBLOCK) {
-        return fail(o,
+        return fail(dir,
                     "another rosterd uses this directory; stop that process, or give each node its "
                     "own data.dir");
     }
-    return fail_errno(o, "cannot lock the file 'lock'");
+    return fail_errno(dir, "cannot lock the file 'lock'");
 }
 
-/* Returns 1 if the directory is new: it holds nothing but the lock and what a new file system has.
- * Returns 0 if it holds anything else, and -1 if it cannot be read. */
-static int is_empty_dir(const struct open_context *o)
+static void format_text(const struct open_context *dir, char *text, size_t size)
 {
-    int fd = openat(o->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *directory = fd < 0 ? NULL : fdopendir(fd);
-    if (directory == NULL) {
-        return -1;
-    }
-    static const char *const expected[] = {".", "..", "lock", "lost+found", "format.new"};
-    int empty = 1;
-    const struct dirent *entry;
-    while ((entry = readdir(directory)) != NULL) {
-        bool is_expected = false;
-        for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++) {
-            is_expected = is_expected || strcmp(entry->d_name, expected[i]) == 0;
-        }
-        empty = is_expected ? empty : 0;
-    }
-    closedir(directory);
-    return empty;
+    snprintf(text, size, MAGIC "%d\ncluster.id=%s\nnode.id=%llu\n", dir->version, dir->cluster_id,
+             (unsigned long long)dir->node_id);
 }
 
-static void format_text(const struct open_context *o, char *text, size_t size)
-{
-    snprintf(text, size, MAGIC "%d\ncluster.id=%s\nnode.id=%llu\n", o->version, o->cluster_id,
-             (unsigned long long)o->node_id);
-}
-
-static bool write_format(const struct open_context *o)
+static bool write_format(const struct open_context *dir)
 {
     char text[FORMAT_BYTES];
-    format_text(o, text, sizeof text);
-    int fd = openat(o->fd, "format.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
+    format_text(dir, text, sizeof text);
+    int fd = openat(dir->fd, "format.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
     if (fd < 0) {
-        return fail_errno(o, "cannot write to this directory");
+        return fail_errno(dir, "cannot write to this directory");
     }
     size_t len = strlen(text);
-    bool is_written = write(fd, text, len) == (ssize_t)len && fsync(fd) == 0;
+    bool is_written = write(fd, text, len) == (ssize_t)len;
+    if (is_written) {
+        is_written = fsync(fd) == 0;
+    }
     if (!is_written) {
-        fail_errno(o, "cannot write the file 'format.new'");
+        fail_errno(dir, "cannot write the file 'format.new'");
     }
     close(fd);
-    if (is_written && (renameat(o->fd, "format.new", o->fd, "format") != 0 || fsync(o->fd) != 0)) {
-        is_written = fail_errno(o, "cannot rename format.new to format");
+    if (!is_written) {
+        return false;
     }
-    return is_written;
+
+    int rv = renameat(dir->fd, "format.new", dir->fd, "format");
+    if (rv == 0) {
+        rv = fsync(dir->fd);
+    }
+    if (rv != 0) {
+        return fail_errno(dir, "cannot rename format.new to format");
+    }
+    return true;
 }
 
-static bool check_format(struct open_context *o, char *found)
+/* Whether [found], the text of the file "format", is this node's. If so, sets the version. */
+static bool check_format(struct open_context *dir, char *found)
 {
     char expected[FORMAT_BYTES];
-    for (o->version = 1; o->version <= feature_level_highest; o->version++) {
-        format_text(o, expected, sizeof expected);
+    for (dir->version = 1; dir->version <= feature_level_highest; dir->version++) {
+        format_text(dir, expected, sizeof expected);
         if (strcmp(found, expected) == 0) {
             return true;
         }
     }
     if (strncmp(found, MAGIC, strlen(MAGIC)) != 0) {
-        return fail(o,
+        return fail(dir,
                     "its file 'format' is invalid; choose another directory; if a node has used "
                     "this one, the file is damaged: %s",
-                    o->remedy);
+                    dir->remedy);
     }
     long version = strtol(found + strlen(MAGIC), NULL, 10);
     if (version > feature_level_highest) {
         return fail(
-            o,
+            dir,
             "this directory was written by a newer rosterd (format %ld, this one reads %d); use "
             "that version",
             version, feature_level_highest);
     }
-    for (char *at = found; (at = strchr(at, '\n')) != NULL;) {
+
+    /* The message quotes the file, and must be one line. */
+    for (char *at = strchr(found, '\n'); at != NULL; at = strchr(at, '\n')) {
         *at = ' ';
     }
-    return fail(o,
+    return fail(dir,
                 "this directory belongs to another node or cluster (its file 'format' says: %s); "
                 "correct node.id, cluster.id or data.dir, or attach this node's own volume; keep "
                 "this directory",
@@ -196,43 +194,89 @@ static bool check_format(struct open_context *o, char *found)
 
 enum dir_status { REJECTED, IS_NEW, IS_OURS };
 
-/* Determines which node owns the directory. */
-static enum dir_status inspect(struct open_context *o)
+/* What a new file system has, or an interrupted first start leaves. */
+static bool is_expected_in_new_dir(const char *name)
 {
-    char text[FORMAT_BYTES];
-    int fd = openat(o->fd, "format", O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        ssize_t got = read(fd, text, sizeof text - 1);
-        close(fd);
-        if (got < 0) {
-            fail_errno(o, "cannot read the file 'format'");
-            return REJECTED;
+    static const char *const expected[] = {".", "..", "lock", "lost+found", "format.new"};
+    for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++) {
+        if (strcmp(name, expected[i]) == 0) {
+            return true;
         }
-        text[got] = '\0';
-        return check_format(o, text) ? IS_OURS : REJECTED;
     }
-    if (errno != ENOENT) {
-        fail_errno(o, "cannot open the file 'format'");
-        return REJECTED;
-    }
-    switch (is_empty_dir(o)) {
-        case 1:
-            return IS_NEW;
-        case 0:
-            fail(o,
-                 "this directory is not empty and has no file 'format'; choose an empty directory");
-            return REJECTED;
-        default:
-            fail_errno(o, "cannot read this directory");
-            return REJECTED;
-    }
+    return false;
 }
 
-/* Checks the file format, or creates it in a new directory. */
-static bool ensure_format(struct open_context *o)
+static bool check_empty(const struct open_context *dir)
 {
-    enum dir_status found = inspect(o);
-    return found == IS_NEW ? write_format(o) : found == IS_OURS;
+    int fd = openat(dir->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *directory = NULL;
+    if (fd >= 0) {
+        directory = fdopendir(fd);
+    }
+    if (directory == NULL) {
+        return fail_errno(dir, "cannot read this directory");
+    }
+
+    bool is_empty = true;
+    const struct dirent *entry;
+    while ((entry = readdir(directory)) != NULL) {
+        if (!is_expected_in_new_dir(entry->d_name)) {
+            is_empty = false;
+        }
+    }
+    closedir(directory);
+    if (!is_empty) {
+        return fail(
+            dir, "this directory is not empty and has no file 'format'; choose an empty directory");
+    }
+    return true;
+}
+
+/* Determines which node owns the directory. REJECTED comes with a message. */
+static enum dir_status inspect(struct open_context *dir)
+{
+    int fd = openat(dir->fd, "format", O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) {
+        bool is_empty = check_empty(dir);
+        return is_empty ? IS_NEW : REJECTED;
+    }
+    if (fd < 0) {
+        fail_errno(dir, "cannot open the file 'format'");
+        return REJECTED;
+    }
+
+    char text[FORMAT_BYTES];
+    ssize_t got = read(fd, text, sizeof text - 1);
+    close(fd);
+    if (got < 0) {
+        fail_errno(dir, "cannot read the file 'format'");
+        return REJECTED;
+    }
+    text[got] = '\0';
+    bool is_ours = check_format(dir, text);
+    return is_ours ? IS_OURS : REJECTED;
+}
+
+/* Locks the directory, and checks the file "format", or creates it in a new directory. */
+static bool claim(struct open_context *dir, struct datadir *datadir)
+{
+    int len = snprintf(datadir->raft, sizeof datadir->raft, "%s/raft", dir->path);
+    if (len <= 0 || (size_t)len >= sizeof datadir->raft) {
+        return fail(dir, "the path is too long");
+    }
+    if (!open_directory(dir)) {
+        return false;
+    }
+
+    /* The lock comes first, or two processes could both find the directory new. */
+    if (!take_lock(dir, datadir)) {
+        return false;
+    }
+    enum dir_status found = inspect(dir);
+    if (found == IS_NEW) {
+        return write_format(dir);
+    }
+    return found == IS_OURS;
 }
 
 bool datadir_open(struct datadir *datadir,
@@ -243,39 +287,52 @@ bool datadir_open(struct datadir *datadir,
                   char *message,
                   size_t message_len)
 {
-    struct open_context o = {path, cluster_id, node_id, remedy, -1, message, message_len, 1};
+    struct open_context dir = {.path = path,
+                               .cluster_id = cluster_id,
+                               .node_id = node_id,
+                               .remedy = remedy,
+                               .fd = -1,
+                               .message = message,
+                               .message_len = message_len,
+                               .version = 1};
     *datadir =
         (struct datadir){.lock_fd = -1, .path = path, .cluster_id = cluster_id, .node_id = node_id};
-    int len = snprintf(datadir->raft, sizeof datadir->raft, "%s/raft", path);
-    bool is_open = len > 0 && (size_t)len < sizeof datadir->raft;
-    is_open = is_open ? open_directory(&o) && take_lock(&o, datadir) && ensure_format(&o)
-                      : fail(&o, "the path is too long");
-    if (o.fd >= 0) {
-        close(o.fd);
+    bool is_open = claim(&dir, datadir);
+    if (dir.fd >= 0) {
+        close(dir.fd);
     }
     if (!is_open) {
         datadir_close(datadir);
     }
-    datadir->feature_level = o.version;
+    datadir->feature_level = dir.version;
     return is_open;
 }
 
 /* Writes the file format of a directory that is not open, and creates that if necessary. */
-static bool write_format_at(struct open_context o)
+static bool write_format_at(struct open_context dir)
 {
-    bool is_written = open_directory(&o) && write_format(&o);
-    if (o.fd >= 0) {
-        close(o.fd);
+    bool is_written = false;
+    if (open_directory(&dir)) {
+        is_written = write_format(&dir);
+    }
+    if (dir.fd >= 0) {
+        close(dir.fd);
     }
     return is_written;
 }
 
-static struct open_context open_context_of(const struct datadir *d,
+static struct open_context open_context_of(const struct datadir *datadir,
                                            char *message,
                                            size_t message_len)
 {
-    return (struct open_context){d->path, d->cluster_id, d->node_id,  "",
-                                 -1,      message,       message_len, d->feature_level};
+    return (struct open_context){.path = datadir->path,
+                                 .cluster_id = datadir->cluster_id,
+                                 .node_id = datadir->node_id,
+                                 .remedy = "",
+                                 .fd = -1,
+                                 .message = message,
+                                 .message_len = message_len,
+                                 .version = datadir->feature_level};
 }
 
 bool datadir_set_feature_level(struct datadir *datadir,
@@ -297,13 +354,16 @@ bool datadir_owner(const char *path, char *cluster_id, size_t size)
     if (fd < 0) {
         return false;
     }
-    const char *at = read(fd, text, sizeof text - 1) > 0 ? strstr(text, key) : NULL;
+    ssize_t got = read(fd, text, sizeof text - 1);
     close(fd);
-    if (at != NULL) {
-        at += strlen(key);
-        snprintf(cluster_id, size, "%.*s", (int)strcspn(at, "\n"), at);
+
+    const char *line = strstr(text, key);
+    if (got <= 0 || line == NULL) {
+        return false;
     }
-    return at != NULL;
+    const char *value = line + strlen(key);
+    snprintf(cluster_id, size, "%.*s", (int)strcspn(value, "\n"), value);
+    return true;
 }
 
 bool datadir_archive(const struct datadir *datadir,
@@ -320,14 +380,21 @@ bool datadir_archive(const struct datadir *datadir,
     former.path = path;
     next.cluster_id = cluster_id;
     next.version = 1;
+
+    /* The archive becomes a complete data directory, so that an operator can roll back to it. */
     if (!write_format_at(former)) {
         return false;
     }
     if (rename(datadir->raft, raft) != 0 && errno != ENOENT) {
         return fail_errno(&former, "cannot move the log of the former cluster here");
     }
-    return write_format_at(former) &&
-           write_format_at(next); /* each makes its side of the move durable */
+
+    /* Each write syncs its directory, and so makes that side of the move durable. The new owner is
+     * recorded last, so that a start after a crash repeats the whole procedure. */
+    if (!write_format_at(former)) {
+        return false;
+    }
+    return write_format_at(next);
 }
 
 /* Whether a directory could be made at this path. */
@@ -349,14 +416,26 @@ bool datadir_check(const char *path,
                    char *message,
                    size_t message_len)
 {
-    struct open_context o = {path, cluster_id, node_id, remedy, -1, message, message_len, 1};
-    o.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (o.fd < 0) {
-        bool may_be_good = errno == EACCES || (errno == ENOENT && has_parent(path));
-        return may_be_good || fail_errno(&o, "cannot use this directory");
+    struct open_context dir = {.path = path,
+                               .cluster_id = cluster_id,
+                               .node_id = node_id,
+                               .remedy = remedy,
+                               .fd = -1,
+                               .message = message,
+                               .message_len = message_len,
+                               .version = 1};
+    dir.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir.fd < 0) {
+        if (errno == EACCES) {
+            return true; /* the node may run as another user */
+        }
+        if (errno == ENOENT && has_parent(path)) {
+            return true;
+        }
+        return fail_errno(&dir, "cannot use this directory");
     }
-    bool is_good = inspect(&o) != REJECTED;
-    close(o.fd);
+    bool is_good = inspect(&dir) != REJECTED;
+    close(dir.fd);
     return is_good;
 }
 

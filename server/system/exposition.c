@@ -14,7 +14,8 @@ __attribute__((sentinel)) static void put(struct exposition *out, ...)
 {
     va_list texts;
     va_start(texts, out);
-    for (const char *text; (text = va_arg(texts, const char *)) != NULL;) {
+    const char *text;
+    while ((text = va_arg(texts, const char *)) != NULL) {
         buf_append(out->text, text, strlen(text));
     }
     va_end(texts);
@@ -23,18 +24,25 @@ __attribute__((sentinel)) static void put(struct exposition *out, ...)
 /* Formats a fixed-point number without trailing zeros. The result points into [digits]. */
 static const char *decimal(char digits[NUMBER_BYTES], uint64_t value, int places)
 {
+    while (places > 0 && value % 10 == 0) {
+        value /= 10;
+        places--;
+    }
+
+    /* The text is written backwards: the fraction, the point, and at least one more digit. */
     char *at = digits + NUMBER_BYTES;
     *--at = '\0';
-    for (; places > 0 && value % 10 == 0; places--) {
+    for (int i = 0; i < places; i++) {
+        *--at = (char)('0' + value % 10);
         value /= 10;
+    }
+    if (places > 0) {
+        *--at = '.';
     }
     do {
         *--at = (char)('0' + value % 10);
         value /= 10;
-        if (--places == 0) {
-            *--at = '.';
-        }
-    } while (value > 0 || places >= 0);
+    } while (value > 0);
     return at;
 }
 
@@ -45,9 +53,12 @@ static void put_series(struct exposition *out,
                        enum exposition_unit unit)
 {
     char digits[NUMBER_BYTES];
-    bool any = labels[0] != '\0';
-    put(out, out->name, suffix, any ? "{" : "", labels, any ? "} " : " ",
-        decimal(digits, value, (int)unit), "\n", NULL);
+    const char *number = decimal(digits, value, (int)unit);
+    if (labels[0] == '\0') {
+        put(out, out->name, suffix, " ", number, "\n", NULL);
+    } else {
+        put(out, out->name, suffix, "{", labels, "} ", number, "\n", NULL);
+    }
 }
 
 void exposition_comment(struct exposition *out, const char *text)
@@ -82,11 +93,13 @@ void exposition_histogram(struct exposition *out, const char *labels, const stru
     for (int i = 0; i < DURATIONS_BUCKETS; i++) {
         char digits[NUMBER_BYTES];
         int64_t us = durations_bounds_us[i];
-        const char *bound =
-            us == INT64_MAX ? "+Inf" : decimal(digits, (uint64_t)us, EXPOSITION_MICRO);
+        const char *bound = "+Inf";
+        if (us != INT64_MAX) {
+            bound = decimal(digits, (uint64_t)us, EXPOSITION_MICRO);
+        }
         const char *all = exposition_print(out->arena, "%s%sle=\"%s\"", labels,
                                            labels[0] == '\0' ? "" : ",", bound);
-        count += of->buckets[i];
+        count += of->buckets[i]; /* Prometheus's buckets are cumulative */
         put_series(out, "_bucket", all, count, EXPOSITION_WHOLE);
     }
     put_series(out, "_sum", labels, (uint64_t)of->sum_us, EXPOSITION_MICRO);
@@ -119,8 +132,11 @@ const char *exposition_escape(struct arena *arena, struct span name)
     for (size_t i = 0; i < name.len;) {
         uint8_t byte = name.data[i];
         size_t len = utf8_sequence_len(name.data + i, name.len - i);
-        if (len == 0 || byte < ' ' || strchr("\"\\%\x7f", byte) != NULL) {
-            to = mempcpy(to, (char[]){'%', digits[byte >> 4], digits[byte & 15]}, 3);
+        bool is_special = byte < ' ' || strchr("\"\\%\x7f", byte) != NULL;
+        if (len == 0 || is_special) {
+            *to++ = '%';
+            *to++ = digits[byte >> 4];
+            *to++ = digits[byte & 0xf];
             i++;
         } else {
             to = mempcpy(to, name.data + i, len);

@@ -5,6 +5,8 @@
 
 #include "rpc/base/minmax.h"
 
+enum { CRLF_LEN = 2 };
+
 static const char *const header_names[HEADERS_COUNT] = {
     [HEADER_AUTHORIZATION] = "Authorization",
     [HEADER_CONTENT_LENGTH] = "Content-Length",
@@ -24,8 +26,9 @@ static bool is_word(struct span text, const char *word)
 
 static struct span take(struct span *bytes, size_t len)
 {
+    struct span taken = span_of(bytes->data, len);
     *bytes = span_of(bytes->data + len, bytes->len - len);
-    return span_of(bytes->data - len, len);
+    return taken;
 }
 
 static enum parser_event reject(struct parser_part *part, unsigned status, const char *error)
@@ -45,7 +48,8 @@ struct feed_context {
 
 static int on_name(llhttp_t *lib, const char *at, size_t len)
 {
-    ((struct feed_context *)lib->data)->name = span_of(at, len);
+    struct feed_context *feed_context = lib->data;
+    feed_context->name = span_of(at, len);
     return 0;
 }
 
@@ -59,7 +63,8 @@ static int on_value(llhttp_t *lib, const char *at, size_t len)
     for (int i = 0; i < HEADERS_COUNT; i++) {
         if (!is_word(feed_context->name, header_names[i])) {
             continue;
-        } else if (span_is_null(part->headers[i])) {
+        }
+        if (span_is_null(part->headers[i])) {
             part->headers[i] = span_of(at, len);
         } else if (i < HEADER_CONTENT_TYPE) {
             part->error = "it repeats Host, Authorization, Content-Length or Transfer-Encoding";
@@ -70,22 +75,23 @@ static int on_value(llhttp_t *lib, const char *at, size_t len)
 
 static int on_length(llhttp_t *lib)
 {
-    struct parser *parser = ((struct feed_context *)lib->data)->parser;
-    parser->data_left = lib->content_length;
+    struct feed_context *feed_context = lib->data;
+    feed_context->parser->data_left = lib->content_length;
     return 0;
 }
 
 /* llhttp clears its flags at the end of a request, which may follow at once. */
 static int on_head(llhttp_t *lib)
 {
-    struct parser *parser = ((struct feed_context *)lib->data)->parser;
-    parser->keeps_alive = lib->http_minor == 1 && llhttp_should_keep_alive(lib);
+    struct feed_context *feed_context = lib->data;
+    feed_context->parser->keeps_alive = lib->http_minor == 1 && llhttp_should_keep_alive(lib);
     return 0;
 }
 
 static int on_end(llhttp_t *lib)
 {
-    ((struct feed_context *)lib->data)->parser->is_complete = true;
+    struct feed_context *feed_context = lib->data;
+    feed_context->parser->is_complete = true;
     return 0;
 }
 
@@ -107,31 +113,49 @@ static bool feed(struct parser *parser, struct span bytes, struct parser_part *p
 
 /* ---- Lines ---- */
 
+/* RFC 9110, 5.6.2. */
+static bool is_token_char(uint8_t byte)
+{
+    static const char marks[] = "-_!#$%&'*+.^`|~";
+    return isalnum(byte) || memchr(marks, byte, sizeof marks - 1) != NULL;
+}
+
 /* The length of the token that [line] begins with, if [mark] follows it. Otherwise 0. */
 static size_t token_before(struct span line, char mark)
 {
     size_t len = 0;
-    while (isalnum(line.data[len]) || memchr("-_!#$%&'*+.^`|~", line.data[len], 15) != NULL) {
+    while (is_token_char(line.data[len])) {
         len++; /* the line's end is no part of a token */
     }
     return line.data[len] == mark ? len : 0;
 }
 
+/* Whether [line], which ends in LF, has CR before that, and no other control character but tabs. */
 static bool is_plain(struct span line)
 {
-    bool has_control = false;
-    for (size_t i = 0; i + 2 < line.len; i++) {
-        has_control |= (line.data[i] < ' ' && line.data[i] != '\t') || line.data[i] == 0x7f;
+    if (line.len < CRLF_LEN || line.data[line.len - CRLF_LEN] != '\r') {
+        return false;
     }
-    return !has_control && line.len >= 2 && line.data[line.len - 2] == '\r';
+    for (size_t i = 0; i < line.len - CRLF_LEN; i++) {
+        bool is_control = line.data[i] < ' ' || line.data[i] == 0x7f;
+        if (is_control && line.data[i] != '\t') {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool is_request_line(struct span line)
 {
-    size_t method = token_before(line, ' ');
-    take(&line, method + 1);
+    size_t method_len = token_before(line, ' ');
+    if (method_len == 0) {
+        return false;
+    }
+    take(&line, method_len + 1);
+
     const uint8_t *blank = memchr(line.data, ' ', line.len);
-    if (method == 0 || blank == NULL || blank == line.data || memchr(line.data, '\t', line.len)) {
+    bool has_target = blank != NULL && blank > line.data;
+    if (!has_target || memchr(line.data, '\t', line.len) != NULL) {
         return false;
     }
     take(&line, (size_t)(blank - line.data));
@@ -145,7 +169,13 @@ static bool is_chunk_line(struct span line)
     while (isxdigit(line.data[len])) {
         len++;
     }
-    return len > 0 && (line.data[len] == ';' || line.data[len] == '\r');
+    bool ends_size = line.data[len] == ';' || line.data[len] == '\r';
+    return len > 0 && ends_size;
+}
+
+static bool is_at_request_line(const struct parser *parser)
+{
+    return parser->place == PARSER_IN_HEAD && parser->checked == 0;
 }
 
 /* Returns NULL if the line may stand at this place. */
@@ -153,16 +183,21 @@ static const char *fault_of(const struct parser *parser, struct span line)
 {
     if (!is_plain(line)) {
         return "a line has a control character, or does not end in CR LF";
-    } else if (parser->place == PARSER_AT_CHUNK) {
+    }
+    bool is_empty = line.len == CRLF_LEN;
+    if (parser->place == PARSER_AT_CHUNK) {
         return is_chunk_line(line) ? NULL : "a chunk does not begin with its size";
-    } else if (parser->place == PARSER_IN_CHUNK) {
-        return line.len == 2 ? NULL : "a chunk is longer than its declared size";
-    } else if (parser->place == PARSER_IN_HEAD && parser->checked == 0) {
+    }
+    if (parser->place == PARSER_IN_CHUNK) {
+        return is_empty ? NULL : "a chunk is longer than its declared size";
+    }
+    if (is_at_request_line(parser)) {
         return is_request_line(line) ? NULL : "the request line is not \"METHOD /path HTTP/1.1\"";
     }
-    return line.len == 2 || token_before(line, ':') > 0
-               ? NULL
-               : "a header does not begin with a name and a colon";
+    if (!is_empty && token_before(line, ':') == 0) {
+        return "a header does not begin with a name and a colon";
+    }
+    return NULL;
 }
 
 /* ---- The request ---- */
@@ -180,6 +215,17 @@ static struct span ascii_prefix(struct span target)
 
 /* The library knows only some methods, and treats CONNECT in a way of its own. The routes decide
  * which ones exist, so the library is told the same one for all. */
+static bool feed_head(struct parser *parser, struct span after_target, struct parser_part *part)
+{
+    if (!feed(parser, SPAN_LITERAL("PUT "), part)) {
+        return false;
+    }
+    if (!feed(parser, ascii_prefix(part->target), part)) {
+        return false;
+    }
+    return feed(parser, after_target, part);
+}
+
 static enum parser_event read_head(struct parser *parser,
                                    struct span head,
                                    struct parser_part *part)
@@ -189,14 +235,16 @@ static enum parser_event read_head(struct parser *parser,
     take(&head, 1);
     const uint8_t *blank = memchr(head.data, ' ', head.len); /* is_request_line() found it */
     part->target = take(&head, (size_t)(blank - head.data));
-    if (!feed(parser, SPAN_LITERAL("PUT "), part) ||
-        !feed(parser, ascii_prefix(part->target), part) || !feed(parser, head, part)) {
+    if (!feed_head(parser, head, part)) {
         return PARSER_ERROR;
     }
+
+    /* With any other framing, a proxy could disagree about where the body ends. */
     struct span coding = part->headers[HEADER_TRANSFER_ENCODING];
     bool has_length = !span_is_null(part->headers[HEADER_CONTENT_LENGTH]);
-    if (!span_is_null(coding) &&
-        (!is_word(coding, "chunked") || has_length || lib->http_minor == 0)) {
+    bool may_be_chunked = !has_length && lib->http_minor != 0;
+    bool is_chunked = may_be_chunked && is_word(coding, "chunked");
+    if (!span_is_null(coding) && !is_chunked) {
         return reject(part, HTTP_STATUS_BAD_REQUEST,
                       "Transfer-Encoding must be chunked, in HTTP/1.1, without Content-Length");
     }
@@ -207,17 +255,18 @@ static enum parser_event read_head(struct parser *parser,
 
 static size_t length_limit(const struct parser *parser)
 {
-    bool is_first_line = parser->place == PARSER_IN_HEAD && parser->checked == 0;
-    return is_first_line && parser->head_bytes > HTTP_REQUEST_LINE_BYTES ? HTTP_REQUEST_LINE_BYTES
-                                                                         : parser->head_bytes;
+    if (is_at_request_line(parser)) {
+        return min(parser->head_bytes, HTTP_REQUEST_LINE_BYTES);
+    }
+    return parser->head_bytes;
 }
 
 static enum parser_event reject_length(const struct parser *parser, struct parser_part *part)
 {
-    return parser->place == PARSER_IN_HEAD && parser->checked == 0
-               ? reject(part, HTTP_STATUS_URI_TOO_LONG, "the request line is too long")
-               : reject(part, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE,
-                        "the headers are too long");
+    if (is_at_request_line(parser)) {
+        return reject(part, HTTP_STATUS_URI_TOO_LONG, "the request line is too long");
+    }
+    return reject(part, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE, "the headers are too long");
 }
 
 void parser_init(struct parser *parser, size_t head_bytes)
@@ -231,48 +280,92 @@ void parser_init(struct parser *parser, size_t head_bytes)
     llhttp_init(&parser->lib, HTTP_REQUEST, &settings);
 }
 
+/* Takes what has arrived of the body, or of its current chunk. */
+static enum parser_event read_data(struct parser *parser,
+                                   struct span *bytes,
+                                   struct parser_part *part)
+{
+    part->body = take(bytes, min(bytes->len, parser->data_left));
+    parser->data_left -= part->body.len;
+    if (!feed(parser, part->body, part)) {
+        return PARSER_ERROR;
+    }
+    return PARSER_BODY;
+}
+
+/* Reads a chunk's size, the line break after its data, or a line of the trailer. */
+static enum parser_event read_body_line(struct parser *parser,
+                                        struct span line,
+                                        struct parser_part *part)
+{
+    if (parser->place == PARSER_IN_TRAILER) { /* nobody looks at these headers */
+        parser->is_complete = line.len == CRLF_LEN;
+        return PARSER_MORE;
+    }
+    if (!feed(parser, line, part)) {
+        return PARSER_ERROR;
+    }
+    if (parser->place == PARSER_AT_CHUNK) {
+        /* on_length() has stored the size. The last chunk is empty. */
+        parser->place = parser->data_left > 0 ? PARSER_IN_CHUNK : PARSER_IN_TRAILER;
+    } else {
+        parser->place = PARSER_AT_CHUNK;
+    }
+    return PARSER_MORE;
+}
+
+/* Reads [line], the first unchecked one of [bytes]. PARSER_MORE: it gives no event. */
+static enum parser_event read_line(struct parser *parser,
+                                   struct span *bytes,
+                                   struct span line,
+                                   struct parser_part *part)
+{
+    if (is_at_request_line(parser) && span_equal(line, SPAN_LITERAL("\r\n"))) {
+        take(bytes, line.len); /* some clients send this after a body */
+        return PARSER_MORE;
+    }
+    const char *fault = fault_of(parser, line);
+    if (fault != NULL) {
+        return reject(part, HTTP_STATUS_BAD_REQUEST, fault);
+    }
+    if (parser->place != PARSER_IN_HEAD) {
+        take(bytes, line.len);
+        return read_body_line(parser, line, part);
+    }
+
+    /* The head stays in [bytes] until an empty line ends it, because [part] borrows from all of it.
+     */
+    parser->checked += line.len;
+    if (line.len > CRLF_LEN) {
+        return PARSER_MORE;
+    }
+    struct span head = take(bytes, parser->checked);
+    parser->checked = 0;
+    return read_head(parser, head, part);
+}
+
 enum parser_event parser_next(struct parser *parser, struct span *bytes, struct parser_part *part)
 {
     *part = (struct parser_part){0};
     while (!parser->is_complete && bytes->len > 0) {
         if (parser->data_left > 0) {
-            part->body = take(bytes, min(bytes->len, parser->data_left));
-            parser->data_left -= part->body.len;
-            return feed(parser, part->body, part) ? PARSER_BODY : PARSER_ERROR;
+            return read_data(parser, bytes, part);
         }
+
         const uint8_t *begin = bytes->data + parser->checked;
         size_t limit = length_limit(parser);
-        size_t max = min(bytes->len, limit);
-        const uint8_t *end = memchr(begin, '\n', max - parser->checked);
-        if (end == NULL) {
-            return max < limit ? PARSER_MORE : reject_length(parser, part);
+        const uint8_t *newline = memchr(begin, '\n', min(bytes->len, limit) - parser->checked);
+        if (newline == NULL && bytes->len < limit) {
+            return PARSER_MORE;
         }
-        struct span line = span_of(begin, (size_t)(end + 1 - begin));
-        bool is_in_head = parser->place == PARSER_IN_HEAD;
-        if (is_in_head && parser->checked == 0 && span_equal(line, SPAN_LITERAL("\r\n"))) {
-            take(bytes, line.len); /* some clients send this behind a body */
-            continue;
+        if (newline == NULL) {
+            return reject_length(parser, part);
         }
-        const char *fault = fault_of(parser, line);
-        if (fault != NULL) {
-            return reject(part, HTTP_STATUS_BAD_REQUEST, fault);
-        }
-        parser->checked += line.len;
-        if (is_in_head && line.len > 2) {
-            continue;
-        }
-        struct span lines = take(bytes, parser->checked);
-        parser->checked = 0;
-        if (is_in_head) {
-            return read_head(parser, lines, part);
-        } else if (parser->place == PARSER_IN_TRAILER) { /* nobody looks at these headers */
-            parser->is_complete = line.len == 2;
-        } else if (!feed(parser, lines, part)) {
-            return PARSER_ERROR;
-        } else if (parser->place == PARSER_AT_CHUNK) {
-            parser->place = parser->data_left > 0 ? PARSER_IN_CHUNK : PARSER_IN_TRAILER;
-        } else if (parser->place == PARSER_IN_CHUNK) {
-            parser->place = PARSER_AT_CHUNK;
+
+        struct span line = span_of(begin, (size_t)(newline + 1 - begin));
+        enum parser_event event = read_line(parser, bytes, line, part);
+        if (event != PARSER_MORE) {
+            return event;
         }
     }
     return parser->is_complete ? PARSER_END : PARSER_MORE;

@@ -8,26 +8,38 @@
 
 struct libcurl libcurl;
 
-static bool find(void *library, const char *name, void *function)
+static bool load(void)
 {
-    void *symbol = dlsym(library, name);
-    memcpy(function, &symbol, sizeof symbol);
-    return symbol != NULL;
+    void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
+    if (library == NULL) {
+        return false;
+    }
+
+    CURLcode (*global_init)(long flags) = NULL;
+    const struct {
+        const char *name;
+        void *pointer;
+    } functions[] = {
+        {"curl_global_init", &global_init},      {"curl_easy_init", &libcurl.init},
+        {"curl_easy_setopt", &libcurl.setopt},   {"curl_easy_perform", &libcurl.perform},
+        {"curl_easy_getinfo", &libcurl.getinfo}, {"curl_easy_cleanup", &libcurl.cleanup},
+    };
+    for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++) {
+        void *symbol = dlsym(library, functions[i].name);
+        if (symbol == NULL) {
+            return false;
+        }
+        /* ISO C has no cast from an object pointer to a function pointer. */
+        memcpy(functions[i].pointer, &symbol, sizeof symbol);
+    }
+    return global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
 }
 
 const char *libcurl_load(void)
 {
     static bool is_loaded;
     if (!is_loaded) {
-        CURLcode (*global_init)(long flags);
-        void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
-        is_loaded = library != NULL && find(library, "curl_global_init", &global_init) &&
-                    find(library, "curl_easy_init", &libcurl.init) &&
-                    find(library, "curl_easy_setopt", &libcurl.setopt) &&
-                    find(library, "curl_easy_perform", &libcurl.perform) &&
-                    find(library, "curl_easy_getinfo", &libcurl.getinfo) &&
-                    find(library, "curl_easy_cleanup", &libcurl.cleanup) &&
-                    global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+        is_loaded = load();
     }
     return is_loaded ? NULL : LIBRARY " cannot be loaded; install libcurl4";
 }

@@ -3,24 +3,46 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdbool.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-int listen_socket_at(const struct sockaddr *address, int backlog)
+static bool set_option(int fd, int level, int name, int value)
 {
+    return setsockopt(fd, level, name, &value, sizeof value) == 0;
+}
+
+static bool bind_and_listen(int fd, const struct sockaddr *address, int backlog)
+{
+    /* A restarted node must not wait for its old connections to leave TIME_WAIT. */
+    if (!set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1)) {
+        return false;
+    }
+    if (!set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1)) {
+        return false;
+    }
+    if (address->sa_family == AF_INET6) {
+        /* "::" also accepts IPv4, whatever the host's default is. */
+        if (!set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0)) {
+            return false;
+        }
+    }
+
     socklen_t len =
         address->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
-    int on = 1;
-    int off = 0;
+    if (bind(fd, address, len) != 0) {
+        return false;
+    }
+    return listen(fd, backlog) == 0;
+}
+
+int listen_socket_at(const struct sockaddr *address, int backlog)
+{
     int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
         return -1;
     }
-    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
-        (address->sa_family != AF_INET6 ||
-         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0) &&
-        bind(fd, address, len) == 0 && listen(fd, backlog) == 0) {
+    if (bind_and_listen(fd, address, backlog)) {
         return fd;
     }
     int error = errno;
@@ -39,7 +61,10 @@ size_t listen_socket_backlog(int fd)
 {
     struct tcp_info info; /* for a listening socket, tcpi_unacked is the length of the queue */
     socklen_t len = sizeof info;
-    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_unacked : 0;
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0) {
+        return 0;
+    }
+    return info.tcpi_unacked;
 }
 
 void listen_socket_close(int fd)

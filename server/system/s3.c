@@ -13,6 +13,13 @@
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-/"
 
 enum { STALL_S = 60, HEADERS_MAX = 4, PUT_RESPONSE_BYTES = 65536 };
+enum {
+    STATUS_OK = 200,
+    STATUS_FIRST_UNSUCCESSFUL = 300,
+    STATUS_PRECONDITION_FAILED = 412,
+    STATUS_BAD_GATEWAY = 502,
+    STATUS_GATEWAY_TIMEOUT = 504
+};
 
 struct request {
     CURL *easy;
@@ -27,26 +34,34 @@ struct request {
 static const char *variable(const char *name, const char *otherwise)
 {
     const char *value = getenv(name);
-    return value != NULL && value[0] != '\0' ? value : otherwise;
+    bool is_set = value != NULL && value[0] != '\0';
+    return is_set ? value : otherwise;
+}
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
 bool s3_is_url(const char *name)
 {
-    return strncmp(name, SCHEME, strlen(SCHEME)) == 0;
+    return starts_with(name, SCHEME);
 }
 
 const char *s3_prepare(const char *url)
 {
     const char *path = url + strlen(SCHEME);
     const char *endpoint = variable("AWS_ENDPOINT_URL", "https://");
-    if (strcspn(path, "/") == 0 || path[strspn(path, NAME_CHARACTERS)] != '\0') {
+    bool has_bucket = strcspn(path, "/") > 0;
+    bool has_valid_characters = strspn(path, NAME_CHARACTERS) == strlen(path);
+    if (!has_bucket || !has_valid_characters) {
         return "must be s3://BUCKET/PATH, with only letters, digits, '.', '_', '-' and '/'";
     }
     if (variable("AWS_ACCESS_KEY_ID", NULL) == NULL ||
         variable("AWS_SECRET_ACCESS_KEY", NULL) == NULL) {
         return "set the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
     }
-    if (strncmp(endpoint, "https://", 8) != 0 && strncmp(endpoint, "http://", 7) != 0) {
+    if (!starts_with(endpoint, "https://") && !starts_with(endpoint, "http://")) {
         return "AWS_ENDPOINT_URL must begin with https:// or http://";
     }
     return libcurl_load();
@@ -67,6 +82,7 @@ static void add_header(struct request *request, const char *name, const char *va
     ensure(request->headers_count < HEADERS_MAX);
     struct curl_slist *header = &request->headers[request->headers_count++];
     header->data = text_new("%s: %s", name, value);
+    /* The list runs backwards through the array, so the new header is its head. */
     header->next = header == request->headers ? NULL : header - 1;
     libcurl.setopt(request->easy, CURLOPT_HTTPHEADER, header);
 }
@@ -97,9 +113,13 @@ static void set_endpoint(CURL *easy, const char *region, const char *path)
 {
     const char *endpoint = variable("AWS_ENDPOINT_URL", NULL);
     const char *ca_file = variable("AWS_CA_BUNDLE", NULL);
-    char *url = endpoint == NULL ? text_new("https://s3.%s.amazonaws.com/%s", region, path)
-                                 : text_new("%s%s%s", endpoint,
-                                            endpoint[strlen(endpoint) - 1] == '/' ? "" : "/", path);
+    char *url;
+    if (endpoint == NULL) {
+        url = text_new("https://s3.%s.amazonaws.com/%s", region, path);
+    } else {
+        const char *separator = endpoint[strlen(endpoint) - 1] == '/' ? "" : "/";
+        url = text_new("%s%s%s", endpoint, separator, path);
+    }
     libcurl.setopt(easy, CURLOPT_URL, url);
     free(url);
     if (ca_file != NULL) {
@@ -111,7 +131,10 @@ static void set_endpoint(CURL *easy, const char *region, const char *path)
 static size_t on_header(char *bytes, size_t size, size_t count, void *ctx)
 {
     struct request *request = ctx;
-    request->has_etag |= size * count > 5 && strncasecmp(bytes, "etag:", 5) == 0;
+    static const char name[] = "etag:";
+    if (size * count > strlen(name) && strncasecmp(bytes, name, strlen(name)) == 0) {
+        request->has_etag = true;
+    }
     return size * count;
 }
 
@@ -119,7 +142,10 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *ctx)
 {
     struct request *request = ctx;
     buf_append(request->response, bytes, size * count);
-    return request->response->len <= request->max_bytes ? size * count : 0;
+    if (request->response->len > request->max_bytes) {
+        return 0; /* libcurl aborts the transfer */
+    }
+    return size * count;
 }
 
 /* Quotes only the message, since the rest of an error document can repeat the session token. */
@@ -127,12 +153,42 @@ static void describe_status(long status, struct buf *response, char error[S3_ERR
 {
     buf_put_u8(response, '\0');
     const char *tag = strstr((const char *)response->data, "<Message>");
-    const char *message =
-        status == 412 ? "the object already exists; choose another name"
-        : tag != NULL ? strchr(tag, '>') + 1
-                      : "not the response for an object; check the name and AWS_ENDPOINT_URL";
+    const char *message = "not the response for an object; check the name and AWS_ENDPOINT_URL";
+    if (status == STATUS_PRECONDITION_FAILED) {
+        message = "the object already exists; choose another name";
+    } else if (tag != NULL) {
+        message = tag + strlen("<Message>");
+    }
     snprintf(error, S3_ERROR_BYTES, "HTTP %ld: %.*s", status, (int)strcspn(message, "<\n"),
              message);
+}
+
+static void set_transfer_options(struct request *request, char error[S3_ERROR_BYTES])
+{
+    _Static_assert(S3_ERROR_BYTES >= CURL_ERROR_SIZE, "libcurl writes its errors there");
+    CURL *easy = request->easy;
+    libcurl.setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    libcurl.setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
+    libcurl.setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)STALL_S);
+    libcurl.setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
+    libcurl.setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1024L); /* bytes per second */
+    libcurl.setopt(easy, CURLOPT_ERRORBUFFER, error);
+    libcurl.setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+    libcurl.setopt(easy, CURLOPT_HEADERDATA, request);
+    libcurl.setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
+    libcurl.setopt(easy, CURLOPT_WRITEDATA, request);
+}
+
+/* Whether the store may have executed a request that has failed. */
+static bool is_outcome_unknown(CURLcode code, long status, long sent_bytes)
+{
+    bool is_from_proxy = status == STATUS_BAD_GATEWAY || status == STATUS_GATEWAY_TIMEOUT;
+    if (is_from_proxy) {
+        return true;
+    }
+    bool was_cut_off = code != CURLE_OK && sent_bytes > 0;
+    bool was_rejected = status >= STATUS_FIRST_UNSUCCESSFUL;
+    return was_cut_off && !was_rejected;
 }
 
 /* Sends and frees the request. Success needs an ETag, because a web page at a wrong endpoint may
@@ -142,7 +198,6 @@ static enum s3_result perform(struct request *request,
                               struct span body,
                               char error[S3_ERROR_BYTES])
 {
-    _Static_assert(S3_ERROR_BYTES >= CURL_ERROR_SIZE, "libcurl writes its errors there");
     const char *region = variable("AWS_REGION", "us-east-1");
     CURL *easy = request->easy;
     long status = 0;
@@ -150,16 +205,8 @@ static enum s3_result perform(struct request *request,
     ensure(easy != NULL);
     set_endpoint(easy, region, url + strlen(SCHEME));
     sign(request, region, body);
-    libcurl.setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    libcurl.setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
-    libcurl.setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)STALL_S);
-    libcurl.setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
-    libcurl.setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1024L);
-    libcurl.setopt(easy, CURLOPT_ERRORBUFFER, error);
-    libcurl.setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
-    libcurl.setopt(easy, CURLOPT_HEADERDATA, request);
-    libcurl.setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
-    libcurl.setopt(easy, CURLOPT_WRITEDATA, request);
+    set_transfer_options(request, error);
+
     CURLcode code = libcurl.perform(easy);
     libcurl.getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     libcurl.getinfo(easy, CURLINFO_REQUEST_SIZE, &sent);
@@ -167,7 +214,9 @@ static enum s3_result perform(struct request *request,
     for (size_t i = 0; i < request->headers_count; i++) {
         free(request->headers[i].data);
     }
-    if (code == CURLE_OK && status == 200 && request->has_etag) {
+
+    bool is_ok = code == CURLE_OK && status == STATUS_OK;
+    if (is_ok && request->has_etag) {
         return S3_OK;
     }
     if (code == CURLE_OK) {
@@ -175,10 +224,7 @@ static enum s3_result perform(struct request *request,
     } else if (error[0] == '\0') {
         snprintf(error, S3_ERROR_BYTES, "libcurl error %d", (int)code);
     }
-    bool was_rejected = status >= 300;
-    bool was_cut_off = code != CURLE_OK && sent > 0 && !was_rejected;
-    bool is_from_proxy = status == 502 || status == 504;
-    return was_cut_off || is_from_proxy ? S3_UNKNOWN : S3_FAILED;
+    return is_outcome_unknown(code, status, sent) ? S3_UNKNOWN : S3_FAILED;
 }
 
 enum s3_result s3_put(const char *url,
@@ -205,7 +251,7 @@ enum s3_result s3_put(const char *url,
     }
     enum s3_result result = perform(&request, url, bytes, error);
     if (result == S3_OK && response.len > 0) { /* a static page can have an ETag, too */
-        describe_status(200, &response, error);
+        describe_status(STATUS_OK, &response, error);
         result = S3_FAILED;
     }
     buf_close(&response);

@@ -8,6 +8,14 @@
 
 #include "rpc/base/ensure.h"
 
+static bool fits_form(uint8_t byte, char form)
+{
+    if (form == '-') {
+        return byte == '-';
+    }
+    return isxdigit(byte) != 0;
+}
+
 bool worker_id_derive(struct span secret, char id[WORKER_ID_LEN + 1])
 {
     uint8_t lower[sizeof WORKER_SECRET_FORM - 1];
@@ -15,17 +23,21 @@ bool worker_id_derive(struct span secret, char id[WORKER_ID_LEN + 1])
         return false;
     }
     for (size_t i = 0; i < secret.len; i++) {
-        if (WORKER_SECRET_FORM[i] == '-' ? secret.data[i] != '-' : !isxdigit(secret.data[i])) {
+        if (!fits_form(secret.data[i], WORKER_SECRET_FORM[i])) {
             return false;
         }
         lower[i] = (uint8_t)tolower(secret.data[i]);
     }
     SHA256_CTX sha;
     uint8_t digest[SHA256_DIGEST_LENGTH];
-    ensure(SHA256_Init(&sha) && SHA256_Update(&sha, lower, sizeof lower) &&
-           SHA256_Final(digest, &sha));
-    for (size_t i = 0; i < WORKER_ID_LEN; i++) {
-        id[i] = "0123456789abcdef"[i % 2 == 0 ? digest[i / 2] >> 4 : digest[i / 2] & 15];
+    ensure(SHA256_Init(&sha));
+    ensure(SHA256_Update(&sha, lower, sizeof lower));
+    ensure(SHA256_Final(digest, &sha));
+
+    static const char digits[] = "0123456789abcdef";
+    for (size_t i = 0; i < WORKER_ID_LEN / 2; i++) {
+        id[2 * i] = digits[digest[i] >> 4];
+        id[2 * i + 1] = digits[digest[i] & 0xf];
     }
     id[WORKER_ID_LEN] = '\0';
     return true;

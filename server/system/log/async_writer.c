@@ -60,12 +60,20 @@ static void write_lines(struct async_writer *writer,
                         struct span lines,
                         struct async_writer_errors *errors)
 {
+    /* A partial line is ended first, or it would also spoil the next one. */
+    if (writer->is_cut_off) {
+        size_t written = write_all(writer->fd, SPAN_LITERAL("\n"));
+        writer->is_cut_off = written == 0;
+    }
     size_t at = 0;
-    if (!writer->is_cut_off || write_all(writer->fd, SPAN_LITERAL("\n")) == 1) {
+    if (!writer->is_cut_off) {
         at = write_all(writer->fd, lines);
         writer->is_cut_off = at > 0 && lines.data[at - 1] != '\n';
     }
-    errors->error = at < lines.len ? errno : errors->error;
+
+    if (at < lines.len) {
+        errors->error = errno;
+    }
     for (; at < lines.len; at++) {
         if (lines.data[at] == '\n') {
             errors->lost++;
@@ -94,13 +102,16 @@ static void *run(void *ctx)
             pthread_cond_wait(&writer->has_work, &writer->lock);
             continue;
         }
+
+        /* The buffers are swapped, so that the lock is not held during I/O. */
         struct buf spare = lines;
         lines = writer->waiting;
-        bool must_reopen = writer->must_reopen;
-        struct async_writer_errors errors = {0};
         writer->waiting = spare;
+        bool must_reopen = writer->must_reopen;
         writer->must_reopen = false;
         pthread_mutex_unlock(&writer->lock);
+
+        struct async_writer_errors errors = {0};
         if (must_reopen) {
             reopen(writer, &errors);
         }
@@ -111,9 +122,12 @@ static void *run(void *ctx)
         if (lines.cap > KEPT_BYTES) {
             buf_close(&lines);
         }
+
         pthread_mutex_lock(&writer->lock);
         writer->errors.lost += errors.lost;
-        writer->errors.error = errors.error != 0 ? errors.error : writer->errors.error;
+        if (errors.error != 0) {
+            writer->errors.error = errors.error;
+        }
     }
     pthread_mutex_unlock(&writer->lock);
     buf_close(&lines);

@@ -18,7 +18,8 @@ struct audit_dedup_entry {
     uint8_t texts[];
 };
 
-enum { OVERFLOW_SOURCE = 0 };
+/* These stand in for the hash of a source. */
+enum { OVERFLOW_SOURCE = 0, NO_PRINCIPAL = 1 };
 
 static uint64_t add_name(uint64_t hash, struct span name)
 {
@@ -28,8 +29,10 @@ static uint64_t add_name(uint64_t hash, struct span name)
 
 static uint64_t hash_of_who(const struct principal *who)
 {
-    return who == NULL ? 1
-                       : add_name(key_hash(span_of(who->address, sizeof who->address)), who->name);
+    if (who == NULL) {
+        return NO_PRINCIPAL;
+    }
+    return add_name(key_hash(span_of(who->address, sizeof who->address)), who->name);
 }
 
 /* Unauthenticated clients count by network, so that one host cannot exhaust the sources. */
@@ -71,46 +74,69 @@ static struct audit_dedup_entry *add(struct audit_dedup *dedup,
                                      const struct audit_event *whole,
                                      int64_t now_ms)
 {
-    struct audit_event brief = *whole, *event = &brief; /* details are in the first line */
+    /* The entry only reports a count. The first occurrence was written with its details. */
+    struct audit_event brief = *whole;
     brief.detail = SPAN_NULL;
     brief.why.len = min(brief.why.len, AUDIT_NAME_BYTES);
-    struct span name = event->who == NULL ? SPAN_EMPTY : event->who->name;
+    struct span name = brief.who == NULL ? SPAN_EMPTY : brief.who->name;
     name.len = min(name.len, AUDIT_NAME_BYTES);
+
     struct audit_dedup_entry *entry =
-        memory_alloc(sizeof *entry + name.len + audit_event_bytes(event));
+        memory_alloc(sizeof *entry + name.len + audit_event_bytes(&brief));
     *entry = (struct audit_dedup_entry){.hash = hash, .began_ms = now_ms};
-    entry->event = audit_event_copy(event, entry->texts + name.len);
-    if (event->who != NULL) {
-        entry->who.name = span_of(memcpy(entry->texts, name.data, name.len), name.len);
-        memcpy(entry->who.address, event->who->address, sizeof entry->who.address);
+    entry->event = audit_event_copy(&brief, entry->texts + name.len);
+    if (brief.who != NULL) {
+        memcpy(entry->texts, name.data, name.len);
+        entry->who.name = span_of(entry->texts, name.len);
+        memcpy(entry->who.address, brief.who->address, sizeof entry->who.address);
         entry->event.who = &entry->who;
     }
-    *(dedup->oldest == NULL ? &dedup->oldest : &dedup->newest->next) = entry;
+
+    if (dedup->oldest == NULL) {
+        dedup->oldest = entry;
+    } else {
+        dedup->newest->next = entry;
+    }
     dedup->newest = entry;
     table_put(&dedup->by_hash, hash, entry);
     return entry;
+}
+
+static struct audit_dedup_entry *add_source(struct audit_dedup *dedup,
+                                            uint64_t hash,
+                                            const struct principal *who,
+                                            int64_t now_ms)
+{
+    struct audit_event omitted = {
+        .kind = AUDIT_REQUEST,
+        .outcome = AUDIT_UNKNOWN,
+        .who = who,
+        .action = SPAN_LITERAL("events_omitted"),
+        .why = SPAN_LITERAL("There were too many different logins or rejections in a minute.")};
+    struct audit_dedup_entry *source = add(dedup, hash, &omitted, now_ms);
+    source->is_source = true;
+    dedup->sources_count++;
+    return source;
 }
 
 static struct audit_dedup_entry *source_of(struct audit_dedup *dedup,
                                            const struct principal *who,
                                            int64_t now_ms)
 {
-    struct audit_dedup_entry *source = find(dedup, hash_of_source(who));
-    bool is_full = dedup->sources_count >= AUDIT_SOURCES;
-    if (source == NULL && is_full) {
-        source = find(dedup, OVERFLOW_SOURCE);
+    uint64_t hash = hash_of_source(who);
+    struct audit_dedup_entry *source = find(dedup, hash);
+    if (source != NULL) {
+        return source;
     }
+    if (dedup->sources_count < AUDIT_SOURCES) {
+        return add_source(dedup, hash, who, now_ms);
+    }
+
+    /* Further sources share one that starts at its limit, so their events are only counted. */
+    source = find(dedup, OVERFLOW_SOURCE);
     if (source == NULL) {
-        struct audit_event omitted = {
-            .kind = AUDIT_REQUEST,
-            .outcome = AUDIT_UNKNOWN,
-            .who = is_full ? NULL : who,
-            .action = SPAN_LITERAL("events_omitted"),
-            .why = SPAN_LITERAL("There were too many different logins or rejections in a minute.")};
-        source = add(dedup, is_full ? OVERFLOW_SOURCE : hash_of_source(who), &omitted, now_ms);
-        source->is_source = true;
-        source->events_count = is_full ? AUDIT_DEDUP_EVENTS_PER_SOURCE : 0;
-        dedup->sources_count++;
+        source = add_source(dedup, OVERFLOW_SOURCE, NULL, now_ms);
+        source->events_count = AUDIT_DEDUP_EVENTS_PER_SOURCE;
     }
     return source;
 }
@@ -124,8 +150,10 @@ bool audit_dedup_pass(struct audit_dedup *dedup, const struct audit_event *event
         return false;
     }
     struct audit_dedup_entry *source = source_of(dedup, event->who, now_ms);
-    if (source->events_count >=
-        (dedup->events_count < AUDIT_DEDUP_EVENTS ? AUDIT_DEDUP_EVENTS_PER_SOURCE : 1)) {
+    /* Even in a flood each source gets one event, so that the flood cannot hide it. */
+    bool is_flooded = dedup->events_count >= AUDIT_DEDUP_EVENTS;
+    int32_t events_max = is_flooded ? 1 : AUDIT_DEDUP_EVENTS_PER_SOURCE;
+    if (source->events_count >= events_max) {
         source->count++;
         dedup->omitted++;
         return false;
@@ -148,7 +176,11 @@ bool audit_dedup_expire_one(struct audit_dedup *dedup,
         emit(&entry->event, entry->count);
     }
     dedup->oldest = entry->next;
-    --*(entry->is_source ? &dedup->sources_count : &dedup->events_count);
+    if (entry->is_source) {
+        dedup->sources_count--;
+    } else {
+        dedup->events_count--;
+    }
     table_remove(&dedup->by_hash, entry->hash, entry);
     free(entry);
     if (dedup->oldest == NULL) {

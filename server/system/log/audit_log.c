@@ -42,7 +42,9 @@ static void count_lost(uint64_t lines)
 
 static void put_deduplicated(const struct audit_event *event, uint64_t count)
 {
-    count_lost(!put(event, count, AUDIT_WAITING_BYTES / 2));
+    if (!put(event, count, AUDIT_WAITING_BYTES / 2)) {
+        count_lost(1);
+    }
 }
 
 static void report_losses(void)
@@ -62,10 +64,14 @@ static void report_losses(void)
                     errors.error != 0 ? strerror(errors.error) : "writes to the file are too slow");
         audit.logged_lost = audit.counters.lost;
     }
+
+    audit.reporting = 0;
+    if (audit.unreported_lost == 0) {
+        return;
+    }
     struct audit_event event = {
         .kind = AUDIT_NODE, .outcome = AUDIT_FAILED, .action = SPAN_LITERAL("lines_lost")};
-    audit.reporting = 0;
-    if (audit.unreported_lost > 0 && put(&event, audit.unreported_lost, AUDIT_WAITING_BYTES)) {
+    if (put(&event, audit.unreported_lost, AUDIT_WAITING_BYTES)) {
         audit.reporting = audit.unreported_lost;
         audit.unreported_lost = 0;
     }
@@ -74,8 +80,12 @@ static void report_losses(void)
 bool audit_log_open(const char *path, const char *cluster_id, int64_t node_id)
 {
     audit.stamp = (struct ocsf_stamp){.cluster_id = cluster_id, .node_id = node_id};
-    audit.writer = path[0] == '\0' ? NULL : async_writer_new(path);
-    return path[0] == '\0' || audit.writer != NULL;
+    if (path[0] == '\0') {
+        audit.writer = NULL;
+        return true;
+    }
+    audit.writer = async_writer_new(path);
+    return audit.writer != NULL;
 }
 
 void audit_log_flush(void)
@@ -90,8 +100,11 @@ void audit_log_flush(void)
 
 void audit_log_close(void)
 {
-    if (audit.writer != NULL && !async_writer_free(audit.writer)) {
-        log_event(LOG_LEVEL_ERROR, "audit_log_failed reason=\"the last lines were not written\"");
+    if (audit.writer != NULL) {
+        if (!async_writer_free(audit.writer)) {
+            log_event(LOG_LEVEL_ERROR,
+                      "audit_log_failed reason=\"the last lines were not written\"");
+        }
     }
     audit.writer = NULL;
     buf_close(&audit.line);
@@ -109,11 +122,14 @@ bool audit_log_is_open(void)
     return audit.writer != NULL;
 }
 
+/* Whether a client can cause this event at will. */
 static bool is_deduplicated(const struct audit_event *event)
 {
-    return event->is_frequent || event->kind == AUDIT_LOGIN ||
-           (event->who != NULL &&
-            (event->outcome == AUDIT_FAILED || event->outcome == AUDIT_DENIED));
+    if (event->is_frequent || event->kind == AUDIT_LOGIN) {
+        return true;
+    }
+    bool is_rejection = event->outcome == AUDIT_FAILED || event->outcome == AUDIT_DENIED;
+    return is_rejection && event->who != NULL;
 }
 
 void audit_log_write(const struct audit_event *event)
@@ -123,7 +139,9 @@ void audit_log_write(const struct audit_event *event)
     }
     audit.counters.events++;
     if (!is_deduplicated(event)) {
-        count_lost(!put(event, 1, AUDIT_WAITING_BYTES));
+        if (!put(event, 1, AUDIT_WAITING_BYTES)) {
+            count_lost(1);
+        }
     } else if (audit_dedup_pass(&audit.dedup, event, clock_monotonic_ms())) {
         put_deduplicated(event, 1);
     }
@@ -145,9 +163,10 @@ void audit_log_tick(int64_t now_ms)
     if (audit.writer == NULL) {
         return;
     }
-    for (int i = 0;
-         i < EXPIRIES_PER_TICK && audit_dedup_expire_one(&audit.dedup, now_ms, put_deduplicated);
-         i++) {
+    for (int i = 0; i < EXPIRIES_PER_TICK; i++) {
+        if (!audit_dedup_expire_one(&audit.dedup, now_ms, put_deduplicated)) {
+            break;
+        }
     }
     if (now_ms - audit.checked_ms >= LOSS_CHECK_MS) {
         audit.checked_ms = now_ms;

@@ -77,7 +77,10 @@ static size_t put_head(char *line, size_t size, enum log_level level)
     struct tm utc;
     gmtime_r(&seconds, &utc);
     if (is_json) {
-        size_t len = is_journal ? (size_t)snprintf(line, size, "<%d>", level_priorities[level]) : 0;
+        size_t len = 0;
+        if (is_journal) {
+            len = (size_t)snprintf(line, size, "<%d>", level_priorities[level]);
+        }
         len += strftime(line + len, size - len, "{\"time\":\"%Y-%m-%dT%H:%M:%S", &utc);
         return len + (size_t)snprintf(line + len, size - len, ".%03dZ\",\"level\":\"%s\"",
                                       (int)(now_ms % 1000), level_names[level]);
@@ -107,7 +110,9 @@ static bool put_bytes(const char *bytes, size_t len)
         }
         at += (size_t)written;
     }
-    is_cut_off = at == 0 ? is_cut_off : at < len;
+    if (at > 0) {
+        is_cut_off = at < len;
+    }
     return at == len;
 }
 
@@ -132,8 +137,18 @@ static size_t put_tail(char *at, uint32_t suppressed, uint32_t lost_before)
 
 static void put_lines(const char *bytes, size_t len, uint32_t count)
 {
-    bool is_written = (!is_cut_off || put_bytes("\n", 1)) && put_bytes(bytes, len);
-    lost = is_written ? 0 : lost + count;
+    /* A partial line is ended first, or it would also spoil the next one. */
+    if (is_cut_off) {
+        if (!put_bytes("\n", 1)) {
+            lost += count;
+            return;
+        }
+    }
+    if (put_bytes(bytes, len)) {
+        lost = 0; /* these lines have reported the earlier losses */
+    } else {
+        lost += count;
+    }
 }
 
 static void write_line(enum log_level level,
@@ -149,12 +164,14 @@ static void write_line(enum log_level level,
     char line[LINE_BYTES];
     size_t room = sizeof line - TAIL_BYTES - sizeof "...";
     size_t head = put_head(line, room, level);
-    size_t len = head;
-    int more = vsnprintf(line + len, room - len, format, arguments);
-    len = more < 0 ? len : len + (size_t)more;
-    if (len >= room) {
-        len = room - 1 + (size_t)snprintf(line + room - 1, 16, "...");
+    int text_len = vsnprintf(line + head, room - head, format, arguments);
+    size_t len = head + (size_t)max(text_len, 0);
+    if (len >= room) { /* vsnprintf() has truncated it */
+        len = room - 1;
+        memcpy(line + len, "...", sizeof "...");
+        len += strlen("...");
     }
+
     if (is_json) {
         char text[LINE_BYTES];
         memcpy(text, line + head, len - head);
@@ -203,8 +220,10 @@ void log_batch_add(struct log_batch *batch,
     }
     char *at = batch->bytes + batch->len;
     at += put_head(at, HEAD_BYTES, level);
-    at = (char *)memcpy(at, line, len + 1) + len;
-    at += put_tail(at, suppressed, batch->lines++ == 0 ? lost : 0);
+    at = mempcpy(at, line, len);
+    uint32_t lost_before = batch->lines == 0 ? lost : 0; /* one line of the batch reports them */
+    at += put_tail(at, suppressed, lost_before);
+    batch->lines++;
     batch->len = (size_t)(at - batch->bytes);
 }
 
@@ -236,9 +255,11 @@ bool log_rate_pass(struct log_rate *rate, uint32_t lines_max, int64_t now_ms, ui
 
 void log_limited(struct log_rate *rate, enum log_level level, const char *format, ...)
 {
+    if (level < min_level) {
+        return;
+    }
     uint32_t suppressed;
-    if (level < min_level ||
-        !log_rate_pass(rate, LOG_RATE_LINES, clock_monotonic_ms(), &suppressed)) {
+    if (!log_rate_pass(rate, LOG_RATE_LINES, clock_monotonic_ms(), &suppressed)) {
         return;
     }
     va_list arguments;
@@ -254,23 +275,25 @@ static const char *escape(char *to, size_t size, size_t max_bytes, struct span f
     size_t at = 0;
     size_t len = min(from.len, max_bytes);
     for (size_t i = 0; i < len; i++) {
-        uint8_t c = from.data[i];
-        if (c >= first && c < 127 && c != '"' && c != '\\') {
-            to[at++] = (char)c;
+        uint8_t byte = from.data[i];
+        bool is_printable = byte >= first && byte <= '~';
+        if (is_printable && byte != '"' && byte != '\\') {
+            to[at++] = (char)byte;
         } else {
-            at += (size_t)snprintf(to + at, size - at, "\\x%02x", c);
+            at += (size_t)snprintf(to + at, size - at, "\\x%02x", byte);
         }
     }
-    memcpy(to + at, from.len > len ? "..." : "", from.len > len ? 4 : 1);
+    const char *ending = from.len > len ? "..." : "";
+    memcpy(to + at, ending, strlen(ending) + 1);
     return to;
 }
 
 const char *log_text(struct log_text *text, struct span from)
 {
-    return escape(text->bytes, sizeof text->bytes, 64, from, '!');
+    return escape(text->bytes, sizeof text->bytes, LOG_TEXT_BYTES_MAX, from, '!');
 }
 
 const char *log_sentence(struct log_sentence *sentence, struct span from)
 {
-    return escape(sentence->bytes, sizeof sentence->bytes, 512, from, ' ');
+    return escape(sentence->bytes, sizeof sentence->bytes, LOG_SENTENCE_BYTES_MAX, from, ' ');
 }

@@ -66,16 +66,18 @@ void log_batch_add(struct log_batch *batch,
                    const char *line);
 void log_batch_write(struct log_batch *batch);
 
+enum { LOG_TEXT_BYTES_MAX = 64, LOG_SENTENCE_BYTES_MAX = 512 };
+
 /* Prepares a client's text for a log line, and returns text->bytes. Printable ASCII stays, except
  * quotes, backslashes and blanks. Other bytes become \xNN. The text is cut after 64 bytes. */
 struct log_text {
-    char bytes[64 * 4 + 4];
+    char bytes[LOG_TEXT_BYTES_MAX * 4 + sizeof "..."];
 };
 const char *log_text(struct log_text *text, struct span from);
 
 /* The same for a sentence between quotes: blanks stay, and the text is cut after 512 bytes. */
 struct log_sentence {
-    char bytes[512 * 4 + 4];
+    char bytes[LOG_SENTENCE_BYTES_MAX * 4 + sizeof "..."];
 };
 const char *log_sentence(struct log_sentence *sentence, struct span from);
 

@@ -5,7 +5,7 @@
 bool log_hint_is_due(struct log_hints *hints, int64_t now_ms, const char *event, struct span key)
 {
     uint64_t subject = hash_span(hash_begin(0), span_from_cstr(event));
-    subject = hash_end(hash_span(subject, key)) | 1;
+    subject = hash_end(hash_span(subject, key)) | 1; /* never 0, which marks an unused slot */
     /* Colliding subjects evict each other, which only causes extra log lines. */
     size_t at = (size_t)(subject >> 1) % LOG_HINT_SUBJECTS;
     if (hints->recent[at].subject == subject &&

@@ -7,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/utf8.h"
 #include "rpc/build.h"
 #include "rpc/kafka/errors.h"
 #include "server/system/ip_text.h"
@@ -38,9 +39,10 @@ static void put(struct buf *line, const char *format, ...) __attribute__((format
 static void put(struct buf *line, const char *format, ...)
 {
     enum { PIECE_BYTES = 256 };
+    char *piece = (char *)buf_reserve(line, PIECE_BYTES);
     va_list arguments;
     va_start(arguments, format);
-    int len = vsnprintf((char *)buf_reserve(line, PIECE_BYTES), PIECE_BYTES, format, arguments);
+    int len = vsnprintf(piece, PIECE_BYTES, format, arguments);
     va_end(arguments);
     ensure(len >= 0 && len < PIECE_BYTES);
     line->len += (size_t)len;
@@ -54,35 +56,42 @@ static void put_plain(struct buf *line, const char *text)
 /* Takes the first character off the text. A byte that begins none in UTF-8 gives U+FFFD. */
 static uint32_t take_character(struct span *text)
 {
-    static const uint32_t lowest[] = {0, 0x80, 0x800, 0x10000};
-    uint8_t first = text->data[0];
-    size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : first >= 0xc0 ? 1 : 0;
-    bool is_valid = first < 0x80 || (more > 0 && first < 0xf8 && more < text->len);
-    uint32_t code = more == 0 ? first : first & (0x3fu >> more);
-    for (size_t i = 1; is_valid && i <= more; i++) {
-        is_valid = (text->data[i] & 0xc0) == 0x80;
-        code = code << 6 | (text->data[i] & 0x3fu);
+    enum { REPLACEMENT_CHARACTER = 0xfffd };
+    size_t len = utf8_sequence_len(text->data, text->len);
+    if (len == 0) {
+        *text = span_of(text->data + 1, text->len - 1);
+        return REPLACEMENT_CHARACTER;
     }
-    is_valid = is_valid && code >= lowest[more] && code <= 0x10ffff && code >> 11 != 0xd800 >> 11;
-    size_t len = is_valid ? 1 + more : 1;
+
+    /* The first byte's leading ones give the length. Each further byte has six bits. */
+    uint32_t code = text->data[0] & (0xffU >> len);
+    for (size_t i = 1; i < len; i++) {
+        code = code << 6 | (text->data[i] & 0x3fU);
+    }
     *text = span_of(text->data + len, text->len - len);
-    return is_valid ? code : 0xfffd;
+    return code;
 }
 
 static void put_escape(struct buf *line, uint32_t unit)
 {
+    static const uint8_t digits[] = "0123456789abcdef";
     buf_append(line, "\\u", 2);
     for (int shift = 12; shift >= 0; shift -= 4) {
-        buf_put_u8(line, (uint8_t) "0123456789abcdef"[unit >> shift & 15]);
+        buf_put_u8(line, digits[(unit >> shift) & 0xf]);
     }
+}
+
+static bool needs_escape(uint8_t byte)
+{
+    bool is_printable = byte >= ' ' && byte <= '~';
+    return !is_printable || byte == '"' || byte == '\\';
 }
 
 /* The bytes at the beginning that need no escape. */
 static size_t count_plain(struct span text)
 {
     size_t len = 0;
-    while (len < text.len && text.data[len] >= ' ' && text.data[len] <= '~' &&
-           text.data[len] != '"' && text.data[len] != '\\') {
+    while (len < text.len && !needs_escape(text.data[len])) {
         len++;
     }
     return len;
@@ -102,10 +111,12 @@ static void put_text(struct buf *line, const char *before, struct span text, siz
         }
         uint32_t code = take_character(&text);
         if (code == '"' || code == '\\') {
-            buf_put_be16(line, (uint16_t)('\\' << 8 | code));
+            buf_put_u8(line, '\\');
+            buf_put_u8(line, (uint8_t)code);
         } else if (code < 0x10000) {
             put_escape(line, code);
         } else {
+            /* JSON escapes such a character as a UTF-16 surrogate pair. */
             put_escape(line, 0xd800 + ((code - 0x10000) >> 10));
             put_escape(line, 0xdc00 + (code & 0x3ff));
         }
@@ -150,15 +161,34 @@ static void put_actor_and_endpoints(struct buf *line, const struct audit_event *
     put_name(line, ",\"dst_endpoint\":{\"name\":\"rosterd\",\"svc_name\":", event->listener, "}");
 }
 
-void ocsf_write(struct buf *line, const struct audit_event *event, const struct ocsf_stamp *stamp)
+static void put_classification(struct buf *line, const struct audit_event *event)
 {
     int class_uid = kinds[event->kind].class_uid;
     int activity_id = kinds[event->kind].activity_id;
-    const char *activity = kinds[event->kind].activity_name;
-    put_time(line, stamp->wall_ms);
+    /* OCSF defines these two by the class and the activity. */
+    int category_uid = class_uid / 1000;
+    int type_uid = class_uid * 100 + activity_id;
     put(line, ",\"category_uid\":%d,\"class_uid\":%d,\"activity_id\":%d,\"type_uid\":%d",
-        class_uid / 1000, class_uid, activity_id, class_uid * 100 + activity_id);
-    put_name(line, ",\"activity_name\":", activity ? span_from_cstr(activity) : event->action, "");
+        category_uid, class_uid, activity_id, type_uid);
+
+    struct span activity = span_from_cstr(kinds[event->kind].activity_name);
+    put_name(line, ",\"activity_name\":", activity_id == OTHER ? event->action : activity, "");
+}
+
+static void put_resource(struct buf *line, const struct audit_event *event)
+{
+    /* The other classes have no such field, so there it goes under "unmapped". */
+    bool is_in_schema = kinds[event->kind].class_uid == API_ACTIVITY;
+    put_plain(line, is_in_schema ? "," : ",\"unmapped\":{");
+    put_name(line, "\"resources\":[{\"type\":", event->resource_type, "");
+    put_name(line, ",\"name\":", event->resource, is_in_schema ? "}]" : "}]}");
+}
+
+void ocsf_write(struct buf *line, const struct audit_event *event, const struct ocsf_stamp *stamp)
+{
+    int class_uid = kinds[event->kind].class_uid;
+    put_time(line, stamp->wall_ms);
+    put_classification(line, event);
     put(line, ",\"count\":%" PRIu64 ",%s", stamp->count, outcomes[event->outcome]);
     if (event->error != KAFKA_NONE) {
         put(line, ",\"status_code\":\"%s\"", kafka_error_name(event->error));
@@ -172,10 +202,7 @@ void ocsf_write(struct buf *line, const struct audit_event *event, const struct 
         put_actor_and_endpoints(line, event);
     }
     if (event->resource_type.len > 0) {
-        bool is_known = class_uid == API_ACTIVITY; /* the other classes have no such field */
-        put_plain(line, is_known ? "," : ",\"unmapped\":{");
-        put_name(line, "\"resources\":[{\"type\":", event->resource_type, "");
-        put_name(line, ",\"name\":", event->resource, is_known ? "}]" : "}]}");
+        put_resource(line, event);
     }
     if (event->detail.len > 0) {
         put_text(line, ",\"message\":", event->detail, AUDIT_MESSAGE_BYTES);

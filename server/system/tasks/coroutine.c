@@ -59,6 +59,7 @@ static void begin(struct coroutine *coroutine)
 bool coroutine_resume(struct coroutine *coroutine)
 {
     ensure(!coroutine->is_over);
+    /* _setjmp() returns again, with 1, when the coroutine pauses or ends. */
     if (_setjmp(coroutine->outside.registers) == 0) {
         start_switch(&coroutine->outside.fake_stack, coroutine->inside);
         if (coroutine->is_begun) {

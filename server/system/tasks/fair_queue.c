@@ -30,8 +30,8 @@ static uint64_t hash_of(const uint8_t *address)
 
 static bool has_address(const void *item, const void *key)
 {
-    return memcmp(((const struct fair_queue_flow *)item)->address, key, PRINCIPAL_ADDRESS_BYTES) ==
-           0;
+    const struct fair_queue_flow *flow = item;
+    return memcmp(flow->address, key, PRINCIPAL_ADDRESS_BYTES) == 0;
 }
 
 void fair_queue_push(struct fair_queue *queue,
@@ -60,6 +60,7 @@ struct fair_queue_entry *fair_queue_pop(struct fair_queue *queue)
         return NULL;
     }
     struct fair_queue_entry *entry = TAILQ_FIRST(&flow->entries);
+    /* The flow moves to the back first, because removing its last entry frees it. */
     TAILQ_REMOVE(&queue->flows, flow, link);
     TAILQ_INSERT_TAIL(&queue->flows, flow, link);
     fair_queue_remove(queue, entry);

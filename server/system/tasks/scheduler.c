@@ -32,7 +32,8 @@ struct scheduler_task {
 
 static void pause_task(struct yield *yield)
 {
-    coroutine_pause(&((struct scheduler_task *)(void *)yield)->coroutine);
+    struct scheduler_task *task = (void *)yield;
+    coroutine_pause(&task->coroutine);
 }
 
 static void work(void *arg)
@@ -41,13 +42,24 @@ static void work(void *arg)
     task->kind->work(task->data, &task->yield);
 }
 
+static void *take_stack(struct scheduler *scheduler)
+{
+    void *stack = scheduler->spare_stack;
+    if (stack == NULL) {
+        return memory_alloc(STACK_BYTES);
+    }
+    scheduler->spare_stack = NULL;
+    return stack;
+}
+
 /* Returns whether there is more to do. */
 static bool run_slice(struct scheduler *scheduler, struct scheduler_task *task)
 {
+    if (task->is_cancelled) {
+        return false;
+    }
     if (task->stack == NULL) {
-        task->stack =
-            scheduler->spare_stack != NULL ? scheduler->spare_stack : memory_alloc(STACK_BYTES);
-        scheduler->spare_stack = NULL;
+        task->stack = take_stack(scheduler);
         coroutine_init(&task->coroutine, work, task, task->stack, STACK_BYTES);
     }
     task->yield.pause_at = task->yield.steps + SCHEDULER_SLICE_STEPS;
@@ -76,13 +88,15 @@ static void end(struct scheduler *scheduler, struct scheduler_task *task)
 /* Returns whether the task still exists. */
 static bool advance(struct scheduler *scheduler, struct scheduler_task *task)
 {
-    if (task->is_cancelled || !run_slice(scheduler, task)) {
+    if (!run_slice(scheduler, task)) {
         end(scheduler, task);
         return false;
     }
     scheduler->pauses++;
-    if (task->queue == QUEUE_SHORT && task->yield.steps >= YIELD_LONG_STEPS &&
-        !task->is_cancelled) {
+
+    /* A task that was cancelled during its slice stays, to end at its next turn. */
+    bool has_become_long = task->queue == QUEUE_SHORT && task->yield.steps >= YIELD_LONG_STEPS;
+    if (has_become_long && !task->is_cancelled) {
         scheduler->queues[QUEUE_SHORT].running = NULL;
         enqueue(scheduler, task, QUEUE_LONG);
         task->kind->waits(task->data);
@@ -92,6 +106,15 @@ static bool advance(struct scheduler *scheduler, struct scheduler_task *task)
 
 /* ---- All tasks ---- */
 
+static struct scheduler_task *pop_task(struct scheduler_queue *queue)
+{
+    struct fair_queue_entry *next = fair_queue_pop(&queue->waiting);
+    if (next == NULL) {
+        return NULL;
+    }
+    return container_of(next, struct scheduler_task, entry);
+}
+
 /* Returns the task that gets the next slice. There must be one. */
 static struct scheduler_task *next_task(struct scheduler *scheduler)
 {
@@ -99,10 +122,8 @@ static struct scheduler_task *next_task(struct scheduler *scheduler)
     do {
         scheduler->last_queue = scheduler->last_queue == QUEUE_SHORT ? QUEUE_LONG : QUEUE_SHORT;
         queue = &scheduler->queues[scheduler->last_queue];
-        struct fair_queue_entry *next =
-            queue->running == NULL ? fair_queue_pop(&queue->waiting) : NULL;
-        if (next != NULL) {
-            queue->running = container_of(next, struct scheduler_task, entry);
+        if (queue->running == NULL) {
+            queue->running = pop_task(queue);
         }
     } while (queue->running == NULL);
     return queue->running;
@@ -119,7 +140,8 @@ void scheduler_init(struct scheduler *scheduler, uv_loop_t *loop, int64_t (*mono
 void scheduler_close(struct scheduler *scheduler)
 {
     while (scheduler->count > 0) {
-        end(scheduler, next_task(scheduler));
+        struct scheduler_task *task = next_task(scheduler);
+        end(scheduler, task);
     }
     fair_queue_close(&scheduler->queues[QUEUE_SHORT].waiting);
     fair_queue_close(&scheduler->queues[QUEUE_LONG].waiting);
@@ -148,7 +170,8 @@ struct scheduler_task *scheduler_add_for(struct scheduler *scheduler,
     *task = (struct scheduler_task){.yield = {.pause = pause_task}, .kind = kind, .data = data};
     memcpy(task->address, address, sizeof task->address);
     enqueue(scheduler, task, QUEUE_SHORT);
-    if (scheduler->count++ == 0) {
+    scheduler->count++;
+    if (scheduler->count == 1) {
         ensure(uv_idle_start(&scheduler->idle, on_idle) == 0);
     }
     return task;
@@ -183,7 +206,9 @@ void scheduler_run(struct scheduler *scheduler)
         struct scheduler_task *task = next_task(scheduler);
         scheduler->began_us = now_us - task->used_us;
         bool is_pending = advance(scheduler, task);
-        now_us = scheduler->count > 0 ? scheduler->monotonic_us() : now_us;
+        if (scheduler->count > 0) {
+            now_us = scheduler->monotonic_us();
+        }
         if (is_pending) {
             task->used_us = now_us - scheduler->began_us;
         }

@@ -19,23 +19,35 @@ enum {
     COMPLETIONS_PER_ITERATION = 32
 };
 
-static struct thread_pool_job *dequeue(struct thread_pool *pool)
+/* Returns the kind of the next job, or -1 if none waits. */
+static int choose_kind(struct thread_pool *pool)
 {
     int chosen = -1;
     for (int kind = 0; kind < THREAD_POOL_KINDS; kind++) {
         if (TAILQ_EMPTY(&pool->waiting[kind])) {
             continue;
         }
-        if (chosen >= 0 && ++pool->taken[chosen] % YIELD_EVERY != 0) {
-            break;
+        /* A higher queue competes with this one, and wins all but every YIELD_EVERY-th time. */
+        if (chosen >= 0) {
+            pool->taken[chosen]++;
+            if (pool->taken[chosen] % YIELD_EVERY != 0) {
+                break;
+            }
         }
         chosen = kind;
     }
+    return chosen;
+}
+
+static struct thread_pool_job *dequeue(struct thread_pool *pool)
+{
+    int chosen = choose_kind(pool);
     if (chosen < 0) {
         return NULL;
     }
     struct thread_pool_job *job = TAILQ_FIRST(&pool->waiting[chosen]);
     if (!job->is_continuation && clock_monotonic_ms() - job->submitted_ms >= THREAD_POOL_OLD_MS) {
+        /* Under overload, the newest client is the most likely to be still waiting. */
         job = TAILQ_LAST(&pool->waiting[chosen], thread_pool_queue);
     }
     TAILQ_REMOVE(job->waits_in, job, link);
@@ -43,15 +55,23 @@ static struct thread_pool_job *dequeue(struct thread_pool *pool)
     return job;
 }
 
+/* The caller holds the lock. Returns NULL once the pool closes and no job is left. */
+static struct thread_pool_job *wait_for_job(struct thread_pool *pool)
+{
+    struct thread_pool_job *job = dequeue(pool);
+    while (job == NULL && !pool->is_closing) {
+        pthread_cond_wait(&pool->has_work, &pool->lock);
+        job = dequeue(pool);
+    }
+    return job;
+}
+
 /* Runs jobs until the pool closes and none is left. */
 static void work(struct thread_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
-    for (struct thread_pool_job *job; (job = dequeue(pool)) != NULL || !pool->is_closing;) {
-        if (job == NULL) {
-            pthread_cond_wait(&pool->has_work, &pool->lock);
-            continue;
-        }
+    struct thread_pool_job *job;
+    while ((job = wait_for_job(pool)) != NULL) {
         pthread_mutex_unlock(&pool->lock);
         job->run(job);
         pthread_mutex_lock(&pool->lock);
@@ -153,8 +173,11 @@ static bool deliver(void *ctx)
 static int spare_processors(void)
 {
     cpu_set_t set;
-    int count = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) - 1 : THREADS_MAX;
-    return count < 1 ? 1 : min(count, THREADS_MAX);
+    if (sched_getaffinity(0, sizeof set, &set) != 0) {
+        return THREADS_MAX;
+    }
+    int spare = max(CPU_COUNT(&set) - 1, 1); /* one processor is for the event loop */
+    return min(spare, THREADS_MAX);
 }
 
 static void start(struct thread_pool *pool)

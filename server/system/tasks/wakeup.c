@@ -17,7 +17,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
             return;
         }
     }
-    wakeup_send(wakeup);
+    wakeup_send(wakeup); /* the next iteration consumes the rest */
 }
 
 void wakeup_init(struct wakeup *wakeup,
@@ -28,7 +28,8 @@ void wakeup_init(struct wakeup *wakeup,
 {
     *wakeup = (struct wakeup){.consume = consume, .ctx = ctx, .batch_max = batch_max};
     wakeup->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    ensure(wakeup->fd >= 0 && uv_poll_init(loop, &wakeup->poll, wakeup->fd) == 0);
+    ensure(wakeup->fd >= 0);
+    ensure(uv_poll_init(loop, &wakeup->poll, wakeup->fd) == 0);
     wakeup->poll.data = wakeup;
     ensure(uv_poll_start(&wakeup->poll, UV_READABLE, on_readable) == 0);
 }
