@@ -62,7 +62,14 @@ static void on_broken_invariant(const char *condition, const char *file, int lin
               file, line, func);
 }
 
-/* Does what the command line asks for. Returns the exit status, or -1 if the node is to run. */
+static void print_errors(const struct buf *errors)
+{
+    if (errors->len > 0) {
+        fprintf(stderr, "%.*s", (int)errors->len, (const char *)errors->data);
+    }
+}
+
+/* Prints the result of a command line that does not run a node. Returns the exit status. */
 static int run_action(enum config_action action, const struct buf *errors)
 {
     if (action == CONFIG_HELP) {
@@ -73,22 +80,20 @@ static int run_action(enum config_action action, const struct buf *errors)
         printf("rosterd %s\n", ROSTER_VERSION);
     } else if (action == CONFIG_DOCS) {
         config_help_print_docs(stdout);
+    } else if (action == CONFIG_USAGE) {
+        print_errors(errors);
+        fputs("rosterd --help-all lists all options\n", stderr);
+        return EXIT_USAGE;
+    } else if (errors->len > 0) {
+        print_errors(errors);
+        return EXIT_CONFIG;
     } else {
-        fprintf(stderr, "%.*s", (int)errors->len,
-                errors->len == 0 ? "" : (const char *)errors->data);
-        if (action == CONFIG_USAGE) {
-            fputs("rosterd --help-all lists all options\n", stderr);
-            return EXIT_USAGE;
-        }
-        if (errors->len > 0) {
-            return EXIT_CONFIG;
-        }
-        if (action == CONFIG_RUN) {
-            return -1;
-        }
         puts("the configuration is valid");
     }
-    return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (fflush(stdout) != 0) {
+        return EXIT_FAILURE;
+    }
+    return EXIT_SUCCESS;
 }
 
 /* Formats errno after the audit log failed to open. */
@@ -101,7 +106,10 @@ static void format_audit_log_error(const struct config *config, char *message, s
 
 static void prepare_bucket(const struct config *config, struct buf *errors)
 {
-    const char *error = s3_is_url(config->backup_dir) ? s3_prepare(config->backup_dir) : NULL;
+    if (!s3_is_url(config->backup_dir)) {
+        return;
+    }
+    const char *error = s3_prepare(config->backup_dir);
     if (error != NULL) {
         config_error(errors, "backup.dir: %s", error);
     }
@@ -110,7 +118,10 @@ static void prepare_bucket(const struct config *config, struct buf *errors)
 /* Only a warning, since a node can serve without backups. */
 static void warn_of_backups(const struct config *config)
 {
-    int error = config->backup_dir[0] == '\0' ? 0 : backup_dir_check(config);
+    if (config->backup_dir[0] == '\0') {
+        return;
+    }
+    int error = backup_dir_check(config);
     if (error != 0) {
         fprintf(stderr,
                 "warning: backups to backup.dir=%s will fail: %s; create the directory, and make "
@@ -119,12 +130,21 @@ static void warn_of_backups(const struct config *config)
     }
 }
 
+static bool check_data_dir(const struct config *config, char *message, size_t message_len)
+{
+    char owner[CLUSTER_ID_BYTES_MAX + 1];
+    if (!restore_find_owner(config, owner, message, message_len)) {
+        return false;
+    }
+    return datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
+                         raftlog_recovery_hint(config->peers_count), message, message_len);
+}
+
 /* Checks this host for problems that would prevent a start. Changes nothing, so the node may be
  * running. */
 static void check_machine(const struct config *config, struct buf *errors)
 {
     char message[1000];
-    char owner[CLUSTER_ID_BYTES_MAX + 1];
     config_addresses_probe(config, errors);
     tls_listeners_check(config, errors, stderr);
     authenticator_check(config, errors);
@@ -136,9 +156,7 @@ static void check_machine(const struct config *config, struct buf *errors)
         format_audit_log_error(config, message, sizeof message);
         config_error(errors, "%s", message);
     }
-    if (!restore_find_owner(config, owner, message, sizeof message) ||
-        !datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
-                       raftlog_recovery_hint(config->peers_count), message, sizeof message)) {
+    if (!check_data_dir(config, message, sizeof message)) {
         config_error(errors, "%s", message);
     }
 }
@@ -202,17 +220,60 @@ static bool open_authenticator(struct authenticator *auth,
     return authenticator_open(auth, server->config, &server->driver, message, message_len);
 }
 
+struct components {
+    struct server server;
+    struct admin admin;
+    struct authenticator auth;
+    struct gateway gateway;
+    struct workers workers;
+    struct service service;
+    struct backup_schedule schedule;
+};
+
+/* The steps of a start that can fail. False: [message] says why. */
+static bool open_components(struct components *node,
+                            struct config *config,
+                            char *message,
+                            size_t message_len)
+{
+    if (!server_has_descriptors(config, message, message_len)) {
+        return false;
+    }
+    if (!open_audit_log(config, message, message_len)) {
+        return false;
+    }
+    if (!tokens_check(config->http_tokens_file, message, message_len)) {
+        return false;
+    }
+
+    /* server_open() would reject the data of the cluster before a restore. */
+    if (!restore_prepare_datadir(config, message, message_len)) {
+        return false;
+    }
+    /* This may disable the port, so it precedes server_open(), which advertises it. */
+    if (!workers_listen(&node->workers, config, message, message_len)) {
+        return false;
+    }
+    if (!server_open(&node->server, config, message, message_len)) {
+        return false;
+    }
+
+    /* The HTTP ports need the authenticator when they open. */
+    if (!open_authenticator(&node->auth, &node->server, message, message_len)) {
+        return false;
+    }
+    if (!gateway_open(&node->gateway, &node->server, message, message_len)) {
+        return false;
+    }
+    return admin_open(&node->admin, &node->server, &node->workers.port, message, message_len);
+}
+
 /* [throwaway]: NULL for an ordinary node. */
 static int run(struct config *config, struct throwaway *throwaway)
 {
-    static struct server server;
-    static struct admin admin;
-    static struct authenticator auth;
-    static struct gateway gateway;
-    static struct workers workers;
-    static struct service service;
-    static struct backup_schedule schedule;
-    static struct port *ports[] = {&admin.port, &workers.port, NULL};
+    static struct components node;
+    static struct port *ports[] = {&node.admin.port, &node.workers.port, NULL};
+    struct server *server = &node.server;
     char message[2048];
     log_set_level(config->level);
     log_set_json(strcmp(config->log_format, "json") == 0);
@@ -222,38 +283,33 @@ static int run(struct config *config, struct throwaway *throwaway)
     if (config->gateway.is_on) { /* must precede the start of libuv's thread pool */
         thread_boost();
     }
-    if (!server_has_descriptors(config, message, sizeof message) ||
-        !open_audit_log(config, message, sizeof message) ||
-        !tokens_check(config->http_tokens_file, message, sizeof message) ||
-        !restore_prepare_datadir(config, message, sizeof message) ||
-        !workers_listen(&workers, config, message, sizeof message) ||
-        !server_open(&server, config, message, sizeof message) ||
-        !open_authenticator(&auth, &server, message, sizeof message) ||
-        !gateway_open(&gateway, &server, message, sizeof message) ||
-        !admin_open(&admin, &server, &workers.port, message, sizeof message)) {
+
+    if (!open_components(&node, config, message, sizeof message)) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
         close_audit_log(message);
         /* Some components may already be running. None needs a clean shutdown. */
         _exit(EXIT_FAILURE);
     }
-    workers_open(&workers, &server);
-    struct leader_call_targets calls = {&server.driver, gateway_notice, &gateway};
+    workers_open(&node.workers, server);
+    struct leader_call_targets calls = {&server->driver, gateway_notice, &node.gateway};
     struct remote_targets targets = {&calls, ports};
     remote_listen(&targets);
     if (throwaway != NULL) {
-        workers.is_throwaway = true;
-        throwaway_open(throwaway, &server);
+        node.workers.is_throwaway = true;
+        throwaway_open(throwaway, server);
     } else {
-        service_init(&service, &server, config);
+        service_init(&node.service, server, config);
     }
-    schedule = (struct backup_schedule){.config = config,
-                                        .driver = &server.driver,
-                                        .status = &server.backups,
-                                        .stop_phase = &server.stop_phase};
-    backup_schedule_open(&schedule);
-    open_exit_alarm(&server);
+    node.schedule = (struct backup_schedule){.config = config,
+                                             .driver = &server->driver,
+                                             .status = &server->backups,
+                                             .stop_phase = &server->stop_phase};
+    backup_schedule_open(&node.schedule);
+    open_exit_alarm(server);
+
+    /* Every component now exists, so a signal that arrived during the start can be handled. */
     signals_unblock();
-    server_run(&server);
+    server_run(server);
     log_stopped();
     return EXIT_SUCCESS;
 }
@@ -289,6 +345,7 @@ int main(int argc, char **argv)
     log_detect_journal();
     seed_hash_tables();
     ensure_set_hook(on_broken_invariant);
+
     config_init(&config);
     enum config_action action = config_load(&config, argc, (const char *const *)argv,
                                             (const char *const *)environ, &errors);
@@ -298,7 +355,7 @@ int main(int argc, char **argv)
         action = CONFIG_RUN;
     }
     if (action != CONFIG_RUN) {
-        signals_unblock();
+        signals_unblock(); /* no handlers will be installed, and Ctrl-C must work */
     }
     if (action == CONFIG_RUN || action == CONFIG_CHECK) {
         config_check(&config, &errors);
@@ -307,11 +364,14 @@ int main(int argc, char **argv)
     if (action == CONFIG_CHECK && errors.len == 0) {
         check_machine(&config, &errors);
     }
-    int status = run_action(action, &errors);
-    buf_close(&errors);
-    if (status < 0) {
+
+    int status;
+    if (action == CONFIG_RUN && errors.len == 0) {
         status = run(&config, is_throwaway ? &throwaway : NULL);
+    } else {
+        status = run_action(action, &errors);
     }
+    buf_close(&errors);
     throwaway_close(&throwaway);
     config_close(&config);
     return status;

@@ -53,23 +53,31 @@ int64_t server_spare_descriptors(const struct config *config)
     return descriptors_beside_clients(config) - server_admin_descriptors(config);
 }
 
+/* An upstream connection for each Kafka client, and both ends of each proxied connection. */
+static int64_t gateway_sockets(const struct config *config)
+{
+    return config->connections_max + 2 * config->gateway_connections_max;
+}
+
 int64_t server_gateway_descriptors(const struct config *config)
 {
     int64_t spare = server_spare_descriptors(config);
     int64_t share = config->has_workers ? spare / 2 : spare;
-    int64_t wanted =
-        config->connections_max + 2 * config->gateway_connections_max + DESCRIPTORS_OF_GATEWAY;
-    return !config->gateway.is_on ? 0 : min(wanted, share);
+    int64_t wanted = gateway_sockets(config) + DESCRIPTORS_OF_GATEWAY;
+    return config->gateway.is_on ? min(wanted, share) : 0;
 }
 
 /* If descriptors are scarce, a quarter is kept for listeners and pipes. The rest is divided in
  * proportion to the connection limits. */
 int64_t server_upstream_descriptors(const struct config *config)
 {
-    int64_t both = config->connections_max + 2 * config->gateway_connections_max;
+    int64_t wanted = gateway_sockets(config);
     int64_t available = server_gateway_descriptors(config);
     available -= min(available / 4, DESCRIPTORS_OF_GATEWAY);
-    return available < both ? available * config->connections_max / both : config->connections_max;
+    if (available >= wanted) {
+        return config->connections_max;
+    }
+    return available * config->connections_max / wanted;
 }
 
 bool server_has_descriptors(const struct config *config, char *message, size_t message_len)
@@ -133,6 +141,16 @@ void server_announce_unserved(struct server *server, int32_t *brokers, int32_t c
     driver_set_registration(&server->driver, buf_span(&server->registration));
 }
 
+/* NULL: any address. */
+static const char *peer_bind_host(const struct config *config)
+{
+    if (config->peer_listen[0] != '\0') {
+        return config->peer_listen;
+    }
+    bool is_alone = config->cluster_nodes[0] == '\0';
+    return is_alone ? "127.0.0.1" : NULL;
+}
+
 static bool open_log(struct server *server, char *message, size_t message_len)
 {
     const struct config *config = server->config;
@@ -142,8 +160,6 @@ static bool open_log(struct server *server, char *message, size_t message_len)
         peers[i] =
             (struct raftlog_peer){.id = peer->id, .host = peer->at.host, .port = peer->at.port};
     }
-    bool is_alone = config->cluster_nodes[0] == '\0';
-    const char *bind_host = config->peer_listen[0] != '\0' ? config->peer_listen : NULL;
     struct raftlog_options options = {
         .dir = server->datadir.raft,
         .cluster_id = config->cluster_id,
@@ -151,7 +167,7 @@ static bool open_log(struct server *server, char *message, size_t message_len)
         .peers = peers,
         .peers_count = config->peers_count,
         .allows_unknown_nodes = config->allows_unknown_nodes,
-        .bind_host = bind_host == NULL && is_alone ? "127.0.0.1" : bind_host,
+        .bind_host = peer_bind_host(config),
         .security =
             config_secrets_to_security(&config->secrets), /* service/peer_security.h adds TLS */
         .registration = buf_span(&server->registration),
@@ -173,8 +189,10 @@ static void save_feature_level(struct server *server)
 {
     char message[DATADIR_PATH_BYTES];
     int32_t level = state_totals(driver_state(&server->driver))->feature_level;
-    if (level > server->datadir.feature_level &&
-        !datadir_set_feature_level(&server->datadir, level, message, sizeof message)) {
+    if (level <= server->datadir.feature_level) {
+        return;
+    }
+    if (!datadir_set_feature_level(&server->datadir, level, message, sizeof message)) {
         log_event(LOG_LEVEL_WARN, "feature_level_not_saved feature_level=%d reason=\"%s\"", level,
                   message);
     }
@@ -206,20 +224,18 @@ static void on_prepare(uv_prepare_t *prepare)
     scheduler_run(&server->dispatch.scheduler);
     end_iteration(server);
     audit_log_tick((int64_t)uv_now(&server->loop));
+
     int64_t iteration_ms = clock_monotonic_ms() - server->iteration_began_ms;
-    if (server->iteration_began_ms != 0 && iteration_ms > server->longest_iteration_ms) {
-        server->longest_iteration_ms = iteration_ms;
-    }
+    /* The loop's budget reads the CPU clock anyway, so its readings also measure the iteration. */
     int64_t began_us = server->conns.loop_budget.began_us;
     conns_begin_iteration(&server->conns);
     int64_t iteration_cpu_us = server->conns.loop_budget.began_us - began_us;
     if (server->iteration_began_ms == 0) {
-        return;
+        return; /* the loop has not polled yet */
     }
     durations_add(&server->iterations, iteration_cpu_us);
-    if (iteration_cpu_us > server->longest_iteration_cpu_us) {
-        server->longest_iteration_cpu_us = iteration_cpu_us;
-    }
+    server->longest_iteration_ms = max(server->longest_iteration_ms, iteration_ms);
+    server->longest_iteration_cpu_us = max(server->longest_iteration_cpu_us, iteration_cpu_us);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -337,12 +353,18 @@ bool server_open(struct server *server,
     server->dispatch.meter.percent_per_ip = (int32_t)config->request_percent_per_ip_max;
     shutdown_init(server);
     watch_loop(server);
+
+    /* The registration precedes the log, which sends it to the peers in its handshakes. */
     make_registration(server);
     server->dispatch.self = server->self;
     driver_set_registration(&server->driver, buf_span(&server->registration));
-    return tls_listeners_open(&server->tls, config, &server->threads, message, message_len) &&
-           open_log(server, message, message_len) &&
-           conns_listen(&server->conns, config, message, message_len);
+    if (!tls_listeners_open(&server->tls, config, &server->threads, message, message_len)) {
+        return false;
+    }
+    if (!open_log(server, message, message_len)) {
+        return false;
+    }
+    return conns_listen(&server->conns, config, message, message_len);
 }
 
 static void submit_write(struct server *server, struct request *req)
@@ -372,6 +394,7 @@ void server_run(struct server *server)
 {
     uv_run(&server->loop, UV_RUN_DEFAULT);
     if (server->exit_alarm != NULL) {
+        /* It had to outlive everything else. The loop runs again to finish closing its timer. */
         alarm_close(server->exit_alarm);
         uv_run(&server->loop, UV_RUN_DEFAULT);
     }

@@ -60,6 +60,20 @@ static void on_transferred(void *ctx, bool transferred)
     }
 }
 
+static void notify_stopping(const struct server_part *part)
+{
+    if (part->stopping != NULL) {
+        part->stopping(part->ctx);
+    }
+}
+
+static void close_part(const struct server_part *part)
+{
+    if (part->close != NULL) {
+        part->close(part->ctx);
+    }
+}
+
 void shutdown_begin(struct server *server)
 {
     if (server->stop_phase != STOP_RUNNING) {
@@ -72,15 +86,10 @@ void shutdown_begin(struct server *server)
     listener_stop(&server->conns.listener);
     driver_stopping(&server->driver);
     enter(server, STOP_TRANSFERRING, phase_timeout_ms(server));
-    if (server->admin.stopping != NULL) {
-        server->admin.stopping(server->admin.ctx);
-    }
-    if (server->workers.stopping != NULL) {
-        server->workers.stopping(server->workers.ctx);
-    }
-    if (server->gateway.stopping != NULL) {
-        server->gateway.stopping(server->gateway.ctx);
-    }
+    notify_stopping(&server->admin);
+    notify_stopping(&server->workers);
+    notify_stopping(&server->gateway);
+
     struct raftlog_stats stats;
     raftlog_stats(server->driver.log, &stats);
     if (driver_is_leading(&server->driver) && stats.members > 1) {
@@ -102,31 +111,25 @@ static void close_handle(uv_handle_t *handle)
 static void on_log_closed(void *ctx)
 {
     struct server *server = ctx;
+    /* The remaining requests end first, because the parts below may be closed only without any. */
     conns_close_all(&server->conns);
-    if (server->gateway.close != NULL) {
-        server->gateway.close(server->gateway.ctx);
-    }
-    if (server->login.stopping != NULL) {
-        server->login.stopping(server->login.ctx);
-    }
+    close_part(&server->gateway);
+    notify_stopping(&server->login);
     dispatch_close(&server->dispatch);
     conns_end_iteration(&server->conns);
-    if (server->admin.close != NULL) {
-        server->admin.close(server->admin.ctx);
-    }
-    if (server->workers.close != NULL) {
-        server->workers.close(server->workers.ctx);
-    }
+
+    close_part(&server->admin);
+    close_part(&server->workers);
     conns_close(&server->conns); /* the other listeners use its per-user counts */
-    if (server->login.close != NULL) {
-        server->login.close(server->login.ctx);
-    }
+    close_part(&server->login);
     if (server->backups.alarm != NULL) {
         alarm_close(server->backups.alarm);
     }
     tls_listeners_close(&server->tls);
     thread_pool_close(&server->threads);
     driver_close(&server->driver);
+
+    /* From here on, only a thread that hangs can delay the exit. The exit alarm limits that. */
     alarm_close(&server->stop_alarm);
     if (server->exit_alarm != NULL) {
         int64_t due_ms = now_of(server) + phase_timeout_ms(server);
@@ -137,6 +140,7 @@ static void on_log_closed(void *ctx)
     }
     close_handle((uv_handle_t *)&server->prepare);
     close_handle((uv_handle_t *)&server->check);
+    /* Closing a handle restores the signal's default action, which would kill the process. */
     signals_block();
     for (size_t i = 0; i < SIGNALS_COUNT; i++) {
         close_handle((uv_handle_t *)&server->signals[i]);
@@ -173,8 +177,10 @@ static bool is_busy(const struct server_part *part)
 
 static bool is_flushed(const struct server *server)
 {
-    return server->conns.count == 0 && !is_busy(&server->admin) && !is_busy(&server->workers) &&
-           !is_busy(&server->gateway);
+    if (server->conns.count > 0) {
+        return false;
+    }
+    return !is_busy(&server->admin) && !is_busy(&server->workers) && !is_busy(&server->gateway);
 }
 
 void shutdown_advance(struct server *server)

@@ -34,11 +34,15 @@ static void path_at(const struct backup_dir *dir, time_t seconds, char path[PATH
 /* Returns the time in a backup's file name, or 0 if it is not a backup of this node. */
 static time_t time_of(const struct backup_dir *dir, const char *name)
 {
-    char path[PATH_MAX];
     struct tm fields = {0};
     const char *suffix = strrchr(name, '-');
-    time_t seconds =
-        suffix != NULL && strptime(suffix, SUFFIX, &fields) != NULL ? timegm(&fields) : 0;
+    if (suffix == NULL || strptime(suffix, SUFFIX, &fields) == NULL) {
+        return 0;
+    }
+    time_t seconds = timegm(&fields);
+
+    /* It is ours if a backup of that time would get exactly this name. */
+    char path[PATH_MAX];
     path_at(dir, seconds, path);
     return strcmp(strrchr(path, '/') + 1, name) == 0 ? seconds : 0;
 }
@@ -55,7 +59,8 @@ static int32_t list(const struct backup_dir *dir, uint64_t **seconds)
     if (entries == NULL) {
         return -1;
     }
-    for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+    const struct dirent *entry;
+    while ((entry = readdir(entries)) != NULL) {
         time_t found = time_of(dir, entry->d_name);
         if (found > 0) {
             *seconds = memory_grow(*seconds, count, sizeof **seconds);
@@ -63,7 +68,10 @@ static int32_t list(const struct backup_dir *dir, uint64_t **seconds)
         }
     }
     closedir(entries);
-    return count == 0 ? 0 : ids_sort(*seconds, count);
+    if (count == 0) {
+        return 0;
+    }
+    return ids_sort(*seconds, count);
 }
 
 int backup_dir_check(const struct config *config)
@@ -73,7 +81,14 @@ int backup_dir_check(const struct config *config)
     if (s3_is_url(path) || access(path, R_OK | W_OK | X_OK) == 0) {
         return 0;
     }
-    return errno == ENOENT && access(dirname(path), W_OK | X_OK) == 0 ? 0 : errno;
+    if (errno != ENOENT) {
+        return errno;
+    }
+    /* The first backup creates the directory. */
+    if (access(dirname(path), W_OK | X_OK) != 0) {
+        return errno;
+    }
+    return 0;
 }
 
 int64_t backup_dir_newest_ms(const struct backup_dir *dir)
@@ -85,15 +100,28 @@ int64_t backup_dir_newest_ms(const struct backup_dir *dir)
     return newest_ms;
 }
 
+static bool is_on_data_disk(const struct config *config)
+{
+    struct stat backups;
+    struct stat data;
+    if (stat(config->backup_dir, &backups) != 0 || stat(config->data_dir, &data) != 0) {
+        return false;
+    }
+    return backups.st_dev == data.st_dev;
+}
+
 static bool would_fill_data_disk(const struct config *config, size_t bytes)
 {
-    struct stat ours;
-    struct stat logs;
     struct statvfs disk;
-    return stat(config->backup_dir, &ours) == 0 && stat(config->data_dir, &logs) == 0 &&
-           ours.st_dev == logs.st_dev && statvfs(config->backup_dir, &disk) == 0 &&
-           disk.f_blocks > 0 &&
-           disk.f_bavail * disk.f_frsize / 2 < bytes / 2 + (uint64_t)config->disk_free_min_bytes;
+    if (!is_on_data_disk(config) || statvfs(config->backup_dir, &disk) != 0) {
+        return false;
+    }
+    if (disk.f_blocks == 0) {
+        return false; /* the file system reports no size */
+    }
+    /* Twice the minimum must remain. Both sides are halved, so that the sum cannot overflow. */
+    uint64_t free_bytes = disk.f_bavail * disk.f_frsize;
+    return free_bytes / 2 < bytes / 2 + (uint64_t)config->disk_free_min_bytes;
 }
 
 static int write_file(const struct config *config, const char *path, struct span file)
@@ -106,7 +134,10 @@ static int write_file(const struct config *config, const char *path, struct span
         return errno;
     }
     unlink(part); /* a crash may have left it */
-    return would_fill_data_disk(config, file.len) ? ENOSPC : atomic_file_write(path, part, file);
+    if (would_fill_data_disk(config, file.len)) {
+        return ENOSPC;
+    }
+    return atomic_file_write(path, part, file);
 }
 
 bool backup_dir_add(const struct backup_dir *dir,
@@ -131,7 +162,8 @@ int backup_dir_prune(const struct backup_dir *dir, int64_t spared_ms)
     uint64_t *seconds;
     int32_t count = list(dir, &seconds);
     int error = count < 0 ? errno : 0;
-    for (int32_t i = 0, left = count; i < count && left > dir->config->backup_keep; i++) {
+    int32_t left = count;
+    for (int32_t i = 0; i < count && left > dir->config->backup_keep; i++) {
         if ((int64_t)seconds[i] == spared_ms / 1000) {
             continue;
         }

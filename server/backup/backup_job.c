@@ -52,22 +52,39 @@ static void append_entry(void *ctx, const struct raftlog_entry *entry)
     buf_append(ctx, entry->data.data, entry->data.len);
 }
 
+/* Makes [state] a copy of the frozen one. */
+static bool copy_state(const struct backup_job *job, struct state *state)
+{
+    struct buf encoded = BUF_EMPTY;
+    state_encode(job->frozen, &encoded);
+    int rv = state_restore(state, buf_span(&encoded));
+    buf_close(&encoded);
+    return rv == 0;
+}
+
+static bool apply_tail(const struct buf *tail, struct state *state)
+{
+    for (size_t at = 0; at < tail->len;) {
+        struct raftlog_entry entry;
+        memcpy(&entry, tail->data + at, sizeof entry);
+        struct span records = span_of(tail->data + at + sizeof entry, entry.data.len);
+        if (state_apply(state, entry.index, entry.term, entry.stamp_ms, records, NULL, 0) < 0) {
+            return false;
+        }
+        at += sizeof entry + records.len;
+    }
+    return true;
+}
+
 /* The tail may never be committed, so it is applied to a state of its own. */
 static void encode_with_tail(struct backup_job *job)
 {
     struct state *state = state_new();
-    struct buf applied = BUF_EMPTY;
-    struct raftlog_entry entry;
-    state_encode(job->frozen, &applied);
-    bool is_good = state_restore(state, buf_span(&applied)) == 0;
-    buf_close(&applied);
-    for (size_t at = 0; is_good && at < job->tail.len; at += sizeof entry + entry.data.len) {
-        memcpy(&entry, job->tail.data + at, sizeof entry);
-        entry.data.data = job->tail.data + at + sizeof entry;
-        is_good =
-            state_apply(state, entry.index, entry.term, entry.stamp_ms, entry.data, NULL, 0) >= 0;
+    bool is_valid = copy_state(job, state);
+    if (is_valid) {
+        is_valid = apply_tail(&job->tail, state);
     }
-    if (is_good) {
+    if (is_valid) {
         struct snapshot_view *frozen = state_freeze(state);
         encode(job, frozen);
         state_release(state, frozen);
@@ -106,10 +123,15 @@ void backup_job_start(const struct config *config,
                                .config = config,
                                .driver = driver,
                                .identity = driver->cluster_identity,
-                               .frozen = driver_log_freeze(driver),
+                               .is_readable = true,
                                .made_s = clock_wall_ms() / 1000,
                                .done = done,
                                .ctx = ctx};
-    job->is_readable = !with_tail || raftlog_tail_visit(driver->log, append_entry, &job->tail);
+
+    /* Both are taken on the loop's thread, so the tail begins exactly where the view ends. */
+    job->frozen = driver_log_freeze(driver);
+    if (with_tail) {
+        job->is_readable = raftlog_tail_visit(driver->log, append_entry, &job->tail);
+    }
     ensure(uv_queue_work(driver->loop, &job->work, in_thread, on_encoded) == 0);
 }

@@ -35,11 +35,17 @@ static void begin_io(struct backup_schedule *schedule, uv_work_cb run, uv_after_
 
 static void write_in_thread(uv_work_t *work)
 {
-    struct backup_schedule *s = work->data;
-    s->is_written = backup_dir_add(&s->dir, s->at_ms, buf_span(&s->file), s->path, s->write_error);
-    s->prune_error = s->is_written ? backup_dir_prune(&s->dir, s->at_ms) : 0;
-    s->bytes = s->file.len;
-    buf_close(&s->file);
+    struct backup_schedule *schedule = work->data;
+    schedule->is_written =
+        backup_dir_add(&schedule->dir, schedule->at_ms, buf_span(&schedule->file), schedule->path,
+                       schedule->write_error);
+    /* An old backup is deleted only once a new one exists. */
+    schedule->prune_error = 0;
+    if (schedule->is_written) {
+        schedule->prune_error = backup_dir_prune(&schedule->dir, schedule->at_ms);
+    }
+    schedule->bytes = schedule->file.len;
+    buf_close(&schedule->file);
 }
 
 static void on_written(uv_work_t *work, int status)
@@ -79,16 +85,24 @@ static void on_copied(void *ctx, struct buf file)
     begin_io(schedule, write_in_thread, on_written);
 }
 
+static bool is_ready(const struct backup_schedule *schedule)
+{
+    if (*schedule->stop_phase != STOP_RUNNING) {
+        return false;
+    }
+    return driver_leader_id(schedule->driver) != 0 && driver_has_caught_up(schedule->driver);
+}
+
 static void on_due(void *ctx)
 {
     struct backup_schedule *schedule = ctx;
-    if (*schedule->stop_phase != STOP_RUNNING || driver_leader_id(schedule->driver) == 0 ||
-        !driver_has_caught_up(schedule->driver)) {
+    if (!is_ready(schedule)) {
         wait_for(schedule, NOT_READY_MS);
         return;
     }
     schedule->at_ms = clock_wall_ms();
-    backup_job_start(schedule->config, schedule->driver, false, on_copied, schedule);
+    backup_job_start(schedule->config, schedule->driver, /* with_tail */ false, on_copied,
+                     schedule);
 }
 
 static void scan_in_thread(uv_work_t *work)

@@ -9,11 +9,26 @@
 #include "server/system/backup_file.h"
 #include "server/system/datadir.h"
 
-static bool has(const struct config *config, const char *name)
+static bool data_dir_has(const struct config *config, const char *name)
 {
     char path[2 * DATADIR_PATH_BYTES];
     snprintf(path, sizeof path, "%s/%s", config->data_dir, name);
     return access(path, F_OK) == 0;
+}
+
+/* Whether data.dir belongs to another cluster, and either id is that of a restore. Any other
+ * mismatch is left for datadir.c to report. */
+static bool find_other_owner(const struct config *config,
+                             char owner[CLUSTER_ID_BYTES_MAX + 1],
+                             struct cluster_id *id)
+{
+    if (!datadir_owner(config->data_dir, owner, CLUSTER_ID_BYTES_MAX + 1)) {
+        return false;
+    }
+    if (!cluster_id_parse(owner, id)) {
+        return false;
+    }
+    return strcmp(owner, config->cluster_id) != 0 && id->restores + config->cluster.restores != 0;
 }
 
 bool restore_find_owner(const struct config *config,
@@ -24,17 +39,21 @@ bool restore_find_owner(const struct config *config,
     char aside[2 * CLUSTER_ID_BYTES_MAX];
     struct cluster_id id;
     snprintf(aside, sizeof aside, "former-%s/raft", config->cluster_id);
-    if (has(config, aside)) {
+    if (data_dir_has(config, aside)) {
         snprintf(message, message_len,
                  "a restore has moved this cluster's data aside; use the new cluster.id, or roll "
                  "back with data.dir=%s/former-%s",
                  config->data_dir, config->cluster_id);
         return false;
     }
-    if (!datadir_owner(config->data_dir, owner, CLUSTER_ID_BYTES_MAX + 1) ||
-        !cluster_id_parse(owner, &id) || strcmp(owner, config->cluster_id) == 0 ||
-        id.restores + config->cluster.restores == 0) {
+
+    if (!find_other_owner(config, owner, &id)) {
         snprintf(owner, CLUSTER_ID_BYTES_MAX + 1, "%s", config->cluster_id);
+        return true;
+    }
+    bool is_predecessor =
+        strcmp(id.name, config->cluster.name) == 0 && id.restores < config->cluster.restores;
+    if (is_predecessor) {
         return true;
     }
     snprintf(message, message_len,
@@ -42,7 +61,7 @@ bool restore_find_owner(const struct config *config,
              "begins with %s.restore%d; keep this directory, which may hold the only copy of "
              "earlier data",
              config->data_dir, owner, id.name, id.restores + 1);
-    return strcmp(id.name, config->cluster.name) == 0 && id.restores < config->cluster.restores;
+    return false;
 }
 
 bool restore_prepare_datadir(const struct config *config, char *message, size_t message_len)
@@ -55,9 +74,13 @@ bool restore_prepare_datadir(const struct config *config, char *message, size_t 
     if (strcmp(former, config->cluster_id) == 0) {
         return true;
     }
+
+    /* Opening takes the lock, so the data of a running node is never moved. */
     bool is_done = datadir_open(&datadir, config->data_dir, former, (uint64_t)config->node_id,
-                                "choose an empty data.dir", message, message_len) &&
-                   datadir_archive(&datadir, config->cluster_id, message, message_len);
+                                "choose an empty data.dir", message, message_len);
+    if (is_done) {
+        is_done = datadir_archive(&datadir, config->cluster_id, message, message_len);
+    }
     datadir_close(&datadir);
     if (is_done) {
         log_event(LOG_LEVEL_WARN, "data_dir_archived dir=%s/former-%s", config->data_dir, former);
@@ -102,22 +125,30 @@ static void set_initial_snapshot(struct raftlog *log, struct state *state)
     buf_close(&bytes);
 }
 
+static const char *fence_and_install(const struct cluster_id *cluster,
+                                     struct raftlog *log,
+                                     struct state *state)
+{
+    /* The log line describes the backup as it was made, and fencing changes these totals. */
+    struct state_totals before = *state_totals(state);
+    if (!state_fence(state, cluster->restores)) {
+        return "has a group whose generation would overflow";
+    }
+    set_initial_snapshot(log, state);
+    log_event(
+        LOG_LEVEL_INFO,
+        "backup_accepted id=%s index=%llu state_hash=%016llx offsets=%llu members_fenced=%llu",
+        cluster->backup, (unsigned long long)before.index, (unsigned long long)before.hash,
+        (unsigned long long)before.offsets, (unsigned long long)before.members);
+    return NULL;
+}
+
 const char *restore_install(const struct config *config, struct driver *driver, struct span bytes)
 {
-    const struct cluster_id *cluster = &config->cluster;
     struct state *state = state_new();
-    const char *error = load(cluster, bytes, state);
-    struct state_totals before = *state_totals(state);
-    if (error == NULL && !state_fence(state, cluster->restores)) {
-        error = "has a group whose generation would overflow";
-    }
+    const char *error = load(&config->cluster, bytes, state);
     if (error == NULL) {
-        set_initial_snapshot(driver->log, state);
-        log_event(
-            LOG_LEVEL_INFO,
-            "backup_accepted id=%s index=%llu state_hash=%016llx offsets=%llu members_fenced=%llu",
-            cluster->backup, (unsigned long long)before.index, (unsigned long long)before.hash,
-            (unsigned long long)before.offsets, (unsigned long long)before.members);
+        error = fence_and_install(&config->cluster, driver->log, state);
     }
     state_free(state);
     return error;

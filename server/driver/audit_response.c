@@ -29,37 +29,77 @@ static bool is_audited(int16_t error)
     }
 }
 
+static void visit(struct search *search, const struct kafka_schema *schema, const uint8_t *item);
+
+/* Returns the number of elements that were visited. */
+static int32_t visit_array(struct search *search,
+                           const struct kafka_field *field,
+                           const uint8_t *item)
+{
+    const struct kafka_schema *element = field->element();
+    int32_t visited = 0;
+    while (visited < value_get_count(field, item) && search->items < AUDIT_RESPONSE_ITEMS) {
+        search->items++;
+        visit(search, element, value_pointer(field, item) + (size_t)visited * element->size);
+        visited++;
+    }
+    return visited;
+}
+
 /* An item's first string is its resource name, unless the request has one name for all items. */
+static void take_string(struct audit_event *event,
+                        const struct kafka_field *field,
+                        const uint8_t *item)
+{
+    const struct span *text = (const void *)(item + field->offset);
+    if (strcmp(field->name, "error_message") == 0) {
+        event->why = *text;
+    } else if (span_is_null(event->resource)) {
+        event->resource = *text;
+    }
+}
+
+/* Logs the failures of [item], which is a response or a struct within one, and of its children. */
 static void visit(struct search *search, const struct kafka_schema *schema, const uint8_t *item)
 {
     struct audit_event event = search->event;
-    bool has_error = false, has_items = false;
-    for (const struct kafka_field *f = schema->fields; f < schema->fields + schema->field_count;
-         f++) {
-        const struct span *text = (const void *)(item + f->offset);
-        if (!value_is_on_wire(f, search->version)) {
+    bool has_error_code = false;
+    int32_t children = 0;
+    for (unsigned i = 0; i < schema->field_count; i++) {
+        const struct kafka_field *field = &schema->fields[i];
+        if (!value_is_on_wire(field, search->version)) {
             continue;
         }
-        if (f->kind == KIND_i16 && strcmp(f->name, "error_code") == 0) {
-            event.error = (int16_t)value_load(KIND_i16, item + f->offset);
-            has_error = true;
-        } else if (f->kind == KIND_string && strcmp(f->name, "error_message") == 0) {
-            event.why = *text;
-        } else if (f->kind == KIND_string && span_is_null(event.resource)) {
-            event.resource = *text;
-        }
-        for (int32_t i = 0; f->kind == KIND_array && i < value_get_count(f, item) &&
-                            search->items++ < AUDIT_RESPONSE_ITEMS;
-             i++) {
-            visit(search, f->element(), value_pointer(f, item) + (size_t)i * f->element()->size);
-            has_items = true;
+        if (field->kind == KIND_i16 && strcmp(field->name, "error_code") == 0) {
+            event.error = (int16_t)value_load(KIND_i16, item + field->offset);
+            has_error_code = true;
+        } else if (field->kind == KIND_string) {
+            take_string(&event, field, item);
+        } else if (field->kind == KIND_array) {
+            children += visit_array(search, field, item);
         }
     }
-    search->has_success |= has_error && !has_items && event.error == KAFKA_NONE;
-    if (event.error != KAFKA_NONE && is_audited(event.error) &&
-        search->failures++ < AUDIT_RESPONSE_FAILURES) {
+
+    if (event.error == KAFKA_NONE) {
+        /* A parent may report no error although all of its children have failed. */
+        if (has_error_code && children == 0) {
+            search->has_success = true;
+        }
+    } else if (is_audited(event.error) && search->failures < AUDIT_RESPONSE_FAILURES) {
+        search->failures++;
         audit_log_write(&event);
     }
+}
+
+static struct span first_leaving_member(const struct leave_group_request *leave)
+{
+    if (leave->members_count <= 0) {
+        return leave->member_id; /* before version 3 */
+    }
+    if (leave->members[0].member_id.len > 0) {
+        return leave->members[0].member_id;
+    }
+    return leave->members[0].group_instance_id;
 }
 
 /* Returns the group of a request that a non-member may have sent; else null. An empty group accepts
@@ -74,9 +114,7 @@ static struct span audited_group(const struct request *req, struct span *member)
         case API_OffsetCommit:
             return commit->generation_id_or_member_epoch < 0 ? commit->group_id : SPAN_NULL;
         case API_LeaveGroup:
-            *member = leave->members_count <= 0             ? leave->member_id
-                      : leave->members[0].member_id.len > 0 ? leave->members[0].member_id
-                                                            : leave->members[0].group_instance_id;
+            *member = first_leaving_member(leave);
             return leave->group_id;
         case API_ConsumerGroupHeartbeat:
             *member = heartbeat->member_id;

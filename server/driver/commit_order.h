@@ -21,8 +21,11 @@ static inline bool commit_order_record(struct commit_order *all,
                                        uint64_t arrival)
 {
     uint64_t *latest = &all->latest[hash_of_span(group) % COMMIT_ORDER_SLOTS];
-    *latest = arrival > *latest ? arrival : *latest;
-    return arrival < *latest;
+    if (arrival < *latest) {
+        return true;
+    }
+    *latest = arrival;
+    return false;
 }
 
 #endif

@@ -25,7 +25,8 @@ static void match(struct job *job, int32_t index, int64_t deadline_ms)
     size_t count;
     const struct span *names = compute_job_topic_names(job, &count);
     bool *matches = memory_new(count + 1);
-    if (pattern_match(pattern, names, count, deadline_ms, matches) == PATTERN_MATCHED) {
+    enum pattern_result result = pattern_match(pattern, names, count, deadline_ms, matches);
+    if (result == PATTERN_MATCHED) {
         compute_job_set_matches(job, index, matches);
     } else {
         compute_job_reject_pattern(
@@ -68,7 +69,8 @@ static void run(uv_work_t *work)
     struct compute_task *task = work->data;
     int64_t end_ms = clock_thread_cpu_ms() + TASK_MS;
     do {
-        compute_run(task->jobs[task->done++]);
+        compute_run(task->jobs[task->done]);
+        task->done++;
     } while (task->done < task->count && clock_thread_cpu_ms() < end_ms);
 }
 
@@ -97,7 +99,9 @@ static struct job *pop(struct compute_queue *queue, struct compute_bucket *bucke
 static void put_back(struct compute_queue *queue, struct job *job)
 {
     struct compute_bucket *bucket = bucket_of(queue, job);
-    bucket->last = bucket->first == NULL ? job : bucket->last;
+    if (bucket->first == NULL) {
+        bucket->last = job;
+    }
     compute_job_set_next(job, bucket->first);
     bucket->first = job;
     queue->waiting++;
@@ -108,10 +112,13 @@ static void after(uv_work_t *work, int status);
 static void begin_tasks(struct compute *compute, struct compute_queue *queue)
 {
     while (compute->is_stopped && queue->waiting > 0) {
-        compute_job_discard(pop(queue, next_bucket(queue)));
+        struct compute_bucket *bucket = next_bucket(queue);
+        struct job *job = pop(queue, bucket);
+        compute_job_discard(job);
         compute->running--;
     }
-    for (; queue->waiting > 0 && queue->threads < COMPUTE_THREADS; queue->threads++) {
+
+    while (queue->waiting > 0 && queue->threads < COMPUTE_THREADS) {
         struct compute_task *task = memory_new(sizeof *task);
         *task = (struct compute_task){.work.data = task, .compute = compute, .queue = queue};
         struct compute_bucket *bucket = next_bucket(queue);
@@ -119,6 +126,7 @@ static void begin_tasks(struct compute *compute, struct compute_queue *queue)
             task->jobs[task->count++] = pop(queue, bucket);
         }
         ensure(uv_queue_work(compute->loop, &task->work, run, after) == 0);
+        queue->threads++;
     }
 }
 
@@ -127,8 +135,10 @@ static void after(uv_work_t *work, int status)
     struct compute_task *task = work->data;
     struct compute *compute = task->compute;
     ensure(status == 0); /* nobody cancels this work */
-    while (task->count > task->done) {
-        put_back(task->queue, task->jobs[--task->count]);
+
+    /* Each goes to the front of its bucket, so going backwards restores their order. */
+    for (int i = task->count - 1; i >= task->done; i--) {
+        put_back(task->queue, task->jobs[i]);
     }
     task->queue->threads--;
     begin_tasks(compute, task->queue);

@@ -12,11 +12,17 @@
  * apply, since both may be parts of one write. */
 static enum raftlog_error enqueue(struct raftlog *log, const struct effect *effect, bool is_more)
 {
+    if (log == NULL) {
+        return RAFTLOG_NOT_LEADER;
+    }
     if (effect->linger_ms > 0) {
         return raftlog_propose_lingering(log, effect->number, effect->records,
                                          (unsigned)effect->linger_ms);
     }
-    return (is_more ? raftlog_propose_more : raftlog_propose)(log, effect->number, effect->records);
+    if (is_more) {
+        return raftlog_propose_more(log, effect->number, effect->records);
+    }
+    return raftlog_propose(log, effect->number, effect->records);
 }
 
 /* Returns whether the log has accepted the proposal. */
@@ -25,23 +31,24 @@ static bool propose(struct driver *driver,
                     bool is_more,
                     int64_t now_ms)
 {
-    enum raftlog_error rejected =
-        driver->log == NULL ? RAFTLOG_NOT_LEADER : enqueue(driver->log, effect, is_more);
-    if (rejected == RAFTLOG_TOO_LARGE) {
+    enum raftlog_error error = enqueue(driver->log, effect, is_more);
+    if (error == RAFTLOG_OK) {
+        return true;
+    }
+
+    if (error == RAFTLOG_TOO_LARGE) {
         log_limited(&driver->rejection_rate, LOG_LEVEL_ERROR,
                     "proposal_too_large number=%llu bytes=%zu", (unsigned long long)effect->number,
                     effect->records.len);
-    } else if (rejected == RAFTLOG_FULL) {
+    } else if (error == RAFTLOG_FULL) {
         log_limited(&driver->rejection_rate, LOG_LEVEL_WARN,
                     "proposal_rejected limit=raft.queue.max.bytes bytes=%zu "
                     "reason=\"the log is slow, or its disk nearly full\"",
                     effect->records.len);
     }
-    if (rejected != RAFTLOG_OK) {
-        coordinator_proposal_rejected(driver->coordinator, effect->number,
-                                      rejected != RAFTLOG_NOT_LEADER, now_ms);
-    }
-    return rejected == RAFTLOG_OK;
+    bool is_full = error != RAFTLOG_NOT_LEADER;
+    coordinator_proposal_rejected(driver->coordinator, effect->number, is_full, now_ms);
+    return false;
 }
 
 void driver_end_input(struct driver *driver, int64_t now_ms)
@@ -131,7 +138,10 @@ static void on_alarm(void *ctx)
 {
     struct driver *driver = ctx;
     int64_t now_ms = driver_begin_input(driver);
-    int64_t wall_ms = driver->log == NULL ? -1 : raftlog_expiry_clock_ms(driver->log);
+    int64_t wall_ms = -1; /* unknown, so nothing expires */
+    if (driver->log != NULL) {
+        wall_ms = raftlog_expiry_clock_ms(driver->log);
+    }
     coordinator_tick(driver->coordinator, now_ms, wall_ms);
     driver_end_input(driver, now_ms);
 }
@@ -142,6 +152,7 @@ static void on_computed(void *ctx, struct job *job)
     int64_t now_ms = driver_begin_input(driver);
     coordinator_computed(driver->coordinator, job, now_ms);
     driver_end_input(driver, now_ms);
+    /* A shutdown waits for both the log and the jobs. Whichever ends last reports it. */
     if (driver->is_log_closed && driver->compute.running == 0) {
         driver->closed(driver->closed_ctx);
     }
@@ -194,8 +205,13 @@ void driver_set_registration(struct driver *driver, struct span registration)
 void driver_request(struct driver *driver, struct request *req)
 {
     int64_t now_ms = driver_begin_input(driver);
+    /* This input may first decide the requests of others, which its client's quota must not pay
+     * for. */
     bool is_unbilled = coordinator_has_undecided_requests(driver->coordinator);
-    int64_t began_us = is_unbilled ? clock_monotonic_us() : 0;
+    int64_t began_us = 0;
+    if (is_unbilled) {
+        began_us = clock_monotonic_us();
+    }
     coordinator_request(driver->coordinator, req, now_ms);
     driver_end_input(driver, now_ms);
     if (is_unbilled) {
@@ -256,7 +272,10 @@ bool driver_is_leading(const struct driver *driver)
 uint64_t driver_leader_id(const struct driver *driver)
 {
     bool is_self = driver->leader_id == driver->node_id;
-    return is_self && !driver_is_leading(driver) ? 0 : driver->leader_id;
+    if (is_self && !driver_is_leading(driver)) {
+        return 0;
+    }
+    return driver->leader_id;
 }
 
 bool driver_has_caught_up(const struct driver *driver)

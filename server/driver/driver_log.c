@@ -117,8 +117,10 @@ static void *on_freeze(void *ctx, uint64_t bytes_max)
 {
     struct driver *driver = ctx;
     const struct state_totals *totals = state_totals(driver_state(driver));
-    bool fits = state_size_total(totals) <= bytes_max;
-    return fits ? coordinator_freeze(driver->coordinator) : NULL;
+    if (state_size_total(totals) > bytes_max) {
+        return NULL;
+    }
+    return coordinator_freeze(driver->coordinator);
 }
 
 static void on_release(void *ctx, void *frozen)

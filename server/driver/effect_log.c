@@ -50,9 +50,15 @@ static struct log_rate *rate_of(struct effect_log *log, const char *line, size_t
         if (is_named(line, len, log->events[i].name)) {
             return &log->events[i].rate;
         }
-        oldest = log->events[i].rate.window_ms < log->events[oldest].rate.window_ms ? i : oldest;
+        if (log->events[i].rate.window_ms < log->events[oldest].rate.window_ms) {
+            oldest = i;
+        }
     }
-    size_t at = log->count < EFFECT_LOG_EVENTS ? log->count++ : oldest;
+
+    size_t at = oldest;
+    if (log->count < EFFECT_LOG_EVENTS) {
+        at = log->count++;
+    }
     ensure(len < EFFECT_LOG_NAME_BYTES);
     memset(&log->events[at], 0, sizeof log->events[at]);
     memcpy(log->events[at].name, line, len);
@@ -70,16 +76,19 @@ bool effect_log_pass(struct effect_log *log,
         return true;
     }
     bool is_warning = effect->level >= EFFECT_WARN;
-    return log_rate_pass(rate_of(log, effect->line, len),
-                         is_warning ? (uint32_t)LOG_RATE_LINES : (uint32_t)EFFECT_LOG_NOTICES,
-                         now_ms, suppressed);
+    uint32_t lines_max = is_warning ? (uint32_t)LOG_RATE_LINES : (uint32_t)EFFECT_LOG_NOTICES;
+    struct log_rate *rate = rate_of(log, effect->line, len);
+    return log_rate_pass(rate, lines_max, now_ms, suppressed);
 }
 
 void effect_log_write(struct effect_log *log, int64_t now_ms, const struct effect *effect)
 {
     uint32_t suppressed;
     enum log_level level = level_of(effect->level);
-    if (log_has_level(level) && effect_log_pass(log, now_ms, effect, &suppressed)) {
+    if (!log_has_level(level)) {
+        return;
+    }
+    if (effect_log_pass(log, now_ms, effect, &suppressed)) {
         log_batch_add(&log->batch, level, suppressed, effect->line);
     }
 }

@@ -14,8 +14,13 @@ enum { CALL_POLICY, CALL_NOTICE /* plus its enum notice_kind */ };
 static void *decode(const struct kafka_schema *schema, struct reader *in, struct arena *arena)
 {
     void *body = arena_alloc(arena, schema->size);
-    return !reader_is_failed(in) && codec_decode(schema, 0, in, arena, body) == CODEC_OK ? body
-                                                                                         : NULL;
+    if (reader_is_failed(in)) {
+        return NULL;
+    }
+    if (codec_decode(schema, 0, in, arena, body) != CODEC_OK) {
+        return NULL;
+    }
+    return body;
 }
 
 /* ---- The follower ---- */
@@ -31,10 +36,12 @@ static bool on_received(void *ctx, struct span message)
 {
     struct call *call = ctx;
     if (call->req != NULL) {
-        struct reader in = reader_of(arena_copy(call->req->arena, message));
+        /* The response borrows from these bytes, and [message] is valid only during this call. */
+        struct span copy = arena_copy(call->req->arena, message);
+        struct reader in = reader_of(copy);
         call->response = decode(group_policy_response_schema(), &in, call->req->arena);
     }
-    return false;
+    return false; /* closes the channel, and on_closed() delivers the response */
 }
 
 static void free_call(uv_handle_t *timer)
@@ -54,7 +61,8 @@ static void on_closed(void *ctx, bool was_connected)
 
 static void on_timeout(uv_timer_t *timer)
 {
-    raftlog_channel_close(((struct call *)timer->data)->channel);
+    struct call *call = timer->data;
+    raftlog_channel_close(call->channel);
 }
 
 /* Returns false unless [node_id] is another known node. */
@@ -67,7 +75,8 @@ static bool send_call(const struct driver *driver,
     static const struct raftlog_channel_events events = {on_received, on_closed};
     struct call *call = memory_alloc(sizeof *call);
     *call = (struct call){.req = req, .timer.data = call};
-    if (driver->log != NULL && node_id != 0 && node_id != driver->node_id) {
+    bool is_other_node = node_id != 0 && node_id != driver->node_id;
+    if (driver->log != NULL && is_other_node) {
         call->channel = raftlog_channel_dial(driver->log, node_id, &events, call);
     }
     if (call->channel == NULL) {
@@ -92,6 +101,7 @@ void leader_call_policy(struct driver *driver, struct request *req)
     buf_put_span(&body, req->client_id);
     codec_encode(group_policy_request_schema(), 0, req->body, &body);
     if (!send_call(driver, driver->leader_id, CALL_POLICY, buf_span(&body), req)) {
+        /* This node leads, or cannot dial a leader. Its own coordinator responds in both cases. */
         driver_request(driver, req);
     }
     buf_close(&body);
@@ -116,21 +126,26 @@ struct served_call {
 
 void leader_call_release(struct served_call *served)
 {
-    if (served != NULL && served->channel != NULL) {
-        served->channel = NULL;
-    } else if (served != NULL) {
-        principal_release(served->req.principal);
-        arena_close(&served->arena);
-        free(served);
+    if (served == NULL) {
+        return;
     }
+    /* The response and the end of the channel come in either order. The second one frees the call.
+     */
+    if (served->channel != NULL) {
+        served->channel = NULL;
+        return;
+    }
+    principal_release(served->req.principal);
+    arena_close(&served->arena);
+    free(served);
 }
 
 static void on_responded(struct request *req, const void *response)
 {
     struct served_call *served = container_of(req, struct served_call, req);
     if (served->channel != NULL) {
-        codec_encode(group_policy_response_schema(), 0, response,
-                     raftlog_channel_begin(served->channel));
+        struct buf *out = raftlog_channel_begin(served->channel);
+        codec_encode(group_policy_response_schema(), 0, response, out);
         raftlog_channel_send(served->channel);
     }
     leader_call_release(served);
@@ -147,7 +162,9 @@ static struct served_call *serve_policy(struct driver *driver,
                                            .responded = on_responded,
                                            .is_authorized = true}};
     arena_init(&served->arena, RPC_REQUEST_ARENA_BYTES);
-    struct reader in = reader_of(arena_copy(&served->arena, message));
+
+    struct span copy = arena_copy(&served->arena, message);
+    struct reader in = reader_of(copy);
     const uint8_t *address = reader_take(&in, PRINCIPAL_ADDRESS_BYTES);
     struct span user = reader_span(&in);
     served->req.client_id = reader_span(&in);
@@ -169,14 +186,15 @@ struct served_call *leader_call_serve(const struct leader_call_targets *targets,
                                       struct span message)
 {
     struct reader in = reader_of(message);
-    reader_u8(&in);
+    reader_u8(&in); /* LEADER_CALL_TYPE */
     uint8_t kind = reader_u8(&in);
     if (reader_is_failed(&in)) {
         return NULL;
     }
     struct span body = span_of(in.at, reader_left(&in));
-    if (kind >= CALL_NOTICE) {
-        targets->notice(targets->ctx, (enum notice_kind)(kind - CALL_NOTICE), body);
+    if (kind == CALL_POLICY) {
+        return serve_policy(targets->driver, channel, body);
     }
-    return kind == CALL_POLICY ? serve_policy(targets->driver, channel, body) : NULL;
+    targets->notice(targets->ctx, (enum notice_kind)(kind - CALL_NOTICE), body);
+    return NULL;
 }

@@ -84,7 +84,9 @@ struct pattern *pattern_compile(struct span text, struct buf *error)
         put_error(error, "the expression is too long", PATTERN_BYTES_MAX);
         return NULL;
     }
-    text = text.len == 0 ? SPAN_EMPTY : text;
+    if (text.len == 0) {
+        text = SPAN_EMPTY; /* PCRE2 needs a pointer */
+    }
     const char *unsupported = pattern_syntax_find(text, &at);
     if (unsupported != NULL) {
         put_error(error, unsupported, at);
@@ -126,38 +128,41 @@ struct matcher {
     int *workspace;
 };
 
-static void matcher_init(struct matcher *m)
+static void matcher_init(struct matcher *matcher)
 {
-    m->general = new_general();
-    m->context = pcre2_match_context_create(m->general);
-    m->data = pcre2_match_data_create(1, m->general);
-    m->workspace = allocate((size_t)PATTERN_STATES_MAX * STATE_INTS * sizeof *m->workspace, NULL);
-    pcre2_set_match_limit(m->context, MATCH_CALLS_MAX);
-    pcre2_set_depth_limit(m->context, MATCH_CALLS_MAX);
-    pcre2_set_heap_limit(m->context, 0);
+    matcher->general = new_general();
+    matcher->context = pcre2_match_context_create(matcher->general);
+    matcher->data = pcre2_match_data_create(1, matcher->general);
+    matcher->workspace =
+        allocate((size_t)PATTERN_STATES_MAX * STATE_INTS * sizeof *matcher->workspace, NULL);
+    pcre2_set_match_limit(matcher->context, MATCH_CALLS_MAX);
+    pcre2_set_depth_limit(matcher->context, MATCH_CALLS_MAX);
+    pcre2_set_heap_limit(matcher->context, 0);
 }
 
-static void matcher_close(struct matcher *m)
+static void matcher_close(struct matcher *matcher)
 {
-    pcre2_match_context_free(m->context);
-    pcre2_match_data_free(m->data);
-    pcre2_general_context_free(m->general);
-    free(m->workspace);
+    pcre2_match_context_free(matcher->context);
+    pcre2_match_data_free(matcher->data);
+    pcre2_general_context_free(matcher->general);
+    free(matcher->workspace);
 }
 
 /* Returns false if the match needed too many states. */
-static bool match_name(struct matcher *m,
+static bool match_name(struct matcher *matcher,
                        const struct pattern *pattern,
                        struct span name,
                        bool *is_match)
 {
+    const uint8_t *subject = name.len == 0 ? SPAN_EMPTY.data : name.data;
     int result =
-        pcre2_dfa_match(pattern->code, name.len == 0 ? SPAN_EMPTY.data : name.data, name.len, 0, 0,
-                        m->data, m->context, m->workspace, (size_t)PATTERN_STATES_MAX * STATE_INTS);
+        pcre2_dfa_match(pattern->code, subject, name.len, 0, 0, matcher->data, matcher->context,
+                        matcher->workspace, (size_t)PATTERN_STATES_MAX * STATE_INTS);
     *is_match = result >= 0;
+    bool is_mismatch = result == PCRE2_ERROR_NOMATCH || result == PCRE2_ERROR_PARTIAL;
     /* A name that is not UTF-8 cannot be a topic's, and matches nothing. */
-    return result >= PCRE2_ERROR_PARTIAL ||
-           (result <= PCRE2_ERROR_UTF8_ERR1 && result >= PCRE2_ERROR_UTF8_ERR21);
+    bool is_not_utf8 = result <= PCRE2_ERROR_UTF8_ERR1 && result >= PCRE2_ERROR_UTF8_ERR21;
+    return *is_match || is_mismatch || is_not_utf8;
 }
 
 enum pattern_result pattern_match(const struct pattern *pattern,
@@ -166,13 +171,15 @@ enum pattern_result pattern_match(const struct pattern *pattern,
                                   int64_t deadline_ms,
                                   bool *matches)
 {
-    struct matcher m;
-    bool is_done = true;
-    matcher_init(&m);
-    for (size_t i = 0; i < count && is_done; i++) {
-        is_done =
-            clock_thread_cpu_ms() <= deadline_ms && match_name(&m, pattern, names[i], &matches[i]);
+    struct matcher matcher;
+    matcher_init(&matcher);
+    size_t done = 0;
+    while (done < count && clock_thread_cpu_ms() <= deadline_ms) {
+        if (!match_name(&matcher, pattern, names[done], &matches[done])) {
+            break;
+        }
+        done++;
     }
-    matcher_close(&m);
-    return is_done ? PATTERN_MATCHED : PATTERN_COSTLY;
+    matcher_close(&matcher);
+    return done == count ? PATTERN_MATCHED : PATTERN_COSTLY;
 }

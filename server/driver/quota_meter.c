@@ -1,5 +1,6 @@
 #include "server/driver/quota_meter.h"
 
+#include "rpc/base/minmax.h"
 #include "server/system/ip_text.h"
 
 void quota_meter_close(struct quota_meter *meter)
@@ -9,7 +10,10 @@ void quota_meter_close(struct quota_meter *meter)
 
 static int64_t debt_us(const struct quota_meter *meter, struct quotas_match quota, int64_t now_ms)
 {
-    return quota.value > 0 ? token_buckets_debt_us(&meter->buckets, quota.bucket, now_ms) : 0;
+    if (quota.value > 0) {
+        return token_buckets_debt_us(&meter->buckets, quota.bucket, now_ms);
+    }
+    return 0;
 }
 
 int32_t quota_meter_throttle_ms(struct quota_meter *meter,
@@ -20,10 +24,19 @@ int32_t quota_meter_throttle_ms(struct quota_meter *meter,
 {
     int64_t client_us = debt_us(meter, shares->client, now_ms);
     int64_t address_us = debt_us(meter, shares->address, now_ms);
-    bool is_of_address = address_us > client_us;
-    int64_t over_ms = (is_of_address ? address_us : client_us) / 1000 - QUOTA_METER_WINDOW_MS;
+    /* A debt of up to one window is the permitted burst. */
+    int64_t over_ms = max(client_us, address_us) / 1000 - QUOTA_METER_WINDOW_MS;
     if (over_ms <= 0) {
         return 0;
+    }
+
+    const char *key = "request_percentage";
+    const char *hint = "rosterctl quota set";
+    double quota = shares->client.value;
+    if (address_us > client_us) {
+        key = "max.request.percentage.per.ip";
+        hint = "raise the limit";
+        quota = shares->address.value;
     }
     struct log_text user, client;
     char host[IP_TEXT_BYTES];
@@ -31,12 +44,9 @@ int32_t quota_meter_throttle_ms(struct quota_meter *meter,
     log_limited(&meter->request_lines, LOG_LEVEL_WARN,
                 "limit key=%s effect=throttled quota=%g user=\"%s\" client_id=\"%s\" host=%s "
                 "hint=\"slow the client down, or %s\"",
-                is_of_address ? "max.request.percentage.per.ip" : "request_percentage",
-                is_of_address ? shares->address.value : shares->client.value,
-                log_text(&user, who->name), log_text(&client, client_id),
-                ip_text(host, who->address),
-                is_of_address ? "raise the limit" : "rosterctl quota set");
-    return over_ms < QUOTA_METER_WINDOW_MS ? (int32_t)over_ms : QUOTA_METER_WINDOW_MS;
+                key, quota, log_text(&user, who->name), log_text(&client, client_id),
+                ip_text(host, who->address), hint);
+    return (int32_t)min(over_ms, QUOTA_METER_WINDOW_MS);
 }
 
 static void charge(struct quota_meter *meter,
@@ -45,8 +55,9 @@ static void charge(struct quota_meter *meter,
                    int64_t now_ms)
 {
     if (quota.value > 0) {
-        token_buckets_charge(&meter->buckets, quota.bucket, now_ms,
-                             (double)used_us * 100 / quota.value, QUOTA_METER_DEBT_MS);
+        /* The debt is in elapsed time: with a quota of 10 %, 1 ms of work takes 10 ms to repay. */
+        double cost_us = (double)used_us * 100 / quota.value;
+        token_buckets_charge(&meter->buckets, quota.bucket, now_ms, cost_us, QUOTA_METER_DEBT_MS);
     }
 }
 
@@ -65,8 +76,12 @@ bool quota_meter_allows_connection(struct quota_meter *meter,
                                    int64_t now_ms)
 {
     struct quotas_match quota = quotas_of_address(state, address);
-    if (quota.value <= 0 || token_buckets_take(&meter->buckets, quota.bucket, now_ms, quota.value,
-                                               QUOTA_METER_WINDOW_MS) == 0) {
+    if (quota.value <= 0) {
+        return true;
+    }
+    int64_t wait_ms = token_buckets_take(&meter->buckets, quota.bucket, now_ms, quota.value,
+                                         QUOTA_METER_WINDOW_MS);
+    if (wait_ms == 0) {
         return true;
     }
     char host[IP_TEXT_BYTES];

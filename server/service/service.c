@@ -15,16 +15,32 @@
 static bool is_loopback(const char *host)
 {
     struct in_addr v4;
+    if (inet_pton(AF_INET, host, &v4) == 1) {
+        return ntohl(v4.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+    }
     struct in6_addr v6;
-    return strcasecmp(host, "localhost") == 0 ||
-           (inet_pton(AF_INET, host, &v4) == 1 && ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET) ||
-           (inet_pton(AF_INET6, host, &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6));
+    if (inet_pton(AF_INET6, host, &v6) == 1) {
+        return IN6_IS_ADDR_LOOPBACK(&v6);
+    }
+    return strcasecmp(host, "localhost") == 0;
 }
 
-static void add(struct buf *list, const char *before, const char *text)
+static void add(struct buf *list, const char *separator, const char *text)
 {
-    buf_append(list, before, list->len > 0 ? strlen(before) : 0);
+    if (list->len > 0) {
+        buf_append(list, separator, strlen(separator));
+    }
     buf_append(list, text, strlen(text));
+}
+
+/* Returns NULL if the listener has both TLS and a login. */
+static const char *missing_protection(const struct config_listener *listener)
+{
+    if (!listener->has_tls) {
+        return listener->has_sasl ? "(no TLS)" : "(no TLS, no login)";
+    }
+    bool has_login = listener->has_sasl || strcasecmp(listener->ssl_client_auth, "required") == 0;
+    return has_login ? NULL : "(no login)";
 }
 
 static void add_listener(struct buf *list,
@@ -34,34 +50,33 @@ static void add_listener(struct buf *list,
     if (listener->name == NULL || is_loopback(at->host)) {
         return;
     }
-    bool has_login = listener->has_sasl ||
-                     (listener->has_tls && strcasecmp(listener->ssl_client_auth, "required") == 0);
-    if (!listener->has_tls || !has_login) {
+    const char *missing = missing_protection(listener);
+    if (missing != NULL) {
         add(list, ", ", listener->name);
-        add(list, " ",
-            listener->has_tls ? "(no login)"
-            : has_login       ? "(no TLS)"
-                              : "(no TLS, no login)");
+        add(list, " ", missing);
     }
 }
 
-static void warn_of_gateway(const char *effect, const char *remedy)
+static void warn_of_gateway(const char *effect, const char *hint)
 {
-    log_event(LOG_LEVEL_WARN, "gateway_not_secured effect=\"%s\" hint=\"%s\"", effect, remedy);
+    log_event(LOG_LEVEL_WARN, "gateway_not_secured effect=\"%s\" hint=\"%s\"", effect, hint);
 }
 
 static void check_gateway(const struct config *config)
 {
     const struct config_listener *kafka = &config->listener[CONFIG_LISTENER_KAFKA];
-    bool has_tls = false;
+    bool clients_use_tls = false;
     for (size_t i = 0; i < config->listeners_count; i++) {
-        has_tls |= config->gateway.ports[i].count > 0 && config->listener[i].has_tls;
+        if (config->gateway.ports[i].count > 0 && config->listener[i].has_tls) {
+            clients_use_tls = true;
+        }
     }
     const char *wider = config_gateway_wider_access(config);
     if (wider != NULL) {
         warn_of_gateway(wider, "change this, and remove gateway.allow.wider.access");
     }
-    if (kafka->has_sasl && has_tls && !kafka->has_tls) {
+    bool relays_logins_in_clear = kafka->has_sasl && !kafka->has_tls;
+    if (clients_use_tls && relays_logins_in_clear) {
         warn_of_gateway(
             "passwords and tokens that clients send with TLS are forwarded to Kafka "
             "without it",
@@ -77,29 +92,30 @@ static void check_gateway(const struct config *config)
 static void security_warnings_log(const struct config *config)
 {
     struct buf listeners = BUF_EMPTY;
-    struct buf remedy = BUF_EMPTY;
+    struct buf hint = BUF_EMPTY;
     for (size_t i = 0; i < config->listeners_count; i++) {
         add_listener(&listeners, &config->listener[i], &config->bound[i].at);
     }
     add_listener(&listeners, &config->listener[CONFIG_LISTENER_ADMIN], &config->admin);
     add_listener(&listeners, &config->listener[CONFIG_LISTENER_WORKERS], &config->workers);
     if (listeners.len > 0) {
-        add(&remedy, "", "use SASL_SSL for each (see the security guide), or bind it to 127.0.0.1");
+        add(&hint, "", "use SASL_SSL for each (see the security guide), or bind it to 127.0.0.1");
     }
-    if (config->peers_count > 1 && config->peer_tls_mode == RAFTLOG_TLS_ACCEPT &&
-        !is_loopback(config->peer_at.host)) {
+
+    bool has_plain_peers = config->peers_count > 1 && config->peer_tls_mode == RAFTLOG_TLS_ACCEPT;
+    if (has_plain_peers && !is_loopback(config->peer_at.host)) {
         add(&listeners, ", ", "peers (no TLS)");
-        add(&remedy, "; ", "set peer.tls=prefer");
+        add(&hint, "; ", "set peer.tls=prefer");
     }
     if (listeners.len > 0) {
         log_event(LOG_LEVEL_WARN,
                   "not_secured listeners=\"%.*s\" effect=\"other machines can read or change the "
                   "cluster's data\" hint=\"%.*s\"",
-                  (int)listeners.len, (const char *)listeners.data, (int)remedy.len,
-                  (const char *)remedy.data);
+                  (int)listeners.len, (const char *)listeners.data, (int)hint.len,
+                  (const char *)hint.data);
     }
     buf_close(&listeners);
-    buf_close(&remedy);
+    buf_close(&hint);
     check_gateway(config);
 }
 
@@ -125,7 +141,8 @@ static void read_again(const struct config *config, struct config *fresh, struct
 static void log_errors(struct span lines)
 {
     while (lines.len > 0) {
-        size_t len = (size_t)((const uint8_t *)memchr(lines.data, '\n', lines.len) - lines.data);
+        const uint8_t *newline = memchr(lines.data, '\n', lines.len); /* every error ends in one */
+        size_t len = (size_t)(newline - lines.data);
         struct log_sentence reason;
         log_event(LOG_LEVEL_ERROR, "reload_rejected reason=\"%s\" effect=\"nothing was changed\"",
                   log_sentence(&reason, span_of(lines.data, len)));

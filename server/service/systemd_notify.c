@@ -49,7 +49,8 @@ static void on_timer(uv_timer_t *timer)
 static bool open_socket(struct systemd_notify *notify, const char *path)
 {
     size_t len = strlen(path);
-    if ((path[0] != '/' && path[0] != '@') || len >= sizeof notify->address.sun_path) {
+    bool is_unix_socket = path[0] == '/' || path[0] == '@';
+    if (!is_unix_socket || len >= sizeof notify->address.sun_path) {
         log_failure("not a Unix socket address");
         return false;
     }
@@ -71,7 +72,10 @@ void systemd_notify_init(struct systemd_notify *notify, struct server *server)
     const char *path = getenv("NOTIFY_SOCKET");
     const char *watchdog_us = getenv("WATCHDOG_USEC");
     *notify = (struct systemd_notify){.server = server, .fd = -1};
-    if (path == NULL || !open_socket(notify, path)) {
+    if (path == NULL) {
+        return;
+    }
+    if (!open_socket(notify, path)) {
         return;
     }
     if (watchdog_us != NULL) {

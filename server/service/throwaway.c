@@ -37,8 +37,10 @@ static const char *temp_dir(void)
     if (chosen != NULL && chosen[0] != '\0') {
         return chosen;
     }
-    bool has_room = access("/dev/shm", W_OK) == 0 && statvfs("/dev/shm", &memory) == 0 &&
-                    memory.f_bavail * memory.f_frsize >= MEMORY_BYTES_MIN;
+    if (access("/dev/shm", W_OK) != 0 || statvfs("/dev/shm", &memory) != 0) {
+        return "/tmp";
+    }
+    bool has_room = memory.f_bavail * memory.f_frsize >= MEMORY_BYTES_MIN;
     return has_room ? "/dev/shm" : "/tmp";
 }
 
@@ -51,26 +53,51 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
     return 0;
 }
 
+/* Nothing is written to the pipe, so the read returns when the node closes its end, or dies. */
+static _Noreturn void run_cleaner(int pipe_fd, const char *dir)
+{
+    enum { OPEN_DIRS_MAX = 8 };
+    char nothing;
+    ssize_t n;
+    do {
+        n = read(pipe_fd, &nothing, 1);
+    } while (n < 0 && errno == EINTR);
+
+    int rv = nftw(dir, remove_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS);
+    _exit(rv == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
+}
+
 /* The cleaner has its own process group, so it survives when the test's group is killed. */
 static bool start_cleaner(struct throwaway *throwaway, const char *dir)
 {
     int ends[2];
-    pid_t pid = pipe(ends) == 0 ? fork() : -1;
+    pid_t pid = -1;
+    if (pipe(ends) == 0) {
+        pid = fork();
+    }
     if (pid < 0) {
         rmdir(dir);
         return false;
     }
     if (pid == 0) {
         close(ends[1]);
-        for (char nothing; read(ends[0], &nothing, 1) < 0 && errno == EINTR;) {
-        }
-        _exit(nftw(dir, remove_entry, 8, FTW_DEPTH | FTW_PHYS) != 0);
+        run_cleaner(ends[0], dir);
     }
     setpgid(pid, pid);
     close(ends[0]);
     throwaway->cleaner = pid;
     throwaway->cleaner_pipe = ends[1];
     return true;
+}
+
+/* Sets errno if it fails. */
+static bool make_dir(struct throwaway *throwaway, char dir[PATH_MAX])
+{
+    snprintf(dir, PATH_MAX, "%s/roster-throwaway-XXXXXX", temp_dir());
+    if (mkdtemp(dir) == NULL) {
+        return false;
+    }
+    return start_cleaner(throwaway, dir);
 }
 
 void throwaway_close(struct throwaway *throwaway)
@@ -85,18 +112,30 @@ void throwaway_close(struct throwaway *throwaway)
 
 /* The socket stays bound but never listens. The kernel then does not reuse the port as an ephemeral
  * one, but the node can listen on it. */
+static bool bind_free_port(struct sockaddr_in *at)
+{
+    socklen_t len = sizeof *at;
+    int on = 1;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return false;
+    }
+    if (bind(fd, (struct sockaddr *)at, len) != 0) {
+        return false;
+    }
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0) {
+        return false;
+    }
+    return getsockname(fd, (struct sockaddr *)at, &len) == 0;
+}
+
 static void reserve_port(struct config *config,
                          const char *key,
                          const char *prefix,
                          struct buf *errors)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t len = sizeof at;
-    int on = 1;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0 || bind(fd, (struct sockaddr *)&at, len) != 0 ||
-        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
-        getsockname(fd, (struct sockaddr *)&at, &len) != 0) {
+    if (!bind_free_port(&at)) {
         config_error(errors, "--throwaway: 127.0.0.1 has no free port for %s: %s", key,
                      strerror(errno));
         return;
@@ -109,8 +148,7 @@ static void reserve_port(struct config *config,
 void throwaway_configure(struct throwaway *throwaway, struct config *config, struct buf *errors)
 {
     char dir[PATH_MAX];
-    snprintf(dir, sizeof dir, "%s/roster-throwaway-XXXXXX", temp_dir());
-    if (mkdtemp(dir) == NULL || !start_cleaner(throwaway, dir)) {
+    if (!make_dir(throwaway, dir)) {
         config_error(errors,
                      "--throwaway: cannot create %s: %s; set TMPDIR to a writable directory", dir,
                      strerror(errno));
@@ -121,6 +159,8 @@ void throwaway_configure(struct throwaway *throwaway, struct config *config, str
     reserve_port(config, "admin.listen", "", errors);
     reserve_port(config, "listeners", "PLAINTEXT://", errors);
     config_set(config, SPAN_LITERAL("data.dir"), span_from_cstr(dir), "--throwaway", errors);
+
+    /* Flags come last, so that a test can override the settings above. */
     config_load_flags(config, errors);
     if (strcmp(config->data_dir, dir) != 0 || config->cluster_nodes[0] != '\0') {
         config_error(errors,
@@ -133,8 +173,8 @@ void throwaway_configure(struct throwaway *throwaway, struct config *config, str
 static void put_address(struct buf *line, const char *name, const struct endpoint *at)
 {
     char text[ENDPOINT_HOST_BYTES + 16];
-    snprintf(text, sizeof text, strchr(at->host, ':') != NULL ? "[%s]:%u" : "%s:%u", at->host,
-             at->port);
+    bool is_ipv6 = strchr(at->host, ':') != NULL;
+    snprintf(text, sizeof text, is_ipv6 ? "[%s]:%u" : "%s:%u", at->host, at->port);
     json_writer_set_text(line, name, at->port == 0 ? SPAN_NULL : span_from_cstr(text));
 }
 
@@ -158,7 +198,10 @@ static bool has_input_ended(void)
 {
     char dropped[4096];
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    return poll(&input, 1, 0) == 1 && read(STDIN_FILENO, dropped, sizeof dropped) <= 0;
+    if (poll(&input, 1, 0) != 1) {
+        return false;
+    }
+    return read(STDIN_FILENO, dropped, sizeof dropped) <= 0;
 }
 
 static void on_alarm(void *ctx)
@@ -181,8 +224,8 @@ static void on_alarm(void *ctx)
         throwaway->is_announced = true;
         announce(server->config);
     }
-    alarm_schedule(&throwaway->alarm,
-                   driver_now_ms(driver) + (throwaway->is_announced ? POLL_MS : STARTING_POLL_MS));
+    int64_t period_ms = throwaway->is_announced ? POLL_MS : STARTING_POLL_MS;
+    alarm_schedule(&throwaway->alarm, driver_now_ms(driver) + period_ms);
 }
 
 static void end(void *ctx)
