@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/span_split.h"
 #include "rpc/kafka/errors.h"
 #include "server/auth/base64.h"
@@ -242,10 +243,13 @@ static bool log_in(struct exchange *exchange)
     }
     if (read_basic(basic, room, &credentials)) {
         check(exchange, &credentials);
-        OPENSSL_cleanse(room->data, room->len);
     } else {
         challenge(exchange, "Basic must be followed by user:password in base64.");
     }
+
+    /* Malformed credentials may contain a password too. A failed decoding leaves bytes beyond
+     * room->len, but never more than its input has. */
+    OPENSSL_cleanse(room->data, min(basic.len, room->cap));
     return true;
 }
 
