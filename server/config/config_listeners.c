@@ -24,10 +24,6 @@ static void add_listener(struct config *config,
                      listener->name);
         return;
     }
-    if (config->listeners_count == CONFIG_LISTENERS_MAX) {
-        config_error(errors, "listeners: a node has at most %d listeners", CONFIG_LISTENERS_MAX);
-        return;
-    }
     config->bound[config->listeners_count++] = *listener;
 }
 
@@ -41,6 +37,10 @@ static void check_listeners(struct config *config, struct buf *errors)
         const char *problem = endpoint_parse_listener(item, &listener);
         if (problem != NULL) {
             config_item_error(errors, "listeners", item, problem);
+        } else if (config->listeners_count == CONFIG_LISTENERS_MAX) {
+            config_error(errors, "listeners: a node has at most %d listeners",
+                         CONFIG_LISTENERS_MAX);
+            break;
         } else {
             add_listener(config, &listener, errors);
         }

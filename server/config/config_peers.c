@@ -27,12 +27,6 @@ static void add_peer(struct config *config, const struct endpoint_peer *peer, st
                 (unsigned long long)other->id, (unsigned long long)peer->id);
         }
     }
-    if (config->peers_count == CONFIG_PEERS_MAX) {
-        config_error(errors,
-                     "cluster.nodes: a cluster has at most %d nodes; three or five are recommended",
-                     CONFIG_PEERS_MAX);
-        return;
-    }
     config->peers[config->peers_count++] = *peer;
 }
 
@@ -47,6 +41,12 @@ static void check_peers(struct config *config, struct buf *errors)
         const char *problem = endpoint_parse_peer(item, &peer);
         if (problem != NULL) {
             config_item_error(errors, "cluster.nodes", item, problem);
+        } else if (config->peers_count == CONFIG_PEERS_MAX) {
+            config_error(
+                errors,
+                "cluster.nodes: a cluster has at most %d nodes; three or five are recommended",
+                CONFIG_PEERS_MAX);
+            break;
         } else {
             add_peer(config, &peer, errors);
         }

@@ -86,6 +86,16 @@ Test(config_check, nodes)
                     "at most 9 nodes");
 }
 
+Test(config_check, too_many_nodes_are_reported_once)
+{
+    const char *message = "at most 9 nodes";
+    assert_rejected(
+        "cluster.nodes=1@a:1,2@a:2,3@a:3,4@a:4,5@a:5,6@a:6,7@a:7,8@a:8,9@a:9,10@a:10,11@a:11\n",
+        message);
+    const char *first = strstr(config_stage_messages(), message);
+    cr_assert_null(strstr(first + 1, message));
+}
+
 Test(config_check, one_node_needs_no_secret)
 {
     config_stage_load("cluster.nodes=1@a:1\n");
