@@ -45,7 +45,7 @@ static void check_listeners(struct config *config, struct buf *errors)
             add_listener(config, &listener, errors);
         }
     }
-    if (span_is_empty(span_from_cstr(config->listeners))) {
+    if (span_is_empty(endpoint_trim(span_from_cstr(config->listeners)))) {
         config_error(errors, "listeners: the value is empty, so no client could connect");
     }
 }

@@ -380,6 +380,14 @@ Test(config_check, where_peers_connect)
     cr_assert_str_eq(config.peer_at.host, "fd00::1%eth0");
 }
 
+/* Unlike a file, the command line keeps the blanks around a value. */
+Test(config_check, blank_listeners)
+{
+    config_set(&config, SPAN_LITERAL("listeners"), SPAN_LITERAL(" "), "command line", &errors);
+    config_check(&config, &errors);
+    assert_message("listeners: the value is empty");
+}
+
 Test(config_check, listener_mistakes)
 {
     assert_rejected("listeners=\n", "listeners: the value is empty");
