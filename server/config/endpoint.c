@@ -59,7 +59,7 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
         }
         host = span_of(text.data + 1, close - 1);
         port = tail(text, close + 1);
-        marks = ".:%-_";
+        marks = ".:%-_"; /* an IPv6 address may have a zone, as in fe80::1%eth0 */
     } else {
         host = head(text, span_len_before(text, ':'));
         port = tail(text, host.len);

@@ -100,8 +100,9 @@ void conn_close(struct conn *conn)
     conn_queue_remove_dirty(conn);
     conn_queue_remove_waiting(conn);
 
-    /* A TLS handshake counts against the source, so it ends before that is removed. */
     conn_input_drop(conn);
+
+    /* A TLS handshake counts against the source, so it ends before that is removed. */
     if (conn->tls != NULL) {
         conn_tls_close(conn);
     }

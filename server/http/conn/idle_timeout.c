@@ -102,7 +102,7 @@ int64_t idle_timeout_expire(struct port *port)
             return is_full ? min_ms - age_ms : port->options.timeout_ms;
         }
         if (closed == CLOSES_AT_ONCE) {
-            return 0;
+            return 0; /* the rest follows in a later iteration, so that the loop does not stall */
         }
 
         next = TAILQ_NEXT(conn, link);

@@ -209,6 +209,7 @@ bool tls_policy_set(SSL_CTX *context,
     SSL_CTX_set_min_proto_version(context, versions.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_max_proto_version(context, versions.has_13 ? TLS1_3_VERSION : TLS1_2_VERSION);
     SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+    /* Send only the key store's chain. OpenSSL would otherwise complete it from the trust store. */
     SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_dh_auto(context, 1);
     SSL_CTX_set_max_cert_list(context, TLS_CHAIN_BYTES_MAX);
