@@ -106,7 +106,7 @@ static bool is_id_lost(const struct member_session *session, const struct reques
     return join->gone && join_request_is_without_id(join);
 }
 
-/* [views] covers all members; [first] is the index of the group leader. */
+/* Responds to the session's JoinGroup with [result], after setting its member id. */
 static void complete_join(struct coordinator *c,
                           struct member_session *session,
                           struct join_result *result)

@@ -367,6 +367,7 @@ bool batch_add_join(struct coordinator *c,
     }
 
     struct member_session *replaced = has_new_id ? old : NULL;
+    /* A worker's session needs no principal, since each of its heartbeats is authorized. */
     bool is_worker = record->capacity != 0;
     struct principal *principal = is_worker ? NULL : req->principal;
     claim_ids(runtime, record->member_id, record->instance_id, replaced, principal);
@@ -377,9 +378,11 @@ bool batch_add_join(struct coordinator *c,
     if (old == NULL) {
         batch->joins++;
     }
+    /* A removal in this batch would name the previous incarnation, so LeaveGroup must wait. */
     if (record->is_rejoin) {
         runtime->rejoin_batch = batch->number;
     }
+    /* The response waits for the target of this epoch, so that it can carry partitions. */
     req->join.epoch = bumps_epoch ? record->epoch : 0;
     return true;
 }

@@ -49,7 +49,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
     const struct member *member;
     struct group_runtime *runtime = runtime_of(c, slot);
     int16_t error = consumer_session_identify(c, slot, request->group_instance_id,
-                                              request->member_id, /* is_classic */ true, &member);
+                                              request->member_id, /*is_classic=*/true, &member);
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
         return;

@@ -93,7 +93,7 @@ static void advance(struct coordinator *c,
         pending_write_wait(c, runtime, req);
         return;
     }
-    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, /* is_away */ false)) {
+    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, /*is_away=*/false)) {
         req->done |= STEP_JOINED | STEP_ADVANCED;
     }
 }
@@ -121,7 +121,7 @@ static void continue_join(struct coordinator *c,
     const struct group *group = runtime->slot->committed;
     const struct member *member;
     int16_t error = consumer_session_identify(c, runtime->slot, request->group_instance_id,
-                                              joiner->member_id, /* is_classic */ true, &member);
+                                              joiner->member_id, /*is_classic=*/true, &member);
     bool is_waiting =
         group->consumer->assignment_epoch < req->join.epoch && (req->done & STEP_AWAITED) == 0;
     if (error != KAFKA_NONE) {

@@ -106,7 +106,7 @@ static const char *add(struct collector *collector,
         return "The member does not hold the shard under this owner epoch.";
     }
 
-    hb->writable_count++;
+    hb->writable_count++; /* on_applied() counts again, to detect a release in between */
     const struct offset_row *row = offsets_find(&hb->group->offsets, range->topic, id.partition);
     struct record_worker_offset progress = {.topic = range->topic,
                                             .partition = (uint64_t)id.partition,

@@ -241,6 +241,7 @@ void consumer_advance(struct coordinator *c,
     if (outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch) {
         consumer_session_extend_revoke(c, session, member);
     }
+    /* The outcome is based on applied state, so the member must have no other record under way. */
     if (!batch_is_open(runtime) || batch_has_session(runtime, session)) {
         pending_write_wait(c, runtime, req);
         return;

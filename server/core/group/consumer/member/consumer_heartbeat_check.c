@@ -147,6 +147,7 @@ bool consumer_heartbeat_check_rejects(struct coordinator *c, struct request *req
         return true;
     }
 
+    /* A request with authorized names has passed this check in an earlier dispatch. */
     if (req->auth.permitted_names == 0 &&
         subscription_bytes(request) > c->limits.member_metadata_bytes_max) {
         join_request_log_rejected(c, &c->counters.limit_member_metadata,

@@ -263,8 +263,8 @@ bool patterns_propose(struct coordinator *c, struct group_runtime *runtime)
     struct record_consumer_patterns record = {.topics_version = job->topics_version};
     bool bumps_epoch = false;
     bool is_done = true;
-    int64_t compared = 0;
-    int64_t more = 0;
+    int64_t compared = 0; /* matches, old and new; this bounds the work of one call */
+    int64_t more = 0;     /* the growth in state size */
     size_t count = (size_t)group->consumer->patterns_count;
     record.patterns = arena_alloc(&c->effects.arena, count * sizeof *record.patterns);
     for (size_t i = 0; i < count; i++) {
