@@ -125,6 +125,20 @@ static void format_text(const struct open_context *dir, char *text, size_t size)
              (unsigned long long)dir->node_id);
 }
 
+/* Sets errno if it fails. A short write sets none, so the next write has to report the cause. */
+static bool write_and_sync(int fd, const char *text)
+{
+    size_t len = strlen(text);
+    for (size_t at = 0; at < len;) {
+        ssize_t written = write(fd, text + at, len - at);
+        if (written < 0) {
+            return false;
+        }
+        at += (size_t)written;
+    }
+    return fsync(fd) == 0;
+}
+
 static bool write_format(const struct open_context *dir)
 {
     char text[FORMAT_BYTES];
@@ -133,11 +147,7 @@ static bool write_format(const struct open_context *dir)
     if (fd < 0) {
         return fail_errno(dir, "cannot write to this directory");
     }
-    size_t len = strlen(text);
-    bool is_written = write(fd, text, len) == (ssize_t)len;
-    if (is_written) {
-        is_written = fsync(fd) == 0;
-    }
+    bool is_written = write_and_sync(fd, text);
     if (!is_written) {
         fail_errno(dir, "cannot write the file 'format.new'");
     }

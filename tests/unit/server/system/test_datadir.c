@@ -1,7 +1,9 @@
 #include <criterion/criterion.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -121,4 +123,18 @@ Test(datadir, file_in_the_way)
     FILE *out = fopen(path, "w");
     fclose(out);
     assert_rejected(open_as("c", 1), "part of the path is not a directory");
+}
+
+Test(datadir, short_write_reports_its_cause)
+{
+    struct rlimit usual;
+    cr_assert_eq(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    struct rlimit tiny = {.rlim_cur = 4, .rlim_max = usual.rlim_max};
+    signal(SIGXFSZ, SIG_IGN);
+
+    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &tiny), 0);
+    bool is_open = open_as("c", 1);
+    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &usual), 0);
+
+    assert_rejected(is_open, "cannot write the file 'format.new': File too large");
 }
