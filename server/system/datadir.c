@@ -219,12 +219,14 @@ static bool is_expected_in_new_dir(const char *name)
 static bool check_empty(const struct open_context *dir)
 {
     int fd = openat(dir->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *directory = NULL;
-    if (fd >= 0) {
-        directory = fdopendir(fd);
-    }
-    if (directory == NULL) {
+    if (fd < 0) {
         return fail_errno(dir, "cannot read this directory");
+    }
+    DIR *directory = fdopendir(fd);
+    if (directory == NULL) {
+        fail_errno(dir, "cannot read this directory");
+        close(fd);
+        return false;
     }
 
     bool is_empty = true;
