@@ -81,7 +81,7 @@ bool wall_clock_is_trusted(const struct wall_clock *clock)
         return false;
     }
 
-    /* The offsets are sorted, so if any majority agrees, then one of neighbors does. */
+    /* The offsets are sorted, so it is enough to try each majority of consecutive ones. */
     for (size_t first = 0; first + majority(clock) <= clock->known_count; first++) {
         size_t last = first + majority(clock) - 1;
         if (clock->offsets_ms[last] - clock->offsets_ms[first] <= WALL_CLOCK_SPREAD_MS_MAX) {

@@ -190,6 +190,7 @@ void shutdown_advance(struct server *server)
         case STOP_RUNNING:
             break;
         case STOP_TRANSFERRING:
+            /* Normally on_transferred() ends this phase earlier. */
             if (is_due) {
                 enter(server, STOP_DRAINING, phase_timeout_ms(server));
             }

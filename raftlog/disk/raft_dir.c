@@ -112,6 +112,7 @@ static int inspect_segments(const char *path,
                             struct buf *bytes,
                             struct raft_dir *found)
 {
+    /* libraft might load either copy of an entry that two segments hold. */
     if (has_overlap(files, found)) {
         found->health = RAFT_DIR_CORRUPT;
         return 0;
@@ -133,6 +134,7 @@ static int inspect_segments(const char *path,
         } else if (found->unused[0] == '\0') {
             snprintf(found->unused, sizeof found->unused, "%s", files->open[i]);
         }
+        /* libraft refuses to start with a segment whose first write was torn. */
         if (segment.is_torn && !has_bad) {
             snprintf(found->torn, sizeof found->torn, "%s", files->open[i]);
         }
@@ -149,6 +151,8 @@ static int inspect_segments(const char *path,
             found->health = RAFT_DIR_CORRUPT;
             return 0;
         }
+        /* libraft drops all from the first bad batch on. That is harmless only for a torn write,
+         * which was never acknowledged. */
         if (segment.has_bad && !has_bad) {
             has_bad = true;
             name_file(found, files->open[i]);

@@ -29,8 +29,7 @@ int truncation_record(struct truncation *truncation, uint64_t index)
     return rv;
 }
 
-/* 1: this file may hold the entry at the index, or later ones; 0: it does not; or a negative errno.
- */
+/* Returns 1 if this file may hold entries from the index on, 0 if not, or a negative errno. */
 static int may_hold(void *ctx, int dir, const char *name)
 {
     const uint64_t *index = ctx;

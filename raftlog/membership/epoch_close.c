@@ -138,6 +138,7 @@ void raftlog_epoch_close_poll(struct raftlog *log)
     if (2 * ready > epoch_close->next.count) {
         submit(log, first_candidate);
     } else if (epoch_close->due_ms == 0) {
+        /* The wait is limited, because the leader rejects all proposals meanwhile. */
         epoch_close->due_ms = uv_now(log->loop) + log->options.election_timeout_ms;
     } else if (uv_now(log->loop) > epoch_close->due_ms) {
         give_up(log, ready);

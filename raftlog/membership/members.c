@@ -159,7 +159,7 @@ static bool is_excluded_by_peer(const struct raftlog *log)
 bool raftlog_members_has_self(const struct raftlog *log)
 {
     /* Until a new node starts, its epoch comes from its own configuration, which always lists it.
-     */
+     * Only its peers can tell that it is not a member. */
     if (!log->is_started && is_excluded_by_peer(log)) {
         return false;
     }

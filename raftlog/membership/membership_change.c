@@ -51,6 +51,7 @@ static bool make_list(struct membership_plan *plan)
     const struct raftlog_change *change = plan->change;
     const struct config_epoch *epoch = &plan->log->epoch;
     struct config_epoch *next = &plan->next;
+    /* Removals come first, so that a node in both lists remains a member. */
     for (size_t i = 0; i < epoch->count; i++) {
         if (!is_removed(change, epoch->nodes[i].id)) {
             config_epoch_add(next, &epoch->nodes[i]);
@@ -287,8 +288,7 @@ static void decide(struct membership_plan *plan)
     if (!make_list(plan)) {
         return;
     }
-    /* This precedes the checks of the nodes, which must not reject a change that is already made.
-     */
+    /* The checks after this one must not reject a change that is already made. */
     if (!check_epoch_needed(plan)) {
         return;
     }

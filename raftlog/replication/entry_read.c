@@ -203,8 +203,6 @@ static struct entry_read *entry_read_new(struct raftlog *log, raft_index first, 
     return entry_read;
 }
 
-/* Returns a read that covers the range, or starts one; NULL if all slots are busy. Evicts the
- * lowest range, which a follower that is catching up has passed. */
 static bool covers(const struct entry_read *entry_read, raft_index first, raft_index last)
 {
     return entry_read->first <= first && last < entry_read->first + entry_read->count;

@@ -69,7 +69,7 @@ bool raftlog_preload(struct raftlog *log, preload_open_fn *open, char *message, 
     int rv = raft_files_list(log->data.raft_dir, &files);
     bool has_snapshot = rv == 0 && files.snapshot_index > 0;
 
-    /* Any other node than a voter may have to wait for its peers before it starts libraft. */
+    /* A node that is not a voter may have to wait for its peers before it starts libraft. */
     uv_thread_t thread;
     bool has_thread = false;
     if (has_snapshot && log->data.marker == DATA_DIR_MARKER_VOTER) {

@@ -318,8 +318,7 @@ static void encode_fields(struct encoder *encoder,
         return;
     }
 
-    /* The remaining fields are tagged. Their section begins with the count, so it takes two passes.
-     */
+    /* The remaining fields are tagged. Their count comes first, so they take two passes. */
     uint64_t count = 0;
     for (const struct kafka_field *tagged = field; tagged < end; tagged++) {
         if (is_written(encoder, tagged, in)) {

@@ -129,8 +129,7 @@ void leader_call_release(struct served_call *served)
     if (served == NULL) {
         return;
     }
-    /* The response and the end of the channel come in either order. The second one frees the call.
-     */
+    /* The response and the channel's end come in either order. The later one frees the call. */
     if (served->channel != NULL) {
         served->channel = NULL;
         return;

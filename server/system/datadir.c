@@ -29,8 +29,7 @@ struct open_context {
     int version;
 };
 
-/* Sets the error message. Always returns false, so that a function that has failed can return this.
- */
+/* Sets the error message. Always returns false, for the caller to return. */
 __attribute__((format(printf, 2, 3))) static bool fail(const struct open_context *dir,
                                                        const char *format,
                                                        ...)

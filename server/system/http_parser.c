@@ -333,8 +333,7 @@ static enum parser_event read_line(struct parser *parser,
         return read_body_line(parser, line, part);
     }
 
-    /* The head stays in [bytes] until an empty line ends it, because [part] borrows from all of it.
-     */
+    /* The head stays in [bytes] until an empty line ends it: [part] borrows from all of it. */
     parser->checked += line.len;
     if (line.len > CRLF_LEN) {
         return PARSER_MORE;
