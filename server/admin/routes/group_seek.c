@@ -125,7 +125,7 @@ static void on_ranges(struct exchange *exchange, const struct offset_query *quer
             continue;
         }
         const struct offset_query_partition *part =
-            offset_query_find(query, topic, seek_partition(item, topic));
+            offset_query_find(query, topic, shard_requests_seek_partition(item, topic));
         if (part != NULL && part->error == KAFKA_NONE) {
             item->log_start = part->offsets[KAFKA_OFFSETS_START];
             item->log_end = part->offsets[KAFKA_OFFSETS_END];
@@ -151,7 +151,7 @@ static struct offset_query *query_of(struct exchange *exchange,
         if (topic == NULL || !topic->is_upstream) {
             continue;
         }
-        int32_t partition = seek_partition(&request->offsets[i], topic);
+        int32_t partition = shard_requests_seek_partition(&request->offsets[i], topic);
         if (partition >= 0 && partition < topic->partitions_count) {
             ranges[count++] = (struct range){topic->id, partition, 1};
         }

@@ -159,7 +159,8 @@ struct request_error shard_requests_conflict(int16_t error)
     }
 }
 
-int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic)
+int32_t shard_requests_seek_partition(const struct group_seek_request_offset *item,
+                                      const struct topic *topic)
 {
     return span_is_null(item->name) ? item->partition : shard_names_find(topic, item->name);
 }

@@ -34,7 +34,8 @@ enum shard_request_key {
 /* Returns a request's name and schemas, or NULL if [key] is not a shard request. */
 const struct api *shard_requests_find(int key);
 /* The partition that [item] names in its topic. It need not exist, and may be negative. */
-int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic);
+int32_t shard_requests_seek_partition(const struct group_seek_request_offset *item,
+                                      const struct topic *topic);
 
 /* Builds an error response in the request's arena. */
 void *shard_requests_error(struct request *req, struct request_error failure);

@@ -324,8 +324,8 @@ static bool is_same_seek(const struct coordinator *c,
         if (topic == NULL) {
             continue; /* the shard was deleted, so it cannot be compared */
         }
-        bool is_same_shard =
-            span_equal(item->topic, topic->name) && seek_partition(item, topic) == shard->partition;
+        bool is_same_shard = span_equal(item->topic, topic->name) &&
+                             shard_requests_seek_partition(item, topic) == shard->partition;
         if (!is_same_shard || item->offset != shard->offset) {
             return false;
         }

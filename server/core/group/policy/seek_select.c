@@ -85,7 +85,7 @@ static struct request_error add_shard(struct coordinator *c,
     if (topic == NULL) {
         return unknown_shard(req, item, NULL);
     }
-    int32_t partition = seek_partition(item, topic);
+    int32_t partition = shard_requests_seek_partition(item, topic);
     struct seek_shard shard = {
         .topic = topic->id,
         .partition = partition,
