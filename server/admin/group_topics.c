@@ -291,8 +291,7 @@ bool group_topics_next(const struct group_topics *topics, struct group_topics_cu
             continue;
         }
 
-        /* With a filter, skip to that shard. If it is missing or behind the cursor, skip the topic.
-         */
+        /* Skip to the filter's shard. If it is missing or behind the cursor, skip the topic. */
         if (!span_is_null(topics->exchange->query.shard)) {
             int32_t only = shard_names_find(topic, topics->exchange->query.shard);
             cursor->partition = only >= cursor->partition ? only : topic->partitions_count;

@@ -393,7 +393,8 @@ static bool read_stalled(struct exchange *exchange,
 
 /* ---- The whole body. The first invalid field is the one that is reported. ---- */
 
-/* What a worker says about itself. The coordinator reads it only on a join. */
+/* What a worker says about itself. The coordinator stores it on a join. In later heartbeats, the
+ * name and the process show whether the worker has been replaced. */
 static bool read_worker(struct exchange *exchange,
                         const json_t *json,
                         struct worker_heartbeat_request *req)

@@ -124,7 +124,7 @@ static void add_topic_lines(struct owners_response *listing, uint64_t id, struct
     }
 }
 
-/* Returns false if needed changes were evicted from the cache, or at the memory limit. */
+/* Adds a line for each owned shard. It stops at the memory limit, which the caller must check. */
 static void add_all_lines(struct owners_response *listing, struct yield *yield)
 {
     const struct group *group = owner_group(listing->cache->all->state, listing->cache->group);

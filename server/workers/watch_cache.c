@@ -144,8 +144,7 @@ static void reset(struct watch_cache *cache)
     if (version == 0) {
         version = owner_epoch_of_batch(state_totals(state));
     }
-    /* A restore counts as a change of each group, since the old cluster went on after its backup.
-     */
+    /* A restore counts as a change of each group: the old cluster went on after its backup. */
     cache->version = max(version, state_totals(state)->epoch_base);
     evict_all(cache);
 }

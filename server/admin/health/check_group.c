@@ -160,8 +160,8 @@ static void check_policy(struct check *check)
         finding->count = 1;
     }
 
-    /* A command removes one kind of rule: first the pauses, then each pin, and last the settings.
-     */
+    /* The advised command removes only one kind of rule. Successive checks therefore advise
+     * removing the pauses, then each pin, and last the settings. */
     if (group_policy_rules(group, POLICY_PAUSE).count > 0) {
         finding->remedy = REMEDY_IGNORED_PAUSE;
     } else if (pins.count > 0 && group_policy_is_live(check->state, group, pins.at)) {

@@ -289,7 +289,7 @@ static void add_dropout(const struct check *check,
 {
     int64_t burst_ms = check->brief_ms / BURSTS_PER_THRESHOLD;
     if (entry->began_ms > dropouts->oldest_ms - burst_ms) {
-        return;
+        return; /* it is part of a burst that has been counted */
     }
 
     if (dropouts->count == 0) {
@@ -352,8 +352,7 @@ static bool are_frequent(const struct check *check, const struct dropouts *dropo
         return false;
     }
 
-    /* A leave counts only after several returns, so the newest ones of a series do not count yet.
-     */
+    /* A leave counts only after several returns, so the newest of a series do not count yet. */
     const struct rebalance *latest = &dropouts->latest;
     int64_t last_ms = latest->cause == CAUSE_LEAVE ? dropouts->last_leave_ms : latest->began_ms;
     /* The series is over when two more dropouts would have been due. */

@@ -151,8 +151,7 @@ static int64_t end_of(const struct sample *sample)
     return sample->position + sample->lag;
 }
 
-/* Records the end for as long as there is a lag. That history gives the age of the oldest record.
- */
+/* Records the end while there is a lag. That history gives the age of the oldest record. */
 static void update_backlog(const struct check *check, const struct sample *sample)
 {
     struct shard_track *track = sample->track;

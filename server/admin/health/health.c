@@ -361,8 +361,7 @@ static void schedule(struct health *health, int64_t rest_ms)
 {
     const struct server *server = health->server;
     if (health->cursor == 0) {
-        /* The pass is over. During the next, a group with a lower threshold shortens the interval.
-         */
+        /* The pass is over. In the next, a group with a lower threshold shortens the interval. */
         rest_ms = max(rest_ms, health->interval_ms);
         health->interval_ms =
             min(server->config->health_threshold_ms / PASSES_PER_THRESHOLD, INTERVAL_MAX_MS);

@@ -272,8 +272,7 @@ static int32_t choose(struct scanner *scanner, struct top_k *chosen)
         struct group_scan_group sum = sum_up(scanner, slot, NULL);
         scanner->omitted_lag += max(sum.lag, 0);
         if (is_shown) {
-            /* The smallest keys are chosen: the highest ranks, and within a rank the oldest groups.
-             */
+            /* The smallest keys win: the highest ranks, and within a rank the oldest groups. */
             uint64_t key = (~rank_of(&sum) << ID_BITS) | id;
             top_k_offer(chosen, key);
         }

@@ -58,10 +58,11 @@ static bool read_grant(struct exchange *exchange, enum grant_use use, struct gra
     if (!read_text(exchange, "role", &fields.role)) {
         return false;
     }
-    if (!read_list(exchange, "allow", ACL_TWO_PHASE_COMMIT, &fields.allow)) {
+    const int32_t operations_max = ACL_TWO_PHASE_COMMIT; /* the last of enum acl_operation */
+    if (!read_list(exchange, "allow", operations_max, &fields.allow)) {
         return false;
     }
-    if (!read_list(exchange, "deny", ACL_TWO_PHASE_COMMIT, &fields.deny)) {
+    if (!read_list(exchange, "deny", operations_max, &fields.deny)) {
         return false;
     }
     if (!read_list(exchange, "groups", ADMIN_GRANTED_NAMES, &fields.groups)) {

@@ -82,8 +82,7 @@ static void copy_page(const struct group_topics *topics,
     int64_t now_ms = clock_wall_ms();
     page->items = arena_alloc(&exchange->arena, (size_t)limit * sizeof *page->items);
 
-    /* The cursor advances before the limits are checked, so it ends at the next page's first item.
-     */
+    /* The cursor advances before the limits are checked, so it ends where the next page begins. */
     struct group_topics_cursor *at = &page->next;
     size_t bytes = 0;
     int32_t scanned = 0;

@@ -21,8 +21,8 @@ struct rebalance_view {
 };
 /* Returns false if there is none. */
 bool group_view_rebalance(const struct group_slot *slot, struct rebalance_view *view);
-/* A member that has not rejoined in that rebalance, or else the last that did, or NULL. O(members).
- */
+/* A member that has not rejoined in that rebalance, or else the last that did, or NULL.
+ * O(members). */
 const struct member *group_view_awaited_member(const struct group_slot *slot);
 
 /* The latest commit of a member that was ignored because it would have lowered an offset. */
