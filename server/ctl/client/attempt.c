@@ -56,9 +56,11 @@ int64_t attempt_allowed_ms(const struct client_request *request)
     return is_read(request) ? time_limit_read_ms() : time_limit_left_ms();
 }
 
+/* Keeps an error that does not come from the admin API, and so has no code. */
 static void note_error(struct client *client, const char *node, const char *why)
 {
     snprintf(client->message, sizeof client->message, "%s: %s", node, why);
+    client->code[0] = '\0';
 }
 
 long attempt_status(const struct client *client)
@@ -162,7 +164,6 @@ static void note_error_response(struct client *client, const json_t *body, long 
         char text[64];
         snprintf(text, sizeof text, "HTTP status %ld; is this a node's admin port?", status);
         note_error(client, client->endpoint, text);
-        client->code[0] = '\0';
     }
 }
 

@@ -124,10 +124,8 @@ enum ctl_status client_request_ignoring(struct client *client,
         return read_response(client, is_change ? CTL_UNKNOWN : CTL_UNREACHABLE, response);
     }
 
-    /* After a response that was too long, the code is that of an earlier one. */
-    bool has_code = outcome == ATTEMPT_REJECTED && !client->is_too_long;
     bool is_ignored = code != NULL && strcmp(client->code, code) == 0;
-    if (has_code && is_ignored) {
+    if (outcome == ATTEMPT_REJECTED && is_ignored) {
         return CTL_OK;
     }
     return retry_report(client, outcome);

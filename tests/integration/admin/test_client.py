@@ -2,6 +2,7 @@
 cannot write its output.
 """
 
+import contextlib
 import http.server
 import json
 import re
@@ -95,6 +96,34 @@ class Lost(unittest.TestCase):
                 self.assertEqual(done.returncode, status, done)
                 self.assertEqual("The change was applied" in done.stderr, status == UNKNOWN)
             port.shutdown()
+
+
+class Oversized(Responder):
+    """Responds first with an error that is retried, and then with more than rosterctl accepts."""
+
+    def do_GET(self):
+        if self.server.requested:
+            status, chunks = 200, [b" " * 2**20] * 257
+        else:
+            status, chunks = 503, [b'{"error": "NOT_COORDINATOR", "message": "nobody leads"}']
+        self.server.requested.append(self.path)
+        self.send_response(status)
+        self.send_header("Content-Length", str(sum(map(len, chunks))))
+        self.send_header("Connection", "close")
+        self.end_headers()
+        with contextlib.suppress(ConnectionError):
+            self.wfile.writelines(chunks)
+
+
+class TooLong(unittest.TestCase):
+    def test_the_code_of_an_earlier_error_is_not_reported(self):
+        with Port(None, Oversized) as port:
+            done = rosterctl("-b", port.address, "--timeout", "60s", "-o", "json", "topic", "list")
+            port.shutdown()
+        self.assertEqual(done.returncode, REJECTED, done)
+        error = json.loads(done.stderr)
+        self.assertIn("the response is too long", error["message"])
+        self.assertEqual(error["error"], "REJECTED")
 
 
 class Isolated(Responder):
