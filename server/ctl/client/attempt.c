@@ -254,7 +254,7 @@ static enum attempt_outcome handle_transport_error(struct client *client,
         client->tls_failures++;
         client->has_response = true;
     } else if (is_lost || !client->has_response) {
-        /* Otherwise the message stays: an error response says more than another node's timeout. */
+        /* An earlier error response says more than a timeout, so only a lost write replaces it. */
         note_error(client, node, curl_easy_strerror(code));
     }
 
@@ -285,6 +285,7 @@ static enum attempt_outcome perform(struct client *client,
     if (is_write(request)) {
         time_limit_note_change();
     }
+    /* Repeats only if no connection was made, and addresses of the node's name were skipped. */
     CURLcode code;
     do {
         code = curl_easy_perform(client->curl);
@@ -294,6 +295,7 @@ static enum attempt_outcome perform(struct client *client,
     free(url);
 
     client->has_reached_node |= status != 0;
+    /* This comes first, because libcurl reports the abort by on_data() as a transport error. */
     if (client->is_too_long) {
         note_error(client, node, "the response is too long");
         return request->is_change ? ATTEMPT_LOST : ATTEMPT_REJECTED;

@@ -33,6 +33,7 @@ static enum ctl_status post(struct ctl *ctl,
     json_t *response;
     char *path = client_path("/v1/groups/", group, action);
     enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
+    /* After a timeout, the response is the last one that reported the request as pending. */
     const json_t *holder = json_array_get(json_object_get(response, "waiting_for"), 0);
     if (status == CTL_UNKNOWN && holder != NULL) {
         json_t *names = group_members_fetch_index(ctl->client, group);

@@ -328,7 +328,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
             report->is_new = ctl_is_true(seek, "is_new");
             report->has_members = ctl_is_true(seek, "has_members");
         } else if (status == CTL_OK) {
-            /* A group has only one seek at a time, so the next batch would replace this one. */
+            /* A group has only one seek at a time, so the next batch must wait for this one. */
             status = await_end(ctl, report->group, EXPIRY_GRACE_MS, &seek);
         }
         if (status == CTL_OK) {

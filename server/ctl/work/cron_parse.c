@@ -65,7 +65,6 @@ static long read_value(const char **at, const struct field *field)
     return -1;
 }
 
-/* Reads the rest of a range that begins at [from]. It may wrap around, as fri-mon does. */
 static bool is_in_field(const struct field *field, long value)
 {
     return value >= field->min && value <= field->max;

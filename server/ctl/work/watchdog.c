@@ -101,6 +101,7 @@ int64_t watchdog_tick(struct watchdog *watchdog,
     free(how.env[0]);
     free(how.env);
     if (error != 0) {
+        /* libuv calls no exit callback then, but the handle must still be closed. */
         on_end(watchdog->process, error, 0);
     }
     return watchdog->start_at_ms;
