@@ -117,7 +117,7 @@ struct group_sync *group_sync_next_due(struct offset_sync *sync, int64_t now_ms)
 bool group_sync_lock(struct sync_task *task)
 {
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_MS;
-    while (task->group_sync->is_locked) {
+    while (task->group_sync->lock_holder != NULL) {
         int64_t now_ms = sync_tasks_now_ms(task->sync);
         /* If the holder has been stuck for that long, waiters fail at once instead of occupying
          * slots that other groups need. */
@@ -129,14 +129,16 @@ bool group_sync_lock(struct sync_task *task)
             return false;
         }
     }
-    task->group_sync->is_locked = true;
+    task->group_sync->lock_holder = task;
     task->group_sync->locked_ms = sync_tasks_now_ms(task->sync);
     return true;
 }
 
 void group_sync_unlock(struct sync_task *task)
 {
-    task->group_sync->is_locked = false;
+    if (task->group_sync->lock_holder == task) {
+        task->group_sync->lock_holder = NULL;
+    }
 }
 
 int64_t group_sync_lag_ms(const struct offset_sync *sync, const struct group_sync *group_sync)

@@ -38,10 +38,10 @@ struct group_sync {
     int64_t due_ms;
     TAILQ_ENTRY(group_sync) link;
 
-    bool is_locked;    /* transactional commits do not take the lock */
-    int64_t locked_ms; /* since when */
-    bool is_writing;   /* the mirror is writing, or waiting for [relays] to drain */
-    int32_t relays;    /* transactional commits sent to Kafka but not yet logged */
+    const struct sync_task *lock_holder; /* or NULL; transactional commits do not take the lock */
+    int64_t locked_ms;                   /* since when */
+    bool is_writing; /* the mirror is writing, or waiting for [relays] to drain */
+    int32_t relays;  /* transactional commits sent to Kafka but not yet logged */
 
     int64_t dirty_ms;          /* time of the oldest unmirrored change; -1: none */
     const char *error;         /* NULL: none */
@@ -78,6 +78,8 @@ struct group_sync *group_sync_next_due(struct offset_sync *sync, int64_t now_ms)
 /* Acquires the lock of the task's group. Returns false on cancellation or timeout, or if another
  * task has already held it for too long. */
 bool group_sync_lock(struct sync_task *task);
+/* Does nothing unless the task has the lock. A cancelled move may return without it (move.h), and a
+ * task of the next term may have taken it by then. */
 void group_sync_unlock(struct sync_task *task);
 
 /* The age of the oldest unmirrored change, or -1 if there is none. */

@@ -17,7 +17,8 @@
  *      stores KAFKA.
  *
  * A move that fails restores the first route. A new leader continues from the route that it finds.
- * The functions that take a task require the lock of its group, and may yield. */
+ * The functions that take a task require the lock of its group, and may yield. Step 3 frees
+ * the lock between polls, and a task that is cancelled then returns without it. */
 #ifndef SERVER_GATEWAY_OFFSETS_MOVE_H
 #define SERVER_GATEWAY_OFFSETS_MOVE_H
 
