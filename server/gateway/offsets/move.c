@@ -651,8 +651,7 @@ static enum move_result move_in_running(struct sync_task *task, struct move_opti
 
 enum move_result move_in(struct sync_task *task, struct move_options options)
 {
-    /* The group is Roster's already. Storing that route cancels a move to Kafka, if there is one.
-     */
+    /* The group is Roster's already. Storing that route cancels any move to Kafka. */
     if (sync_task_owned_group(task) != NULL) {
         warn_if_cancelling(task);
         if (options.is_dry_run) {
@@ -734,8 +733,7 @@ enum move_result move_out(struct sync_task *task, struct move_options options)
         return move_out_running(task, options);
     }
 
-    /* The group is empty, or is not Roster's. Storing Kafka's route also cancels a move to Roster.
-     */
+    /* The group is empty, or is not Roster's. Storing Kafka's route cancels any move to Roster. */
     if (sync_task_owned_group(task) != NULL) {
         warn_if_start_is_unused(task, options);
     } else {

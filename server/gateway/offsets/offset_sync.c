@@ -129,7 +129,7 @@ static bool execute(struct sync_task *task, const struct import_job *job)
         case IMPORT_MOVE_OUT:
         case IMPORT_CHECK_MOVE_OUT:
             return move_to_kafka(task, move_options_of(task));
-        default:
+        default: /* IMPORT_COPY */
             return import_copy(task);
     }
 }
@@ -144,8 +144,8 @@ static void run_import(struct sync_task *task)
         done.message = done.has_failed ? task->warning : task->caveat;
         /* The import has found a kind of group that only Kafka coordinates. The mark sends the
          * client's retry there. */
-        bool is_move = import_job->kind >= IMPORT_MARK;
-        bool needs_mark = task->is_share_or_streams && !is_move;
+        bool is_mark_or_move = import_job->kind >= IMPORT_MARK;
+        bool needs_mark = task->is_share_or_streams && !is_mark_or_move;
         if (needs_mark && !sync_task_is_upstream(task)) {
             move_mark(task);
         }

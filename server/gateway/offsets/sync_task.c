@@ -84,7 +84,8 @@ void sync_tasks_close(struct offset_sync *sync)
 {
     sync_tasks_cancel(sync);
     for (struct sync_task *task; (task = LIST_FIRST(&sync->tasks.all)) != NULL;) {
-        /* A cancelled task never waits, so one step ends it. */
+        /* A cancelled task waits only for a coordinator request that is in flight. There is none by
+         * now, so one step ends it. */
         step(sync, &task->wake);
         ensure(LIST_FIRST(&sync->tasks.all) != task);
     }
