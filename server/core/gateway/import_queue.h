@@ -30,7 +30,7 @@ enum import_kind {
     IMPORT_START_EARLIEST,
     IMPORT_START_LATEST,
     /* For group_move.h. The checks are dry runs. These kinds are tested for with >=, so they must
-       stay last and in this order. */
+     * stay last and in this order. */
     IMPORT_MARK,
     IMPORT_MOVE_IN,
     IMPORT_MOVE_OUT,
