@@ -309,6 +309,7 @@ static int64_t offsets_kept_until_ms(const struct config *config)
 
 struct coordinator_limits config_limits(const struct config *config)
 {
+    /* The ranges in config.def make the casts safe. */
     return (struct coordinator_limits){
         .initial_rebalance_delay_ms = (int32_t)config->initial_rebalance_delay_ms,
         .initial_rebalance_quiet_ms = (int32_t)config->initial_rebalance_quiet_ms,
@@ -353,6 +354,7 @@ struct coordinator_limits config_limits(const struct config *config)
         .consumer_assignors = {config->assignors[0], config->assignors[1]},
         .consumer_assignors_count = config->assignors_count,
         .rewind_policy = config->rewind_policy,
+        /* Followers usually learn of a commit, and apply it, within two Raft heartbeats. */
         .propagation_ms = 2 * (int32_t)config->heartbeat_ms,
         .access = {.is_on = config->authorizer[0] != '\0',
                    .allows_uncovered = strcmp(config->allow_everyone, "true") == 0,

@@ -162,7 +162,8 @@ void config_check(struct config *config, struct buf *errors);
  * runs. config_check() must have succeeded. */
 void config_addresses_probe(const struct config *config, struct buf *errors);
 
-/* The limits that the coordinator takes from the configuration. */
+/* The limits that the coordinator takes from the configuration. config_check() must have filled
+ * the derived fields. The result borrows config->super_users. */
 struct coordinator_limits config_limits(const struct config *config);
 
 /* Returns how the gateway lets clients do what Kafka would reject, and the remedy; NULL: it does

@@ -96,9 +96,9 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     struct coordinator *c = memory_new(sizeof *c);
     c->limits = *limits;
     c->node_id = node_id;
-    c->kinds = &group_types;
-    c->wall_ms = -1;
-    c->frozen_ms = -1;
+    c->kinds = &group_types;      /* so that group/runtime/ depends on neither type of group */
+    c->wall_ms = -1;              /* until a tick brings a reliable time */
+    c->frozen_ms = -1;            /* no pause has stopped the group timers */
     c->contact_term = UINT64_MAX; /* a node that starts cannot rule out an outage */
 
     c->state = state_new();
@@ -113,8 +113,9 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     request_list_init(&c->orphans);
     request_list_init(&c->propagating);
     request_list_init(&c->ready.requests);
-    c->runtime.dirty_last = &c->runtime.dirty;
+    c->runtime.dirty_last = &c->runtime.dirty; /* the tail of an empty list */
 
+    /* These start no timers, and do not depend on each other. */
     c->offset_history = offset_history_new();
     expiry_init(c);
     retirement_init(c);

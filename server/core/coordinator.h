@@ -49,6 +49,7 @@ struct coordinator;
 struct job;
 struct state;
 
+/* Returns a follower with an empty state, never NULL. Copies [limits], but not their strings. */
 struct coordinator *coordinator_new(const struct coordinator_limits *limits, uint64_t node_id);
 /* Copies new limits. server/config/config_reload.c lists those that may change at run time. */
 void coordinator_set_limits(struct coordinator *c, const struct coordinator_limits *limits);

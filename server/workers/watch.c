@@ -185,7 +185,9 @@ static void await_listing(struct watcher *watcher)
     }
 }
 
-static void await_change(struct watcher *watcher)
+/* For a watcher without a listing. While its long poll lasts, it waits, and process() calls this
+ * again. Afterwards it gets a response, or the listing from which that will be made. */
+static void respond_or_wait(struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
     struct watch_cache *cache = watcher->cache;
@@ -202,7 +204,8 @@ static void await_change(struct watcher *watcher)
         return;
     }
 
-    /* The client has its version from a node that is ahead, and must not be shown older owners. */
+    /* The client has its version from a node that is ahead, and must not be shown older owners.
+     * This check follows the wait, during which this node may catch up. */
     if (owner_epoch_of_batch(state_totals(cache->all->state)) < watcher->known) {
         reject_unavailable(
             exchange,
@@ -262,7 +265,7 @@ static void process(struct watcher *watcher)
                            "stale. Try another node.");
     } else if (authorize_watcher(exchange)) {
         if (watcher->listing == NULL) {
-            await_change(watcher);
+            respond_or_wait(watcher);
         } else {
             await_listing(watcher);
         }

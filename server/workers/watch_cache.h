@@ -1,13 +1,13 @@
 /* A per-group cache of recent ownership changes, with the watchers that wait for the next one. Only
  * groups whose owners were requested from this node have a cache.
  *
- * A version is the index of a batch in the log. A group's version is that of its last ownership
- * change, and is equal on all nodes. A group without one, such as a missing group, gets the index
- * at which its cache was created. So versions do not decrease when a group is deleted and
- * recreated.
+ * A version is the epoch of a batch in the log (owner_epoch_of_batch()). A group's version is that
+ * of its last ownership change, and is equal on all nodes. A group without one, such as a missing
+ * group, gets the version at which its cache was created. So versions do not decrease when a group
+ * is deleted and recreated.
  *
  * Deleting a topic changes no group, but removes its shards from the owners. A group that still
- * holds some therefore gets the index of the last deletion, lazily in watch_cache_update(). */
+ * holds some therefore gets the version of the last deletion, lazily in watch_cache_update(). */
 #ifndef SERVER_WORKERS_WATCH_CACHE_H
 #define SERVER_WORKERS_WATCH_CACHE_H
 
@@ -52,13 +52,13 @@ struct watch_cache_events {
 struct watch_caches {
     const struct state *state;
     struct watch_cache_events events;
-    uint64_t deletion; /* index of the last topic deletion or installed snapshot */
+    uint64_t deletion; /* version of the last topic deletion or installed snapshot */
     struct table by_group;
     TAILQ_HEAD(, watch_cache) used;
     TAILQ_HEAD(, watch_cache) idle; /* the oldest first */
     size_t idle_count;
     size_t changes_bytes;
-    uint64_t entry;     /* index of the last change */
+    uint64_t entry;     /* version of the last change */
     size_t entry_bytes; /* what that entry has used of WORKERS_ENTRY_BYTES */
 };
 

@@ -233,14 +233,18 @@ static void resolve_transactions(struct coordinator *c,
     propose(c, req, &records, RECORD_OFFSETS_RESOLVED, &record);
 }
 
+/* Handles the requests of offset_sync_requests.h, except TXN_CHECK and TXN_MARK (txn_commit.c).
+ * One that proposes a record gets its response after the apply, which may still reject it. */
 void offset_sync_handle(struct coordinator *c, struct request *req)
 {
     const struct offset_sync_request *request = req->body;
+    /* This writes nothing, and must resume the waiting requests even if the checks below fail. */
     if (req->api_key == REQUEST_OFFSET_SYNC_IMPORT_DONE) {
         respond_ok(c, req);
         import_waits_finish(c, (uint64_t)request->import_id, request->has_failed, request->message);
         return;
     }
+    /* No leader has reached Kafka yet, or an operator has removed its metadata (kafka_forget.c). */
     if (kafka_cluster_of(c->state) == NULL) {
         response_send_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
         return;
@@ -248,6 +252,7 @@ void offset_sync_handle(struct coordinator *c, struct request *req)
 
     const struct group_slot *slot = state_group(c->state, request->group_id);
     const struct group *group = slot == NULL ? NULL : slot->committed;
+    /* A route needs only a name, and a copy creates its group. */
     bool needs_group =
         req->api_key != REQUEST_OFFSET_SYNC_ROUTE && req->api_key != REQUEST_OFFSET_SYNC_COPY;
     if (needs_group && group == NULL) {

@@ -416,6 +416,7 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
 void transport_send(struct work_transport *transport, const struct transport_request *request)
 {
     char *url;
+    /* Any pooled connection may lead to the node that has failed: see note_failure(). */
     if (transport->must_reconnect) {
         transport->must_reconnect = false;
         close_pool(transport);
@@ -434,13 +435,13 @@ void transport_send(struct work_transport *transport, const struct transport_req
     ensure(asprintf(&url, "%s%s", transport->node, request->path) > 0);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     free(url);
-    curl_easy_setopt(curl, CURLOPT_SHARE, transport->dns_cache);
-    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
+    curl_easy_setopt(curl, CURLOPT_SHARE, transport->dns_cache); /* it outlives the pool */
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L); /* libcurl would drop a name such as ".." */
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, transport->headers);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "rosterctl/" ROSTER_VERSION);
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");             /* ignores http_proxy and the like */
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);          /* leaves our signal handlers alone */
     curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);        /* never waits for a name server */
     curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, 1L); /* a pod comes back at another address */
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(request->wait_ms + transport->timeout_ms));

@@ -122,7 +122,8 @@ enum move_result move_import(struct sync_task *task)
     move_starts_note_route(task);
     enum move_result result = import_final_offsets(task);
     if (result != MOVE_OK) {
-        /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. */
+        /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. If
+         * this fails too, the route stays MOVING_IN, and the next request or leader tries again. */
         set_route(task, GROUP_ROUTE_KAFKA);
     }
     return result;
@@ -239,7 +240,8 @@ static enum move_result hand_over_to_kafka(struct sync_task *task, enum group_ro
     if (!conflict_check_run(task, CONFLICT_CHECK_AND_REPAIR)) {
         return move_failure(task);
     }
-    /* With members in Kafka, the check has written nothing. */
+    /* With members in Kafka, the check has written nothing. Either it has released the group to
+     * them and cleared this count, and the move goes on, or its warning rejects the move. */
     if (task->group_sync->direct_members > 0) {
         return move_failure(task);
     }
@@ -305,6 +307,7 @@ static bool has_released(const struct consumer_group_describe_response_group *gr
     if (member->member_epoch == STATIC_MEMBER_LEFT_EPOCH) {
         return true;
     }
+    /* An endpoint substitutes this id once the member owns nothing (rewrite_heartbeat.h). */
     if (span_equal(member->client_id, HEARTBEAT_RELEASED_CLIENT_ID)) {
         return true;
     }
@@ -621,6 +624,7 @@ static enum move_result check_move_in(struct sync_task *task)
 /* For a group whose clients are sent to Roster already, by gateway.groups or an unfinished move. */
 static enum move_result move_in_routed(struct sync_task *task)
 {
+    /* With this route, move_import() looks for open transactions itself. */
     if (route_of(task) == GROUP_ROUTE_MOVING_IN) {
         return move_import(task);
     }
@@ -674,6 +678,7 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
     if (result != MOVE_OK) {
         return result;
     }
+    /* This counts all members in Kafka, including those that reach it through the gateway. */
     if (task->group_sync->direct_members > 0) {
         return move_in_running(task, options);
     }

@@ -129,18 +129,20 @@ enum rewrite_step rewrite_alter_begin(struct rewrite *rewrite)
     rewrite->own = own;
     struct wire wire = rewrite_message_request_body(rewrite);
     int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
+    /* Kafka gets every resource, so its request begins with the client's header and count. */
     wire_copy_since(&wire, rewrite->frame.data, &rewrite->out);
 
     for (int32_t i = 0; i < count && !reader_is_failed(&wire.reader); i++) {
         struct wire start = wire;
         struct resource resource = read_resource(rewrite, &wire, NULL);
-        bool is_own = rewrite_message_is_own_resource(rewrite, resource.type, resource.name);
+        bool is_own_topic_or_node =
+            rewrite_message_is_own_resource(rewrite, resource.type, resource.name);
         /* A node that has not caught up cannot tell whose these are. The client retries. */
-        bool depends_on_state = is_own || resource.type == REWRITE_GROUP;
+        bool depends_on_state = is_own_topic_or_node || resource.type == REWRITE_GROUP;
         if (depends_on_state && !rewrite->local.has_caught_up) {
             return REWRITE_CLOSE;
         }
-        if (is_own) {
+        if (is_own_topic_or_node) {
             return reject_all(rewrite, NAMES_OWN);
         }
 
@@ -167,7 +169,7 @@ enum rewrite_step rewrite_alter_begin(struct rewrite *rewrite)
     }
     buf_put_u8(&rewrite->out, own->validate_only || must_only_validate);
     wire_write_end(&wire, &rewrite->out);
-    frame_end_response(&rewrite->out, 0);
+    frame_end_response(&rewrite->out, 0); /* sets the length prefix, of a request too */
     return REWRITE_FORWARD;
 }
 

@@ -206,14 +206,19 @@ bool tls_policy_set(SSL_CTX *context,
         return false;
     }
 
+    /* The versions are final only now, since choose_suites() may have turned one off. */
     SSL_CTX_set_min_proto_version(context, versions.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_max_proto_version(context, versions.has_13 ? TLS1_3_VERSION : TLS1_2_VERSION);
+    /* Our order decides, unless a client prefers ChaCha20, as those without AES hardware do. */
     SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     /* Send only the key store's chain. OpenSSL would otherwise complete it from the trust store. */
     SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+    /* For the DHE suites of TLS 1.2, if ssl.cipher.suites names any. Our key decides the size. */
     SSL_CTX_set_dh_auto(context, 1);
     SSL_CTX_set_max_cert_list(context, TLS_CHAIN_BYTES_MAX);
-    /* No finite-field groups: any client could request the expensive 8,192-bit one. */
+
+    /* Clients choose among these. With finite-field groups, any client could request the expensive
+     * 8,192-bit one. */
     if (!SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521")) {
         ensure(SSL_CTX_set1_groups_list(context, "P-256:P-384:P-521")); /* FIPS */
     }

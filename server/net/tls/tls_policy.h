@@ -9,7 +9,8 @@
 
 enum { TLS_CHAIN_BYTES_MAX = 32768 }; /* of the peer's certificate chain */
 
-/* Returns false if a key of the listener is wrong; [message] then says which, and what to do. */
+/* Returns false if a key of the listener is wrong; [message] then says which, and what to do.
+ * The context may be partly changed by then, and must not be used. */
 bool tls_policy_set(SSL_CTX *context,
                     const struct config_listener *listener,
                     char *message,

@@ -311,8 +311,9 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
     write_planned_shards(&run);
     placement_write_former(&run);
 
-    /* If a trial reports moves that balance the load, a rebalance follows (balance.h). That would
-     * be useless if later steps have undone the assignor's moves. */
+    /* A trial is a job that only asks what a rebalance would do. If it reports moves that balance
+     * the load, a rebalance follows (balance.h). That would be useless if later steps have undone
+     * them. The assignor has counted only such moves, so its number may fall here, but not rise. */
     result.moves = count_moves(&run, result.moves);
 
     /* A trial writes no target. It shows the final owners, regardless of any warm-up. */

@@ -38,6 +38,7 @@
  * A member is *away* if it has left for a restart, and its shards are reserved for its return.
  * Otherwise it is *present*. A *spare* is a new member that waits for one to replace. A *warm-up*
  * is the time in which a worker prepares for a shard that still runs on its old owner.
+ * placement_avoid.c defines a *young* member, and placement_pause.c a *substitute*.
  *
  * Members and topics are indices into the job's input. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
