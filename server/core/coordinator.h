@@ -149,8 +149,8 @@ bool coordinator_is_leading(const struct coordinator *c);
 uint64_t coordinator_term(const struct coordinator *c);
 uint64_t coordinator_leader_id(const struct coordinator *c);
 size_t coordinator_delayed_requests(const struct coordinator *c);
-/* Whether earlier requests are queued for a decision. coordinator_request() may then work on these.
- */
+/* Whether earlier requests are queued for a decision. If so, coordinator_request() may spend time
+ * on them too. */
 bool coordinator_has_undecided_requests(const struct coordinator *c);
 /* The quotas of a creator (state/usage.h). The stored size covers all its bytes; 0: unlimited. */
 struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t creator);

@@ -189,8 +189,9 @@ void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms)
     c->now_ms = now_ms;
     c->is_elected = true;
 
-    /* The barrier has records to write in these cases. It is also needed if the process was paused
-     * after the election, since another node may be the leader by now. */
+    /* The barrier's entry records a new cluster's feature level, and the end of an outage. The flag
+     * is set already if the process was paused after the election, since another node may be the
+     * leader by now. */
     if (nodes_first_level(c) >= 0 || follows_outage(c)) {
         c->barrier_needed = true;
     }

@@ -77,6 +77,8 @@ static void decide_topic(struct coordinator *c,
     response->partitions = response_elements(req, offset_delete_response_partition_schema(),
                                              requested->partitions_count);
 
+    /* The denial comes first, so that it does not reveal whether the topic exists. Deleting an
+     * offset that the group does not have is no error. */
     for (int32_t i = 0; i < requested->partitions_count; i++) {
         int32_t partition = requested->partitions[i].partition_index;
         response->partitions[i].partition_index = partition;

@@ -161,6 +161,8 @@ static int32_t filter(struct coordinator *c,
     struct reclaim *reclaim = c->reclaim;
     const struct group *group = slot->committed;
     reclaim->scan.work -= GROUP_WORK;
+    /* The latest seek lists its shards by number, so it must forget the deleted ones even if the
+     * group has nothing else of this topic. */
     bool is_in_seek = group_seek_names_deleted(group, topic);
     if (group_seek_of(group) != NULL) {
         reclaim->scan.work -= group_seek_of(group)->shards_count;
@@ -189,6 +191,8 @@ static int32_t filter(struct coordinator *c,
 
     if (record.partitions_count > 0) {
         record_append(&reclaim->records, RECORD_SHARDS_CLEARED, &record);
+        /* Apply cannot yield, so this step's budget also covers the removals and the scan of the
+         * policy that the record causes. */
         reclaim->scan.work -= REMOVAL_WORK * record.partitions_count;
         reclaim->scan.work -= group_policy_all(group).count;
     }

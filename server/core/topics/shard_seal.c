@@ -163,7 +163,7 @@ static struct request_error check(struct coordinator *c,
         }
     }
 
-    /* Sorting puts duplicates side by side. */
+    /* Apply requires ascending partitions. Sorting also puts duplicates side by side. */
     qsort(record->shards, (size_t)count, sizeof *record->shards, by_partition);
     for (int32_t i = 1; i < count; i++) {
         if (record->shards[i].partition == record->shards[i - 1].partition) {

@@ -143,7 +143,7 @@ int state_apply(struct state *state,
         }
         count++;
     }
-    arena_reset(&state->arena, ARENA_RETAINED_BYTES);
+    arena_reset(&state->arena, ARENA_RETAINED_BYTES); /* a failed read may have used it */
     free(reassembled);
 
     finish(state, offsets_before);

@@ -265,7 +265,7 @@ void consumer_replace_member(struct cow *cow,
     group_replace_member(cow, group, old, member);
     account(group, member, 1);
     if (is_rejoin) {
-        drop_current(cow, held);
+        drop_current(cow, held); /* without a rejoin, the new member has taken it over */
     }
 }
 

@@ -134,7 +134,7 @@ uint64_t shard_labels_set(struct cow *cow,
     struct label_page_ref *ref = &labels->pages[partition / PAGE_LABELS];
     struct span old = shard_labels_text(topic, partition);
     struct span text = text_of(label);
-    void *item = (void *)(uintptr_t)(partition + 1);
+    void *item = (void *)(uintptr_t)(partition + 1); /* the index cannot store NULL */
     uint64_t hash_before = labels->hash;
     count(labels, topic, partition, -1);
 
