@@ -13,6 +13,7 @@ add_library(rpc STATIC
     base/memory.c
     base/reader.c
     kafka/schema.c
+    base/shell.c
     base/utf8.c
     kafka/uuid.c
     kafka/value.c)

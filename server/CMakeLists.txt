@@ -53,7 +53,6 @@ add_library(server_base STATIC
     system/entropy.c
     system/exposition.c
     system/ip_text.c
-    system/shell.c
     system/signals.c
     system/log/audit_dedup.c
     system/log/audit_log.c

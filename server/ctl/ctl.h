@@ -206,8 +206,10 @@ static inline bool ctl_is_exactly_one(bool first, bool second, bool third)
  * NULL. */
 char *ctl_split_shard(const char *text, const char **name);
 
-/* Prints a line "rosterctl: …" to stderr. */
+/* Prints a line "rosterctl: …" to stderr. The arguments are escaped (cli/terminal.h). */
 void ctl_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Adds a line to that error. */
+void ctl_error_continue(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* From now on ctl_error() collects its lines, and ctl_errors_flush() prints them as one line of
  * JSON: an error, or with CTL_OK a warning. This applies to the calling thread. */

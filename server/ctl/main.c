@@ -14,6 +14,7 @@
 #include "server/ctl/cli/line.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/client/credentials.h"
@@ -179,10 +180,9 @@ static bool open_client(struct ctl *ctl, const struct line *line)
 /* Ends the output of one run. Returns false, without an error, if it cannot be written. */
 static bool end_output(void)
 {
-    if (putchar('\n') == EOF) {
-        return false;
-    }
-    return fflush(stdout) == 0;
+    terminal_print("\n");
+    fflush(stdout);
+    return ferror(stdout) == 0;
 }
 
 /* Continues after failures of the cluster, since that is when people watch. --timeout ends the
@@ -194,7 +194,7 @@ static enum ctl_status watch(struct ctl *ctl, const struct line *line)
     }
     for (;;) {
         if (!ctl->is_json && isatty(STDOUT_FILENO)) {
-            puts("\033[H\033[J"); /* clears the screen */
+            terminal_print("\033[H\033[J\n"); /* clears the screen */
         }
         enum ctl_status status = line->command->run(ctl, line->argc, line->argv);
         if (status == CTL_USAGE) {
@@ -263,8 +263,10 @@ static enum ctl_status run(int argc, char **argv)
 
     bool is_flushed = fflush(stdout) == 0;
     if (!is_flushed || ferror(stdout) != 0) {
-        ctl_error("cannot write the output: %s%s", strerror(errno),
-                  has_changed ? "\nThe change was applied." : "");
+        ctl_error("cannot write the output: %s", strerror(errno));
+        if (has_changed) {
+            ctl_error_continue("The change was applied.");
+        }
         if (status == CTL_OK) {
             status = has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
         }

@@ -12,6 +12,7 @@ import sys
 
 import citations
 import links
+import output
 
 # The headers of ours that a layer may include. The layer with the longest matching path counts.
 LAYERS = {
@@ -314,6 +315,7 @@ def check_file(path, text):
     code = without_comments(text).split("\n")
     yield from check_includes(path, lines)
     yield from check_calls(path, code)
+    yield from output.check(path, text, code)
     if not path.startswith("tests/"):
         yield from check_functions(code)
 

@@ -17,6 +17,16 @@ class Rules(unittest.TestCase):
         self.assertTrue(violations("server/core/a.c", '#include "raftlog/raftlog.h"\n'))
         self.assertFalse(violations("server/core/a.c", '#include "rpc/base/span.h"\n'))
 
+    def test_rosterctl_prints_in_one_place(self):
+        for call in 'printf("a");', "fputs(a, stderr);", "json_dumpf(a, stdout, 0);":
+            self.assertTrue(violations("server/ctl/a.c", call))
+        self.assertFalse(violations("server/ctl/a.c", 'terminal_print("a"); snprintf(a, 1, "");'))
+
+    def test_suggested_commands_quote_names(self):
+        call = 'f("failed; see rosterctl "\n  "group seek --status %s", {});'
+        self.assertTrue(violations("server/core/a.c", call.format("name")))
+        self.assertFalse(violations("server/core/a.c", call.format("shell_operand(name).text")))
+
     def test_alerts_and_runbook_correspond(self):
         rule = f"- alert: RosterA\n  runbook_url: {links.RUNBOOK}#rostera\n"
         for rules, runbook, count in (

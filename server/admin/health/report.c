@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "rpc/base/shell.h"
 #include "server/admin/admin.h"
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
@@ -13,7 +14,6 @@
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
-#include "server/system/shell.h"
 
 enum { WORD_BYTES_MAX = 1024 }; /* a longer name gets no command */
 

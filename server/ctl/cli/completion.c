@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/utf8.h"
 #include "server/ctl/cli/line.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/client/credentials.h"
 
@@ -21,12 +23,14 @@ static bool begins(const char *text, const char *prefix)
 static void offer(const char *typed, const char *word, size_t len, const char *help)
 {
     bool fits = strlen(typed) <= len && begins(word, typed);
-    for (size_t i = 0; i < len; i++) {
-        fits &= !iscntrl((unsigned char)word[i]); /* clients choose the names of groups */
+    /* With escapes, it would be another name. */
+    if (!fits || !utf8_is_printable(span_of(word, len))) {
+        return;
     }
-    if (fits) {
-        printf("%.*s%s%.*s\n", (int)len, word, help[0] == '\0' ? "" : "\t",
-               (int)strcspn(help, ".:;"), help);
+    if (help[0] == '\0') {
+        terminal_print("%.*s\n", (int)len, word);
+    } else {
+        terminal_print("%.*s\t%.*s\n", (int)len, word, (int)strcspn(help, ".:;"), help);
     }
 }
 
@@ -160,7 +164,7 @@ enum ctl_status completion_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
         if (strcmp(argv[0], scripts[i].shell) == 0) {
-            fputs(scripts[i].text, stdout);
+            terminal_print_document(stdout, span_from_cstr(scripts[i].text));
             return CTL_OK;
         }
     }

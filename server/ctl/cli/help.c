@@ -5,6 +5,7 @@
 
 #include "rpc/build.h"
 #include "server/ctl/cli/suggestion.h"
+#include "server/ctl/cli/terminal.h"
 
 enum { WIDTH = 80, OPTION_WIDTH = 28 };
 
@@ -16,23 +17,23 @@ static void print_wrapped(const char *text, int indent)
         int len = (int)strcspn(text, " \n");
         bool follows_word = column > indent;
         if (follows_word && text[-1] == '\n') {
-            printf("\n\n%*s", indent, "");
+            terminal_print("\n\n%*s", indent, "");
             column = indent;
         } else if (follows_word && column + 1 + len > WIDTH) {
-            printf("\n%*s", indent, "");
+            terminal_print("\n%*s", indent, "");
             column = indent;
         } else if (follows_word) {
-            putchar(' ');
+            terminal_print(" ");
             column++;
         }
 
-        column += printf("%.*s", len, text);
+        column += terminal_print("%.*s", len, text);
         text += len;
         if (*text != '\0') {
             text++;
         }
     }
-    putchar('\n');
+    terminal_print("\n");
 }
 
 static const char *space_before(const char *text)
@@ -43,22 +44,22 @@ static const char *space_before(const char *text)
 static void print_options(const char *title, const struct command_option *option)
 {
     if (option->name != NULL) {
-        printf("\n%s:\n", title);
+        terminal_print("\n%s:\n", title);
     }
     for (; option->name != NULL; option++) {
         int len;
         if (option->letter != '\0') {
-            len = printf("  -%c, ", option->letter);
+            len = terminal_print("  -%c, ", option->letter);
         } else {
-            len = printf("      ");
+            len = terminal_print("      ");
         }
-        len += printf("--%s%s%s", option->name, space_before(option->value), option->value);
+        len += terminal_print("--%s%s%s", option->name, space_before(option->value), option->value);
         bool fits = len + 2 <= OPTION_WIDTH;
         if (!fits) {
-            putchar('\n');
+            terminal_print("\n");
             len = 0;
         }
-        printf("%*s", OPTION_WIDTH - len, "");
+        terminal_print("%*s", OPTION_WIDTH - len, "");
         print_wrapped(option->help, OPTION_WIDTH);
     }
 }
@@ -66,56 +67,61 @@ static void print_options(const char *title, const struct command_option *option
 void help_print_command(const struct command *command)
 {
     print_wrapped(command->details, 0);
-    printf("\nUsage:\n  rosterctl %s [OPTION...]%s%s\n", command->words,
-           space_before(command->operands), command->operands);
-    printf("\nExample:\n  rosterctl %s%s%s\n", command->words, space_before(command->example),
-           command->example);
+    terminal_print("\nUsage:\n  rosterctl %s [OPTION...]%s%s\n", command->words,
+                   space_before(command->operands), command->operands);
+    terminal_print("\nExample:\n  rosterctl %s%s%s\n", command->words,
+                   space_before(command->example), command->example);
     print_options("Options", commands_options(command));
     if (command->run != NULL) {
-        puts("\n`rosterctl help` lists the global options, such as -b and -o.");
+        terminal_print("\n`rosterctl help` lists the global options, such as -b and -o.\n");
     }
 }
 
 /* [noun] NULL: all commands. */
 static void print_commands(const char *noun)
 {
-    printf("Usage:\n  rosterctl %s VERB [OPTION...] [OPERAND...]\n", noun != NULL ? noun : "NOUN");
+    terminal_print("Usage:\n  rosterctl %s VERB [OPTION...] [OPERAND...]\n",
+                   noun != NULL ? noun : "NOUN");
     const char *last = " ";
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         if (noun == NULL || commands_has_noun(command, noun)) {
             /* An empty line precedes the list, and follows the commands of each noun. */
             size_t len = strcspn(last, " ");
             bool is_new = last[len] == ' ' && strncmp(last, command->words, len + 1) != 0;
-            printf("%s  %-21s %s\n", is_new ? "\n" : "", command->words, command->summary);
+            if (is_new) {
+                terminal_print("\n");
+            }
+            terminal_print("  %-21s %s\n", command->words, command->summary);
             last = command->words;
         }
     }
     if (noun == NULL) {
         print_options("Global options", commands_global_options);
     }
-    puts("\n`rosterctl help NOUN VERB` explains a command. `man rosterctl` has all of them.");
+    terminal_print(
+        "\n`rosterctl help NOUN VERB` explains a command. `man rosterctl` has all of them.\n");
 }
 
 /* Prints the roff [markup], and then [text] with escapes. */
 static void roff(const char *markup, const char *text)
 {
-    fputs(markup, stdout);
+    terminal_print_document(stdout, span_from_cstr(markup));
     for (; *text != '\0'; text++) {
         switch (*text) {
             case '-':
-                fputs("\\-", stdout);
+                terminal_print("\\-");
                 break;
             case '\'':
-                fputs("\\(aq", stdout);
+                terminal_print("\\(aq");
                 break;
             case '\\':
-                fputs("\\e", stdout);
+                terminal_print("\\e");
                 break;
             case '\n':
-                fputs("\n.PP\n", stdout);
+                terminal_print("\n.PP\n");
                 break;
             default:
-                putchar(*text);
+                terminal_print("%c", *text);
                 break;
         }
     }
@@ -124,9 +130,9 @@ static void roff(const char *markup, const char *text)
 static void roff_options(const struct command_option *option)
 {
     for (; option->name != NULL; option++) {
-        fputs("\n.TP\n\\fB", stdout);
+        terminal_print("\n.TP\n\\fB");
         if (option->letter != '\0') {
-            printf("\\-%c, ", option->letter);
+            terminal_print("\\-%c, ", option->letter);
         }
         roff("\\-\\-", option->name);
         roff(" \\fI", option->value);
@@ -136,14 +142,13 @@ static void roff_options(const struct command_option *option)
 
 static void print_manual(void)
 {
-    fputs(
+    terminal_print(
         ".\\\" Generated by `rosterctl help --man` from the .def files in server/ctl.\n.TH "
         "ROSTERCTL 1 \"\" Roster \"User Commands\"\n.nh\n.ad l\n.SH NAME\nrosterctl \\- manage a "
         "Roster cluster, and run workers\n.SH SYNOPSIS\n.B rosterctl\nNOUN VERB [OPTION...] "
-        "[OPERAND...]\n.SH GLOBAL OPTIONS",
-        stdout);
+        "[OPERAND...]\n.SH GLOBAL OPTIONS");
     roff_options(commands_global_options);
-    fputs("\n.SH COMMANDS", stdout);
+    terminal_print("\n.SH COMMANDS");
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         roff("\n.SS ", command->words);
         roff(space_before(command->operands), command->operands);
@@ -154,7 +159,7 @@ static void print_manual(void)
     }
 #define SECTION(title, text) roff("\n.SH " title "\n", text);
 #include "server/ctl/cli/manual.def"
-    putchar('\n');
+    terminal_print("\n");
 }
 
 enum ctl_status help_run(struct ctl *ctl, int argc, char **argv)
@@ -179,6 +184,7 @@ enum ctl_status help_version_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    puts(ctl->is_json ? "{\"version\": \"" ROSTER_VERSION "\"}" : "rosterctl " ROSTER_VERSION);
+    terminal_print("%s\n", ctl->is_json ? "{\"version\": \"" ROSTER_VERSION "\"}"
+                                        : "rosterctl " ROSTER_VERSION);
     return CTL_OK;
 }

@@ -8,6 +8,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 /* Adds the parameter to the path, if [value] is not NULL. Takes ownership of [path]. */
@@ -122,7 +123,7 @@ void list_print(const json_t *list, const char *head, const char *members)
 void list_print_section(const json_t *list, const char *head, const char *members)
 {
     if (json_array_size(list) > 0) {
-        putchar('\n');
+        terminal_print("\n");
         list_print(list, head, members);
     }
 }

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "rpc/base/buf.h"
-#include "rpc/base/ensure.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/ctl.h"
 
 enum { TEXTS = 16, TEXT_BYTES = 32 };
@@ -16,26 +16,38 @@ static _Thread_local struct {
     char code[64];
 } errors;
 
-void ctl_error(const char *format, ...)
+/* Prints or collects the lines of an error. [prefix] is printed before the first. */
+__attribute__((format(printf, 2, 0))) static void report(const char *prefix,
+                                                         const char *format,
+                                                         va_list arguments)
 {
-    char *text;
-    va_list arguments;
-    va_start(arguments, format);
-    int len = vasprintf(&text, format, arguments);
-    va_end(arguments);
-    ensure(len >= 0);
-    for (int i = 0; i < len; i++) { /* a client's name must not control the terminal */
-        if ((uint8_t)text[i] < ' ' && text[i] != '\n') {
-            text[i] = '?';
+    char *text = terminal_format(format, arguments);
+    for (char *rest = text; rest != NULL;) {
+        const char *line = strsep(&rest, "\n");
+        if (errors.is_json) {
+            buf_append(&errors.lines, line, strlen(line));
+            buf_put_u8(&errors.lines, '\n');
+        } else {
+            terminal_print_to(stderr, "%s%s\n", line == text ? prefix : "", line);
         }
     }
-    if (errors.is_json) {
-        buf_append(&errors.lines, text, (size_t)len);
-        buf_append(&errors.lines, "\n", 1);
-    } else {
-        fprintf(stderr, "rosterctl: %s\n", text);
-    }
     free(text);
+}
+
+void ctl_error(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    report("rosterctl: ", format, arguments);
+    va_end(arguments);
+}
+
+void ctl_error_continue(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    report("", format, arguments);
+    va_end(arguments);
 }
 
 void ctl_errors_as_json(void)
@@ -48,27 +60,12 @@ void ctl_errors_set_code(const char *code)
     snprintf(errors.code, sizeof errors.code, "%s", code);
 }
 
-/* If [text] is not UTF-8, its bytes beyond ASCII become '?'. */
-static json_t *lossy_string(uint8_t *text, size_t len)
-{
-    json_t *json = json_stringn((char *)text, len);
-    if (json != NULL) {
-        return json;
-    }
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] >= 0x80) {
-            text[i] = '?';
-        }
-    }
-    return json_stringn((char *)text, len);
-}
-
 json_t *ctl_errors_take(void)
 {
     if (errors.lines.len == 0) {
         return NULL;
     }
-    json_t *message = lossy_string(errors.lines.data, errors.lines.len - 1);
+    json_t *message = json_stringn((const char *)errors.lines.data, errors.lines.len - 1);
     buf_close(&errors.lines);
     return message;
 }
@@ -95,22 +92,22 @@ void ctl_errors_flush(enum ctl_status status)
         const char *code = has_api_code ? errors.code : codes[status];
         json = json_pack("{ssso}", "error", code, "message", message);
     }
-    json_dumpf(json, stderr, 0);
-    fputc('\n', stderr);
+    terminal_print_json(stderr, json, 0);
+    terminal_print_to(stderr, "\n");
     json_decref(json);
     errors.code[0] = '\0';
 }
 
 void ctl_print_json(const json_t *json)
 {
-    json_dumpf(json, stdout, JSON_INDENT(2));
-    putchar('\n');
+    terminal_print_json(stdout, json, JSON_INDENT(2));
+    terminal_print("\n");
 }
 
 void ctl_print_done(const struct ctl *ctl, const char *what, const char *name, const char *done)
 {
     if (!ctl->is_json) {
-        printf("%s %s %s\n", what, name, done);
+        terminal_print("%s %s %s\n", what, name, done);
         return;
     }
     json_t *json = json_object();

@@ -8,6 +8,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 
 enum { GENERATED_LETTERS = 26 }; /* of five bits each */
@@ -35,7 +36,7 @@ static char *prompt(const char *question)
 
 static char *prompt_twice(const char *user)
 {
-    fprintf(stderr, "New password for %s", user);
+    terminal_print_to(stderr, "New password for %s", user);
     char *password = prompt(": ");
     char *again = prompt("Confirm password: ");
     if (strcmp(password, again) != 0) {

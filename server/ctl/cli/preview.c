@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/shell.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 enum { NAMED_GROUPS = 10 };
@@ -53,12 +55,13 @@ static void print_groups(const json_t *groups, const char *topic)
     for (size_t i = 0; i < json_array_size(groups) && i < NAMED_GROUPS; i++) {
         const json_t *group = json_array_get(groups, i);
         char *name = json_dumps(json_object_get(group, "group"), JSON_ENCODE_ANY);
-        printf("group %s uses this topic (members: %s)\n", name, ctl_text(group, "member_count"));
+        terminal_print("group %s uses this topic (members: %s)\n", name,
+                       ctl_text(group, "member_count"));
         free(name);
     }
     if (json_array_size(groups) > NAMED_GROUPS) {
-        printf("rosterctl group list --topic %s lists all %zu groups\n", topic,
-               json_array_size(groups));
+        terminal_print("For all %zu groups, see rosterctl group list --topic %s\n",
+                       json_array_size(groups), shell_value(span_from_cstr(topic)).text);
     }
 }
 
@@ -92,7 +95,7 @@ enum ctl_status preview_deletion(struct ctl *ctl,
         ctl_print_json(json);
         json_decref(json);
     } else {
-        printf("%s %s: this would delete %s\n", kind, name, loss);
+        terminal_print("%s %s: this would delete %s\n", kind, name, loss);
         print_groups(groups, name);
     }
     preview_warn();
@@ -130,9 +133,9 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
             json_array_append_new(json_object_get(json, exists ? "shards" : "unknown"),
                                   json_string(names[i]));
             if (!ctl->is_json) {
-                printf("shard %s/%s: %s\n", topic, names[i],
-                       exists ? "this would delete the shard, and its offset in every group"
-                              : "unknown, or already being deleted");
+                terminal_print("shard %s/%s: %s\n", topic, names[i],
+                               exists ? "this would delete the shard, and its offset in every group"
+                                      : "unknown, or already being deleted");
             }
         }
         if (ctl->is_json) {

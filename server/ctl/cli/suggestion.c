@@ -3,9 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/base/minmax.h"
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/line.h"
 #include "server/ctl/client/client.h"
-#include "server/system/shell.h"
 
 static void put_option(struct buf *line, const char *option, const char *value)
 {
@@ -35,7 +36,7 @@ static const struct {
     {"reset", "seek"},     {"reset-offsets", "seek"}, {"owner", "describe"},
 };
 
-enum { SAME_LETTERS = 3, LIST_BYTES = 2048 };
+enum { SAME_LETTERS = 3 };
 
 /* Scores. The user's first word counts twice. */
 enum {
@@ -84,21 +85,21 @@ static int score(const struct command *command, const char *first, const char *s
 
 void suggestion_report(const char *first, const char *second)
 {
-    char list[LIST_BYTES] = "";
-    int best = BEGINS_ALIKE;
+    const char *space = second[0] == '\0' ? "" : " ";
+    ctl_error("unknown command '%s%s%s'; rosterctl help lists all commands", first, space, second);
+
+    int best = UNRELATED;
     for (const struct command *command = commands_all; command->words != NULL; command++) {
-        int own = score(command, first, second);
-        if (own >= best) {
-            /* A better command replaces the list, and an equal one joins it. */
-            size_t len = own > best ? 0 : strlen(list);
-            snprintf(list + len, sizeof list - len, "\n  rosterctl %s%s%s", command->words,
-                     command->operands[0] == '\0' ? "" : " ", command->operands);
-            best = own;
+        best = max(best, score(command, first, second));
+    }
+    if (best == UNRELATED) {
+        return;
+    }
+    ctl_error_continue("Did you mean:");
+    for (const struct command *command = commands_all; command->words != NULL; command++) {
+        if (score(command, first, second) == best) {
+            ctl_error_continue("  rosterctl %s%s%s", command->words,
+                               command->operands[0] == '\0' ? "" : " ", command->operands);
         }
     }
-
-    const char *space = second[0] == '\0' ? "" : " ";
-    const char *question = list[0] == '\0' ? "" : "\nDid you mean:";
-    ctl_error("unknown command '%s%s%s'; rosterctl help lists all commands%s%s", first, space,
-              second, question, list);
 }

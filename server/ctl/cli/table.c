@@ -7,6 +7,8 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/utf8.h"
+#include "server/ctl/cli/terminal.h"
 
 /* A table exceeds TABLE_WIDTH rather than shrink a column below WIDTH_MIN. */
 enum { GAP = 2, WIDTH_MIN = 16, ELLIPSIS_LEN = sizeof TABLE_ELLIPSIS - 1 };
@@ -24,14 +26,8 @@ static void put(struct ctl_table *table, const char *text, size_t len)
         table->cap = table->cap == 0 ? 64 : 2 * table->cap;
         table->cells = memory_resize(table->cells, table->cap * sizeof *table->cells);
     }
-    char *cell = memory_alloc(len + 1);
-    for (size_t i = 0; i < len; i++) {
-        unsigned char ch = (unsigned char)text[i];
-        bool is_control = ch < ' ' || ch == 0x7f;
-        cell[i] = is_control ? '?' : (char)ch;
-    }
-    cell[len] = '\0';
-    table->cells[table->count++] = cell;
+    /* Escapes count toward the width of the column. */
+    table->cells[table->count++] = terminal_escape(span_of(text, len));
 }
 
 void table_open(struct ctl_table *table, const char *head)
@@ -75,11 +71,7 @@ static const char *skip(const char *text, int count)
 
 static int width_of(const char *text)
 {
-    int width = 0;
-    for (; *text != '\0'; text = skip(text, 1)) {
-        width++;
-    }
-    return width;
+    return (int)utf8_count(span_from_cstr(text));
 }
 
 /* Narrows the widest marked column, one character at a time, until the table fits. Hidden columns
@@ -119,11 +111,11 @@ static void print_wrapped(const char *text, int indent, int width)
         if (space != NULL) {
             end = space;
         }
-        printf("%.*s\n%*s", (int)(end - text), text, indent, "");
+        terminal_print("%.*s\n%*s", (int)(end - text), text, indent, "");
         text = end + strspn(end, " ");
         end = skip(text, width);
     }
-    fputs(text, stdout);
+    terminal_print("%s", text);
 }
 
 static void print_abbreviated(const char *text, char mark, int width)
@@ -132,7 +124,7 @@ static void print_abbreviated(const char *text, char mark, int width)
     int kept_in_front = mark == '>' ? kept : kept / 4;
     const char *cut = skip(text, kept_in_front);
     const char *tail = skip(cut, width_of(text) - kept);
-    printf("%.*s" TABLE_ELLIPSIS "%s", (int)(cut - text), text, tail);
+    terminal_print("%.*s" TABLE_ELLIPSIS "%s", (int)(cut - text), text, tail);
 }
 
 static void print_row(const struct ctl_table *table, char *const *cells, const int *widths)
@@ -144,9 +136,9 @@ static void print_row(const struct ctl_table *table, char *const *cells, const i
             continue;
         }
         int excess = width_of(cells[i]) - widths[i];
-        printf("%*s", padding, "");
+        terminal_print("%*s", padding, "");
         if (excess <= 0) {
-            fputs(cells[i], stdout);
+            terminal_print("%s", cells[i]);
         } else if (table->marks[i] == '*') {
             print_wrapped(cells[i], indent, widths[i]);
         } else {
@@ -155,7 +147,7 @@ static void print_row(const struct ctl_table *table, char *const *cells, const i
         padding = excess < 0 ? GAP - excess : GAP;
         indent += widths[i] + GAP;
     }
-    putchar('\n');
+    terminal_print("\n");
 }
 
 void table_print(const struct ctl_table *table)

@@ -29,7 +29,7 @@ void table_set_wide(void);
 void table_open(struct ctl_table *table, const char *head);
 void table_close(struct ctl_table *table);
 
-/* Adds a cell. Control characters, which could change the terminal, become '?'. */
+/* Adds a cell. Its text is escaped (terminal.h). */
 void table_cell(struct ctl_table *table, const char *text);
 
 /* Prints the table to stdout. */

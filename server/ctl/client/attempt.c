@@ -8,6 +8,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "rpc/build.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/client/kafka_port.h"
@@ -89,9 +90,9 @@ static int on_progress(void *ctx,
     curl_off_t percent = 100 * done / total;
     if (percent != client->shown_percent) {
         client->shown_percent = percent;
-        fprintf(stderr, "\r%s %s: %3d%% of %.1f MiB", is_sending ? "sending to" : "receiving from",
-                nodes_address(client->endpoint), (int)client->shown_percent,
-                (double)total / (1 << 20));
+        terminal_print_to(
+            stderr, "\r%s %s: %3d%% of %.1f MiB", is_sending ? "sending to" : "receiving from",
+            nodes_address(client->endpoint), (int)client->shown_percent, (double)total / (1 << 20));
     }
     return 0;
 }

@@ -8,6 +8,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/duration.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/retry.h"
 #include "server/system/clock.h"
@@ -148,7 +149,7 @@ enum ctl_status client_transfer(struct client *client,
     client->has_lost_write = false;
     enum attempt_outcome outcome = retry_run(client, &request, RETRY_UNTIL_TIMEOUT);
     if (client->shown_percent >= 0) {
-        fputc('\n', stderr);
+        terminal_print_to(stderr, "\n");
     }
     *file = buf_span(&client->response);
     return retry_report(client, outcome);

@@ -5,6 +5,7 @@
 
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 enum action { ADD, REMOVE };
@@ -197,7 +198,7 @@ enum ctl_status acls_on_user_deleted(struct ctl *ctl, const char *user)
     if (status != CTL_OK) {
         ctl_error("the user was deleted, but its ACLs may remain; use rosterctl acl remove");
     } else if (count_of(response) > 0 && !ctl->is_json) {
-        printf("%zu ACLs removed\n", count_of(response));
+        terminal_print("%zu ACLs removed\n", count_of(response));
     }
     json_decref(response);
     return status;

@@ -7,6 +7,7 @@
 
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/input.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/restore.h"
@@ -36,14 +37,15 @@ static void describe(const struct ctl *ctl, const struct backup_file *file, FILE
         ctl_print_json(about);
         return;
     }
-    fprintf(out,
-            "backup %s of cluster %s, identity %s, created %s\n%s topics, %s groups, %s offsets; "
-            "index %s, "
-            "state hash %s, feature level %s\n",
-            file->id, ctl_text(about, "cluster_id"), ctl_text(about, "cluster_identity"),
-            ctl_text(about, "made"), ctl_text(about, "topics"), ctl_text(about, "groups"),
-            ctl_text(about, "offsets"), ctl_text(about, "index"), ctl_text(about, "state_hash"),
-            ctl_text(about, "feature_level"));
+    terminal_print_to(
+        out,
+        "backup %s of cluster %s, identity %s, created %s\n%s topics, %s groups, %s offsets; "
+        "index %s, "
+        "state hash %s, feature level %s\n",
+        file->id, ctl_text(about, "cluster_id"), ctl_text(about, "cluster_identity"),
+        ctl_text(about, "made"), ctl_text(about, "topics"), ctl_text(about, "groups"),
+        ctl_text(about, "offsets"), ctl_text(about, "index"), ctl_text(about, "state_hash"),
+        ctl_text(about, "feature_level"));
 }
 
 static bool prepare_bucket(const char *url)
@@ -143,13 +145,8 @@ static enum ctl_status save(const char *name, struct span bytes)
 {
     char part[PATH_MAX];
     if (strcmp(name, "-") == 0) { /* main.c reports a write error */
-        if (fwrite(bytes.data, bytes.len, 1, stdout) != 1) {
-            return CTL_UNREACHABLE;
-        }
-        if (fflush(stdout) != 0) {
-            return CTL_UNREACHABLE;
-        }
-        return CTL_OK;
+        bool is_written = terminal_write_binary(bytes);
+        return is_written ? CTL_OK : CTL_UNREACHABLE;
     }
     if (s3_is_url(name)) {
         return upload(name, bytes);

@@ -6,6 +6,7 @@
 
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
@@ -79,13 +80,15 @@ static void print(const json_t *cluster)
     const json_t *totals = json_object_get(cluster, "totals");
     const char *others = json_is_null(json_object_get(cluster, "leader")) ? "-" : "follower";
     struct ctl_table table;
-    printf("CLUSTER %s  LEADER %s  TERM %s  INDEX %s\n", ctl_text(cluster, "cluster_id"),
-           ctl_text(cluster, "leader"), ctl_text(cluster, "term"), ctl_text(cluster, "index"));
-    printf("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s\n",
-           ctl_text(totals, "groups"), ctl_text(totals, "members"), ctl_text(totals, "offsets"),
-           ctl_text(totals, "topics"), ctl_text(totals, "partitions"));
-    printf("BYTES %s of %s  FEATURE-LEVEL %s\n\n", ctl_text(totals, "state_bytes"),
-           ctl_text(totals, "state_bytes_max"), ctl_text(cluster, "feature_level"));
+    terminal_print("CLUSTER %s  LEADER %s  TERM %s  INDEX %s\n", ctl_text(cluster, "cluster_id"),
+                   ctl_text(cluster, "leader"), ctl_text(cluster, "term"),
+                   ctl_text(cluster, "index"));
+    terminal_print("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s\n",
+                   ctl_text(totals, "groups"), ctl_text(totals, "members"),
+                   ctl_text(totals, "offsets"), ctl_text(totals, "topics"),
+                   ctl_text(totals, "partitions"));
+    terminal_print("BYTES %s of %s  FEATURE-LEVEL %s\n\n", ctl_text(totals, "state_bytes"),
+                   ctl_text(totals, "state_bytes_max"), ctl_text(cluster, "feature_level"));
     table_open(&table,
                "NODE ROLE UP VOTES INDEX +CLIENTS >ADMIN +RACK +CONFIG-EPOCH DISK-FREE CLOCK "
                "+PEER-TLS CERTIFICATE +VERSION");

@@ -1,6 +1,7 @@
 /* rosterctl cluster add, remove, replace, transfer and owner-epoch */
 #include <stdio.h>
 
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 
@@ -21,9 +22,9 @@ static enum ctl_status post_until_done(struct ctl *ctl, const char *path, json_t
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
-        puts(ctl_text(response, "message"));
+        terminal_print("%s\n", ctl_text(response, "message"));
         if (json_object_get(body, "add") != NULL) {
-            printf(
+            terminal_print(
                 "Other nodes can be shut down. Update each node's configuration before its next "
                 "start:\ncluster.nodes=%s\n",
                 ctl_text(response, "cluster_nodes"));
@@ -95,7 +96,7 @@ enum ctl_status cluster_change_owner_epoch(struct ctl *ctl, int argc, char **arg
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
-        puts(ctl_text(response, "owner_epoch"));
+        terminal_print("%s\n", ctl_text(response, "owner_epoch"));
     }
     json_decref(response);
     json_decref(body);

@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/utf8.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/commands/certificate.h"
 #include "server/ctl/commands/cluster_files.h"
 #include "server/ctl/ctl.h"
@@ -91,8 +93,10 @@ static const char *check_directory(const struct cluster_files *cluster)
     if (len > CLUSTER_ID_NAME_BYTES || strspn(cluster->id, ID_LETTERS) != len) {
         return "its name becomes the cluster.id; use up to 63 letters, digits, '_' or '-'";
     }
-    if (strpbrk(cluster->directory, "'\\\r\n") != NULL) {
-        return "use a path without quotes, backslashes and line breaks";
+    /* The path appears in configuration files, and between single quotes in commands. */
+    bool is_printable = utf8_is_printable(span_from_cstr(cluster->directory));
+    if (!is_printable || strpbrk(cluster->directory, "'\\") != NULL) {
+        return "use a path without quotes, backslashes and control characters";
     }
     return NULL;
 }
@@ -100,32 +104,36 @@ static const char *check_directory(const struct cluster_files *cluster)
 static void print_next_steps(const struct cluster_files *cluster)
 {
     const char *directory = cluster->directory;
-    puts(cluster->is_local ? "\nStart the nodes:\n"
-                           : "\nInstall Roster on each host, and copy its directory there:\n");
+    terminal_print("\n%s:\n\n", cluster->is_local
+                                    ? "Start the nodes"
+                                    : "Install Roster on each host, and copy its directory there");
     for (int i = 0; i < cluster->nodes_count; i++) {
         if (cluster->is_local) {
-            printf("    rosterd --config '%s/node-%d/roster.properties' &\n", directory, i + 1);
+            terminal_print("    rosterd --config '%s/node-%d/roster.properties' &\n", directory,
+                           i + 1);
         } else {
-            printf("    %s/node-%d to %s\n", directory, i + 1, cluster->nodes[i].host);
+            terminal_print("    %s/node-%d to %s\n", directory, i + 1, cluster->nodes[i].host);
         }
     }
     if (!cluster->is_local) {
-        puts(
+        terminal_print(
             "\nOn each host, run as root:\n\n"
             "    install -m 640 -g roster node-N/* /etc/roster\n"
-            "    systemctl enable --now --no-block roster");
+            "    systemctl enable --now --no-block roster\n");
     }
-    printf("\nWhen all are up:\n\n    . '%s/admin.env'\n    rosterctl cluster status\n\n",
-           directory);
+    terminal_print("\nWhen all are up:\n\n    . '%s/admin.env'\n    rosterctl cluster status\n\n",
+                   directory);
     if (cluster->is_secure) {
-        printf("Keep ca.key and recovery.token safe. The nodes' certificates expire in %d days.\n",
-               CERTIFICATE_NODE_DAYS);
+        terminal_print(
+            "Keep ca.key and recovery.token safe. The nodes' certificates expire in %d days.\n",
+            CERTIFICATE_NODE_DAYS);
     } else {
-        puts("Warning: anyone who can connect to a node has full access.");
+        terminal_print("Warning: anyone who can connect to a node has full access.\n");
     }
     if (cluster->nodes_count % 2 == 0) {
-        printf("%d nodes tolerate no more failures than %d; three or five are recommended.\n",
-               cluster->nodes_count, cluster->nodes_count - 1);
+        terminal_print(
+            "%d nodes tolerate no more failures than %d; three or five are recommended.\n",
+            cluster->nodes_count, cluster->nodes_count - 1);
     }
 }
 

@@ -2,14 +2,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/suggestion.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/cluster.h"
 #include "server/ctl/commands/group_members.h"
-#include "server/system/shell.h"
 
 enum { NAMED_GROUPS = 10 };
+
+/* Deeper than a suggested command, so that a worker's wrapped error does not look like one. */
+enum { WRAP_INDENT = 4 };
 
 enum scope { CLUSTER_ONLY, CLUSTER_AND_GROUPS };
 enum selection { GROUPS_WITH_ERROR, OTHER_GROUPS };
@@ -93,23 +97,29 @@ static void add_connection(const struct ctl *ctl, json_t *finding)
     buf_close(&line);
 }
 
-/* Names and errors come from clients, and must not control the terminal. */
-static void print_text(const char *before, const char *text)
+/* Returns the names with commas between them. The caller frees the result. [index] translates
+ * member ids, and may be NULL. */
+static char *join_names(const json_t *names, json_t *index)
 {
-    fputs(before, stdout);
-    for (; *text != '\0'; text++) {
-        bool is_control = (unsigned char)*text < ' ' || *text == 0x7f;
-        putchar(is_control ? ' ' : *text);
+    struct buf list = BUF_EMPTY;
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *id = json_string_value(json_array_get(names, i));
+        const char *name = id == NULL ? "-" : group_members_lookup(index, id);
+        if (i > 0) {
+            buf_append(&list, ", ", 2);
+        }
+        buf_append(&list, name, strlen(name));
     }
+    buf_put_u8(&list, '\0');
+    return (char *)list.data;
 }
 
-/* [index] translates member ids, and may be NULL. */
 static void print_names(const char *title, const json_t *names, json_t *index)
 {
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        const char *before = i == 0 ? title : ", ";
-        print_text(before, name == NULL ? "-" : group_members_lookup(index, name));
+    if (json_array_size(names) > 0) {
+        char *list = join_names(names, index);
+        terminal_print_wrapped((int)strlen(title), "%s%s", title, list);
+        free(list);
     }
 }
 
@@ -121,21 +131,19 @@ static void print_finding(const struct ctl *ctl, const json_t *finding, int othe
     if (json_array_size(members) > 0) {
         index = group_members_fetch_index(ctl->client, ctl_text(finding, "name"));
     }
-    print_text("", ctl_text(finding, "scope"));
-    print_text(" ", ctl_text(finding, "name"));
+    terminal_print("%s %s", ctl_text(finding, "scope"), ctl_text(finding, "name"));
     if (others > 0) {
-        printf(" and %d more", others);
+        terminal_print(" and %d more", others);
     }
-    print_text(": ", ctl_text(finding, "severity"));
-    print_text(": ", ctl_text(finding, "code"));
-    print_text("\n  ", ctl_text(finding, "message"));
-    print_names("\n  Shards:  ", json_object_get(finding, "shards"), NULL);
-    print_names("\n  Members: ", members, index);
-    print_text("\n  ", ctl_text(finding, "advice"));
+    terminal_print(": %s: %s\n", ctl_text(finding, "severity"), ctl_text(finding, "code"));
+    terminal_print_wrapped(WRAP_INDENT, "  %s", ctl_text(finding, "message"));
+    print_names("  Shards:  ", json_object_get(finding, "shards"), NULL);
+    print_names("  Members: ", members, index);
+    terminal_print_wrapped(WRAP_INDENT, "  %s", ctl_text(finding, "advice"));
     if (json_is_string(json_object_get(finding, "command"))) {
-        print_text("\n  $ ", ctl_text(finding, "command"));
+        terminal_print("  $ %s\n", ctl_text(finding, "command"));
     }
-    puts("\n");
+    terminal_print("\n");
     json_decref(index);
 }
 
@@ -166,15 +174,15 @@ static json_t *list_disabled(const struct ctl *ctl, const json_t *groups)
         if (json_array_size(codes) > 0) {
             json_object_set(disabled, name, codes);
             if (!ctl->is_json && json_object_size(disabled) <= NAMED_GROUPS) {
-                print_text("Group ", name);
-                print_names(" has disabled: ", codes, NULL);
-                putchar('\n');
+                char *list = join_names(codes, NULL);
+                terminal_print_wrapped(WRAP_INDENT, "Group %s has disabled: %s", name, list);
+                free(list);
             }
         }
     }
     if (!ctl->is_json && json_object_size(disabled) > NAMED_GROUPS) {
-        printf("%zu groups have disabled findings; -o json lists all.\n",
-               json_object_size(disabled));
+        terminal_print("%zu groups have disabled findings; -o json lists all.\n",
+                       json_object_size(disabled));
     }
     return disabled;
 }
@@ -187,8 +195,7 @@ static void print_threshold(struct ctl *ctl, const char *name)
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &policy);
     if (status == CTL_OK &&
         json_unpack(policy, "{s{sI}}", "settings", "health_threshold_ms", &ms) == 0) {
-        print_text("Group ", name);
-        printf(" has a health threshold of %s.\n", duration_format(ms).text);
+        terminal_print("Group %s has a health threshold of %s.\n", name, duration_format(ms).text);
     }
     json_decref(policy);
     free(path);
@@ -262,18 +269,18 @@ static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, co
         ctl_print_json(report);
         json_decref(report);
     } else if (diagnosis->scope == CLUSTER_ONLY) {
-        printf("Cluster: %s.\n", cluster);
+        terminal_print("Cluster: %s.\n", cluster);
     } else if (diagnosis->groups == NULL) {
-        printf("Cluster: %s. Groups: not checked.\n", cluster);
+        terminal_print("Cluster: %s. Groups: not checked.\n", cluster);
     } else if (diagnosis->name != NULL) {
         print_threshold(ctl, diagnosis->name);
-        printf("Cluster: %s. Group: %s.\n", cluster,
-               ctl_text(json_array_get(diagnosis->groups, 0), "health"));
+        terminal_print("Cluster: %s. Group: %s.\n", cluster,
+                       ctl_text(json_array_get(diagnosis->groups, 0), "health"));
     } else {
         bool is_restricted = json_is_null(json_object_get(diagnosis->view, "totals"));
-        printf("Cluster: %s. Groups%s: %d healthy, %d unhealthy, %d unknown.\n", cluster,
-               is_restricted ? " that you may describe" : "", diagnosis->healthy,
-               diagnosis->unhealthy, diagnosis->unknown);
+        terminal_print("Cluster: %s. Groups%s: %d healthy, %d unhealthy, %d unknown.\n", cluster,
+                       is_restricted ? " that you may describe" : "", diagnosis->healthy,
+                       diagnosis->unhealthy, diagnosis->unknown);
     }
     json_decref(disabled);
 }

@@ -5,6 +5,7 @@
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 static void address_cell(struct ctl_table *table, const json_t *at)
@@ -65,18 +66,19 @@ static void print(const json_t *gateway)
     const json_t *groups = json_object_get(gateway, "groups");
     bool is_known = json_is_string(json_object_get(gateway, "cluster_id"));
     if (!ctl_is_true(gateway, "is_on")) {
-        printf("The gateway is disabled on the leader: gateway.bootstrap.servers is not set.%s\n",
-               is_known ? " rosterctl gateway forget deletes the remaining Kafka metadata." : "");
+        terminal_print(
+            "The gateway is disabled on the leader: gateway.bootstrap.servers is not set.%s\n",
+            is_known ? " rosterctl gateway forget deletes the remaining Kafka metadata." : "");
     }
     if (!is_known) {
         return;
     }
-    printf("KAFKA %s  TOPICS %s  HIDDEN %s  REFRESHED %s\n", ctl_text(gateway, "cluster_id"),
-           ctl_text(gateway, "topics"), ctl_text(refresh, "hidden_topics"),
-           ctl_text(refresh, "at"));
-    printf("GROUPS-IMPORTED %s  BEHIND %s  MIRROR-LAG-MS %s  WITH-MEMBERS-AT-KAFKA %s\n\n",
-           ctl_text(groups, "taken"), ctl_text(groups, "behind"), ctl_text(groups, "mirror_lag_ms"),
-           ctl_text(groups, "bypassing"));
+    terminal_print("KAFKA %s  TOPICS %s  HIDDEN %s  REFRESHED %s\n",
+                   ctl_text(gateway, "cluster_id"), ctl_text(gateway, "topics"),
+                   ctl_text(refresh, "hidden_topics"), ctl_text(refresh, "at"));
+    terminal_print("GROUPS-IMPORTED %s  BEHIND %s  MIRROR-LAG-MS %s  WITH-MEMBERS-AT-KAFKA %s\n\n",
+                   ctl_text(groups, "taken"), ctl_text(groups, "behind"),
+                   ctl_text(groups, "mirror_lag_ms"), ctl_text(groups, "bypassing"));
     print_brokers(json_object_get(gateway, "brokers"));
     list_print_section(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON *REMEDY",
                        "topic reason remedy");
@@ -161,7 +163,7 @@ static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
     if (ctl->is_json) {
         ctl_print_json(gateway);
     } else {
-        printf(
+        terminal_print(
             "Roster would forget %s topics of Kafka, and all offsets that groups have in them. "
             "Kafka is not modified.\n",
             ctl_text(gateway, "topics"));

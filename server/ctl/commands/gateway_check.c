@@ -2,7 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/list.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 struct report {
@@ -45,29 +47,18 @@ static void add(struct report *report,
     json_array_append_new(report->checks, row);
 }
 
-/* Writes an option for a shell. */
-static void put_option(FILE *out, const char *name, const char *prefix, const char *value)
-{
-    fprintf(out, " --%s='%s", name, prefix);
-    for (; *value != '\0'; value++) {
-        if (*value == '\'') {
-            fputs("'\\''", out);
-        } else {
-            fputc(*value, out);
-        }
-    }
-    fputc('\'', out);
-}
-
 static void add_grant(struct report *report, const char *user, const json_t *permission)
 {
-    char *text;
-    size_t len;
-    FILE *out = open_memstream(&text, &len);
-    fprintf(out, "kafka-acls.sh $KAFKA --add --operation=%s", ctl_text(permission, "operation"));
-    put_option(out, ctl_text(permission, "resource"), "", ctl_text(permission, "name"));
-    put_option(out, "allow-principal", "User:", user != NULL ? user : "<the gateway's principal>");
-    fclose(out);
+    json_t *principal = json_sprintf("User:%s", user != NULL ? user : "<the gateway's principal>");
+    struct buf line = BUF_EMPTY;
+    shell_put(&line, "kafka-acls.sh $KAFKA --add");
+    shell_put_option(&line, "operation", ctl_text(permission, "operation"));
+    shell_put_option(&line, ctl_text(permission, "resource"), ctl_text(permission, "name"));
+    shell_put_option(&line, "allow-principal", json_string_value(principal));
+    buf_put_u8(&line, '\0');
+    json_decref(principal);
+
+    const char *text = (const char *)line.data;
     bool is_new = true;
     for (size_t i = 0; i < json_array_size(report->grants); i++) {
         is_new &= strcmp(json_string_value(json_array_get(report->grants, i)), text) != 0;
@@ -75,7 +66,7 @@ static void add_grant(struct report *report, const char *user, const json_t *per
     if (is_new) {
         json_array_append_new(report->grants, json_string(text));
     }
-    free(text);
+    buf_close(&line);
 }
 
 /* Whether one of [brokers] has the address of [wanted]. */
@@ -280,10 +271,25 @@ static json_t *not_tested(const struct ctl *ctl)
     return lines;
 }
 
-static void print_lines(const char *title, const json_t *lines)
+static void print_lines(const json_t *lines)
 {
     for (size_t i = 0; i < json_array_size(lines); i++) {
-        printf("%s  %s\n", i == 0 ? title : "", json_string_value(json_array_get(lines, i)));
+        terminal_print("  %s\n", json_string_value(json_array_get(lines, i)));
+    }
+}
+
+static void print_advice(const json_t *grants, const json_t *untested)
+{
+    if (json_array_size(grants) > 0) {
+        terminal_print(
+            "\nGrant these, with KAFKA='--bootstrap-server BROKER --command-config FILE' of an "
+            "administrator.\n"
+            "A matching DENY rule must be removed, too.\n");
+        print_lines(grants);
+    }
+    if (json_array_size(untested) > 0) {
+        terminal_print("\nNot tested:\n");
+        print_lines(untested);
     }
 }
 
@@ -305,12 +311,7 @@ static enum ctl_status run_checks(struct ctl *ctl, const json_t *gateway, const 
         ctl_print_json(all);
     } else {
         list_print(report.checks, "CHECK RESULT NODES *DETAIL", "check result nodes detail");
-        print_lines(
-            "\nGrant these, with KAFKA='--bootstrap-server BROKER --command-config FILE' of an "
-            "administrator.\n"
-            "A matching DENY rule must be removed, too.\n",
-            report.grants);
-        print_lines("\nNot tested:\n", json_object_get(all, "not_tested"));
+        print_advice(report.grants, json_object_get(all, "not_tested"));
     }
     json_decref(report.responses);
     json_decref(all);

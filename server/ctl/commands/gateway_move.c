@@ -9,6 +9,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/limits.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 
@@ -47,9 +48,10 @@ static enum ctl_status move_one(struct ctl *ctl, const char *group)
     } else if (status == CTL_OK) {
         const char *side = is_to_kafka(ctl) ? "Kafka" : "Roster";
         if (ctl->executes) {
-            printf("Group %s is now coordinated by %s.\n", group, side);
+            terminal_print("Group %s is now coordinated by %s.\n", group, side);
         } else {
-            printf("Group %s can move to %s. Nothing was changed; add --execute.\n", group, side);
+            terminal_print("Group %s can move to %s. Nothing was changed; add --execute.\n", group,
+                           side);
         }
         const char *warning = json_string_value(json_object_get(response, "message"));
         if (warning != NULL) {
@@ -167,14 +169,15 @@ struct mover {
     pthread_t thread;
 };
 
-/* Clients choose the names, which must neither control the terminal nor break the line. */
-static void print_cell(const char *text, int width)
+/* An error may have several lines, but a group gets only one. */
+static void print_detail(const char *detail)
 {
-    for (; *text != '\0'; text++, width--) {
-        bool is_control = (unsigned char)*text < ' ' || *text == 0x7f;
-        putchar(is_control ? ' ' : *text);
+    while (*detail != '\0') {
+        size_t len = strcspn(detail, "\n");
+        terminal_print(" %.*s", (int)len, detail);
+        detail += len + strspn(detail + len, "\n");
     }
-    printf("%*s", max(width, 0), "");
+    terminal_print("\n");
 }
 
 /* Each line is written at once, so that an interrupted command has shown which groups have moved.
@@ -187,10 +190,10 @@ static void print_line(const struct batch *batch,
     if (batch->ctl->is_json) {
         return;
     }
-    print_cell(group, batch->name_width);
-    printf("  %-*s  ", (int)strlen(RESULT_NAMES[NOT_STARTED]), result);
-    print_cell(detail == NULL ? "-" : detail, 0);
-    putchar('\n');
+    int name_width = terminal_print("%s", group);
+    terminal_print("%*s  %-*s ", max(batch->name_width - name_width, 0), "",
+                   (int)strlen(RESULT_NAMES[NOT_STARTED]), result);
+    print_detail(detail == NULL ? "-" : detail);
     fflush(stdout);
 }
 
@@ -269,14 +272,15 @@ static void print_json(const struct batch *batch)
 
 static void print_totals(const struct batch *batch)
 {
-    const char *separator = "\nGroups: ";
+    terminal_print("\nGroups: ");
+    const char *separator = "";
     for (enum result result = 0; result < RESULTS; result++) {
         if (batch->totals[result] > 0) {
-            printf("%s%zu %s", separator, batch->totals[result], RESULT_NAMES[result]);
+            terminal_print("%s%zu %s", separator, batch->totals[result], RESULT_NAMES[result]);
             separator = ", ";
         }
     }
-    puts(batch->ctl->executes ? "." : ". Nothing was changed; add --execute.");
+    terminal_print("%s\n", batch->ctl->executes ? "." : ". Nothing was changed; add --execute.");
     fflush(stdout); /* an error comes last */
 }
 
@@ -379,8 +383,9 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     if (ctl->executes && isatty(STDERR_FILENO)) {
-        fputs("Waiting. Ctrl-C does not cancel a move that has begun; the opposite move does.\n",
-              stderr);
+        terminal_print_to(
+            stderr,
+            "Waiting. Ctrl-C does not cancel a move that has begun; the opposite move does.\n");
     }
     if (argc == 1) {
         return move_one(ctl, argv[0]);

@@ -5,6 +5,7 @@
 
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/group_rows.h"
@@ -165,9 +166,10 @@ static void print(const json_t *group, const struct group_rows *rows)
     const char *name = ctl_text(group, "group");
     struct ctl_table table;
     if (json_array_size(members) == 0) {
-        fprintf(stderr, "Group '%s' has no active members.\n", name);
+        terminal_print_to(stderr, "Group '%s' has no active members.\n", name);
     } else if (!ctl_text_is(group, "state", "Stable")) {
-        fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
+        terminal_print_to(stderr, "Group '%s' is rebalancing (%s).\n", name,
+                          ctl_text(group, "state"));
     }
 
     bool has_time_lag = false; /* there is room for only one of the two times */
@@ -285,11 +287,11 @@ static void print_pins(const json_t *policy, const json_t *members)
 static void print_health(const json_t *group)
 {
     const json_t *findings = json_object_get(group, "findings");
-    printf("\nHealth: %s", ctl_text(group, "health"));
+    terminal_print("\nHealth: %s", ctl_text(group, "health"));
     for (size_t i = 0; i < json_array_size(findings); i++) {
-        printf("%s%s", i == 0 ? " (" : ", ", ctl_text(json_array_get(findings, i), "code"));
+        terminal_print("%s%s", i == 0 ? " (" : ", ", ctl_text(json_array_get(findings, i), "code"));
     }
-    puts(json_array_size(findings) > 0 ? "); see rosterctl doctor" : "");
+    terminal_print("%s\n", json_array_size(findings) > 0 ? "); see rosterctl doctor" : "");
 }
 
 enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/ctl/cli/preview.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_plan.h"
@@ -40,8 +41,8 @@ static void print(const struct ctl *ctl, const struct group_export *exported)
 
     for (size_t i = 0; i < json_array_size(plan); i++) {
         const json_t *row = json_array_get(plan, i);
-        printf("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
-               ctl_text(row, "offset"));
+        terminal_print("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
+                       ctl_text(row, "offset"));
     }
     fflush(stdout); /* the remarks come last */
     if (seek_plan_has_names(plan)) {
@@ -175,11 +176,11 @@ static void print_deletion(const struct ctl *ctl, const char *group, json_t *und
         ctl_print_json(json);
         json_decref(json);
     } else if (ctl->executes) {
-        printf("%sTo undo this, run:\n", is_certain ? "The offsets are deleted.\n" : "");
+        terminal_print("%sTo undo this, run:\n", is_certain ? "The offsets are deleted.\n" : "");
         seek_report_print_import(ctl, group, undo);
     } else {
-        printf("Offsets that this would delete, with any mirror in Kafka: %zu.\n",
-               json_array_size(json_object_get(undo, "offsets")));
+        terminal_print("Offsets that this would delete, with any mirror in Kafka: %zu.\n",
+                       json_array_size(json_object_get(undo, "offsets")));
     }
     if (!ctl->executes) {
         preview_warn();

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/ctl.h"
@@ -110,7 +111,7 @@ static void print(const json_t *history,
     if (add == add_rebalance) {
         table_print(&table);
     } else if (has_rows) {
-        putchar('\n');
+        terminal_print("\n");
         table_print(&table);
     }
     table_close(&table);

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 enum { ID_END_BYTES = 6 };
@@ -209,7 +211,10 @@ static bool stands_for(const char *given, const char *name)
     if (name == NULL) {
         return false;
     }
-    return strcmp(given, name) == 0 || table_abbreviates(given, name);
+    char *shown = terminal_escape(span_from_cstr(name));
+    bool is_as_shown = strcmp(given, shown) == 0 || table_abbreviates(given, shown);
+    free(shown);
+    return is_as_shown || strcmp(given, name) == 0;
 }
 
 /* Whether a table shows the name with the end of the id depends on the other members that it lists,
@@ -266,8 +271,8 @@ enum ctl_status group_members_select(struct client *client,
     /* A full name without a match is sent as it is, and the server decides. */
     bool is_unknown_abbreviation = matches == 0 && is_abbreviated;
     if (matches > 1 || is_unknown_abbreviation) {
-        ctl_error("%d members match %s; use a MEMBER-ID from `rosterctl group members %s -o wide`",
-                  matches, given, group);
+        ctl_error("%d members match %s; use a MEMBER-ID from rosterctl group members -o wide %s",
+                  matches, given, shell_operand(span_from_cstr(group)).text);
         return CTL_REJECTED;
     }
     return CTL_OK;

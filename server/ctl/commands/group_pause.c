@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 
@@ -86,7 +87,7 @@ static enum ctl_status run(struct ctl *ctl,
         ctl_print_done(ctl, "group", argv[0], done);
     } else {
         for (int i = 1; i < argc; i++) {
-            printf("%s %s\n", argv[i], done);
+            terminal_print("%s %s\n", argv[i], done);
         }
     }
     return CTL_OK;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
@@ -116,7 +117,8 @@ static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const j
 {
     enum drain_state state = poll_drain(ctl, name, drained);
     if (state == DRAIN_CANCELLED) {
-        ctl_error("the drain was cancelled; see rosterctl group history %s", name);
+        ctl_error("the drain was cancelled; see rosterctl group history %s",
+                  shell_operand(span_from_cstr(name)).text);
         return CTL_REJECTED;
     }
     if (state == DRAIN_CONTINUES) {

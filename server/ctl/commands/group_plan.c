@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 
@@ -42,7 +43,7 @@ static void print_moves(const json_t *moves, json_t *names)
         table_cell(&table, group_members_lookup(names, ctl_text(move, "from")));
         table_cell(&table, group_members_lookup(names, ctl_text(move, "to")));
     }
-    putchar('\n');
+    terminal_print("\n");
     table_print(&table);
     table_close(&table);
 }
@@ -52,20 +53,21 @@ static void print(const struct ctl *ctl, const json_t *plan, const char *group)
     const json_t *moves = json_object_get(plan, "moves");
     long long count = ctl_integer(plan, "move_count");
     long long cooldown_ms = ctl_integer(plan, "cooldown_ms");
-    printf("ASSIGNOR %s  MOVES %lld\n\n", ctl_text(plan, "assignor"), count);
+    terminal_print("ASSIGNOR %s  MOVES %lld\n\n", ctl_text(plan, "assignor"), count);
     json_t *names = group_members_fetch_index(ctl->client, group);
     print_members(json_object_get(plan, "members"), names);
     if (count > 0) {
         print_moves(moves, names);
     }
     if ((size_t)count > json_array_size(moves)) {
-        printf("Showing the first %zu moves.\n", json_array_size(moves));
+        terminal_print("Showing the first %zu moves.\n", json_array_size(moves));
     }
 
     bool is_cooling_down = cooldown_ms > 0 && ctl->group_plan.without == NULL;
     if (count > 0 && is_cooling_down) {
-        printf("\nLoad balancing resumes in %llds, after the cooldown of a join or failover.\n",
-               (cooldown_ms + 999) / 1000);
+        terminal_print(
+            "\nLoad balancing resumes in %llds, after the cooldown of a join or failover.\n",
+            (cooldown_ms + 999) / 1000);
     }
     json_decref(names);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "rpc/base/shell.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
 #include "server/system/clock.h"
@@ -220,7 +221,8 @@ static void explain_empty(const struct seek *seek,
                   scope);
     } else if (json_array_size(rows) == 0 ||
                json_object_get(json_array_get(rows, 0), "name") != NULL) {
-        ctl_error("shard %s not found; rosterctl shard list %s lists their names", scope, topic);
+        ctl_error("shard %s not found; see rosterctl shard list %s", scope,
+                  shell_operand(span_from_cstr(topic)).text);
     } else {
         ctl_error("partition %s not found; the topic's partitions are 0 to %zu", scope,
                   json_array_size(rows) - 1);

@@ -6,6 +6,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/preview.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 enum { BATCH_NAMES = 200 }; /* so many of the longest fit into a request to the admin port */
@@ -51,11 +52,12 @@ static void print(const struct ctl *ctl,
     }
     const char *rest =
         strcmp(verb, "create") == 0 ? "already existed" : "not found or already being deleted";
-    printf("topic %s: %lld shard%s %sd", topic, (long long)count, count == 1 ? "" : "s", verb);
+    terminal_print("topic %s: %lld shard%s %sd", topic, (long long)count, count == 1 ? "" : "s",
+                   verb);
     if (count < named) {
-        printf(", %lld %s", (long long)(named - count), rest);
+        terminal_print(", %lld %s", (long long)(named - count), rest);
     }
-    putchar('\n');
+    terminal_print("\n");
 }
 
 static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, int argc, char **argv)

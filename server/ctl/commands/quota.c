@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 
@@ -143,7 +144,7 @@ static enum ctl_status change(struct ctl *ctl, int argc, char **argv, enum actio
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(body);
     } else if (status == CTL_OK) {
-        printf("quota %s\n", action == UNSET ? "removed" : "set");
+        terminal_print("quota %s\n", action == UNSET ? "removed" : "set");
     }
     json_decref(response);
     json_decref(body);

@@ -1,6 +1,7 @@
 /* rosterctl cluster recover: makes a backup of the best log that is left, and restores it. */
 #include <string.h>
 
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/backup.h"
@@ -19,12 +20,14 @@ static bool is_ahead(const json_t *a, const json_t *b)
 static bool check_node_log(const char *address, const json_t *log, const json_t *best)
 {
     if (ctl_integer(log, "last_index") == 0) {
-        fprintf(stderr, "%s %s\n", address, log == NULL ? "is unreachable" : "has no log");
+        terminal_print_to(stderr, "%s %s\n", address,
+                          log == NULL ? "is unreachable" : "has no log");
         return true;
     }
     long long term = ctl_integer(log, "last_term"); /* upper half: configuration epoch */
-    fprintf(stderr, "%s has a log up to term %lld, index %s, in configuration epoch %lld\n",
-            address, term & UINT32_MAX, ctl_text(log, "last_index"), term >> 32);
+    terminal_print_to(stderr,
+                      "%s has a log up to term %lld, index %s, in configuration epoch %lld\n",
+                      address, term & UINT32_MAX, ctl_text(log, "last_index"), term >> 32);
     if (ctl_integer(log, "leader") != 0) {
         ctl_error("node %s is the leader, so the cluster has a quorum and needs no recovery",
                   ctl_text(log, "leader"));
@@ -126,8 +129,9 @@ enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
     if (status != CTL_OK) {
         return status;
     }
-    fprintf(stderr, "Using the log of %s. Entries stored only on lost nodes are not recovered.\n",
-            client_node(ctl->client, node));
+    terminal_print_to(stderr,
+                      "Using the log of %s. Entries stored only on lost nodes are not recovered.\n",
+                      client_node(ctl->client, node));
     status = backup_fetch(ctl, node, "/node/backup", argv[0]);
     fflush(stdout);
     /* A backup that went to standard output cannot be read back. */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/backup.h"
@@ -64,7 +65,8 @@ static enum ctl_status upload(struct restore *restore, size_t node, const struct
     } else if (status == CTL_UNKNOWN) {
         result = "may have accepted";
     }
-    fprintf(stderr, "%s %s the backup\n", client_node(restore->ctl->client, node), result);
+    terminal_print_to(stderr, "%s %s the backup\n", client_node(restore->ctl->client, node),
+                      result);
     restore->sent++;
     return status;
 }
@@ -117,13 +119,13 @@ static enum ctl_status serve_all(struct restore *restore)
 
 static void print_missing(const struct restore *restore, const char *before)
 {
-    fputs(before, stderr);
+    terminal_print_to(stderr, "%s", before);
     for (size_t i = 0; client_node(restore->ctl->client, i) != NULL; i++) {
         if (!restore->is_served[i]) {
-            fprintf(stderr, " %s", client_node(restore->ctl->client, i));
+            terminal_print_to(stderr, " %s", client_node(restore->ctl->client, i));
         }
     }
-    fputc('\n', stderr);
+    terminal_print_to(stderr, "\n");
 }
 
 /* Serves the nodes as the operator starts them. */
@@ -156,10 +158,11 @@ static enum ctl_status execute(struct restore *restore)
     /* A node that there was no time to ask may already have used the suggested id. */
     bool has_asked_all = time_limit_read_ms() > 0;
     if (restore->missing > 0 && has_asked_all) {
-        fprintf(stderr,
-                "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
-                "    cluster.id=%s\n\n",
-                restore->id[0] != '\0' ? restore->id : next);
+        terminal_print_to(
+            stderr,
+            "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
+            "    cluster.id=%s\n\n",
+            restore->id[0] != '\0' ? restore->id : next);
         print_missing(restore, "Waiting for");
     }
     status = await_missing(restore, until_ms);
@@ -170,14 +173,14 @@ static enum ctl_status execute(struct restore *restore)
     if (restore->sent == 0) {
         /* The nodes may have other ids by now. */
         restore_suggest(restore->ctl->client, &restore->file, next);
-        fprintf(stderr,
-                "All nodes already have this backup. To restore it again, use cluster.id=%s\n",
-                next);
+        terminal_print_to(
+            stderr, "All nodes already have this backup. To restore it again, use cluster.id=%s\n",
+            next);
     } else {
-        fputs(
+        terminal_print_to(
+            stderr,
             "The cluster forms when all its nodes have the backup; rosterctl cluster status shows "
-            "it.\n",
-            stderr);
+            "it.\n");
     }
     return CTL_OK;
 }

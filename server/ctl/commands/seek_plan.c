@@ -9,6 +9,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/shell.h"
 #include "server/core/limits.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
@@ -358,8 +359,8 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
         fflush(stdout);
     }
     if (status == CTL_UNKNOWN || status == CTL_UNREACHABLE) {
-        ctl_error("the latest seek may still complete; rosterctl group seek %s --status shows it",
-                  report->group);
+        ctl_error("the latest seek may still complete; see rosterctl group seek --status %s",
+                  shell_operand(span_from_cstr(report->group)).text);
         status = CTL_UNKNOWN;
     }
 

@@ -2,12 +2,13 @@
 
 #include <stdlib.h>
 
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_plan.h"
-#include "server/system/shell.h"
 
 /* Returns the replaced offsets as an input for `group import`. */
 static json_t *undo_of(const json_t *plan)
@@ -37,18 +38,18 @@ void seek_report_print_import(const struct ctl *ctl, const char *group, const js
         shell_put(&line, " --"); /* the name would be taken for an option */
     }
     shell_put_word(&line, span_from_cstr(group));
-    printf("\n%.*s - <<'EOF'\n{\"offsets\": [\n", (int)line.len, (const char *)line.data);
+    terminal_print("\n%.*s - <<'EOF'\n{\"offsets\": [\n", (int)line.len, (const char *)line.data);
     buf_close(&line);
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_dumpf(json_array_get(rows, i), stdout, JSON_ENSURE_ASCII);
-        puts(i + 1 < json_array_size(rows) ? "," : "");
+        terminal_print_json(stdout, json_array_get(rows, i), JSON_ENSURE_ASCII);
+        terminal_print("%s\n", i + 1 < json_array_size(rows) ? "," : "");
     }
-    printf("]");
+    terminal_print("]");
     if (started != NULL) {
-        printf(", \"started\": ");
-        json_dumpf(started, stdout, JSON_ENSURE_ASCII);
+        terminal_print(", \"started\": ");
+        terminal_print_json(stdout, started, JSON_ENSURE_ASCII);
     }
-    puts("}\nEOF");
+    terminal_print("}\nEOF\n");
 }
 
 static void print_undo(const struct ctl *ctl, const char *group, const json_t *plan)
@@ -57,8 +58,8 @@ static void print_undo(const struct ctl *ctl, const char *group, const json_t *p
     const json_t *rows = json_object_get(undo, "offsets");
     size_t count = json_array_size(rows);
     if (count > 0) {
-        printf("To undo this%s, run:\n",
-               count < json_array_size(plan) ? " for the shards that had an offset" : "");
+        terminal_print("To undo this%s, run:\n",
+                       count < json_array_size(plan) ? " for the shards that had an offset" : "");
         seek_report_print_import(ctl, group, undo);
     }
     json_decref(undo);
@@ -131,18 +132,19 @@ static void print_owners(const struct ctl *ctl, const char *group, json_t *owner
     json_t *others;
     json_object_foreach(owners, name, others)
     {
-        printf("This would remove %s, which %s", group_members_lookup(index, name),
-               json_array_size(others) == 0 ? "has no other shard" : "also loses");
+        terminal_print("This would remove %s, which %s", group_members_lookup(index, name),
+                       json_array_size(others) == 0 ? "has no other shard" : "also loses");
         for (size_t i = 0; i < json_array_size(others); i++) {
-            printf("%s %s", i == 0 ? "" : ",", json_string_value(json_array_get(others, i)));
+            terminal_print("%s %s", i == 0 ? "" : ",",
+                           json_string_value(json_array_get(others, i)));
         }
-        puts(".");
+        terminal_print(".\n");
     }
     json_decref(index);
     if (json_object_size(owners) > 0) {
-        puts(
+        terminal_print(
             "A removed member cannot commit, so its work since the last commit is repeated.\n"
-            "A hung worker's process is killed. A hung Kafka consumer must be restarted.");
+            "A hung worker's process is killed. A hung Kafka consumer must be restarted.\n");
     }
 }
 
@@ -155,26 +157,26 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
         }
     }
     print_table(report->group, report->rows);
-    putchar('\n');
+    terminal_print("\n");
     if (paused > 0) {
-        printf("Shards that stay paused until rosterctl group resume: %zu.\n", paused);
+        terminal_print("Shards that stay paused until rosterctl group resume: %zu.\n", paused);
     }
     if (report->is_done) {
         if (report->is_new) {
-            printf("Group %s was created.\n", report->group);
+            terminal_print("Group %s was created.\n", report->group);
         }
-        puts("The offsets are set.");
+        terminal_print("The offsets are set.\n");
         print_undo(ctl, report->group, report->rows);
         return;
     }
     if (report->is_new) {
-        printf("Group %s does not exist and would be created; see rosterctl group list.\n",
-               report->group);
+        terminal_print("Group %s does not exist and would be created; see rosterctl group list.\n",
+                       report->group);
     } else if (report->has_members) {
-        puts("The group has members, so the shards will be paused for the change.");
+        terminal_print("The group has members, so the shards will be paused for the change.\n");
     }
     print_owners(ctl, report->group, owners);
-    puts("Nothing was changed. Add --execute to set these offsets.");
+    terminal_print("Nothing was changed. Add --execute to set these offsets.\n");
 }
 
 enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *report)

@@ -4,6 +4,7 @@
 
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 
@@ -143,7 +144,8 @@ static void print(const json_t *shard)
     list_print_section(json_object_get(shard, "moves"), "MOVED CAUSE ~FROM ~TO",
                        "began_at cause from to");
     if (ctl_is_true(shard, "may_lack_moves")) {
-        puts("\nOwners may be missing: the history does not list all moves of a large rebalance.");
+        terminal_print(
+            "\nOwners may be missing: the history does not list all moves of a large rebalance.\n");
     }
 }
 

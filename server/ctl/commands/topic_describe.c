@@ -5,6 +5,7 @@
 
 #include "server/core/limits.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 
@@ -33,8 +34,8 @@ static void print(const json_t *topic)
     const json_t *shards = json_object_get(topic, "shards");
     bool is_named = json_object_get(json_array_get(shards, 0), "phase") != NULL;
     struct ctl_table table;
-    printf("TOPIC %s  PARTITIONS %s  ID %s\n\n", ctl_text(topic, "topic"),
-           ctl_text(topic, "partition_count"), ctl_text(topic, "id"));
+    terminal_print("TOPIC %s  PARTITIONS %s  ID %s\n\n", ctl_text(topic, "topic"),
+                   ctl_text(topic, "partition_count"), ctl_text(topic, "id"));
     table_open(&table, is_named ? "SHARD WEIGHT PARTITION STATE LOG-END-OFFSET ~PARENTS ~CHILDREN"
                                 : "PARTITION STATE LOG-END-OFFSET PARENTS CHILDREN");
     for (size_t i = 0; i < json_array_size(shards); i++) {

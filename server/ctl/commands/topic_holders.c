@@ -6,6 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 
@@ -14,8 +15,8 @@ static void print(const json_t *found)
     struct ctl_table table;
     size_t i;
     const json_t *group;
-    printf("STATE %s  END %s  GROUPS %s\n\n", ctl_text(found, "state"), ctl_text(found, "end"),
-           ctl_text(found, "group_count"));
+    terminal_print("STATE %s  END %s  GROUPS %s\n\n", ctl_text(found, "state"),
+                   ctl_text(found, "end"), ctl_text(found, "group_count"));
     table_open(&table, "GROUP CURRENT-OFFSET");
     json_array_foreach(json_object_get(found, "groups"), i, group)
     {

@@ -10,6 +10,7 @@
 #include "rpc/base/ensure.h"
 #include "server/core/limits.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
 
@@ -325,12 +326,13 @@ static void print(const struct import *import)
         ctl_print_json(json);
         json_decref(json);
     } else if (!import->sends) {
-        printf("Nothing was changed. Add --execute to create the topic %s with %d partitions.\n",
-               import->topic, count);
+        terminal_print(
+            "Nothing was changed. Add --execute to create the topic %s with %d partitions.\n",
+            import->topic, count);
     } else {
-        printf("topic %s imported with %d partitions\n", import->topic, count);
+        terminal_print("topic %s imported with %d partitions\n", import->topic, count);
         if (import->has_holder_group) {
-            printf(
+            terminal_print(
                 "The group %s keeps its sealed partitions from being retired. Delete that group "
                 "when you have imported the others.\n",
                 import->holder_group);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "rpc/base/ensure.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
 #include "server/ctl/ctl.h"
@@ -73,16 +74,17 @@ static void print(const json_t *response, const char *done, const char *names)
     size_t i;
     const json_t *child;
     const json_t *children = json_object_get(response, "children");
-    printf("topic %s: %s", ctl_text(response, "topic"), done);
+    terminal_print("topic %s: %s", ctl_text(response, "topic"), done);
     if (names != NULL) {
-        printf(", children %s\n", names);
+        terminal_print(", children %s\n", names);
         return;
     }
     json_array_foreach(children, i, child)
     {
-        printf("%s%lld", i == 0 ? ", children " : " and ", (long long)json_integer_value(child));
+        terminal_print("%s%lld", i == 0 ? ", children " : " and ",
+                       (long long)json_integer_value(child));
     }
-    putchar('\n');
+    terminal_print("\n");
 }
 
 /* [argv] has the topic, then shards as "3", "3=17" or "alice=17". [change] is the last segment of

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/preview.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 
@@ -42,8 +43,8 @@ enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
     } else if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
-        printf("topic %s created with %s partitions\n", argv[0],
-               ctl_text(response, "partition_count"));
+        terminal_print("topic %s created with %s partitions\n", argv[0],
+                       ctl_text(response, "partition_count"));
     }
     json_decref(response);
     return status;

@@ -1,6 +1,7 @@
 /* rosterctl upgrade status, rosterctl upgrade finish */
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
 struct levels {
@@ -56,7 +57,7 @@ static void print(const struct ctl *ctl, const json_t *cluster, struct levels le
         return;
     }
     print_nodes(json_object_get(cluster, "nodes"));
-    printf("\nThe feature level is %lld. %s\n", (long long)levels.present, explain(levels));
+    terminal_print("\nThe feature level is %lld. %s\n", (long long)levels.present, explain(levels));
 }
 
 enum ctl_status upgrade_status_run(struct ctl *ctl, int argc, char **argv)

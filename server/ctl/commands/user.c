@@ -6,6 +6,7 @@
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/password.h"
 #include "server/ctl/cli/preview.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/acls.h"
 #include "server/ctl/ctl.h"
@@ -22,8 +23,8 @@ static void report(const struct ctl *ctl, const char *user, const char *password
         ctl_print_json(json);
         json_decref(json);
     } else {
-        fprintf(stderr, "user %s %s; the password is not shown again\n", user, done);
-        puts(password);
+        terminal_print_to(stderr, "user %s %s; the password is not shown again\n", user, done);
+        terminal_print("%s\n", password);
     }
 }
 

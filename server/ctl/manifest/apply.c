@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/group_set.h"
@@ -63,12 +64,13 @@ static void print_change(struct entry entry,
     json_t *before = manifest_format(from);
     json_t *after = manifest_format(to);
     if (from == NULL) {
-        printf("+ %s %s %s: %s\n", entry.kind, entry.name, field, json_string_value(after));
+        terminal_print("+ %s %s %s: %s\n", entry.kind, entry.name, field, json_string_value(after));
     } else if (to == NULL) {
-        printf("- %s %s %s: %s\n", entry.kind, entry.name, field, json_string_value(before));
+        terminal_print("- %s %s %s: %s\n", entry.kind, entry.name, field,
+                       json_string_value(before));
     } else {
-        printf("~ %s %s %s: %s -> %s\n", entry.kind, entry.name, field, json_string_value(before),
-               json_string_value(after));
+        terminal_print("~ %s %s %s: %s -> %s\n", entry.kind, entry.name, field,
+                       json_string_value(before), json_string_value(after));
     }
     json_decref(before);
     json_decref(after);
@@ -426,10 +428,10 @@ static void print_result(const struct run *run)
         ctl_print_json(result);
         json_decref(result);
     } else if (run->status == CTL_OK && count == 0) {
-        puts("no changes");
+        terminal_print("no changes\n");
     } else if (run->status == CTL_OK) {
         const char *done = run->ctl->apply.is_dry_run ? "to apply (dry run)" : "applied";
-        printf("%zu change%s %s\n", count, count == 1 ? "" : "s", done);
+        terminal_print("%zu change%s %s\n", count, count == 1 ? "" : "s", done);
     }
 }
 

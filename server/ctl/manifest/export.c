@@ -2,8 +2,11 @@
 #include <ctype.h>
 #include <yaml.h>
 
+#include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/utf8.h"
 #include "server/ctl/cli/duration.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/manifest/manifest.h"
 
 /* Whether another YAML parser, such as Helm's, might take it for something else than a string. */
@@ -32,8 +35,10 @@ static int add_scalar(yaml_document_t *yaml, const char *text, yaml_scalar_style
 
 static int add_string(yaml_document_t *yaml, const char *text)
 {
+    /* YAML has escapes only within double quotes. */
+    bool is_quoted = needs_quotes(text) || !utf8_is_printable(span_from_cstr(text));
     return add_scalar(yaml, text,
-                      needs_quotes(text) ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
+                      is_quoted ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
 }
 
 static int add_mapping(yaml_document_t *yaml, json_t *object, yaml_mapping_style_t style)
@@ -79,6 +84,12 @@ static int add_node(yaml_document_t *yaml, json_t *json, yaml_mapping_style_t st
     return node;
 }
 
+static int collect_output(void *text, unsigned char *bytes, size_t len)
+{
+    buf_append(text, bytes, len);
+    return 1; /* libyaml's value for success */
+}
+
 static void print_yaml(json_t *json)
 {
     yaml_document_t yaml;
@@ -86,12 +97,15 @@ static void print_yaml(json_t *json)
     ensure(yaml_document_initialize(&yaml, NULL, NULL, NULL, true, true));
     ensure(yaml_emitter_initialize(&emitter));
     add_node(&yaml, json, YAML_ANY_MAPPING_STYLE);
-    yaml_emitter_set_output_file(&emitter, stdout);
+    struct buf text = BUF_EMPTY;
+    yaml_emitter_set_output(&emitter, collect_output, &text);
     yaml_emitter_set_unicode(&emitter, true);
     yaml_emitter_set_width(&emitter, -1);
     bool is_written = yaml_emitter_dump(&emitter, &yaml); /* it frees the document */
-    ensure(is_written || ferror(stdout));                 /* main.c reports a write error */
+    ensure(is_written);
     yaml_emitter_delete(&emitter);
+    terminal_print_document(stdout, buf_span(&text));
+    buf_close(&text);
 }
 
 /* Omits named shards that are not active: applying the export later would create them again. */

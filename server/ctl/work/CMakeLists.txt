@@ -35,6 +35,7 @@ add_library(ctlwork STATIC
     ../../system/log/log.c
     ../../system/log/log_json.c
     ../cli/duration.c
+    ../cli/terminal.c
     ../client/addresses.c
     ../client/credentials.c
     ../client/kafka_port.c

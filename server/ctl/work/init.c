@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
 #include "server/ctl/work/shim.h"
 #include "server/ctl/work/watchdog.h"
@@ -112,7 +113,7 @@ void init_fork(void)
         return;
     }
     if (command < 0) {
-        perror("rosterctl init: cannot start a process");
+        terminal_print_to(stderr, "rosterctl init: cannot start a process: %s\n", strerror(errno));
         _exit(SHIM_NOT_EXECUTABLE);
     }
 
@@ -128,12 +129,12 @@ int init_run(char **argv)
         argv++;
     }
     if (argv[0] == NULL || argv[0][0] == '-') {
-        fputs("usage: rosterctl init -- COMMAND [ARGUMENT...]\n", stderr);
+        terminal_print_to(stderr, "usage: rosterctl init -- COMMAND [ARGUMENT...]\n");
         return WORK_USAGE;
     }
     init_fork();
     execvp(argv[0], argv);
     int error = errno;
-    fprintf(stderr, "rosterctl init: %s: %s\n", argv[0], strerror(error));
+    terminal_print_to(stderr, "rosterctl init: %s: %s\n", argv[0], strerror(error));
     return error == ENOENT ? SHIM_NOT_FOUND : SHIM_NOT_EXECUTABLE;
 }

@@ -10,6 +10,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
@@ -257,10 +258,11 @@ int loop_run(struct worker *worker)
 {
     signal(SIGPIPE, SIG_IGN);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
-        fprintf(stderr,
-                "rosterctl work: cannot supervise commands: PR_SET_CHILD_SUBREAPER: %s. Under "
-                "emulation, use the build for this machine's architecture.\n",
-                strerror(errno));
+        terminal_print_to(
+            stderr,
+            "rosterctl work: cannot supervise commands: PR_SET_CHILD_SUBREAPER: %s. Under "
+            "emulation, use the build for this machine's architecture.\n",
+            strerror(errno));
         return WORK_REJECTED;
     }
     raise_files_limit(worker);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "server/ctl/cli/duration.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/credentials.h"
 
 enum {
@@ -212,7 +213,8 @@ static const char *complete(struct options *options)
 
 static enum options_result invalid_option(const char *option, const char *value, const char *error)
 {
-    fprintf(stderr, "rosterctl work: invalid value '%s' for --%s: %s\n", value, option, error);
+    terminal_print_to(stderr, "rosterctl work: invalid value '%s' for --%s: %s\n", value, option,
+                      error);
     return OPTIONS_INVALID;
 }
 
@@ -257,7 +259,7 @@ enum options_result options_parse(struct options *options, int argc, char **argv
     }
     error = complete(options);
     if (error != NULL) {
-        fprintf(stderr, "rosterctl work: %s\n", error);
+        terminal_print_to(stderr, "rosterctl work: %s\n", error);
         return OPTIONS_INVALID;
     }
     return OPTIONS_RUN;

@@ -7,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/http_parser.h"
 #include "server/system/listen_socket.h"
@@ -202,9 +203,10 @@ struct probe_port *probe_port_new(struct worker *worker)
         fd = listen_at("0.0.0.0", at->port, &problem);
     }
     if (fd < 0) {
-        fprintf(stderr,
-                "rosterctl work: cannot listen on %s:%u: %s. Choose another --metrics-address.\n",
-                at->host, at->port, problem);
+        terminal_print_to(
+            stderr,
+            "rosterctl work: cannot listen on %s:%u: %s. Choose another --metrics-address.\n",
+            at->host, at->port, problem);
         return NULL;
     }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
 #include "server/system/clock.h"
 
@@ -72,7 +73,7 @@ static _Noreturn void exec_command(char **argv, pid_t shim)
     sigprocmask(SIG_SETMASK, &none, NULL);
     execvp(argv[0], argv);
     int error = errno;
-    dprintf(STDERR_FILENO, "%s: %s\n", argv[0], strerror(error));
+    terminal_print_to(stderr, "%s: %s\n", argv[0], strerror(error));
     _exit(error == ENOENT ? SHIM_NOT_FOUND : SHIM_NOT_EXECUTABLE);
 }
 
@@ -84,7 +85,7 @@ static bool start(struct shim *shim, char **argv)
         exec_command(argv, self);
     }
     if (shim->command < 0) {
-        dprintf(STDERR_FILENO, "cannot start a process: %s\n", strerror(errno));
+        terminal_print_to(stderr, "cannot start a process: %s\n", strerror(errno));
         return false;
     }
     setpgid(shim->command, shim->command); /* the command does so, too; one of them is first */
@@ -267,8 +268,8 @@ static bool open_shim(struct shim *shim)
 
 static _Noreturn void fail_to_open(void)
 {
-    dprintf(STDERR_FILENO, "%s: only rosterctl work can start this program: %s\n", SHIM_NAME,
-            strerror(errno));
+    terminal_print_to(stderr, "%s: only rosterctl work can start this program: %s\n", SHIM_NAME,
+                      strerror(errno));
     _exit(EXIT_FAILURE);
 }
 

@@ -8,6 +8,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/transport.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
@@ -182,7 +183,7 @@ int watchdog_run(int argc, char **argv)
     char id[WORKER_ID_LEN + 1];
     const char *member = getenv(WATCHDOG_PATH_VARIABLE);
     if (!read_arguments(argc, argv, member, id, &nodes)) {
-        dprintf(STDERR_FILENO, WATCHDOG_NAME ": only rosterctl work can start this program\n");
+        terminal_print_to(stderr, WATCHDOG_NAME ": only rosterctl work can start this program\n");
         return EXIT_FAILURE;
     }
     log_set_json(strcmp(argv[ARGUMENT_LOG_FORMAT], "json") == 0);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "rpc/base/utf8.h"
 #include "server/system/clock.h"
 #include "server/system/log/log_json.h"
 
@@ -164,16 +165,17 @@ static void write_line(enum log_level level,
     char line[LINE_BYTES];
     size_t room = sizeof line - TAIL_BYTES - sizeof "...";
     size_t head = put_head(line, room, level);
-    int text_len = vsnprintf(line + head, room - head, format, arguments);
-    size_t len = head + (size_t)max(text_len, 0);
-    if (len >= room) { /* vsnprintf() has truncated it */
+    char text[LINE_BYTES];
+    vsnprintf(text, sizeof text, format, arguments);
+    /* Also a value that has not passed log_text() must not break the line or control a terminal. */
+    size_t len = head + utf8_escape(line + head, sizeof line - head, span_from_cstr(text));
+    if (len >= room) {
         len = room - 1;
         memcpy(line + len, "...", sizeof "...");
         len += strlen("...");
     }
 
     if (is_json) {
-        char text[LINE_BYTES];
         memcpy(text, line + head, len - head);
         text[len - head] = '\0';
         len = head + log_json_members(line + head, room - head, text);

@@ -81,7 +81,7 @@ class Selection(Bulk):
         rejected, moved, mistyped = sorted(lines)
         self.assertRegex(rejected, "^a +rejected +The group cannot move: ")
         self.assertRegex(moved, "^b +moved +-$")
-        self.assertRegex(mistyped, "^ty po +moved +.*check its name")
+        self.assertRegex(mistyped, r"^ty\\x0apo +moved +.*check its name")
         self.assertEqual(totals, "Groups: 2 moved, 1 rejected.")
         self.assertEqual(self.client("b").fetched(), 5)
 

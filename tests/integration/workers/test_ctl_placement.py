@@ -183,7 +183,7 @@ class Commands(worker_api.Case):
         for given, count in ("consumer...0.1", 2), ("producer...0.1", 0):
             self.assertRegex(
                 self.ctl(f"group remove-member pods {given}", REJECTED),
-                f"{count} members match .* `rosterctl group members pods -o wide`",
+                f"{count} members match .* rosterctl group members -o wide pods",
             )
         shown = rows(self.ctl("group describe pods"))[1]
         shown = next(cell for cell in shown if "@" in cell)

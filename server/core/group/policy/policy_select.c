@@ -3,6 +3,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/shell.h"
 #include "rpc/kafka/client_host.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/policy/policy_request.h"
@@ -471,8 +472,8 @@ struct request_error policy_select(struct coordinator *c,
         return response_format_error(
             req, KAFKA_INVALID_GROUP_ID,
             "Kafka coordinates this group. Use Kafka's tools, or rosterctl "
-            "gateway move %.*s --to roster.",
-            RESPONSE_SPAN(request->group_id));
+            "gateway move --to roster %s",
+            shell_operand(request->group_id).text);
     }
 
     if (slot == NULL && request->kind != POLICY_SETTING) {

@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/shell.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -58,9 +59,8 @@ static struct request_error check_waiting(struct coordinator *c,
             return response_format_error(
                 req, KAFKA_REASSIGNMENT_IN_PROGRESS,
                 "A seek of other shards is in progress. Nothing was changed. "
-                "Wait for it with rosterctl group seek %.*s --status, or end "
-                "it with --cancel.",
-                RESPONSE_SPAN(group->name));
+                "End it with --cancel, or wait for it with rosterctl group seek --status %s",
+                shell_operand(group->name).text);
         }
     }
     return REQUEST_ERROR_NONE;
