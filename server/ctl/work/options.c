@@ -233,14 +233,23 @@ enum options_result options_parse(struct options *options, int argc, char **argv
     optind = 0; /* getopt_long() may have read the words before these */
     int option;
     int row = 0;
-    /* With "+" it stops at the user's command, whose options are not ours. */
-    while ((option = getopt_long(argc, argv, "+hb:", table, &row)) != -1) {
+    int at = 1; /* the argument that is being read */
+    /* With "+" it stops at the user's command, whose options are not ours. With ":" it prints no
+     * errors, which it would not escape. */
+    while ((option = getopt_long(argc, argv, "+:hb:", table, &row)) != -1) {
         if (option == 'h') {
             return OPTIONS_HELP;
         }
         if (option == '?') {
-            return OPTIONS_INVALID; /* getopt_long() has printed the error */
+            terminal_print_to(
+                stderr, "rosterctl work: unknown option %s; --help lists the options\n", argv[at]);
+            return OPTIONS_INVALID;
         }
+        if (option == ':') {
+            terminal_print_to(stderr, "rosterctl work: %s requires a value\n", argv[at]);
+            return OPTIONS_INVALID;
+        }
+        at = optind;
         if (option == OPTIONS_KEY_CREDENTIAL) {
             credentials_set_option(table[row].name, optarg);
             continue;
