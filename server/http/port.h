@@ -51,7 +51,10 @@ TAILQ_HEAD(port_queue, http_conn);
     X(limit_connections_per_ip, "requests rejected: workers.max.connections.per.ip") \
     X(limit_queued_bytes, "requests rejected: workers.queued.max.bytes")
 
+enum { PORT_STATUSES = 600 }; /* every HTTP status is lower */
+
 struct port_counters {
+    uint64_t responses[PORT_STATUSES]; /* to this node's own clients, by status */
 #define X(name, help) uint64_t name;
     PORT_COUNTERS(X)
     PORT_ADMIN_COUNTERS(X)

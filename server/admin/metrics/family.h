@@ -18,6 +18,7 @@ void family_node_memory(struct exposition *out);
  */
 void family_node_listeners(struct exposition *out, const struct server *server, size_t field);
 void family_node_responses(struct exposition *out, const struct server *server);
+void family_node_http_responses(struct exposition *out, const struct port *port);
 void family_node_waits(struct exposition *out, const struct server *server);
 void family_node_limits(struct exposition *out,
                         const struct admin *admin,

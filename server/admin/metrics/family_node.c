@@ -79,6 +79,16 @@ void family_node_responses(struct exposition *out, const struct server *server)
     }
 }
 
+void family_node_http_responses(struct exposition *out, const struct port *port)
+{
+    for (int status = 0; status < PORT_STATUSES; status++) {
+        uint64_t count = port->counters.responses[status];
+        if (count > 0 || status == 200) {
+            exposition_whole(out, exposition_print(out->arena, "status=\"%d\"", status), count);
+        }
+    }
+}
+
 void family_node_waits(struct exposition *out, const struct server *server)
 {
     const struct api *api = NULL;

@@ -20,6 +20,10 @@
 static void count_response(struct port_counters *counters, const struct exchange *exchange)
 {
     counters->requests++;
+    /* A forwarded request counts only at the follower, so that the nodes' counts can be summed. */
+    if (!exchange->conn->is_remote && exchange->status < PORT_STATUSES) {
+        counters->responses[exchange->status]++;
+    }
     if (exchange->status == HTTP_STATUS_SERVICE_UNAVAILABLE) {
         counters->unavailable++;
     }

@@ -2,13 +2,14 @@
 what it has. BLESS=1 writes the tables of docs/reference/metrics.md again.
 """
 
+import json
 import os
 import re
 import signal
 import socket
 import time
 
-from tests.harness import base, consumers, groups, http_api
+from tests.harness import base, consumers, groups, http_api, worker_api
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT
 
@@ -277,3 +278,24 @@ class WithoutLeader(http_api.AdminTest):
             ],
             [0, 1, 0, None],
         )
+
+
+class Workers(worker_api.Case):
+    def test_a_forwarded_response_counts_once(self):
+        cluster = self.begin(3)
+        follower = min(set(cluster.ids) - {cluster.wait_agreed()})
+        member = worker_api.Member(cluster)
+        statuses = [
+            str(http_api.send(cluster.workers_ports[follower], "PUT", member.path, body).status)
+            for body in (member.body(wait_ms=0), {"topics": 1})
+        ]
+        for node in cluster.ids:
+            counts = Metrics(cluster, node).by("roster_workers_responses_total", "status")
+            expected = {status: statuses.count(status) for status in statuses}
+            self.assertEqual(nonzero(counts), expected if node == follower else {})
+
+    def test_the_dashboard_shows_them(self):
+        panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
+        targets = {panel["title"]: panel["targets"] for panel in panels if "targets" in panel}
+        for title in "Requests", "Errors", "Connections":
+            self.assertTrue(any("workers" in target["expr"] for target in targets[title]), title)

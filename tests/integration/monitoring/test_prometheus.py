@@ -455,6 +455,8 @@ class Scrapes(Watched):
         for count in 1, 2:  # a rate needs two samples
             self.commit("large", (1, -1, "x" * 5000))
             self.until(f"roster_limit_hits_total == {count}")
+            http_api.send(self.cluster.workers_ports[1], "GET", "/v1/missing")
+            self.until(f'roster_workers_responses_total{{status="404"}} == {count}')
         dashboard = json.loads((MONITORING / "dashboard.json").read_text())
         values = {"job": "roster", "namespace": ".*", "group": ".*", "__rate_interval": "10m"}
         queries = [
