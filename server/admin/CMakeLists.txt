@@ -20,6 +20,7 @@ add_library(admin STATIC
     health/check_shards.c
     health/finding.c
     health/health.c
+    health/lag_history.c
     health/report.c
     health/shard_status.c
     metrics/family_groups.c
@@ -40,7 +41,9 @@ add_library(admin STATIC
     routes/group.c
     routes/group_delete.c
     routes/group_history.c
+    routes/group_lag_history.c
     routes/group_offsets.c
+    routes/group_overview.c
     routes/group_owners.c
     routes/group_plan.c
     routes/group_policy.c

@@ -40,6 +40,8 @@ show_handler group_shard_list_respond;
 show_handler cron_list_respond;
 show_handler group_owners_respond;
 show_handler group_history_respond;
+show_handler group_lag_history_respond;
+show_handler group_overview_respond;
 show_handler group_health_respond;
 show_handler group_plan_route_respond;
 show_handler group_remove_member_respond;

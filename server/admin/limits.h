@@ -12,6 +12,10 @@ enum {
     /* A page of members or offsets is copied without yielding, for consistency. It ends with the
      * item that exceeds this size. */
     ADMIN_PAGE_BYTES = 512 << 10,
+    /* Full cells in a group's overview. With more shards, each cell stands for several. */
+    ADMIN_OVERVIEW_CELLS = 2500,
+    /* Members that an overview names. The shards of all others are listed together. */
+    ADMIN_OVERVIEW_MEMBERS = 1000,
     /* Scrapes that wait or are being made. A further one gets status 503, because each of them
      * keeps other long reads waiting. */
     ADMIN_SCRAPES = 4,

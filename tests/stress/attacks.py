@@ -1797,6 +1797,8 @@ ROUTES = (
     *((method, "/v1/groups/{group}/seek", "rich", "", None) for method in ("GET", "DELETE")),
     ("GET", "/v1/groups/{group}/shards", "rich", "?limit=500&sort=-name&search=/", None),
     ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
+    ("GET", "/v1/groups/{group}/overview", "rich", "", None),
+    ("GET", "/v1/groups/{group}/lag-history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/health", "crowd", "", None),
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),

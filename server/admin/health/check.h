@@ -22,6 +22,7 @@ struct shard_track {
     int64_t position, end;   /* at the last check; -1: unknown */
     int64_t end_ms;          /* when the end last moved */
     struct backlog *backlog; /* owned; NULL without a lag */
+    bool was_committed;      /* [position] is a committed offset, not an assumed one */
     uint8_t status;          /* enum shard_status */
     bool is_stalled;         /* the stall timer of check_progress.c has expired */
     bool is_failing;         /* it is part of the finding `failing` */
@@ -53,6 +54,10 @@ struct group_track {
     int64_t outage_ms; /* the last checked_ms at which most members had failures */
     bool has_result;
     struct group_health result;
+
+    struct lag_history history;
+    uint32_t seeks;           /* group_slot.seeks when the previous check began */
+    int64_t topic_dropped_ms; /* checked_ms when a topic was last dropped; 0: never */
 };
 
 struct check {
@@ -75,6 +80,7 @@ struct check {
     /* From check_members(). */
     bool is_settled; /* the members have been the same for longer than a step of a deploy */
     /* From check_shards(). */
+    int64_t progress;       /* offsets committed since the previous check; -1: unknown */
     int32_t shards_count;   /* that need an owner */
     int32_t finished_count; /* without a lag, or consumed */
     int32_t waiting_count;  /* the others that are not paused */

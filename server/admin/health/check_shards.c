@@ -271,6 +271,19 @@ static void add_to_totals(struct check *check, const struct sample *sample)
                                     check->track->checked_ms);
 }
 
+/* Counts each shard by itself, so that a first commit or a deleted shard does not look like work,
+ * and a rewind does not cancel the work on other shards. */
+static void add_to_progress(struct check *check, const struct sample *sample)
+{
+    struct shard_track *track = sample->track;
+    bool is_committed = sample->raw.committed >= 0;
+    if (is_committed && track->was_committed) {
+        int64_t advance = max(sample->raw.committed - track->position, 0);
+        check->progress = lag_sum(check->progress, advance);
+    }
+    track->was_committed = is_committed;
+}
+
 static void check_shard(struct check *check, const struct topic *topic, struct sample *sample)
 {
     const struct group *group = check->slot->committed;
@@ -284,6 +297,8 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     sample->row = offsets_find(&group->offsets, topic->id, sample->partition);
     sample->raw =
         lag_of(check->health, check->slot, topic, sample->partition, sample->row, check->wall_ms);
+
+    add_to_progress(check, sample); /* before the previous position is replaced */
 
     /* The status depends on the stall timer, and the findings depend on the status. */
     check_progress_track(check, topic, sample);

@@ -60,6 +60,7 @@ void check_drop_topic(struct health *health, struct group_track *group, struct t
 {
     health->shards_count -= topic->count;
     sorted_array_remove(&group->topics, topic->id);
+    group->topic_dropped_ms = group->checked_ms;
     for (int32_t i = 0; i < topic->count; i++) {
         free(topic->shards[i].backlog);
     }
@@ -78,6 +79,7 @@ static void drop_group(struct health *health, uint64_t id, struct yield *yield)
     }
     sorted_array_remove(&health->groups, id);
     sorted_array_close(&track->topics);
+    lag_history_close(&track->history);
     free(track->result.findings);
     free(track);
 }
@@ -124,6 +126,29 @@ int64_t health_lag_ms(const struct health *health,
         return 0;
     }
     return backlog_age_ms(track->backlog, offset);
+}
+
+struct lag_history health_lag_history(const struct health *health, uint64_t group)
+{
+    const struct group_track *track = track_of(health, group);
+    return track == NULL ? (struct lag_history){0} : track->history;
+}
+
+uint64_t health_next_topic(const struct health *health, uint64_t group, uint64_t after)
+{
+    const struct group_track *track = track_of(health, group);
+    if (track == NULL) {
+        return 0;
+    }
+    uint64_t at = after + 1;
+    const struct topic_track *topic = sorted_array_next(&track->topics, &at);
+    return topic == NULL ? 0 : topic->id;
+}
+
+int64_t health_topic_dropped_ms(const struct health *health, uint64_t group)
+{
+    const struct group_track *track = track_of(health, group);
+    return track == NULL ? INT64_MAX : track->topic_dropped_ms;
 }
 
 /* Whether Roster coordinates work for the group, or is expected to. */
@@ -236,6 +261,18 @@ static void publish(struct check *check)
         memory_copy(check->findings, (size_t)result->findings_count * sizeof *result->findings);
 }
 
+/* [seeks] is group_slot.seeks from before the shards were checked. */
+static void record_history(struct check *check, uint32_t seeks)
+{
+    /* The jump of a seek is no progress. Checks yield, so it may be part of the sum if it happened
+     * at any time since the previous one began. */
+    struct group_track *track = check->track;
+    bool has_seek = check->slot->seeks != track->seeks;
+    int64_t progress = has_seek ? -1 : check->progress;
+    lag_history_add(&track->history, track->checked_ms, check->result.lag, progress);
+    track->seeks = seeks;
+}
+
 static void run_check(struct health *health, const struct group_slot *slot, struct yield *yield)
 {
     int64_t now_ms = driver_now_ms(&health->server->driver);
@@ -251,6 +288,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         .id = slot->committed->id,
         .slot = slot,
         .result = {.lag = -1, .lag_ms = -1},
+        .progress = -1,
         .track = sorted_array_find(&health->groups, slot->committed->id),
     };
     check.brief_ms = min(check.threshold_ms, default_ms);
@@ -273,8 +311,10 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
     /* The members give the topics and the classic owners, which the check of the shards needs. The
      * later stages use its totals, and refine the remedies of its findings. */
     if (has_work(check.state, slot->committed)) {
+        uint32_t seeks = slot->seeks;
         check_members(&check);
         check_shards(&check);
+        record_history(&check, seeks);
         check_group(&check);
         check_ejected(&check);
         check_history(&check);

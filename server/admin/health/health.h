@@ -7,6 +7,7 @@
 
 #include "rpc/base/arena.h"
 #include "server/admin/health/finding.h"
+#include "server/admin/health/lag_history.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/system/alarm.h"
 
@@ -60,6 +61,15 @@ int64_t health_lag_ms(const struct health *health,
                       int64_t offset);
 /* Whether the latest check found that the group subscribes to the topic or has offsets in it. */
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic);
+
+/* The group's history, by the loop's clock. Its samples are borrowed until the next yield. It is
+ * empty unless this node leads, and has checked the group. */
+struct lag_history health_lag_history(const struct health *health, uint64_t group);
+/* The lowest id above [after] of a topic that is monitored for the group, or 0. */
+uint64_t health_next_topic(const struct health *health, uint64_t group, uint64_t after);
+/* Before this time, the history may include other topics than those. 0: it never does. INT64_MAX:
+ * the group is not monitored. */
+int64_t health_topic_dropped_ms(const struct health *health, uint64_t group);
 
 /* As foreign_changes_find(), but NULL unless Roster has imported the group from Kafka. */
 const struct foreign_changes *health_foreign_changes(const struct health *health,

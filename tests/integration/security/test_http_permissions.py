@@ -206,6 +206,31 @@ class Visibility(https_api.Case):
         self.grant(("ann", "describe", "topic", "secret"))
         self.assertIn("secret", health())
 
+    def test_the_lag_history_needs_all_topics_that_it_includes(self):
+        def history(who):
+            return self.send("GET", "/v1/groups/g/lag-history", who=bearer(who)).json
+
+        def lags(who):
+            return {sample["lag"] for sample in history(who)["samples"]}
+
+        def report_end(topic, end):
+            body = {"shards": [{"name": "a", "end": end}]}
+            self.as_root("POST", f"/v1/topics/{topic}/shards/end", body)
+
+        self.begin(settings={"health.threshold.ms": 240}, tokens=["ann"])
+        for topic, end in ("open", 11), ("secret", 501):
+            self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
+            report_end(topic, end)
+        self.grant(("ann", "describe", "group", "g"), ("ann", "describe", "topic", "open"))
+        self.join("g", ["open", "secret"])
+        self.wait(lambda: 510 in lags("root"), 10, "no history")
+        self.assertEqual(lags("ann"), set())
+        self.assertTrue(history("ann")["is_restricted"])
+
+        self.as_root("DELETE", "/v1/topics/secret")
+        self.assertEqual(self.wait(lambda: lags("ann"), 10, "no history"), {10})
+        self.assertIn(510, lags("root"))
+
     def test_what_is_hidden(self):
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])
         many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a task checks so many
@@ -243,7 +268,7 @@ class Visibility(https_api.Case):
                 *(
                     f"/v1/groups/mixed{part}{query}"
                     for query in ("", "?stale=true")
-                    for part in ("", "/offsets", "/owners", "/history", "/shards")
+                    for part in ("", "/offsets", "/owners", "/history", "/shards", "/overview")
                 ),
             ),
         ):

@@ -272,6 +272,8 @@ void apply_put_seek(struct state *state,
                     const struct record_offsets *record)
 {
     apply_put_offsets(state, slot, record);
+    slot->seeks++;
+
     /* After the resume, the shard has no owner for a while. Without this note, the former owner's
      * commit could be accepted then, and undo the seek (R31). */
     if (group_policy_rules(slot->committed, POLICY_PAUSE).count > 0) {

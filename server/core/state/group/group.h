@@ -130,6 +130,7 @@ struct group_slot {
     /* Node-local data. The replicated state never depends on it. */
     struct group_runtime *runtime; /* group/runtime/runtime.h; NULL: there is none */
     uint32_t place;                /* slot in state.group_rows */
+    uint32_t seeks;                /* incremented when offsets are set by anyone but a member */
     struct standalone_commits standalone;
 };
 

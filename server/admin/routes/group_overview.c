@@ -1,0 +1,284 @@
+/* GET /v1/groups/{group}/overview: all members and their shards, in one response of bounded size.
+ *
+ * Each member has a *block* of *cells*. A cell is one shard or, in a large group, several. It then
+ * has their most urgent status and their highest lag, so that a single bad shard still shows. */
+#include <stdlib.h>
+
+#include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
+#include "server/admin/group_topics.h"
+#include "server/admin/handlers.h"
+#include "server/admin/health/report.h"
+#include "server/admin/health/shard_status.h"
+#include "server/admin/lag.h"
+#include "server/admin/limits.h"
+#include "server/admin/routes/group_summary.h"
+#include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/http/auth/authz.h"
+#include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
+#include "server/http/json/page.h"
+#include "server/http/respond.h"
+#include "server/system/clock.h"
+
+enum { SHARD_BYTES = 4 * YIELD_STEP_BYTES }; /* what a shard costs of the work budget */
+
+/* It stays valid across yields. */
+struct shard_key {
+    uint64_t topic;
+    int32_t partition;
+};
+
+struct cell {
+    struct cell *next;
+    int32_t count;
+    enum shard_status status;
+    int64_t lag; /* -1: unknown */
+    struct shard_key most_urgent, most_lagging;
+};
+
+struct block {
+    uint64_t member; /* member.id */
+    struct span name, member_id;
+    struct span client_id, host; /* null for a worker */
+    int64_t shards_count;
+    int64_t lag; /* the sum; -1: unknown */
+    struct cell *first, *last;
+};
+
+struct overview {
+    struct exchange *exchange;
+    struct group_topics topics;
+    int32_t *partitions; /* how many to scan, for each of [topics] */
+    int64_t wall_ms;
+    int64_t shards_per_cell;
+    struct block *members; /* by member.id */
+    size_t members_count;
+    struct block others; /* of members beyond the limits, or that joined during the scan */
+    struct block unowned;
+};
+
+/* ---- The scan ---- */
+
+static int compare_blocks(const void *a, const void *b)
+{
+    uint64_t left = ((const struct block *)a)->member;
+    uint64_t right = ((const struct block *)b)->member;
+    return (left > right) - (left < right);
+}
+
+/* Does not yield. */
+static void copy_members(struct overview *view, const struct group *group)
+{
+    struct arena *arena = &view->exchange->arena;
+    size_t count = (size_t)min(group->members_count, ADMIN_OVERVIEW_MEMBERS);
+    view->members = arena_alloc(arena, max(count, (size_t)1) * sizeof *view->members);
+
+    size_t bytes = 0;
+    while (view->members_count < count && bytes <= ADMIN_PAGE_BYTES) {
+        const struct member *member = group->members[view->members_count];
+        struct block block = {
+            .member = member->id,
+            .name = arena_copy(arena, rebalance_history_name(member)),
+            .member_id = arena_copy(arena, member->member_id),
+            .client_id = SPAN_NULL,
+            .host = SPAN_NULL,
+            .lag = -1,
+        };
+        if (!consumer_is_worker(member)) {
+            block.client_id = arena_copy(arena, member->client_id);
+            block.host = arena_copy(arena, client_host_address(member->client_host));
+        }
+        bytes += block.name.len + block.member_id.len + block.client_id.len;
+        view->members[view->members_count++] = block;
+    }
+    qsort(view->members, view->members_count, sizeof *view->members, compare_blocks);
+}
+
+/* The shard's topic, or NULL if the shard does not exist. */
+static const struct topic *topic_of(const struct overview *view, struct shard_key key)
+{
+    const struct topic *topic = state_topic_by_id(exchange_state(view->exchange), key.topic);
+    if (topic == NULL || key.partition >= topic->partitions_count) {
+        return NULL;
+    }
+    return shard_names_phase(topic, key.partition) == SHARD_VACANT ? NULL : topic;
+}
+
+/* 0 if the group does not use the topic, or the user may not describe it. */
+static int32_t visible_partitions(const struct overview *view, int32_t index)
+{
+    struct exchange *exchange = view->exchange;
+    uint64_t id = view->topics.ids[index];
+    const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
+    bool is_used = view->topics.uses[index].is_used ||
+                   health_monitors_topic(health_of(exchange), view->topics.group, id);
+    if (topic == NULL || !is_used) {
+        return 0;
+    }
+    return authz_may_describe(exchange, ACL_TOPIC, topic->name) ? topic->partitions_count : 0;
+}
+
+/* Chooses the partitions to scan, and the size of a cell. */
+static void plan_cells(struct overview *view)
+{
+    struct exchange *exchange = view->exchange;
+    view->partitions = arena_alloc(&exchange->arena, (size_t)view->topics.count * sizeof(int32_t));
+    int64_t shards = 0;
+    for (int32_t i = 0; i < view->topics.count; i++) {
+        view->partitions[i] = visible_partitions(view, i);
+        for (int32_t partition = 0; partition < view->partitions[i]; partition++) {
+            if (topic_of(view, (struct shard_key){view->topics.ids[i], partition}) != NULL) {
+                shards++;
+            }
+            yield_steps(exchange->yield, 1);
+        }
+        yield_steps(exchange->yield, 1);
+    }
+    view->shards_per_cell = max((shards + ADMIN_OVERVIEW_CELLS - 1) / ADMIN_OVERVIEW_CELLS, 1);
+}
+
+static struct block *block_of(struct overview *view, const struct member *owner)
+{
+    if (owner == NULL) {
+        return &view->unowned;
+    }
+    struct block wanted = {.member = owner->id};
+    struct block *found =
+        bsearch(&wanted, view->members, view->members_count, sizeof wanted, compare_blocks);
+    return found == NULL ? &view->others : found;
+}
+
+/* The block's last cell if it has room, or else a new one that begins with [key]. */
+static struct cell *cell_for(struct overview *view, struct block *block, struct shard_key key)
+{
+    if (block->last != NULL && block->last->count < view->shards_per_cell) {
+        return block->last;
+    }
+    struct cell *cell = arena_alloc(&view->exchange->arena, sizeof *cell);
+    *cell = (struct cell){.lag = -1, .most_urgent = key, .most_lagging = key};
+    if (block->last == NULL) {
+        block->first = cell;
+    } else {
+        block->last->next = cell;
+    }
+    block->last = cell;
+    return cell;
+}
+
+/* Returns the bytes of metadata that it has read. Does not yield. */
+static size_t add_shard(struct overview *view, int32_t index, int32_t partition)
+{
+    struct shard_key key = {view->topics.ids[index], partition};
+    const struct topic *topic = topic_of(view, key);
+    const struct group_slot *slot =
+        state_group_by_id(exchange_state(view->exchange), view->topics.group);
+    if (topic == NULL || slot == NULL) {
+        return 0;
+    }
+
+    const struct health *health = health_of(view->exchange);
+    const struct member *owner = group_topics_owner(&view->topics, index, partition);
+    const struct offset_row *row = offsets_find(&slot->committed->offsets, topic->id, partition);
+    enum shard_status status = shard_status_of(health, slot, topic, partition, owner);
+    int64_t lag = lag_of(health, slot, topic, partition, row, view->wall_ms).offsets;
+
+    struct block *block = block_of(view, owner);
+    block->shards_count++;
+    block->lag = lag_sum(block->lag, lag);
+
+    struct cell *cell = cell_for(view, block, key);
+    cell->count++;
+    if (status > cell->status) {
+        cell->status = status;
+        cell->most_urgent = key;
+    }
+    if (lag > cell->lag) {
+        cell->lag = lag;
+        cell->most_lagging = key;
+    }
+    return row == NULL ? 0 : offset_row_metadata(row).len;
+}
+
+/* ---- The response ---- */
+
+/* Null if the shard has been deleted since the scan. */
+static struct span name_of(const struct overview *view, struct shard_key key)
+{
+    const struct topic *topic = topic_of(view, key);
+    if (topic == NULL) {
+        return SPAN_NULL;
+    }
+    return shard_id_write(&view->exchange->arena, (struct shard_id){topic, key.partition});
+}
+
+static void write_block(struct buf *out, const struct overview *view, const struct block *block)
+{
+    json_writer_set_number(out, "shard_count", block->shards_count);
+    json_writer_set_optional(out, "lag", block->lag);
+    json_writer_set_array(out, "cells");
+    for (const struct cell *cell = block->first; cell != NULL; cell = cell->next) {
+        json_writer_begin_object(out);
+        json_writer_set_text(out, "shard", name_of(view, cell->most_urgent));
+        json_writer_set_string(out, "status", shard_status_name(cell->status));
+        json_writer_set_optional(out, "lag", cell->lag);
+        if (cell->count > 1) {
+            json_writer_set_number(out, "count", cell->count);
+            json_writer_set_text(out, "most_lagging", name_of(view, cell->most_lagging));
+        }
+        json_writer_end_object(out);
+        page_yield(view->exchange);
+    }
+    json_writer_end_array(out);
+}
+
+static void write_overview(const struct overview *view)
+{
+    struct buf *out = respond_begin_json(view->exchange);
+    json_writer_set_text(out, "group", view->exchange->parts[0]);
+    json_writer_set_number(out, "shards_per_cell", view->shards_per_cell);
+    json_writer_set_array(out, "members");
+    for (size_t i = 0; i < view->members_count; i++) {
+        const struct block *block = &view->members[i];
+        json_writer_begin_object(out);
+        json_writer_set_text(out, "name", block->name);
+        json_writer_set_text(out, "member_id", block->member_id);
+        json_writer_set_text(out, "client_id", block->client_id);
+        json_writer_set_text(out, "host", block->host);
+        write_block(out, view, block);
+        json_writer_end_object(out);
+        page_yield(view->exchange);
+    }
+    json_writer_end_array(out);
+
+    json_writer_set_object(out, "other_members");
+    write_block(out, view, &view->others);
+    json_writer_end_object(out);
+    json_writer_set_object(out, "unowned");
+    write_block(out, view, &view->unowned);
+    json_writer_end_object(out);
+    respond_end_json(view->exchange, 200);
+}
+
+void group_overview_respond(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    const struct group_slot *slot = group_summary_find(exchange);
+    if (slot == NULL) {
+        return;
+    }
+
+    struct overview view = {
+        .exchange = exchange, .wall_ms = clock_wall_ms(), .others.lag = -1, .unowned.lag = -1};
+    copy_members(&view, slot->committed);
+    view.topics = group_topics_with_uses(exchange, slot->committed->id);
+    plan_cells(&view);
+    for (int32_t i = 0; i < view.topics.count; i++) {
+        for (int32_t partition = 0; partition < view.partitions[i]; partition++) {
+            size_t metadata_bytes = add_shard(&view, i, partition);
+            yield_step(exchange->yield, SHARD_BYTES + metadata_bytes);
+        }
+    }
+    write_overview(&view);
+}
