@@ -1,8 +1,8 @@
 // The buttons that change a group. [path] is the group's path in the API.
 import { RequestError, call, post, read } from './api.js';
-import { resetCharts } from './chart.js';
 import { button, labelOf, nameOf, number } from './components.js';
 import { confirm, field } from './dialog.js';
+import { resetSparklines } from './sparkline.js';
 
 const POLL_MS = 250;
 
@@ -146,7 +146,7 @@ async function awaitEnd(path, state, { report, isCanceled }) {
 async function seek(path, shard, to, dialog) {
   const begun = await beginSeek(path, shard, to);
   const ended = await awaitEnd(path, begun, dialog);
-  resetCharts();
+  resetSparklines();
   if (ended.status === 'done') {
     offerUndo(path, shard, ended.offsets[0]);
   }

@@ -9,6 +9,7 @@ import { kafka } from './kafka.js';
 import { member } from './members.js';
 import { nodes, pageOf } from './nodes.js';
 import { shard } from './shard.js';
+import { enableTooltips } from './tooltip.js';
 import { topic, topics } from './topics.js';
 
 const PAUSE_MS = 1000;
@@ -173,4 +174,5 @@ addEventListener('hashchange', onLinkChanged);
 addEventListener('close', refresh, { capture: true }); // of a dialog
 document.addEventListener('visibilitychange', refresh);
 main.addEventListener('input', onFilterChanged);
+enableTooltips();
 refresh();

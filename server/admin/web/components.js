@@ -7,8 +7,20 @@ import { h } from './dom.js';
 const SECOND_MS = 1000;
 const LONG_UNITS_MS = { days: 86400e3, h: 3600e3, min: 60e3 };
 const DECIMAL_BELOW_MS = 10e3;
+const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+const ROUND_FACTORS = [1, 1.5, 2, 3, 4, 5, 6, 8, 10];
+const LONG_LAG = 1e6; // a phone abbreviates it
 
 export const number = (value) => value?.toLocaleString('en') ?? '–';
+
+export const compact = (value) => (value === null ? '–' : COMPACT.format(value));
+export const perSecond = (rate) => `${compact(rate)}/s`;
+
+// A round number for the end of a scale. [value] must be positive.
+export function roundUp(value) {
+  const power = 10 ** Math.floor(Math.log10(value));
+  return power * ROUND_FACTORS.find((factor) => power * factor >= value);
+}
 
 export function count(value, noun) {
   const plural = value === 1 ? '' : 's';
@@ -48,7 +60,11 @@ export function moment(at, nowMs) {
 }
 
 export function lagOf({ lag, lag_ms }) {
-  return [number(lag), lag_ms > 0 && h('small', `${duration(lag_ms)} behind`)];
+  let value = number(lag);
+  if (lag >= LONG_LAG) {
+    value = [h('span.wide', value), h('span.narrow', compact(lag))];
+  }
+  return [value, lag_ms > 0 && h('small', `${duration(lag_ms)} behind`)];
 }
 
 // ---- Parts of a page ----
@@ -231,18 +247,26 @@ function needsLabel(member) {
 const clientAtHost = (member) => `${member.client_id}@${member.host}`;
 const idSuffix = (member) => member.member_id.slice(-ID_SUFFIX_LENGTH);
 
-function uniqueLabel(member, all) {
+// The labels that more than one member would have.
+function sharedLabels(members) {
+  const lastSuffix = new Map(members.map((member) => [clientAtHost(member), idSuffix(member)]));
+  const others = members.filter(
+    (member) => lastSuffix.get(clientAtHost(member)) !== idSuffix(member),
+  );
+  return new Set(others.map(clientAtHost));
+}
+
+function uniqueLabel(member, shared) {
   const label = clientAtHost(member);
-  const suffix = idSuffix(member);
-  const isShared = all.some((other) => clientAtHost(other) === label && idSuffix(other) !== suffix);
-  return isShared ? `${label}#${suffix}` : label;
+  return shared.has(label) ? `${label}#${idSuffix(member)}` : label;
 }
 
 // The API names a dynamic Kafka member by its id. Like rosterctl, the page shows CLIENT-ID@HOST,
 // with the end of the id if that is ambiguous. [members] are all that a view has read, or null.
 export function giveLabels(members) {
   const unnamed = members.filter(needsLabel);
-  labels = new Map(unnamed.map((member) => [member.member_id, uniqueLabel(member, unnamed)]));
+  const shared = sharedLabels(unnamed);
+  labels = new Map(unnamed.map((member) => [member.member_id, uniqueLabel(member, shared)]));
 }
 
 export const labelOf = (name) => labels.get(name) ?? name;

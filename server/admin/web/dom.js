@@ -2,7 +2,7 @@
 // or the value of an attribute, so no name that a client has chosen is read as HTML.
 
 const SVG = 'http://www.w3.org/2000/svg';
-const SVG_TAGS = new Set(['svg', 'polygon', 'polyline']);
+const SVG_TAGS = new Set(['svg', 'circle', 'g', 'line', 'polygon', 'polyline', 'rect', 'text']);
 
 // A view writes `condition && part` for an optional child or attribute.
 const isPresent = (value) => value != null && value !== false;

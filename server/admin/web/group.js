@@ -1,11 +1,11 @@
-// One group: its findings, shards, members and last rebalances.
+// One group: its findings, charts, shards, members and last rebalances.
 import { pauseButton } from './actions.js';
 import { groupPath, list, read } from './api.js';
-import { charts } from './chart.js';
 import {
   STATES,
   TYPES,
   after,
+  compact,
   crumbs,
   duration,
   giveColours,
@@ -17,8 +17,11 @@ import {
 } from './components.js';
 import { h } from './dom.js';
 import { healthBadge, showFindings, showPauses } from './health.js';
+import { historyCharts } from './lag_history.js';
 import { showMembers } from './members.js';
+import { showOverview } from './overview.js';
 import { areCronJobs, readShards, showShards, total } from './shards.js';
+import { sparklines } from './sparkline.js';
 import { timeline } from './timeline.js';
 
 const MEMBER_ROWS = 8;
@@ -48,27 +51,38 @@ function namesOnScreen(members, shards) {
   return [...new Set([...members.map(nameOf), ...owners])];
 }
 
-function showStats(path, head, page, { owner, search }) {
-  const shardsLabel = search || owner ? 'Matching shards' : 'Shards';
-  const running = h('small', `${number(page.counts.running)} running`);
-  const entries = {
-    Members: number(head.member_count),
-    [shardsLabel]: [number(total(page.counts)), running],
-  };
-  if (!areCronJobs(page.shards)) {
-    Object.assign(entries, charts([path, owner, search], page.totals));
+function showStats(path, { head, page, lagHistory }, { owner, search }) {
+  const isFiltered = search || owner;
+  const shardsLabel = isFiltered ? 'Matching shards' : 'Shards';
+  let note = `${number(page.counts.running)} running`;
+  if (isFiltered && page.totals.lag !== null) {
+    note += ` · lag ${compact(page.totals.lag)}`;
   }
-  return stats(entries);
+  const sizes = {
+    Members: number(head.member_count),
+    [shardsLabel]: [number(total(page.counts)), h('small', note)],
+  };
+
+  if (areCronJobs(page.shards)) {
+    return stats(sizes);
+  }
+  // There is no leader, the group only stores offsets, or the user may not see all its topics.
+  if (lagHistory.samples.length === 0) {
+    return stats({ ...sizes, ...sparklines([path, owner, search], page.totals) });
+  }
+  return stats({ ...sizes, ...historyCharts(lagHistory, head.lag_ms) });
 }
 
 export async function group(cluster, { name, owner, search }) {
   const path = groupPath();
   const nowMs = cluster.own.clock_ms;
-  const [head, page, history, policy] = await Promise.all([
+  const [head, page, history, policy, lagHistory, overview] = await Promise.all([
     list(path, 'members', MEMBER_ROWS, { search: name?.trim(), after: after('members') }),
     readShards(path, owner?.trim()),
     read(`${path}/history`, { limit: REBALANCES }),
     read(`${path}/policy`),
+    read(`${path}/lag-history`),
+    read(`${path}/overview`),
   ]);
 
   // This comes first, because each part below looks up the colours and labels of members.
@@ -76,6 +90,7 @@ export async function group(cluster, { name, owner, search }) {
   giveColours(names);
   giveLabels([
     ...head.members,
+    ...overview.members,
     ...page.shards.map((shard) => shard.owner),
     ...history.rebalances.map((rebalance) => rebalance.member),
   ]);
@@ -92,7 +107,8 @@ export async function group(cluster, { name, owner, search }) {
     h('p.lead', summary(head, policy.settings)),
     showFindings(head),
     showPauses(path, pauses, page.may_change, nowMs),
-    showStats(path, head, page, { owner, search }),
+    showStats(path, { head, page, lagHistory }, { owner, search }),
+    showOverview(overview),
     h('div.columns', showShards(page, nowMs, names), sidebar),
   ];
 }

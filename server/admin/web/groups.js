@@ -36,8 +36,8 @@ export function groupTable(groups, none) {
     Health: healthCell,
     'State.wide.faint': (group) => STATES[group.state],
     'Kind.wide.faint': (group) => TYPES[group.type],
-    'Members.number': (group) => number(group.member_count),
-    'Lag.number.wide': lagOf,
+    'Members.number.wide': (group) => number(group.member_count),
+    'Lag.number': lagOf,
   };
   return table(groups, columns, none);
 }

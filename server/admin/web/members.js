@@ -1,7 +1,6 @@
 // The table of a group's members, and the view of one member.
 import { drainButton, undrainButton } from './actions.js';
 import { groupPath, read, route } from './api.js';
-import { charts } from './chart.js';
 import {
   badge,
   clientOf,
@@ -23,6 +22,7 @@ import {
 } from './components.js';
 import { h } from './dom.js';
 import { areCronJobs, readShards, showShards, total } from './shards.js';
+import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
 
 const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' };
@@ -85,7 +85,7 @@ function showStats(path, name, page, filter) {
   const shardsLabel = filter ? 'Matching shards' : 'Shards';
   const entries = { [shardsLabel]: number(total(page.counts)) };
   if (!areCronJobs(page.shards)) {
-    Object.assign(entries, charts([path, name, filter], page.totals));
+    Object.assign(entries, sparklines([path, name, filter], page.totals));
   }
   return stats(entries);
 }

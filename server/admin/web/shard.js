@@ -1,7 +1,6 @@
 // One shard of a group: its status, last error, offset, saved text and recent owners.
 import { pauseButton, pausesOf, readShard, resumeButton, seekButton } from './actions.js';
 import { groupPath, read } from './api.js';
-import { charts } from './chart.js';
 import {
   count,
   duration,
@@ -20,6 +19,7 @@ import { jobBadge, lastRun, nextRun } from './cron.js';
 import { h } from './dom.js';
 import { showPauses } from './health.js';
 import { lastCommit, ownerLink, statusBadge } from './shards.js';
+import { sparklines } from './sparkline.js';
 import { headline } from './timeline.js';
 import { topicLink } from './topics.js';
 
@@ -99,7 +99,7 @@ function showStats(path, row, totals, nowMs) {
   return stats({
     Offset: number(row.committed),
     'Last commit': lastCommit(row),
-    ...charts([path, row.shard], totals),
+    ...sparklines([path, row.shard], totals),
   });
 }
 

@@ -18,7 +18,7 @@ import { h } from './dom.js';
 
 const ROWS = 25;
 const MARKED_MS = 4000; // how long a shard stands out after it has moved
-const STATUSES = {
+export const STATUSES = {
   failing: ['bad', 'Failing'],
   backing_off: ['bad', 'Backing off'],
   stalled: ['bad', 'Stalled'],
@@ -123,7 +123,9 @@ const offsetCell = (shard) => h('span', { title: shard.metadata }, number(shard.
 function columnsFor({ shards, totals }, nowMs, showsOwner) {
   const columns = { Shard: nameCell, Status: statusBadge };
   if (showsOwner) {
-    columns['Owner.owner'] = ownerLink;
+    // A phone shows the owner below the name, which leaves room for the lag.
+    columns.Shard = (shard) => [nameCell(shard), h('small.narrow', ownerLink(shard))];
+    columns['Owner.owner.wide'] = ownerLink;
   }
   if (areCronJobs(shards)) {
     columns['Last run.number.wide'] = (shard) => lastRun(shard.cron, nowMs);
@@ -132,7 +134,7 @@ function columnsFor({ shards, totals }, nowMs, showsOwner) {
   }
   columns['Offset.number.wide'] = offsetCell;
   if (totals.lag !== null) {
-    columns['Lag.number.wide'] = lagOf;
+    columns['Lag.number'] = lagOf;
   }
   columns['Last commit.number.wide.faint'] = lastCommit;
   return columns;

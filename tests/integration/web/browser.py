@@ -7,6 +7,7 @@ import time
 
 from tests.harness.programs import ROOT, need
 
+PICTURES = ROOT / ".build/pictures"  # of each view; docs/pictures has some
 WAIT_S = 60
 FLAGS = "headless no-sandbox disable-gpu no-proxy-server hide-scrollbars"
 AXE = "axe-core@4.14.1"
@@ -86,6 +87,15 @@ class Browser:
     def texts(self, selector):
         return self.value(f"[...document.querySelectorAll({selector!r})].map(e => e.textContent)")
 
+    def attributes(self, selector, name):
+        elements = f"[...document.querySelectorAll({selector!r})]"
+        return self.value(f"{elements}.map(e => e.getAttribute({name!r}))")
+
+    def point_at(self, selector):
+        box = self.value(f"document.querySelector({selector!r}).getBoundingClientRect()")
+        x, y = box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
+        self.call("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
+
     def until(self, holds):
         deadline = time.monotonic() + WAIT_S
         while not holds():
@@ -143,4 +153,5 @@ class Browser:
     def picture(self, path):
         self.value("scrollTo(0, 0)")
         png = self.driver.get_screenshot_as_png()
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(subprocess.check_output(["pngquant", "--nofs", "128", "-"], input=png))

@@ -15,11 +15,10 @@ from tests.harness import consumers, groups, http_api, timing
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
 from tests.harness.timing import IS_FULL
-from tests.integration.web.browser import Browser
+from tests.integration.web.browser import PICTURES, Browser
 
 pytestmark = pytest.mark.slow
 
-PICTURES = ROOT / ".build/pictures"  # of each view; docs/pictures has some
 LIBRARY = ROOT / "rpc/clients/python"
 
 
@@ -169,7 +168,7 @@ class Visit:
         self.sees_only(".moved b", *lost)
         self.sees_only("li.done:first-child h3", "worker-2 crashed")
         self.sees_only("li:first-child code", *(f"bots/{bot}" for bot in lost))
-        self.check_layout("group", 900)
+        self.check_layout("group", 1060)
         self.open(f"view=shard&group=crew&shard=bots/{lost[0]}")
         self.wait_for_text(".owners tbody tr:first-child", "worker-2 crashed")
         self.check_layout("owners")
@@ -222,6 +221,7 @@ class Visit:
         self.sees_only(".members .who", "worker-3")
         self.tab.click(".members a.member")
         self.wait_for_text("h1", "worker-3")
+        self.wait_for_text(".stats", "peak")
         self.check_layout("member", 700)
         self.tab.confirm("Drain")
         self.wait_for_text(".shards", "No shards")
@@ -269,10 +269,10 @@ class Visit:
         self.check_layout("shard", 800)
         tab.click(".crumbs a:last-child")
         tab.until(lambda: tab.texts(".shards b")[:2] == ["tenant-201", "tenant-117"])
-        self.wait_for_text(".stats", "peak")
+        tab.until(lambda: len(tab.texts(".chart")) == 2)
         self.wait_for_text(".stats", "Time lag")
         self.wait_for_text(".shards td", " behind")
-        self.check_layout("findings", 800)
+        self.check_layout("findings", 1060)
         tab.click(".filters [data-key=stalled]")
         self.sees_only(".shards b", "tenant-117")
         tab.click(NAMES)
@@ -433,7 +433,6 @@ class Visit:
 
 
 def test_all_views():
-    PICTURES.mkdir(parents=True, exist_ok=True)
     with contextlib.ExitStack() as stack:
         visit = Visit(stack, 50_000 if IS_FULL else 2000)
         for step in (

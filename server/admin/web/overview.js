@@ -1,0 +1,126 @@
+// All members of a group and their shards in one picture. Each member has a block, and each shard
+// a cell in it. In a large group, the node puts several shards in a cell, and reports the worst.
+import { groupLink, link, route } from './api.js';
+import { compact, count, labelOf, number, roundUp } from './components.js';
+import { h } from './dom.js';
+import { STATUSES } from './shards.js';
+
+const LARGE_CELLS_MAX = 300; // more cells are drawn smaller
+const LABELED_BLOCKS_MAX = 120; // more blocks have their names only in tooltips
+const BROAD_CELLS = 100; // a block with this many more than the mean takes the whole width
+const LAG_STEPS = [0.02, 0.1, 0.25, 0.5, 1]; // the colours' upper bounds, as parts of the scale
+const LAG_SCALE_MIN = 100; // so that a tiny lag does not look alarming
+
+const naturalOrder = new Intl.Collator('en', { numeric: true });
+const statusText = (status) => STATUSES[status][1];
+
+// ---- Colourings. Each has a legend of [class, text], and a cell's class, shard and summary. ----
+
+function byStatus(cells) {
+  const present = new Set(cells.map((cell) => cell.status));
+  const statuses = Object.keys(STATUSES).filter((status) => present.has(status));
+  return {
+    legend: statuses.map((status) => [`is-${status}`, statusText(status)]),
+    classOf: (cell) => `is-${cell.status}`,
+    shardOf: (cell) => cell.shard,
+    summaryOf: (cell) => `${statusText(cell.status)}, the most urgent of ${cell.count} shards`,
+    totalOf: (block) => compact(block.shard_count),
+  };
+}
+
+function byLag(cells) {
+  const scale = roundUp(Math.max(LAG_SCALE_MIN, ...cells.map((cell) => Number(cell.lag))));
+  const bounds = LAG_STEPS.map((step) => Math.round(step * scale));
+  const legend = bounds.map((bound, i) => [`lag${i}`, `≤ ${compact(bound)}`]);
+  if (cells.some((cell) => cell.lag === null)) {
+    legend.push(['lag-unknown', 'Unknown']);
+  }
+  const stepOf = (lag) => bounds.findIndex((bound) => Number(lag) <= bound);
+  return {
+    legend,
+    classOf: ({ lag }) => (lag === null ? 'lag-unknown' : `lag${stepOf(lag)}`),
+    shardOf: (cell) => cell.most_lagging ?? cell.shard,
+    summaryOf: (cell) => `Lag ${number(cell.lag)}, the highest of ${cell.count} shards`,
+    totalOf: (block) => compact(block.lag),
+  };
+}
+
+// ---- The picture ----
+
+const withLag = (text, lag) => (lag === null ? text : `${text} · lag ${number(lag)}`);
+
+function showCell(cell, block, colouring) {
+  const shard = colouring.shardOf(cell);
+  const isSingle = cell.count === undefined;
+  const detail = isSingle ? withLag(statusText(cell.status), cell.lag) : colouring.summaryOf(cell);
+  // Thousands of links would trap the keyboard, which reaches the same shards in the table.
+  return h(`i.${colouring.classOf(cell)}`, {
+    'data-tip': [shard, detail, block.label].join('\n'),
+    onclick: () => location.assign(groupLink('shard', { shard })),
+  });
+}
+
+function showBlock(block, colouring, meanCells) {
+  const summary = withLag(count(block.shard_count, 'shard'), block.lag);
+  const href = block.member_id && groupLink('member', { member: block.member_id });
+  const name = h('a', { href }, h('bdi', block.label));
+  const cells = block.cells.map((cell) => showCell(cell, block, colouring));
+  const isBroad = cells.length >= meanCells + BROAD_CELLS;
+  return h(
+    isBroad ? 'div.block.broad' : 'div.block',
+    { 'data-tip': `${block.label}\n${summary}` },
+    h('div.label', name, h('span.faint', colouring.totalOf(block))),
+    h('div.cells', { role: 'img', 'aria-label': `${block.label}: ${summary}` }, cells),
+  );
+}
+
+function blocksOf({ members, other_members, unowned }) {
+  const named = members.map((member) => ({ ...member, label: labelOf(member.name) }));
+  named.sort((a, b) => naturalOrder.compare(a.label, b.label));
+  const rest = [
+    { ...other_members, label: 'Other members' },
+    { ...unowned, label: 'No owner' },
+  ];
+  return [...named, ...rest.filter((block) => block.shard_count > 0)];
+}
+
+function showSwitch(showsLag) {
+  return h(
+    'nav.switch',
+    { 'aria-label': 'Colour by' },
+    h('a', { href: link({ colour: null }), 'aria-current': !showsLag }, 'Status'),
+    h('a', { href: link({ colour: 'lag' }), 'aria-current': showsLag }, 'Lag'),
+  );
+}
+
+function densityOf(blocks, cells) {
+  if (blocks.length > LABELED_BLOCKS_MAX) {
+    return 'unlabeled';
+  }
+  return cells.length > LARGE_CELLS_MAX ? 'dense' : '';
+}
+
+export function showOverview(overview) {
+  const blocks = blocksOf(overview);
+  const cells = blocks.flatMap((block) => block.cells);
+  if (cells.length < 2) {
+    return null; // the table says it all
+  }
+  const hasLag = cells.some((cell) => cell.lag !== null);
+  const showsLag = hasLag && route().colour === 'lag';
+  const colouring = showsLag ? byLag(cells) : byStatus(cells);
+
+  const size = overview.shards_per_cell;
+  const unit = size === 1 ? 'one shard' : `the worst of up to ${number(size)} shards`;
+  const legend = colouring.legend.map(([kind, text]) => h(`span.${kind}`, text));
+  const head = h(
+    'div.title',
+    h('h2', 'Overview'),
+    h('small', `Each square is ${unit}`),
+    h('div.legend', legend),
+    hasLag && showSwitch(showsLag),
+  );
+  const drawn = blocks.map((block) => showBlock(block, colouring, cells.length / blocks.length));
+  const picture = h(`div.blocks.${densityOf(blocks, cells)}`, drawn);
+  return h('section.overview', { 'data-key': 'overview' }, head, picture);
+}
