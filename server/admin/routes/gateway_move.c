@@ -99,6 +99,12 @@ static struct span message_of(struct exchange *exchange, const struct request_er
     return warning_of(exchange, exchange->req.body);
 }
 
+static bool is_cancellation(const struct request_error *result)
+{
+    size_t len = strlen(GROUP_MOVE_CANCELS);
+    return result->text.len >= len && memcmp(result->text.data, GROUP_MOVE_CANCELS, len) == 0;
+}
+
 void gateway_move_respond(struct exchange *exchange, const void *response)
 {
     const struct group_move_request *request = exchange->req.body;
@@ -114,6 +120,7 @@ void gateway_move_respond(struct exchange *exchange, const void *response)
         json_writer_set_text(out, "group", request->group_id);
         json_writer_set_string(out, "to", request->to_kafka ? "kafka" : "roster");
         json_writer_set_bool(out, "dry_run", request->is_dry_run);
+        json_writer_set_bool(out, "cancels", is_cancellation(result));
         json_writer_set_text(out, "message", message_of(exchange, result));
         respond_end_json(exchange, is_done ? 200 : 202);
     } else {

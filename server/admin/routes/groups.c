@@ -64,6 +64,16 @@ void group_summary_set_coordinator(struct exchange *exchange, struct span name)
 void group_summary_not_found(struct exchange *exchange)
 {
     struct span name = exchange->parts[0];
+    /* The import at the end of the move creates the group. */
+    enum group_route_kind route = group_routes_kind(exchange_state(exchange), name);
+    if (route == GROUP_ROUTE_LEAVING_KAFKA || route == GROUP_ROUTE_MOVING_IN) {
+        respond_error(
+            exchange, 404, KAFKA_GROUP_ID_NOT_FOUND,
+            "Group \"%.*s\" is moving from Kafka to Roster, which can show it once it has moved.",
+            (int)name.len, (const char *)name.data);
+        return;
+    }
+
     const char *rest = ". rosterctl group list or GET /v1/groups lists all groups.";
     if (group_routes_is_upstream(exchange_state(exchange), name)) {
         rest = " in Roster. Kafka coordinates it: use Kafka's tools, or rosterctl gateway move.";

@@ -20,6 +20,9 @@ enum {
 #define GROUP_MOVE_NO_OFFSETS \
     SPAN_LITERAL("The group has no offsets. Unless it is new, check its name.")
 
+/* The warning begins with this if the request ends the opposite move, and so moves nothing. */
+#define GROUP_MOVE_CANCELS "This cancels the opposite move."
+
 struct group_move_request {
     struct span group_id;
     bool to_kafka;

@@ -47,7 +47,9 @@ static enum ctl_status move_one(struct ctl *ctl, const char *group)
         ctl_print_json(response);
     } else if (status == CTL_OK) {
         const char *side = is_to_kafka(ctl) ? "Kafka" : "Roster";
-        if (ctl->executes) {
+        if (ctl->executes && ctl_is_true(response, "cancels")) {
+            terminal_print("Group %s stays with %s.\n", group, side);
+        } else if (ctl->executes) {
             terminal_print("Group %s is now coordinated by %s.\n", group, side);
         } else {
             terminal_print("Group %s can move to %s. Nothing was changed; add --execute.\n", group,
@@ -139,9 +141,9 @@ static enum ctl_status select_named(int count, char **names, json_t *selection)
 
 /* ---- Moving several groups ---- */
 
-enum result { MOVED, CAN_MOVE, UNCHANGED, REJECTED, UNKNOWN, NOT_STARTED, RESULTS };
-static const char *const RESULT_NAMES[RESULTS] = {"moved",    "can-move", "unchanged",
-                                                  "rejected", "unknown",  "not-started"};
+enum result { MOVED, CANCELLED, CAN_MOVE, UNCHANGED, REJECTED, UNKNOWN, NOT_STARTED, RESULTS };
+static const char *const RESULT_NAMES[RESULTS] = {
+    "moved", "cancelled", "can-move", "unchanged", "rejected", "unknown", "not-started"};
 
 struct move {
     const char *group;
@@ -197,12 +199,20 @@ static void print_line(const struct batch *batch,
     fflush(stdout);
 }
 
+static enum result result_of_success(const struct ctl *ctl, const json_t *response)
+{
+    if (!ctl->executes) {
+        return CAN_MOVE;
+    }
+    return ctl_is_true(response, "cancels") ? CANCELLED : MOVED;
+}
+
 static enum ctl_status run_move(const struct ctl *ctl, struct client *client, struct move *move)
 {
     json_t *response;
     enum ctl_status status = request_move(ctl, client, move->group, &response);
     if (status == CTL_OK) {
-        move->result = ctl->executes ? MOVED : CAN_MOVE;
+        move->result = result_of_success(ctl, response);
         move->message = json_incref(json_object_get(response, "message"));
     } else {
         move->message = ctl_errors_take();
@@ -291,7 +301,7 @@ static enum ctl_status report_status(const struct batch *batch)
     if (incomplete > 0) {
         ctl_error("no result for %zu of %zu groups; run the command again", incomplete,
                   batch->count);
-        if (batch->totals[UNKNOWN] + batch->totals[MOVED] > 0) {
+        if (batch->totals[UNKNOWN] + batch->totals[MOVED] + batch->totals[CANCELLED] > 0) {
             return CTL_UNKNOWN;
         }
         return batch->failure == CTL_USAGE ? CTL_USAGE : CTL_UNREACHABLE;

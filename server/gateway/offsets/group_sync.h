@@ -50,6 +50,7 @@ struct group_sync {
     struct group_sync_text client_id, client_host;
     struct buf direct_names; /* " CLIENT-ID@HOST" for as many as fit into a finding */
 
+    bool has_move_import_failed; /* the last move has ended because its import failed */
     struct buf move_rejection; /* why the last move failed, for the other tasks that wait for it */
 };
 

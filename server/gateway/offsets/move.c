@@ -121,6 +121,7 @@ enum move_result move_import(struct sync_task *task)
     }
     move_starts_note_route(task);
     enum move_result result = import_final_offsets(task);
+    task->group_sync->has_move_import_failed = result != MOVE_OK;
     if (result != MOVE_OK) {
         /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. If
          * this fails too, the route stays MOVING_IN, and the next request or leader tries again. */
@@ -468,6 +469,12 @@ static enum move_result find_outcome(struct sync_task *task, enum group_route_ki
     if (task->is_cancelled || route_of(task) == GROUP_ROUTE_MOVING_IN) {
         return MOVE_RETRY;
     }
+    /* A write to the log has failed, for example, which leaves no warning. */
+    if (task->group_sync->has_move_import_failed) {
+        return move_reject(
+            task, "import-failed",
+            "the offsets were not imported, so the group stays with Kafka; repeat the move");
+    }
     return move_reject(task, "cancelled", "another move of the group has ended this one");
 }
 
@@ -501,6 +508,7 @@ static enum move_result begin_leaving(struct sync_task *task,
                                       struct span starts)
 {
     buf_close(&task->group_sync->move_rejection);
+    task->group_sync->has_move_import_failed = false;
     struct offset_sync_request route = {.route = (int8_t)leaving, .starts = starts};
     if (propose_route(task, route) == MOVE_REJECTED) {
         return MOVE_REJECTED;
@@ -562,7 +570,7 @@ static void warn_if_cancelling(struct sync_task *task)
     if (!group_routes_is_moving(offset_sync_state(task->sync), task->group_sync->name)) {
         return;
     }
-    sync_task_add_caveat(task, "This cancels the opposite move.");
+    sync_task_add_caveat(task, GROUP_MOVE_CANCELS);
     move_starts_note_route(task);
     if (task->note != NULL) {
         sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));

@@ -320,6 +320,20 @@ class OneNode(Running):
         self.assertNotIn(finding, self.ctl("doctor"))
         self.assertEqual(member.heartbeat(), 0)
 
+    def test_a_group_that_leaves_kafka_is_not_called_missing(self):
+        self.begin("roster", self.run_in_kafka(0))
+        self.addCleanup(self.move, "kafka")
+        for command in ["doctor"], ["group", "describe"]:
+            output = self.ctl(*command, self.group)
+            self.assertIn("is moving from Kafka to Roster", output)
+            self.assertNotIn("not found", output)
+
+    @both_directions
+    def test_a_bulk_move_counts_a_cancellation(self, side, to):
+        self.begin(to, self.run_classic(side, 0))
+        output = self.ctl("gateway", "move", "--prefix", self.group, "--to", side, "--execute")
+        self.assertIn("Groups: 1 cancelled.", output)
+
     def test_a_resumed_move_reports_why_it_failed(self):
         self.begin("roster", self.run_in_kafka(0))
         self.cluster.kill(1)
