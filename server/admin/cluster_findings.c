@@ -3,8 +3,11 @@
 #include <stdio.h>
 
 #include "server/admin/gateway_status.h"
+#include "server/admin/limits.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/state_size.h"
+#include "server/http/auth/authz.h"
+#include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/system/clock.h"
 
@@ -148,26 +151,42 @@ static void check_certificates(struct buf *out, const struct server *server)
 }
 
 /* Not a finding of the group, since Roster has no group that is still Kafka's. */
-static void check_moves(struct buf *out, const struct server *server)
+static void check_moves(struct exchange *exchange, const struct server *server)
 {
-    const struct subject gateway = {out, "gateway", server->config->cluster_id,
+    const struct subject gateway = {&exchange->text, "gateway", server->config->cluster_id,
                                     "rosterctl gateway groups"};
+    const char *advice =
+        "An unresponsive member delays a move by its session timeout. Wait, or cancel it with the "
+        "opposite move.";
     const struct state *state = driver_state(&server->driver);
+    /* Every user gets the cluster's findings, but not the names of other teams' groups. */
+    bool sees_all = authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    struct log_text name;
+    char text[sizeof name.bytes + 80];
+    int moving = 0;
+    int named = 0;
     uint64_t at = 0;
     const struct group_route *route;
     while ((route = group_routes_next(state, &at)) != NULL) {
-        if (group_routes_is_leaving(state, route->name)) {
-            struct log_text name;
-            char text[sizeof name.bytes + 80];
+        if (!group_routes_is_leaving(state, route->name)) {
+            continue;
+        }
+        moving++;
+        if (named == ADMIN_NAMED_MOVES) {
+            continue;
+        }
+        if (sees_all || authz_may_describe(exchange, ACL_GROUP, route->name)) {
             snprintf(text, sizeof text,
                      "Group %s is moving to %s, and stops reading until it has moved",
                      log_text(&name, route->name),
                      route->kind == GROUP_ROUTE_LEAVING_KAFKA ? "Roster" : "Kafka");
-            add(&gateway, "warning", "group_moving", text,
-                "An unresponsive member delays a move by its session timeout. Wait, or cancel it "
-                "with the opposite move.");
-            return;
+            add(&gateway, "warning", "group_moving", text, advice);
+            named++;
         }
+    }
+    if (moving > named) {
+        snprintf(text, sizeof text, "Moving groups that are not named here: %d", moving - named);
+        add(&gateway, "warning", "group_moving", text, advice);
     }
 }
 
@@ -213,10 +232,11 @@ static void check_gateway(struct buf *out, const struct server *server)
     }
 }
 
-void cluster_findings_write(struct buf *out,
+void cluster_findings_write(struct exchange *exchange,
                             const struct server *server,
                             const struct raftlog_stats *stats)
 {
+    struct buf *out = &exchange->text;
     const struct subject cluster = {out, "cluster", server->config->cluster_id, NULL};
     json_writer_set_array(out, "findings");
     check_nodes(&cluster, &server->driver);
@@ -239,7 +259,7 @@ void cluster_findings_write(struct buf *out,
     /* Only the leader refreshes Kafka's metadata, and mirrors offsets. */
     if (server->to_kafka != NULL && driver_is_leading(&server->driver)) {
         check_gateway(out, server);
-        check_moves(out, server);
+        check_moves(exchange, server);
     }
     json_writer_end_array(out);
 }

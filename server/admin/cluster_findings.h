@@ -6,11 +6,13 @@
 
 #include "server/server.h"
 
+struct exchange;
+
 /* Whether the node was heard from recently, and no attempt to connect to it has failed since. */
 bool cluster_findings_is_up(const struct driver *driver, uint64_t node_id);
 
 /* Writes the JSON member "findings", with causes before their symptoms. */
-void cluster_findings_write(struct buf *out,
+void cluster_findings_write(struct exchange *exchange,
                             const struct server *server,
                             const struct raftlog_stats *stats);
 

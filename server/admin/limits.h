@@ -25,6 +25,8 @@ enum {
     ADMIN_GATEWAY_CHECKS = 2,
     /* Requests that wait for the names of Kafka's groups. Likewise. */
     ADMIN_GROUP_LISTINGS = 2,
+    /* Moving groups that get a finding of their own. One more finding counts the others. */
+    ADMIN_NAMED_MOVES = 10,
     /* Shards that one request seals, or whose ends it reports. */
     ADMIN_CHANGED_SHARDS = 5000,
     /* Groups, and topics, in one ACL request. */

@@ -180,7 +180,7 @@ void cluster_respond(struct exchange *exchange, const void *response)
     write_nodes(out, "nodes", &server->driver, MEMBERS);
     write_nodes(out, "learners", &server->driver, LEARNERS);
     write_own(out, "own", server, &stats);
-    cluster_findings_write(out, server, &stats);
+    cluster_findings_write(exchange, server, &stats);
     if (authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         write_totals(out, "totals", totals, server->config);
     } else {

@@ -15,6 +15,7 @@ UNKNOWN_MEMBER, REBALANCING, FENCED = 25, 27, 110
 GROUP_NOT_FOUND = 69
 JOIN_DELAY_S = 20  # LIMIT_MOVE_JOIN_MS
 STARTS_MAX = 10000  # OFFSET_SYNC_MOVE_STARTS
+NAMED_MOVES = 10  # ADMIN_NAMED_MOVES
 OPPOSITE = {"roster": "kafka", "kafka": "roster"}
 
 
@@ -719,3 +720,32 @@ class ThreeNodes(Running):
         self.move("roster")
         stale = Member(self.client().connection, self.group)
         self.assertEqual((stale.try_commit(6), stale.fetched()), (UNKNOWN_MEMBER, 9))
+
+
+class ManyGroups(Running):
+    def begin_all(self, names):
+        members = []
+        for name in names:
+            self.group = name
+            self.kafka.offsets[name] = {("t", 0): (5, -1, "")}
+            members.append(self.run_in_kafka(0))
+
+        def begin(member):
+            path = f"/v1/gateway/groups/{member.group}/move"
+            wait(
+                lambda: self.post(path, {"to": "roster"}) and member.heartbeat() == REBALANCING,
+                self.cluster.tails,
+            )
+
+        with concurrent.futures.ThreadPoolExecutor(len(members)) as pool:
+            list(pool.map(begin, members))
+
+    def test_the_doctor_names_or_counts_every_moving_group(self):
+        names = [f"g{i}" for i in range(NAMED_MOVES)]
+        self.begin_all(names)
+        output = self.ctl("doctor")
+        for name in names:
+            self.assertIn(f"Group {name} is moving to Roster", output)
+        self.assertNotIn("not named", output)
+        self.begin_all(["one-more"])
+        self.assertIn("not named here: 1", self.ctl("doctor"))
