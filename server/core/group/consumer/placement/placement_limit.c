@@ -145,15 +145,24 @@ int32_t placement_limit(const struct placement_run *run)
 
 int32_t *placement_rooms(const struct placement_run *run)
 {
-    int32_t limit = run->job->placement->max_shards;
-    if (run->job->member_partitions_max > 0) {
-        limit = min(limit, run->job->member_partitions_max);
+    /* Pinned shards are exempt from max_shards, but not from member_partitions_max. */
+    int32_t partitions_max = run->job->member_partitions_max;
+    int32_t *room = placement_ints(run, run->members_count, run->job->placement->max_shards);
+    int32_t *planned = placement_ints(run, run->members_count, 0);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const struct placed_shard *shard = &run->shards[i];
+        if (shard->planned == NO_MEMBER) {
+            continue;
+        }
+        planned[shard->planned]++;
+        if (!shard->is_pinned) {
+            room[shard->planned]--;
+        }
     }
 
-    int32_t *room = placement_ints(run, run->members_count, limit);
-    for (int32_t i = 0; i < run->shards_count; i++) {
-        if (run->shards[i].planned != NO_MEMBER && !run->shards[i].is_pinned) {
-            room[run->shards[i].planned]--;
+    if (partitions_max > 0) {
+        for (int32_t i = 0; i < run->members_count; i++) {
+            room[i] = min(room[i], partitions_max - planned[i]);
         }
     }
     return room;
