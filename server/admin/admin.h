@@ -12,9 +12,10 @@
 
 struct admin {
     struct server *server;
-    int64_t started_ms; /* by the wall clock */
-    int scrapes;        /* up to ADMIN_SCRAPES */
-    struct kafka_offsets_lookup offset_lookups[ADMIN_OFFSET_LOOKUPS];
+    int64_t started_ms;              /* by the wall clock */
+    struct fair_share scrapes;       /* ADMIN_SCRAPES */
+    struct fair_share lookup_shares; /* ADMIN_OFFSET_LOOKUPS */
+    struct kafka_offsets_lookup offset_lookups[KAFKA_OFFSETS_SLOTS];
     struct kafka_groups_listing group_listings[ADMIN_GROUP_LISTINGS];
     struct exchange *gateway_checks[ADMIN_GATEWAY_CHECKS]; /* NULL: unused */
     struct port port;

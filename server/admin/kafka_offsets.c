@@ -1,5 +1,6 @@
 #include "server/admin/kafka_offsets.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/admin.h"
 #include "server/http/exchange.h"
@@ -11,7 +12,7 @@
 /* Finds the exchange's lookup. With NULL, finds an unused one. */
 static struct kafka_offsets_lookup *lookup_of(struct admin *admin, const struct exchange *exchange)
 {
-    for (size_t i = 0; i < ADMIN_OFFSET_LOOKUPS; i++) {
+    for (size_t i = 0; i < KAFKA_OFFSETS_SLOTS; i++) {
         if (admin->offset_lookups[i].exchange == exchange) {
             return &admin->offset_lookups[i];
         }
@@ -19,12 +20,19 @@ static struct kafka_offsets_lookup *lookup_of(struct admin *admin, const struct 
     return NULL;
 }
 
+static void release(struct kafka_offsets_lookup *lookup)
+{
+    struct admin *admin = lookup->exchange->port->options.owner;
+    fair_share_remove(&admin->lookup_shares, &lookup->share);
+    lookup->exchange = NULL;
+}
+
 static void on_offsets(void *ctx)
 {
     /* The slot is released first, because done() may end the exchange. */
     struct kafka_offsets_lookup *slot = ctx;
     struct kafka_offsets_lookup lookup = *slot;
-    slot->exchange = NULL;
+    release(slot);
     lookup.done(lookup.exchange, lookup.query);
     offset_query_free(lookup.query);
 }
@@ -33,7 +41,7 @@ static void cancel(struct exchange *exchange)
 {
     struct kafka_offsets_lookup *lookup = lookup_of(exchange->port->options.owner, exchange);
     if (lookup != NULL) {
-        lookup->exchange = NULL;
+        release(lookup);
         offset_query_free(lookup->query);
         reject_shutting_down(exchange);
         exchange_resume(exchange);
@@ -42,7 +50,7 @@ static void cancel(struct exchange *exchange)
 
 void kafka_offsets_stop(struct admin *admin)
 {
-    for (size_t i = 0; i < ADMIN_OFFSET_LOOKUPS; i++) {
+    for (size_t i = 0; i < KAFKA_OFFSETS_SLOTS; i++) {
         if (admin->offset_lookups[i].exchange != NULL) {
             cancel(admin->offset_lookups[i].exchange);
         }
@@ -54,13 +62,14 @@ void kafka_offsets_begin(struct exchange *exchange,
                          int64_t at_ms,
                          kafka_offsets_fn *done)
 {
-    struct kafka_offsets_lookup *lookup = lookup_of(exchange->port->options.owner, NULL);
+    struct admin *admin = exchange->port->options.owner;
+    uint64_t account = exchange_account(exchange);
     if (exchange->server->stop_phase != STOP_RUNNING) {
         offset_query_free(query);
         reject_shutting_down(exchange);
         return;
     }
-    if (lookup == NULL) {
+    if (!fair_share_admits(&admin->lookup_shares, account, ADMIN_OFFSET_LOOKUPS)) {
         offset_query_free(query);
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_THROTTLING_QUOTA_EXCEEDED,
@@ -74,7 +83,10 @@ void kafka_offsets_begin(struct exchange *exchange,
     query->times[KAFKA_OFFSETS_AT] = at_ms;
     query->times_count = at_ms < 0 ? KAFKA_OFFSETS_AT : KAFKA_OFFSETS_AT + 1;
     query->timeout_ms = exchange->server->config->gateway_metadata_ms;
-    *lookup = (struct kafka_offsets_lookup){exchange, query, done};
+    struct kafka_offsets_lookup *lookup = lookup_of(admin, NULL);
+    ensure(lookup != NULL);
+    *lookup = (struct kafka_offsets_lookup){.exchange = exchange, .query = query, .done = done};
+    fair_share_add_request(&admin->lookup_shares, &lookup->share, account);
     exchange->on_disconnect = cancel;
     exchange->is_suspended = true;
     offset_query_begin(query, on_offsets, lookup);

@@ -2,6 +2,8 @@
 #ifndef SERVER_ADMIN_KAFKA_OFFSETS_H
 #define SERVER_ADMIN_KAFKA_OFFSETS_H
 
+#include "server/admin/limits.h"
+#include "server/core/containers/fair_share.h"
 #include "server/gateway/metadata/offset_query.h"
 
 struct admin;
@@ -13,10 +15,13 @@ enum { KAFKA_OFFSETS_START, KAFKA_OFFSETS_END, KAFKA_OFFSETS_AT };
 /* Must call the coordinator. [query] is freed when it returns. */
 typedef void kafka_offsets_fn(struct exchange *exchange, const struct offset_query *query);
 
+enum { KAFKA_OFFSETS_SLOTS = FAIR_SHARE_OVERCOMMIT * ADMIN_OFFSET_LOOKUPS };
+
 struct kafka_offsets_lookup {
     struct exchange *exchange; /* NULL: unused */
     struct offset_query *query;
     kafka_offsets_fn *done;
+    struct fair_share_holder share;
 };
 
 /* Looks up the start and end of the query's partitions, and their first offsets from [at_ms] on

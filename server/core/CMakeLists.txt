@@ -16,6 +16,7 @@ add_library(core STATIC
     containers/cow.c
     containers/cow_array.c
     containers/deadline.c
+    containers/fair_share.c
     containers/hash.c
     containers/ids.c
     containers/intern.c
@@ -165,6 +166,7 @@ add_library(core STATIC
     request/audit_event.c
     request/authorize.c
     request/effect.c
+    request/group_claim.c
     request/principal.c
     request/proposal.c
     request/rate_quota.c

@@ -8,9 +8,9 @@ bool compute_job_is_target(const struct job *job)
     return job->kind == JOB_TARGET;
 }
 
-uint64_t compute_job_creator(const struct job *job)
+uint64_t compute_job_account(const struct job *job)
 {
-    return job->creator;
+    return job->account;
 }
 
 struct job *compute_job_next(const struct job *job)

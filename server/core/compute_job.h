@@ -16,7 +16,7 @@ struct job;
 /* Whether it computes a target assignment. Otherwise it matches patterns. */
 bool compute_job_is_target(const struct job *job);
 /* An id of the client that created the job's group, for fair scheduling. */
-uint64_t compute_job_creator(const struct job *job);
+uint64_t compute_job_account(const struct job *job);
 /* Each job has one link for the driver's queues. The coordinator does not use it. */
 struct job *compute_job_next(const struct job *job);
 void compute_job_set_next(struct job *job, struct job *next);

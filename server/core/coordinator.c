@@ -147,7 +147,7 @@ void coordinator_free(struct coordinator *c)
     deadlines_close(&c->deadlines);
     token_buckets_close(&c->buckets);
     effects_close(&c->effects);
-    usage_ledger_close(&c->reservations.by_creator);
+    usage_ledger_close(&c->reservations.by_account);
     state_free(c->state);
     free(c->apply_results);
     free(c);
@@ -423,9 +423,19 @@ bool coordinator_has_undecided_requests(const struct coordinator *c)
     return ready_has_undecided(c);
 }
 
-struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t creator)
+struct coordinator_tables coordinator_tables(const struct coordinator *c)
 {
-    return state_quota_of(limits, creator);
+    return (struct coordinator_tables){
+        .failures = c->failures.used,
+        .crash_shards = c->crash_shards.used,
+        .shard_waits = c->shard_waits.used,
+        .import_waiters = import_waits_longest_queue(c),
+    };
+}
+
+struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t account)
+{
+    return state_quota_of(limits, account);
 }
 
 const struct state *coordinator_state(const struct coordinator *c)

@@ -152,8 +152,16 @@ size_t coordinator_delayed_requests(const struct coordinator *c);
 /* Whether earlier requests are queued for a decision. If so, coordinator_request() may spend time
  * on them too. */
 bool coordinator_has_undecided_requests(const struct coordinator *c);
-/* The quotas of a creator (state/usage.h). The stored size covers all its bytes; 0: unlimited. */
-struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t creator);
+/* How much of the leader's shared tables is in use. */
+struct coordinator_tables {
+    int64_t failures;       /* LIMIT_FAILURES */
+    int64_t crash_shards;   /* LIMIT_CRASH_SHARDS */
+    int64_t shard_waits;    /* LIMIT_SHARD_WAITS */
+    int64_t import_waiters; /* LIMIT_IMPORT_WAITERS */
+};
+struct coordinator_tables coordinator_tables(const struct coordinator *c);
+/* The quotas of an account (state/usage.h). The stored size covers all its bytes; 0: unlimited. */
+struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t account);
 const struct state *coordinator_state(const struct coordinator *c);
 struct access *coordinator_access(struct coordinator *c); /* request/access.h */
 const struct offset_history *coordinator_offset_history(

@@ -1,5 +1,6 @@
 /* Every limit of the coordinator. An operator can change those in struct coordinator_limits.
- * docs/internals/invariants.md names the test of each. */
+ * docs/internals/invariants.md names the test of each. A table that the groups or requests of all
+ * users fill needs containers/fair_share.h. */
 #ifndef SERVER_CORE_LIMITS_H
 #define SERVER_CORE_LIMITS_H
 
@@ -113,9 +114,10 @@ enum {
     LIMIT_WAITING_REQUESTS = 10000,
     LIMIT_LOADING_REQUESTS = 20000, /* delayed until a new leader is ready: NOT_COORDINATOR */
     LIMIT_OFFSET_HISTORY = 1 << 17, /* none: the oldest overwritten offsets are evicted */
-    LIMIT_TOPIC_NAME_COPIES = 4,    /* none: see group/consumer/subscription/topic_names.h */
-    LIMIT_COMBINED_MATCHES = 100,   /* none: per member, before its group's scan is queued */
-    LIMIT_NODES = 64,               /* none: further nodes are ignored and logged */
+    LIMIT_OFFSET_HISTORY_SHARE_MS = 86400000, /* older ones may be evicted for any account */
+    LIMIT_TOPIC_NAME_COPIES = 4,  /* none: see group/consumer/subscription/topic_names.h */
+    LIMIT_COMBINED_MATCHES = 100, /* none: per member, before its group's scan is queued */
+    LIMIT_NODES = 64,             /* none: further nodes are ignored and logged */
 
     /* The headroom of each priority is coordinator.max.state.bytes divided by this
      * (request/state_quota.h). */

@@ -76,7 +76,7 @@ static void run(uv_work_t *work)
 
 static struct compute_bucket *bucket_of(struct compute_queue *queue, const struct job *job)
 {
-    return &queue->buckets[compute_job_creator(job) % COMPUTE_BUCKETS];
+    return &queue->buckets[compute_job_account(job) % COMPUTE_BUCKETS];
 }
 
 /* At least one job must be waiting. */

@@ -2,7 +2,7 @@
  * job computes a consumer group's target assignment, or matches regular expressions against topics.
  *
  * The log uses the same pool for file I/O, and a job can take a second, so each kind of job is
- * limited to a few threads. Waiting jobs are hashed into buckets by the creator of their group, and
+ * limited to a few threads. Waiting jobs are hashed into buckets by the account of their group, and
  * the buckets are served round-robin, so that one client cannot starve the others. */
 #ifndef SERVER_COMPUTE_H
 #define SERVER_COMPUTE_H

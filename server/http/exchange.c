@@ -125,6 +125,11 @@ void exchange_on_progress(const struct exchange *exchange)
     }
 }
 
+uint64_t exchange_account(const struct exchange *exchange)
+{
+    return principal_account(exchange->principal, span_from_cstr(exchange->kafka_host));
+}
+
 const struct state *exchange_state(const struct exchange *exchange)
 {
     return driver_state(exchange->env->driver);

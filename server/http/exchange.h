@@ -115,6 +115,8 @@ void exchange_drop_body(struct exchange *exchange);
 /* Reports that a chunk of the body or response was transferred. */
 void exchange_on_progress(const struct exchange *exchange);
 
+/* The client's account (core/state/usage.h). */
+uint64_t exchange_account(const struct exchange *exchange);
 /* The committed state, for handlers. */
 const struct state *exchange_state(const struct exchange *exchange);
 

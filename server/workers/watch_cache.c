@@ -58,7 +58,7 @@ static void evict_all(struct watch_cache *cache)
 {
     cache->floor = cache->version;
     cache->first_offset = watch_cache_end(cache) + 1;
-    cache->all->changes_bytes -= cache->changes.len;
+    fair_share_remove(&cache->all->changes_bytes, &cache->share);
     buf_close(&cache->changes);
     cache->older_bytes = 0;
     cache->older_version = cache->version;
@@ -72,7 +72,6 @@ static void evict_older(struct watch_cache *cache)
     struct buf *changes = &cache->changes;
     cache->floor = cache->older_version;
     cache->first_offset += cache->older_bytes;
-    cache->all->changes_bytes -= cache->older_bytes;
     changes->len -= cache->older_bytes;
     memmove(changes->data, changes->data + cache->older_bytes, changes->len);
     cache->older_bytes = changes->len;
@@ -100,7 +99,6 @@ static int32_t append_change(struct watch_cache *cache,
         buf_put_uvarint(changes, (uint64_t)range.first);
     }
 
-    cache->all->changes_bytes += changes->len - before;
     cache->all->entry_bytes += changes->len - before + WORKERS_CHANGE_COST;
     cache->newer_count += count;
     if (cache->newer_count == WORKERS_CHANGES ||
@@ -132,7 +130,17 @@ static bool append_ranges(struct watch_cache *cache, const struct range *ranges,
             rest.count -= appended;
         }
     }
-    return cache->all->changes_bytes <= WORKERS_CHANGES_BYTES;
+    return true;
+}
+
+/* Counts the cache's new size. Beyond the limit, empties the largest account's largest caches. */
+static void charge(struct watch_cache *cache, uint64_t account)
+{
+    struct fair_share *bytes = &cache->all->changes_bytes;
+    fair_share_set(bytes, &cache->share, account, (int32_t)cache->changes.len, cache->changes.len);
+    while (bytes->used > WORKERS_CHANGES_BYTES) {
+        evict_all(container_of(fair_share_victim(bytes), struct watch_cache, share));
+    }
 }
 
 /* Takes the version from the state, and forgets all changes. */
@@ -230,6 +238,7 @@ static void on_changed(void *ctx,
     if (!append_ranges(cache, ranges, count)) {
         evict_all(cache); /* its watchers get a full listing */
     }
+    charge(cache, group->account);
     all->events.changed(cache);
 }
 
@@ -272,7 +281,7 @@ void watch_cache_expire(struct watch_caches *all, int64_t ms)
 void watch_cache_close_all(struct watch_caches *all)
 {
     watch_cache_expire(all, INT64_MAX);
-    ensure(TAILQ_EMPTY(&all->used) && all->changes_bytes == 0);
+    ensure(TAILQ_EMPTY(&all->used) && all->changes_bytes.used == 0);
     table_close(&all->by_group);
 }
 

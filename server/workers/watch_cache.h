@@ -13,6 +13,7 @@
 
 #include <sys/queue.h>
 
+#include "server/core/containers/fair_share.h"
 #include "server/core/containers/table.h"
 #include "server/core/state/state.h"
 
@@ -28,6 +29,7 @@ struct watch_cache {
     /* Each change has a version, and one named shard or a range of numbered ones. Offsets count
      * bytes since the cache was created. */
     struct buf changes;
+    struct fair_share_holder share; /* of WORKERS_CHANGES_BYTES */
     uint64_t first_offset;
     size_t older_bytes;     /* size of the changes that are evicted next */
     uint64_t older_version; /* version of the last of them */
@@ -57,7 +59,7 @@ struct watch_caches {
     TAILQ_HEAD(, watch_cache) used;
     TAILQ_HEAD(, watch_cache) idle; /* the oldest first */
     size_t idle_count;
-    size_t changes_bytes;
+    struct fair_share changes_bytes;
     uint64_t entry;     /* version of the last change */
     size_t entry_bytes; /* what that entry has used of WORKERS_ENTRY_BYTES */
 };

@@ -77,6 +77,14 @@ class Member:
         assert response.status == 200, response
         return self.take(response.json)
 
+    def report_failures(self):
+        """Reports that each of its shards has failed often enough to move."""
+        failures = {
+            shard: {"owner_epoch": at["owner_epoch"], "count": 3, "error": "broken"}
+            for shard, at in self.shards.items()
+        }
+        return self.send_heartbeat(failures=failures)
+
     def hold(self, node=1, **more):
         return Held(self.cluster.workers_ports[node], "PUT", self.path, self.body(**more))
 

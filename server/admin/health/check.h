@@ -58,6 +58,8 @@ struct group_track {
     struct lag_history history;
     uint32_t seeks;           /* group_slot.seeks when the previous check began */
     int64_t topic_dropped_ms; /* checked_ms when a topic was last dropped; 0: never */
+
+    struct fair_share_holder share; /* of health.max.shards */
 };
 
 struct check {
@@ -140,8 +142,8 @@ void check_progress_report_uncertain(struct check *check, const struct sample *s
 
 /* Counts steps and may yield. Afterwards only check->slot is a valid pointer into the state. */
 void check_step(struct check *check, size_t bytes);
-/* Finds or starts the track of a topic. At health.max.shards a track does not grow, and none is
- * started. Returns NULL if there is none, or [topic] is NULL. */
+/* Finds or starts the track of a topic. At health.max.shards it may cover only the first shards,
+ * and other groups' tracks may shrink. Returns NULL if there is none, or [topic] is NULL. */
 struct topic_track *check_topic(struct check *check, const struct topic *topic);
 void check_drop_topic(struct health *health, struct group_track *group, struct topic_track *topic);
 /* NULL: this node does not lead, or does not track the shard. */

@@ -20,6 +20,26 @@ enum {
 
 /* ---- Tracks ---- */
 
+/* Gives the tracks of a topic's last shards to another group. Groups are checked one at a time, so
+ * none of these tracks is in use. */
+static void evict(void *ctx, struct fair_share_holder *holder, int32_t count)
+{
+    struct health *health = ctx;
+    struct group_track *group = container_of(holder, struct group_track, share);
+    uint64_t at = 0;
+    struct topic_track *topic = sorted_array_next(&group->topics, &at);
+    if (count >= topic->count) {
+        check_drop_topic(health, group, topic);
+        return;
+    }
+    topic->count -= count;
+    for (int32_t i = 0; i < count; i++) {
+        free(topic->shards[topic->count + i].backlog);
+    }
+    topic->shards = memory_resize(topic->shards, (size_t)topic->count * sizeof *topic->shards);
+    fair_share_shrink(&health->shards, holder, count);
+}
+
 struct topic_track *check_topic(struct check *check, const struct topic *topic)
 {
     if (topic == NULL || topic->partitions_count == 0) {
@@ -28,12 +48,19 @@ struct topic_track *check_topic(struct check *check, const struct topic *topic)
     struct health *health = check->health;
     struct topic_track *track = sorted_array_find(&check->track->topics, topic->id);
     int32_t tracked_count = track == NULL ? 0 : track->count;
-    int32_t added = topic->partitions_count - tracked_count;
-    if (added <= 0) {
-        return track;
-    }
-    if (health->shards_count + added > health->server->config->health_shards_max) {
+    /* A demand for nothing still moves the tracks of a group that has got another account. */
+    struct fair_share_demand demand = {
+        .account = check->slot->committed->account,
+        .count = max(topic->partitions_count - tracked_count, 0),
+        .limit = health->server->config->health_shards_max,
+        .evict = evict,
+        .ctx = health,
+    };
+    int32_t added = fair_share_grow(&health->shards, &check->track->share, demand);
+    if (added < demand.count) {
         check->findings[FINDING_NOT_MONITORED].count = 1;
+    }
+    if (added == 0) {
         return track;
     }
 
@@ -43,22 +70,22 @@ struct topic_track *check_topic(struct check *check, const struct topic *topic)
         sorted_array_put(&check->track->topics, topic->id, track);
     }
     size_t size = sizeof *track->shards;
-    track->shards = memory_resize(track->shards, (size_t)topic->partitions_count * size);
+    int32_t count = tracked_count + added;
+    track->shards = memory_resize(track->shards, (size_t)count * size);
 
     /* The shards that a new leader finds at first may have been stalled under the old one. */
     bool is_unverified = check->is_inherited && check->track->now_ms == CHECK_FIRST_MS;
-    while (track->count < topic->partitions_count) {
+    while (track->count < count) {
         track->shards[track->count++] =
             (struct shard_track){.end = -1, .is_unverified = is_unverified};
     }
-    health->shards_count += added;
     check->yield->steps += added;
     return track;
 }
 
 void check_drop_topic(struct health *health, struct group_track *group, struct topic_track *topic)
 {
-    health->shards_count -= topic->count;
+    fair_share_shrink(&health->shards, &group->share, topic->count);
     sorted_array_remove(&group->topics, topic->id);
     group->topic_dropped_ms = group->checked_ms;
     for (int32_t i = 0; i < topic->count; i++) {

@@ -8,6 +8,7 @@
 #include "rpc/base/arena.h"
 #include "server/admin/health/finding.h"
 #include "server/admin/health/lag_history.h"
+#include "server/core/containers/fair_share.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/system/alarm.h"
 
@@ -18,7 +19,7 @@ struct health {
     struct server *server;
     struct alarm alarm;
     struct sorted_array groups; /* struct group_track, owned, by group.id */
-    int64_t shards_count;       /* tracked, for health.max.shards */
+    struct fair_share shards;   /* tracked, for health.max.shards */
     uint64_t cursor;            /* the next group.id of this pass; 0: between passes */
     int64_t interval_ms;        /* after this pass; the lowest threshold decides */
     uint64_t term, first_id;    /* groups from this id on were created in this term */

@@ -5,7 +5,13 @@
 #include "server/admin/metrics/family.h"
 #include "server/auth/authenticator.h"
 #include "server/core/coordinator.h"
+#include "server/core/state/group_routes.h"
+#include "server/core/state/security/acls.h"
+#include "server/core/state/security/user.h"
 #include "server/core/state/state_size.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/offsets/limits.h"
+#include "server/gateway/offsets/offset_sync.h"
 #include "server/server.h"
 
 void family_node_info(struct exposition *out, const struct server *server)
@@ -102,6 +108,46 @@ void family_node_waits(struct exposition *out, const struct server *server)
 
 /* ---- Limits ---- */
 
+/* The limits that have no quota, but fair shares or a permission on the cluster. Histories and
+ * caches are left out, because they are normally full. */
+static void put_shared_tables(struct exposition *out,
+                              const struct admin *admin,
+                              const struct group_scan *scan,
+                              enum family_column column)
+{
+    const struct server *server = admin->server;
+    const struct state *state = driver_state(&server->driver);
+    struct coordinator_tables core = coordinator_tables(server->driver.coordinator);
+    int64_t commits = 0;
+    if (server->to_kafka != NULL) {
+        commits = offset_sync_commits_count(server->to_kafka->offset_sync);
+    }
+
+    const struct {
+        const char *name;
+        int64_t max, used;
+    } tables[] = {
+        {"health.max.shards", server->config->health_shards_max, admin->health.shards.used},
+        {"metrics.max.groups", server->config->metrics_groups_max, scan->urgent_count},
+        {"failing_shards", LIMIT_FAILURES, core.failures},
+        {"crashed_shards", LIMIT_CRASH_SHARDS, core.crash_shards},
+        {"shard_deletions", LIMIT_SHARD_WAITS, core.shard_waits},
+        {"import_requests", LIMIT_IMPORT_WAITERS, core.import_waiters},
+        {"transactional_commits", OFFSET_SYNC_COMMITS, commits},
+        {"offset_lookups", ADMIN_OFFSET_LOOKUPS, admin->lookup_shares.used},
+        {"scrapes", ADMIN_SCRAPES, admin->scrapes.used},
+        {"group_routes", LIMIT_GROUP_ROUTES, (int64_t)group_routes_used(state)},
+        {"users", LIMIT_USERS, (int64_t)user_count(state)},
+        {"acls", LIMIT_ACLS, acls_of(state)->count},
+        {"quotas", LIMIT_QUOTAS, quotas_count(state)},
+    };
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
+        const char *labels = exposition_print(out->arena, "limit=\"%s\"", tables[i].name);
+        int64_t value = column == FAMILY_MAX ? tables[i].max : tables[i].used;
+        exposition_whole(out, labels, (uint64_t)value);
+    }
+}
+
 void family_node_limits(struct exposition *out,
                         const struct admin *admin,
                         const struct group_scan *scan,
@@ -157,6 +203,9 @@ void family_node_limits(struct exposition *out,
         } else if (has_peaks && limits[i].peak >= 0) {
             exposition_value(out, labels, limits[i].peak, EXPOSITION_MICRO);
         }
+    }
+    if (column != FAMILY_QUOTA) {
+        put_shared_tables(out, admin, scan, column);
     }
 }
 

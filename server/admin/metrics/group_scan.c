@@ -32,8 +32,24 @@ struct scanner {
     int64_t wall_ms;
     int32_t partitions_max;
     int32_t shard_findings_count;
-    uint64_t creator; /* the last one that was looked up */
+    uint64_t account; /* the last one that was looked up */
     wide_lag omitted_lag;
+    struct fair_share *shares; /* first of the groups, then of the partitions */
+    uint32_t partitions_room;  /* how many series the current group's partitions may have */
+};
+
+/* A group in the half of metrics.max.groups that is divided in fair shares. */
+struct place {
+    struct fair_share_holder share;
+    uint64_t key;
+};
+
+/* The groups that get series. The smallest keys win. */
+struct selection {
+    struct place *places; /* [places_max], and one for the group that is being offered */
+    int32_t places_max;
+    struct place *vacant;
+    struct top_k ranked; /* the best of the groups without a place */
 };
 
 static int64_t clamped(wide_lag sum)
@@ -52,15 +68,15 @@ static void update_peak(int64_t *peak, int64_t used, int64_t quota)
     }
 }
 
-static void update_quota_peaks(struct scanner *scanner, uint64_t creator)
+static void update_quota_peaks(struct scanner *scanner, uint64_t account)
 {
-    if (creator == scanner->creator) {
+    if (account == scanner->account) {
         return;
     }
     struct group_scan *scan = scanner->scan;
-    struct usage usage = state_usage(scanner->state, creator);
-    scanner->creator = creator;
-    struct usage quota = coordinator_quota_of(scanner->limits, creator);
+    struct usage usage = state_usage(scanner->state, account);
+    scanner->account = account;
+    struct usage quota = coordinator_quota_of(scanner->limits, account);
     update_peak(&scan->peak_groups, usage.groups, quota.groups);
     update_peak(&scan->peak_topics, usage.topics, quota.topics);
     update_peak(&scan->peak_partitions, usage.partitions, quota.partitions);
@@ -188,8 +204,7 @@ static void add_offsets(struct scanner *scanner,
     /* A group gets series for its partitions only if all of them fit. It may gain offsets during a
      * yield, so no more than [count] are read. */
     uint32_t count = slot->committed->offsets.count;
-    uint32_t room = (uint32_t)(scanner->partitions_max - scanner->scan->partitions_count);
-    bool shows_partitions = sum->labels != NULL && count <= room;
+    bool shows_partitions = sum->labels != NULL && count <= scanner->partitions_room;
 
     uint64_t id = slot->committed->id;
     const struct topic *topic = NULL;
@@ -257,26 +272,34 @@ static uint64_t rank_of(const struct group_scan_group *group)
 
 /* ---- All groups ---- */
 
-/* Counts everything as omitted, and sorts the keys of the chosen groups. Returns their number. */
-static int32_t choose(struct scanner *scanner, struct top_k *chosen)
+static void offer(struct scanner *scanner,
+                  struct selection *selection,
+                  uint64_t account,
+                  uint64_t key)
 {
-    uint64_t at = 0;
-    const struct group_slot *slot;
-    while ((slot = state_next_group(scanner->state, &at)) != NULL) {
-        uint64_t id = slot->committed->id;
-        scanner->scan->by_state[group_state_of(slot)]++;
-        scanner->scan->omitted_groups++;
-        scanner->scan->omitted_partitions += slot->committed->offsets.count;
-        update_quota_peaks(scanner, slot->committed->creator);
-        bool is_shown = authz_may_describe(scanner->exchange, ACL_GROUP, slot->committed->name);
-        struct group_scan_group sum = sum_up(scanner, slot, NULL);
-        scanner->omitted_lag += max(sum.lag, 0);
-        if (is_shown) {
-            /* The smallest keys win: the highest ranks, and within a rank the oldest groups. */
-            uint64_t key = (~rank_of(&sum) << ID_BITS) | id;
-            top_k_offer(chosen, key);
+    selection->vacant->key = key;
+    fair_share_set(scanner->shares, &selection->vacant->share, account, 1, key);
+    if (scanner->shares->used <= selection->places_max) {
+        selection->vacant++;
+        return;
+    }
+    selection->vacant = container_of(fair_share_victim(scanner->shares), struct place, share);
+    fair_share_remove(scanner->shares, &selection->vacant->share);
+    top_k_offer(&selection->ranked, selection->vacant->key);
+}
+
+/* Leaves the keys of both halves in ranked.numbers, sorted. Returns their number. */
+static int32_t finish_selection(struct scanner *scanner, struct selection *selection)
+{
+    struct top_k *chosen = &selection->ranked;
+    chosen->cap += selection->places_max;
+    for (int32_t i = 0; scanner->shares->used > 0; i++) {
+        struct place *place = &selection->places[i];
+        if (place != selection->vacant) {
+            top_k_offer(chosen, place->key);
+            fair_share_remove(scanner->shares, &place->share);
         }
-        yield_steps(scanner->yield, GROUP_STEPS);
+        yield_steps(scanner->yield, 1);
     }
 
     int32_t count = chosen->count;
@@ -287,12 +310,67 @@ static int32_t choose(struct scanner *scanner, struct top_k *chosen)
     return count;
 }
 
+/* Counts everything as omitted, and offers each group to the selection. */
+static void rank_groups(struct scanner *scanner, struct selection *selection)
+{
+    uint64_t at = 0;
+    const struct group_slot *slot;
+    while ((slot = state_next_group(scanner->state, &at)) != NULL) {
+        uint64_t id = slot->committed->id;
+        scanner->scan->by_state[group_state_of(slot)]++;
+        scanner->scan->omitted_groups++;
+        scanner->scan->omitted_partitions += slot->committed->offsets.count;
+        uint64_t account = slot->committed->account;
+        update_quota_peaks(scanner, account);
+        bool is_shown = authz_may_describe(scanner->exchange, ACL_GROUP, slot->committed->name);
+        struct group_scan_group sum = sum_up(scanner, slot, NULL);
+        scanner->omitted_lag += max(sum.lag, 0);
+        if (is_shown) {
+            /* The smallest keys win: the highest ranks, and within a rank the oldest groups. */
+            uint64_t key = (~rank_of(&sum) << ID_BITS) | id;
+            offer(scanner, selection, account, key);
+        }
+        yield_steps(scanner->yield, GROUP_STEPS);
+    }
+}
+
+/* NULL: the group was deleted during a yield. */
+static const struct group_slot *group_of(const struct scanner *scanner, uint64_t key)
+{
+    return state_group_by_id(scanner->state, key & ((UINT64_C(1) << ID_BITS) - 1));
+}
+
+/* Divides metrics.max.partitions. Returns each group's part: all of its offsets, or none. */
+static const struct fair_share_holder *divide_partitions(struct scanner *scanner,
+                                                         const uint64_t *keys,
+                                                         int32_t count)
+{
+    struct fair_share *shares = scanner->shares;
+    struct fair_share_holder *parts = arena_alloc(scanner->arena, (size_t)count * sizeof *parts);
+    for (int32_t i = 0; i < count; i++) {
+        const struct group_slot *slot = group_of(scanner, keys[i]);
+        if (slot != NULL && slot->committed->offsets.count <= (uint32_t)scanner->partitions_max) {
+            const struct group *group = slot->committed;
+            fair_share_set(shares, &parts[i], group->account, (int32_t)group->offsets.count,
+                           keys[i]);
+        }
+        while (shares->used > scanner->partitions_max) {
+            fair_share_remove(shares, fair_share_victim(shares));
+        }
+        yield_steps(scanner->yield, GROUP_STEPS);
+    }
+    return parts;
+}
+
 static void keep_group(struct scanner *scanner, const struct group_slot *slot)
 {
     const char *name = exposition_escape(scanner->arena, slot->committed->name);
     const char *labels = exposition_print(scanner->arena, "group=\"%s\"", name);
     struct group_scan_group sum = sum_up(scanner, slot, labels);
     scanner->scan->groups[scanner->scan->groups_count++] = sum;
+    if (sum.severity >= SEVERITY_WARNING || sum.is_rebalancing) {
+        scanner->scan->urgent_count++;
+    }
     scanner->omitted_lag -= max(sum.lag, 0);
 }
 
@@ -301,18 +379,25 @@ static void keep_group(struct scanner *scanner, const struct group_slot *slot)
 static void scan_groups(struct scanner *scanner, int32_t limit)
 {
     struct group_scan *scan = scanner->scan;
-    struct top_k chosen = {
-        .numbers = arena_alloc_raw(scanner->arena, (size_t)limit * sizeof(uint64_t)),
-        .cap = limit,
+    uint64_t *keys = arena_alloc_raw(scanner->arena, (size_t)limit * sizeof *keys);
+    int32_t places_max = limit / 2;
+    struct place *places = arena_alloc(scanner->arena, ((size_t)places_max + 1) * sizeof *places);
+    struct selection selection = {
+        .places = places,
+        .places_max = places_max,
+        .vacant = places,
+        .ranked = {.numbers = keys, .cap = limit - places_max},
     };
-    int32_t count = choose(scanner, &chosen);
+    rank_groups(scanner, &selection);
+    int32_t count = finish_selection(scanner, &selection);
+    const struct fair_share_holder *parts = divide_partitions(scanner, keys, count);
     scan->groups = arena_alloc_raw(scanner->arena, (size_t)count * sizeof *scan->groups);
     scan->partitions =
         arena_alloc_raw(scanner->arena, (size_t)scanner->partitions_max * sizeof *scan->partitions);
     for (int32_t i = 0; i < count; i++) {
-        uint64_t id = chosen.numbers[i] & ((UINT64_C(1) << ID_BITS) - 1);
-        const struct group_slot *slot = state_group_by_id(scanner->state, id);
+        const struct group_slot *slot = group_of(scanner, keys[i]);
         if (slot != NULL) {
+            scanner->partitions_room = (uint32_t)parts[i].used;
             keep_group(scanner, slot);
         }
         yield_steps(scanner->yield, SERIES_STEPS);
@@ -324,11 +409,12 @@ static void scan_groups(struct scanner *scanner, int32_t limit)
     scan->omitted_partitions = max(scan->omitted_partitions - scan->partitions_count, 0);
 }
 
-const struct group_scan *group_scan_run(struct exchange *exchange)
+const struct group_scan *group_scan_run(struct exchange *exchange, struct fair_share *shares)
 {
     const struct config *config = exchange->server->config;
     struct scanner scanner = {
         .exchange = exchange,
+        .shares = shares,
         .scan = arena_alloc(&exchange->arena, sizeof *scanner.scan),
         .limits = driver_limits(&exchange->server->driver),
         .state = exchange_state(exchange),

@@ -3,7 +3,11 @@
  *
  * At most metrics.max.groups groups get their own series. They are chosen by a coarse rank and then
  * by age, since an exact order by lag would cause series churn. Groups that the user may not
- * describe are omitted. */
+ * describe are omitted.
+ *
+ * Half of the places are divided among the accounts in fair shares, so that one team's unhealthy
+ * groups cannot hide another's. The other half goes by rank alone, so that idle groups cannot
+ * displace all unhealthy ones. */
 #ifndef SERVER_ADMIN_METRICS_GROUP_SCAN_H
 #define SERVER_ADMIN_METRICS_GROUP_SCAN_H
 
@@ -42,12 +46,14 @@ struct group_scan {
     struct group_scan_group *groups;
     struct group_scan_partition *partitions;
     int32_t groups_count, partitions_count;
+    int32_t urgent_count; /* of these groups, those that an alert may be about */
     int64_t omitted_groups, omitted_lag, omitted_partitions;
     /* The highest quota use of any user or address, in millionths. */
     int64_t peak_groups, peak_topics, peak_partitions, peak_offsets, peak_bytes;
 };
 
-/* Allocates the result in the exchange's arena. Yields, so it is not a consistent snapshot. */
-const struct group_scan *group_scan_run(struct exchange *exchange);
+/* Allocates the result in the exchange's arena. Yields, so it is not a consistent snapshot.
+ * [shares] is empty scratch space. The caller closes it, also if the task is cancelled. */
+const struct group_scan *group_scan_run(struct exchange *exchange, struct fair_share *shares);
 
 #endif

@@ -76,31 +76,51 @@ static void put_metrics(struct exposition *out,
 #include "server/admin/metrics/metrics_expand.h"
 }
 
+/* What a scrape must release even if its task is cancelled. */
+struct scrape {
+    struct fair_share_holder share; /* of ADMIN_SCRAPES */
+    struct fair_share series;       /* for group_scan_run() */
+};
+
+/* May be called twice. */
+static void release(struct exchange *exchange)
+{
+    struct admin *admin = exchange->port->options.owner;
+    struct scrape *context = exchange->context;
+    fair_share_remove(&admin->scrapes, &context->share);
+    fair_share_close(&context->series);
+}
+
 static void scrape(struct exchange *exchange, const void *response)
 {
     (void)response;
     struct exposition out = {&exchange->text, &exchange->arena, exchange->yield, NULL};
-    const struct group_scan *scan = group_scan_run(exchange);
+    struct scrape *context = exchange->context;
+    const struct group_scan *scan = group_scan_run(exchange, &context->series);
     struct admin *admin = exchange->port->options.owner;
     /* The node may have closed its log while the scan yielded. */
     if (exchange->server->stop_phase != STOP_CLOSING) {
         put_metrics(&out, admin, scan);
         respond_written(exchange, 200, "text/plain; version=0.0.4; charset=utf-8");
     }
-    admin->scrapes--;
+    release(exchange);
 }
 
 void metrics_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     struct admin *admin = exchange->port->options.owner;
-    if (admin->scrapes == ADMIN_SCRAPES) {
+    uint64_t account = exchange_account(exchange);
+    if (!fair_share_admits(&admin->scrapes, account, ADMIN_SCRAPES)) {
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_THROTTLING_QUOTA_EXCEEDED,
                       "This node is busy with %d other scrapes. Scrape it less often.",
                       ADMIN_SCRAPES);
         return;
     }
-    admin->scrapes++;
+    struct scrape *context = arena_alloc(&exchange->arena, sizeof *context);
+    fair_share_add_request(&admin->scrapes, &context->share, account);
+    exchange->context = context;
+    exchange->ended = release;
     exchange_run_task(exchange, scrape);
 }

@@ -36,7 +36,7 @@ struct import_waits {
     struct import_waits_observer observer;
     struct sorted_array by_number[IMPORT_QUEUES];
     uint64_t cursors[IMPORT_QUEUES]; /* for import_waits_next() */
-    size_t requests[IMPORT_QUEUES];
+    struct fair_share requests[IMPORT_QUEUES];
     struct table open; /* the imports that requests may join, by hash_of() */
     uint64_t last_number;
 };
@@ -156,13 +156,22 @@ static void resume_request(struct coordinator *c,
     request_dispatch(c, req);
 }
 
+/* NULL: no request waits for the import. */
+static struct request *pop_request(struct coordinator *c, struct import_wait *wait)
+{
+    struct request *req = request_list_pop(&wait->requests);
+    if (req != NULL) {
+        fair_share_remove(&c->import_waits->requests[wait->queue], &req->share);
+    }
+    return req;
+}
+
 static void resume_requests(struct coordinator *c,
                             struct import_wait *wait,
                             enum import_outcome outcome)
 {
-    c->import_waits->requests[wait->queue] -= wait->requests.count;
     struct request *req;
-    while ((req = request_list_pop(&wait->requests)) != NULL) {
+    while ((req = pop_request(c, wait)) != NULL) {
         resume_request(c, req, wait->spec.kind, outcome);
     }
 }
@@ -315,7 +324,8 @@ void import_waits_add(struct coordinator *c,
     struct import_wait *wait = find_open(waits, spec);
     enum import_queue queue = wait != NULL ? wait->queue : queue_of(c, kind, group);
 
-    bool is_queue_full = waits->requests[queue] >= LIMIT_IMPORT_WAITERS;
+    uint64_t account = principal_account(req->principal, req->client_host);
+    bool is_queue_full = !fair_share_admits(&waits->requests[queue], account, LIMIT_IMPORT_WAITERS);
     bool has_timed_out = c->now_ms - req->arrived_ms >= LIMIT_IMPORT_TOTAL_MS;
     if (is_queue_full || has_timed_out) {
         resume_request(c, req, kind, IMPORT_FAILED);
@@ -328,7 +338,7 @@ void import_waits_add(struct coordinator *c,
     if (wait->requests.count == 0) {
         enqueue(c, wait);
     }
-    waits->requests[queue]++;
+    fair_share_add_request(&waits->requests[queue], &req->share, account);
     request_list_push(&wait->requests, req);
 
     /* This is the retry of a move that has ended since the previous request timed out. */
@@ -381,9 +391,8 @@ static void respond_with_message(struct coordinator *c,
                                  struct span message)
 {
     int16_t error = outcome == IMPORT_FAILED ? KAFKA_POLICY_VIOLATION : KAFKA_NONE;
-    c->import_waits->requests[wait->queue] -= wait->requests.count;
     struct request *req;
-    while ((req = request_list_pop(&wait->requests)) != NULL) {
+    while ((req = pop_request(c, wait)) != NULL) {
         struct request_error *response = req->handler->error(req, error);
         response->text = arena_copy(req->arena, message);
         response_send(c, req, response);
@@ -393,9 +402,8 @@ static void respond_with_message(struct coordinator *c,
 /* For a group that is Kafka's by now. The import check sees that, and redirects each request. */
 static void redirect_requests(struct coordinator *c, struct import_wait *wait)
 {
-    c->import_waits->requests[wait->queue] -= wait->requests.count;
     struct request *req;
-    while ((req = request_list_pop(&wait->requests)) != NULL) {
+    while ((req = pop_request(c, wait)) != NULL) {
         request_dispatch(c, req);
     }
 }
@@ -470,6 +478,15 @@ void import_waits_imported(struct coordinator *c, const struct group *group)
     if (wait != NULL) {
         end(c, wait, IMPORT_SUCCEEDED);
     }
+}
+
+int64_t import_waits_longest_queue(const struct coordinator *c)
+{
+    int64_t longest = 0;
+    for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
+        longest = max(longest, c->import_waits->requests[queue].used);
+    }
+    return longest;
 }
 
 uint64_t import_waits_releasing_group(const struct coordinator *c)

@@ -18,6 +18,8 @@ void import_waits_close(struct coordinator *c);
 /* Fails all waiting requests. Call on loss of leadership and at shutdown. */
 void import_waits_fail_all(struct coordinator *c);
 bool import_waits_has_observer(const struct coordinator *c);
+/* The number of requests in the fullest queue. */
+int64_t import_waits_longest_queue(const struct coordinator *c);
 void import_waits_group_changed(struct coordinator *c, const struct group *group);
 
 /* Delays [req] until the import is done. If it cannot be queued, the import counts as failed. */

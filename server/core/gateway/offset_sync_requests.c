@@ -125,7 +125,7 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
 
     struct buf records = BUF_EMPTY;
     if (group == NULL) {
-        struct record_group_created created = {request->group_id, state_quota_creator(c, req)};
+        struct record_group_created created = {request->group_id, state_quota_account(c, req)};
         record_append(&records, RECORD_GROUP_CREATED, &created);
     }
     struct record_offsets_copied record = {.group = id,

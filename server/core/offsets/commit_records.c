@@ -152,7 +152,7 @@ int16_t commit_records_append(struct coordinator *c,
 
     if (group == NULL) {
         struct record_group_created created = {.name = request->group_id,
-                                               .creator = state_quota_creator(c, req)};
+                                               .creator = state_quota_account(c, req)};
         record_append(records, RECORD_GROUP_CREATED, &created);
     }
     /* Do not spend time on encoding a record whose metadata alone is too large. */

@@ -14,6 +14,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
 #include "server/core/offsets/commit.h"
+#include "server/core/request/group_claim.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 
@@ -268,6 +269,9 @@ static void commit_to_group(struct coordinator *c, struct request *req, struct c
             return; /* R6 (removal in flight) */
         }
         commit->member = member->id;
+        if (error == KAFKA_NONE) {
+            group_claim_by_member(c, req, group);
+        }
     }
 
     struct buf records = BUF_EMPTY;

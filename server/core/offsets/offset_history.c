@@ -1,14 +1,20 @@
 #include "server/core/offsets/offset_history.h"
 
 #include "rpc/base/memory.h"
+#include "server/core/containers/fair_share.h"
 #include "server/core/limits.h"
 
 enum { MINUTE_MS = 60000, BLOCK_OFFSETS = 1024, BLOCKS = LIMIT_OFFSET_HISTORY / BLOCK_OFFSETS };
 
-/* A ring buffer with lazily allocated blocks. */
+struct slot {
+    struct offset_history_entry entry;
+    struct fair_share_holder share;
+};
+
 struct offset_history {
-    struct offset_history_entry *blocks[BLOCKS];
+    struct slot *blocks[BLOCKS]; /* allocated lazily */
     uint64_t added;
+    struct fair_share shares;
 };
 
 struct offset_history *offset_history_new(void)
@@ -22,6 +28,7 @@ void offset_history_free(struct offset_history *history)
     for (int i = 0; i < BLOCKS; i++) {
         free(history->blocks[i]);
     }
+    fair_share_close(&history->shares);
     free(history);
 }
 
@@ -32,16 +39,36 @@ static int64_t next_minute(int64_t wall_ms)
     return wall_ms % MINUTE_MS > 0 ? minute + 1 : minute;
 }
 
+/* Returns an unused slot, or else the one to overwrite. */
+static struct slot *choose_slot(struct offset_history *history, int64_t wall_ms)
+{
+    struct slot **block = &history->blocks[history->added / BLOCK_OFFSETS % BLOCKS];
+    if (*block == NULL) {
+        *block = memory_new(BLOCK_OFFSETS * sizeof **block);
+    }
+    struct slot *slot = &(*block)[history->added % BLOCK_OFFSETS];
+    if (history->added < LIMIT_OFFSET_HISTORY) {
+        return slot;
+    }
+
+    /* Each slot is examined in turn, so that an account which no longer commits loses its share. */
+    int64_t age_minutes = next_minute(wall_ms) - next_minute(slot->entry.until_ms);
+    if (age_minutes > LIMIT_OFFSET_HISTORY_SHARE_MS / MINUTE_MS) {
+        return slot;
+    }
+    return container_of(fair_share_victim(&history->shares), struct slot, share);
+}
+
 void offset_history_add(struct offset_history *history, const struct overwrite *overwrite)
 {
     if (next_minute(overwrite->old_ms) >= next_minute(overwrite->new_ms)) {
         return;
     }
-    struct offset_history_entry **block = &history->blocks[history->added / BLOCK_OFFSETS % BLOCKS];
-    if (*block == NULL) {
-        *block = memory_alloc(BLOCK_OFFSETS * sizeof **block);
-    }
-    (*block)[history->added++ % BLOCK_OFFSETS] = (struct offset_history_entry){
+    struct slot *slot = choose_slot(history, overwrite->new_ms);
+    uint64_t oldest_first = UINT64_MAX - history->added;
+    fair_share_set(&history->shares, &slot->share, overwrite->group->account, 1, oldest_first);
+    history->added++;
+    slot->entry = (struct offset_history_entry){
         .group = overwrite->group->id,
         .topic = overwrite->topic,
         .partition = overwrite->partition,
@@ -58,7 +85,7 @@ const struct offset_history_entry *offset_history_next(const struct offset_histo
 {
     for (uint32_t i = *at; i < history->added && i < LIMIT_OFFSET_HISTORY; i++) {
         const struct offset_history_entry *entry =
-            &history->blocks[i / BLOCK_OFFSETS][i % BLOCK_OFFSETS];
+            &history->blocks[i / BLOCK_OFFSETS][i % BLOCK_OFFSETS].entry;
         bool was_current = entry->from_ms <= wall_ms && wall_ms < entry->until_ms;
         if (entry->group == group && was_current) {
             *at = i + 1;

@@ -1,8 +1,8 @@
 /* Past committed offsets at a resolution of one minute, for `rosterctl group seek`.
  *
- * The history is not replicated. Each node records it while applying the log and keeps the newest
- * LIMIT_OFFSET_HISTORY entries. A restart loses those older than the snapshot. Entries may
- * therefore be missing, but they are never wrong. */
+ * The history is not replicated. Each node records it while applying the log and keeps
+ * LIMIT_OFFSET_HISTORY entries, in fair shares. A restart loses those older than the snapshot.
+ * Entries may therefore be missing, but they are never wrong. */
 #ifndef SERVER_CORE_OFFSETS_OFFSET_HISTORY_H
 #define SERVER_CORE_OFFSETS_OFFSET_HISTORY_H
 

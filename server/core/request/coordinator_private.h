@@ -111,10 +111,11 @@ struct coordinator {
     struct scan_queue scan_queue;
     struct long_polls *long_polls; /* group/consumer/member/long_poll.c */
     struct departed *departed;     /* group/worker/departed.c; NULL: no worker has left */
-    int32_t failures_count;        /* entries of group/consumer/failures/failures.h in all groups */
-    int32_t crash_shards;          /* the same for group/consumer/failures/strikes.h */
-    struct retirement *retirement; /* topics/retirement.c */
-    struct reclaim *reclaim;       /* topics/reclaim.c */
+    struct fair_share failures;    /* entries of group/consumer/failures/failures.h in all groups */
+    struct fair_share crash_shards;    /* the same for group/consumer/failures/strikes.h */
+    struct fair_share shard_waits;     /* the requests that topics/reclaim.c delays */
+    struct retirement *retirement;     /* topics/retirement.c */
+    struct reclaim *reclaim;           /* topics/reclaim.c */
     struct import_waits *import_waits; /* gateway/import_waits.c */
     struct request_list leaving_joins; /* gateway/leaving_group.c */
     struct deadline leaving_poll;

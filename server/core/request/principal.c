@@ -5,6 +5,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
+#include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 
 struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES])
@@ -34,6 +35,15 @@ struct span principal_login_name(const struct principal *principal)
 {
     size_t prefix = principal->is_relayed ? strlen(PRINCIPAL_RELAYED) : 0;
     return span_of(principal->name.data + prefix, principal->name.len - prefix);
+}
+
+/* A user's id is even, an address's id is odd, and neither is 0. */
+uint64_t principal_account(const struct principal *principal, struct span host)
+{
+    if (principal_is_user(principal)) {
+        return hash_of_span(principal->name) << 2 | 2;
+    }
+    return hash_of_span(host) | 1;
 }
 
 struct span principal_user_name(const struct principal *principal)

@@ -64,6 +64,8 @@ static inline bool principal_is_user(const struct principal *principal)
 {
     return principal != NULL && !span_equal(principal->name, SPAN_LITERAL(PRINCIPAL_ANONYMOUS));
 }
+/* The account (state/usage.h) of the user, or else of [host]. [principal] may be NULL. */
+uint64_t principal_account(const struct principal *principal, struct span host);
 /* The name as a pause stores it, cut to LIMIT_USER_NAME_BYTES; null if it is not authenticated. */
 struct span principal_user_name(const struct principal *principal);
 /* Adds a reference, and returns [principal]. */

@@ -11,6 +11,7 @@
 
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
+#include "server/core/containers/fair_share.h"
 #include "server/core/request/principal.h"
 #include "server/core/request/reservation.h"
 
@@ -45,6 +46,7 @@ struct request_deferred {
 struct request_join {
     uint64_t *protocol_hashes; /* JoinGroup: of its protocol names; NULL: not computed yet */
     int32_t epoch;             /* consumer groups: the group epoch that the join produced */
+    bool has_checked_claim;    /* group_claim.h */
 };
 
 /* For the heartbeats of consumers and workers (group/consumer/member/). */
@@ -96,6 +98,7 @@ struct request {
     struct member_session *session; /* the session that delays it; NULL: none */
     request_fn *resume;             /* what the ready queue does with it (ready_queue.h) */
     int64_t deadline_ms;            /* R11 (deadlines) */
+    struct fair_share_holder share; /* its place in a queue that all accounts share */
 
     /* For any handler, which starts from the top again after each delay. */
     int32_t done;                /* its progress, such as the bits of enum heartbeat_step */

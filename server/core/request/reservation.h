@@ -7,20 +7,20 @@
 
 /* The zero value is empty. reservation_size() covers all reserved bytes. */
 struct reservation {
-    uint64_t creator; /* the requesting client; 0: the leader itself */
+    uint64_t account; /* the requesting client; 0: the leader itself */
     struct usage usage;
 };
 
 /* The totals of all reservations. */
 struct reservations {
     struct usage total;
-    struct usage_ledger by_creator;
+    struct usage_ledger by_account;
 };
 
 /* Extends a reservation. [more] must have a positive size. */
 void reservation_add(struct reservations *all,
                      struct reservation *reservation,
-                     uint64_t creator,
+                     uint64_t account,
                      struct usage more);
 /* Transfers a reservation to [to], which must be empty. */
 void reservation_move(struct reservation *to, struct reservation *from);

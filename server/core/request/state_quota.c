@@ -4,7 +4,6 @@
 
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/hash.h"
 #include "server/core/request/coordinator_private.h"
 
 static const char *const use_names[] = {"new", "metadata", "members", "assignments"};
@@ -13,7 +12,7 @@ static const char *const use_names[] = {"new", "metadata", "members", "assignmen
 struct claim {
     enum state_quota_use use;
     struct span name; /* of the group or topic that grows */
-    uint64_t creator; /* of the same */
+    uint64_t account; /* of the same */
     uint64_t caller;  /* the requesting client */
     struct usage more;
 };
@@ -80,49 +79,42 @@ static struct request_error check_state(struct coordinator *c,
 
 /* ---- Quotas ---- */
 
-/* A user's id is even, an address's id is odd, and neither is 0 (state/usage.h). */
-uint64_t state_quota_creator(const struct coordinator *c, const struct request *req)
+uint64_t state_quota_account(const struct coordinator *c, const struct request *req)
 {
     if (req == NULL) {
         return 0;
     }
-    if (principal_is_user(req->principal)) {
-        return hash_of_span(req->principal->name) << 2 | 2;
-    }
     bool limits_addresses = c->limits.percent_per_ip_max < 100 || c->limits.offsets_per_ip_max > 0;
-    if (!limits_addresses) {
+    if (!limits_addresses && !principal_is_user(req->principal)) {
         return 0;
     }
-    return hash_of_span(req->client_host) | 1;
+    return principal_account(req->principal, req->client_host);
 }
 
-static bool is_user(uint64_t creator)
-{
-    return creator != 0 && creator % 2 == 0;
-}
-
-struct usage state_quota_of(const struct coordinator_limits *limits, uint64_t creator)
+struct usage state_quota_of(const struct coordinator_limits *limits, uint64_t account)
 {
     struct usage quota = {0};
-    if (creator == 0) {
+    if (account == 0) {
         return quota;
     }
 
-    int64_t percent = is_user(creator) ? limits->percent_per_user_max : limits->percent_per_ip_max;
+    int64_t percent =
+        usage_is_user(account) ? limits->percent_per_user_max : limits->percent_per_ip_max;
     if (percent < 100) {
         quota.groups = (int32_t)limits_percent(limits->groups_max, percent);
         quota.topics = (int32_t)limits_percent(limits->topics_max, percent);
         quota.partitions = limits_percent(limits->partitions_max, percent);
         quota.stored_size = limits_percent(limits->state_bytes_max, percent);
     }
-    if (is_user(creator) && limits->groups_per_user_max > 0) {
+    if (usage_is_user(account) && limits->groups_per_user_max > 0) {
         quota.groups = limits->groups_per_user_max;
     }
-    quota.offsets = is_user(creator) ? limits->offsets_per_user_max : limits->offsets_per_ip_max;
+    quota.offsets =
+        usage_is_user(account) ? limits->offsets_per_user_max : limits->offsets_per_ip_max;
     return quota;
 }
 
-/* The resource of which a creator wants too much. */
+/* The resource of which an account wants too much. */
 enum excess {
     EXCESS_NONE,
     EXCESS_GROUPS,
@@ -150,13 +142,13 @@ static bool exceeds(int64_t total, int64_t quota)
 static enum excess find_excess(const struct coordinator *c, const struct claim *claim)
 {
     const struct usage *more = &claim->more;
-    struct usage quota = state_quota_of(&c->limits, claim->creator);
-    struct usage used = state_usage(c->state, claim->creator);
+    struct usage quota = state_quota_of(&c->limits, claim->account);
+    struct usage used = state_usage(c->state, claim->account);
     /* The caller's writes in flight count too, so that they cannot exceed the quota together. */
-    struct usage asked = usage_ledger_find(&c->reservations.by_creator, claim->caller);
+    struct usage asked = usage_ledger_find(&c->reservations.by_account, claim->caller);
     usage_add(&asked, *more, 1);
 
-    /* A creator that is over one quota may still add resources of the other kinds. */
+    /* An account that is over one quota may still add resources of the other kinds. */
     if (more->groups > 0 && exceeds(used.groups + asked.groups, quota.groups)) {
         return EXCESS_GROUPS;
     }
@@ -182,15 +174,15 @@ struct quota_setting {
     const char *message;
 };
 
-#define QUOTA_SETTING(creator, key)                                        \
-    ((struct quota_setting){key, "The groups and topics that one " creator \
-                                 " has created exceed its quota: delete some, or raise " key "."})
+#define QUOTA_SETTING(account, key)                                      \
+    ((struct quota_setting){key, "The groups and topics of one " account \
+                                 " exceed its quota: delete some, or raise " key "."})
 
 static struct quota_setting setting_of(const struct coordinator *c,
-                                       uint64_t creator,
+                                       uint64_t account,
                                        enum excess excess)
 {
-    if (!is_user(creator)) {
+    if (!usage_is_user(account)) {
         if (excess == EXCESS_OFFSETS) {
             return QUOTA_SETTING("address", "coordinator.max.offsets.per.ip");
         }
@@ -209,7 +201,7 @@ static struct request_error check_quota(struct coordinator *c,
                                         const struct request *req,
                                         const struct claim *claim)
 {
-    if (claim->creator == 0) {
+    if (claim->account == 0) {
         return REQUEST_ERROR_NONE;
     }
     enum excess excess = find_excess(c, claim);
@@ -217,13 +209,13 @@ static struct request_error check_quota(struct coordinator *c,
         return REQUEST_ERROR_NONE;
     }
 
-    if (is_user(claim->creator)) {
+    if (usage_is_user(claim->account)) {
         c->counters.limit_per_user++;
     } else {
         c->counters.limit_per_ip++;
     }
 
-    struct quota_setting setting = setting_of(c, claim->creator, excess);
+    struct quota_setting setting = setting_of(c, claim->account, excess);
     struct logged_client client = logged_client_of(c, req);
     const char *user_key = "";
     const char *user = "";
@@ -262,8 +254,8 @@ static struct request_error reserve_for_group(struct coordinator *c,
 {
     const struct group_slot *slot = state_group(c->state, group);
     struct claim claim = {
-        .use = use, .name = group, .caller = state_quota_creator(c, req), .more = more};
-    claim.creator = slot == NULL ? claim.caller : slot->committed->creator;
+        .use = use, .name = group, .caller = state_quota_account(c, req), .more = more};
+    claim.account = slot == NULL ? claim.caller : slot->committed->account;
     /* A commit reserves once per offset, but its new group is counted only the first time. */
     if (slot == NULL && req->reserved.usage.groups == 0) {
         claim.more.groups = 1;
@@ -302,13 +294,13 @@ struct request_error state_quota_reserve_partitions(struct coordinator *c,
 {
     const struct topic *topic = state_topic(c->state, name);
     struct claim claim = {
-        .use = STATE_QUOTA_NEW, .name = name, .caller = state_quota_creator(c, req)};
+        .use = STATE_QUOTA_NEW, .name = name, .caller = state_quota_account(c, req)};
     if (topic == NULL) {
-        claim.creator = claim.caller;
+        claim.account = claim.caller;
         claim.more.topics = 1;
         claim.more.stored_size = state_size_of_topic(name, partitions);
     } else {
-        claim.creator = topic->creator;
+        claim.account = topic->creator;
         claim.more.stored_size = partitions * STATE_SIZE_PARTITION;
     }
     claim.more.partitions = partitions;

@@ -8,7 +8,7 @@
  * A full cluster must keep serving its existing groups. Each use below therefore has more headroom
  * than the one before it (LIMIT_STATE_RESERVE_PART).
  *
- * The resources that one user has created (state/usage.h) are limited to
+ * The resources of one user (state/usage.h) are limited to
  * coordinator.max.percent.per.user of the groups, topics, partitions, bytes and headroom.
  * Unauthenticated clients are accounted by address, with coordinator.max.percent.per.ip. */
 #ifndef SERVER_CORE_REQUEST_STATE_QUOTA_H
@@ -57,8 +57,8 @@ void state_quota_force_reserve(struct coordinator *c,
                                int64_t size);
 
 /* The id to which the request's new groups and topics are accounted; 0: no quota applies. */
-uint64_t state_quota_creator(const struct coordinator *c, const struct request *req);
-/* A creator's quotas; the stored size covers all its bytes. 0 means unlimited. */
-struct usage state_quota_of(const struct coordinator_limits *limits, uint64_t creator);
+uint64_t state_quota_account(const struct coordinator *c, const struct request *req);
+/* An account's quotas; the stored size covers all its bytes. 0 means unlimited. */
+struct usage state_quota_of(const struct coordinator_limits *limits, uint64_t account);
 
 #endif

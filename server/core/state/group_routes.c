@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/kafka_cluster.h"
@@ -135,6 +136,11 @@ bool group_routes_is_upstream(const struct state *state, struct span name)
     bool is_coordinated_here =
         is_imported || group->members_count > 0 || group_routes_is_native(group);
     return !is_coordinated_here;
+}
+
+size_t group_routes_used(const struct state *state)
+{
+    return max(state->routes.marked, state->routes.rows.count - state->routes.marked);
 }
 
 /* Marks are counted apart, so that clients cannot use up the operator's routes. */

@@ -69,6 +69,8 @@ enum group_route_kind group_routes_kind(const struct state *state, struct span n
 const char *group_routes_kind_name(enum group_route_kind kind);
 /* Iterates by id. Start with [*at] = 0; NULL marks the end. */
 const struct group_route *group_routes_next(const struct state *state, uint64_t *at);
+/* The number of marks or of other routes, whichever is nearer to LIMIT_GROUP_ROUTES. */
+size_t group_routes_used(const struct state *state);
 /* Whether LIMIT_GROUP_ROUTES allows the name to have this kind of route. */
 bool group_routes_has_room(const struct state *state, struct span name, enum group_route_kind kind);
 

@@ -84,7 +84,7 @@ static void drop_rest(struct state *state, struct cow *cow)
 {
     state_sweep_offsets(state, cow, UINT32_MAX);
     sorted_array_close(&state->groups);
-    deadlines_close(&state->histories);
+    fair_share_close(&state->histories);
     cow_array_drop(cow, &state->group_rows);
     table_close(&state->groups_by_name);
 
@@ -185,12 +185,12 @@ const struct state_totals *state_totals(const struct state *state)
     return &state->totals;
 }
 
-struct usage state_usage(const struct state *state, uint64_t creator)
+struct usage state_usage(const struct state *state, uint64_t account)
 {
-    return usage_ledger_find(&state->usage, creator);
+    return usage_ledger_find(&state->usage, account);
 }
 
-void state_count_usage(struct state *state, uint64_t creator, struct usage usage, int sign)
+void state_count_usage(struct state *state, uint64_t account, struct usage usage, int sign)
 {
     struct state_totals *totals = &state->totals;
     totals->groups += (uint64_t)(sign * usage.groups);
@@ -199,7 +199,7 @@ void state_count_usage(struct state *state, uint64_t creator, struct usage usage
     totals->offsets += (uint64_t)(sign * usage.offsets);
     totals->stored_size += sign * usage.stored_size;
     totals->members_size += sign * usage.members_size;
-    usage_ledger_add(&state->usage, creator, usage, sign);
+    usage_ledger_add(&state->usage, account, usage, sign);
 }
 
 void state_update_hash(struct state *state)
@@ -338,7 +338,7 @@ struct group_slot *state_add_group(struct state *state, struct group *group)
 
     group->hash = group_hash(group);
     state->rows_hash += group->hash;
-    state_count_usage(state, group->creator, usage_of_group(group), 1);
+    state_count_usage(state, group->account, usage_of_group(group), 1);
     return slot;
 }
 
@@ -354,7 +354,7 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     rebalance_history_drop(state, &state->cow, group);
     state->rows_hash -= group->hash;
     state->totals.members -= (uint64_t)group->members_count;
-    state_count_usage(state, group->creator, usage_of_group(group), -1);
+    state_count_usage(state, group->account, usage_of_group(group), -1);
 
     sorted_array_remove(&state->groups, group->id);
     cow_array_remove(&state->cow, &state->group_rows, slot->place);
@@ -393,7 +393,7 @@ void state_account_group(struct state *state, struct group *group, int32_t membe
     state->totals.members -= (uint64_t)members_before;
     struct usage more = {.members_size = state_size_of_members(group) - group->size};
     group->size = (uint32_t)(group->size + more.members_size);
-    state_count_usage(state, group->creator, more, 1);
+    state_count_usage(state, group->account, more, 1);
 }
 
 /* ---- Topics and nodes ---- */

@@ -92,8 +92,8 @@ static inline uint64_t state_topic_bit(uint64_t topic)
 bool state_topics_changed_since(const struct state *state,
                                 uint64_t topics_version,
                                 uint64_t filter);
-/* The usage that is charged to one creator. */
-struct usage state_usage(const struct state *state, uint64_t creator);
+/* The usage that is charged to one account. */
+struct usage state_usage(const struct state *state, uint64_t account);
 
 /* ---- Apply ---- */
 

@@ -116,10 +116,10 @@ static void check_usage(const struct state *state)
         const struct group *group = slot->committed;
         struct usage usage = usage_of_group(group);
         usage.offsets = group->offsets.count;
-        if (group->creator != 0) { /* otherwise the ledger ignores it */
+        if (group->account != 0) { /* otherwise the ledger ignores it */
             usage.stored_size += state_sum_offsets(group).size;
         }
-        usage_ledger_add(&found, group->creator, usage, 1);
+        usage_ledger_add(&found, group->account, usage, 1);
     }
     at = 0;
     const struct topic *topic;

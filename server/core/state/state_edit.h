@@ -7,6 +7,7 @@
 #include "server/core/containers/cow.h"
 #include "server/core/containers/cow_array.h"
 #include "server/core/containers/deadline.h"
+#include "server/core/containers/fair_share.h"
 #include "server/core/containers/hash.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"
@@ -57,7 +58,7 @@ struct state {
     struct quotas quotas;
     struct group_routes routes;
     struct deleted_offsets *deleted_offsets; /* for state_sweep_offsets() */
-    struct deadlines histories;              /* heap of rebalance histories, by oldest entry */
+    struct fair_share histories;             /* the bytes of all rebalance histories */
     struct snapshot_reader *ahead;           /* state_read_ahead() */
     struct state *former;                    /* replaced by a snapshot, and not yet swept */
     uint64_t former_at;                      /* the sweep's cursor in its groups */
@@ -106,6 +107,8 @@ struct offset_before state_put_offset(struct state *state,
                                       int32_t partition,
                                       const struct offset_value *value);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
+/* The result of state_sum_offsets(), without a scan of a large table. */
+struct offsets_sums state_offsets_sums(const struct group *group);
 /* Removes all offsets of a group that is about to be dropped, in O(1). state_sweep_offsets() frees
  * them later, up to [max] rows per call. */
 void state_remove_offsets(struct state *state, const struct group *group);
@@ -289,8 +292,8 @@ uint64_t staged_hash(const struct staged *staged);
 
 /* ---- state.c: these maintain the totals, the indexes and the hash ---- */
 
-/* Adds to the totals and to the creator's usage, or subtracts from them ([sign] -1). */
-void state_count_usage(struct state *state, uint64_t creator, struct usage usage, int sign);
+/* Adds to the totals and to the account's usage, or subtracts from them ([sign] -1). */
+void state_count_usage(struct state *state, uint64_t account, struct usage usage, int sign);
 struct group_slot *state_add_group(struct state *state, struct group *group);
 void state_remove_group(struct state *state, struct group_slot *slot);
 /* Returns a writable version of the group, copying it if it is frozen. Call state_update_group()

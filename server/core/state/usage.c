@@ -6,12 +6,25 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
 
-struct usage_account {
-    uint64_t creator;
+struct usage_entry {
+    uint64_t account;
     struct usage usage;
-    struct usage_account *prev;
-    struct usage_account *next;
+    struct usage_entry *prev;
+    struct usage_entry *next;
 };
+
+bool usage_may_claim(const struct group *group, uint64_t account)
+{
+    if (account == group->account) {
+        return false;
+    }
+    /* An address only stands in for the first user. */
+    if (usage_is_user(account) && !usage_is_user(group->account)) {
+        return true;
+    }
+    bool has_had_members = group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
+    return !has_had_members;
+}
 
 struct usage usage_of_group(const struct group *group)
 {
@@ -48,85 +61,85 @@ static bool is_nothing(struct usage usage)
            usage.stored_size == 0 && usage.members_size == 0;
 }
 
-static bool has_creator(const void *account, const void *creator)
+static bool has_account(const void *entry, const void *account)
 {
-    return ((const struct usage_account *)account)->creator == *(const uint64_t *)creator;
+    return ((const struct usage_entry *)entry)->account == *(const uint64_t *)account;
 }
 
-static struct usage_account *find(const struct usage_ledger *ledger, uint64_t creator)
+static struct usage_entry *find(const struct usage_ledger *ledger, uint64_t account)
 {
-    if (ledger->recent != NULL && ledger->recent->creator == creator) {
+    if (ledger->recent != NULL && ledger->recent->account == account) {
         return ledger->recent;
     }
-    return table_find(&ledger->by_creator, hash_of_id(creator), has_creator, &creator);
+    return table_find(&ledger->by_account, hash_of_id(account), has_account, &account);
 }
 
-static struct usage_account *open_account(struct usage_ledger *ledger, uint64_t creator)
+static struct usage_entry *open_entry(struct usage_ledger *ledger, uint64_t account)
 {
-    struct usage_account *account = memory_new(sizeof *account);
-    account->creator = creator;
-    account->next = ledger->first;
-    if (account->next != NULL) {
-        account->next->prev = account;
+    struct usage_entry *entry = memory_new(sizeof *entry);
+    entry->account = account;
+    entry->next = ledger->first;
+    if (entry->next != NULL) {
+        entry->next->prev = entry;
     }
-    ledger->first = account;
-    table_put(&ledger->by_creator, hash_of_id(creator), account);
-    return account;
+    ledger->first = entry;
+    table_put(&ledger->by_account, hash_of_id(account), entry);
+    return entry;
 }
 
-static void close_account(struct usage_ledger *ledger, struct usage_account *account)
+static void close_entry(struct usage_ledger *ledger, struct usage_entry *entry)
 {
-    if (account->prev != NULL) {
-        account->prev->next = account->next;
+    if (entry->prev != NULL) {
+        entry->prev->next = entry->next;
     } else {
-        ledger->first = account->next;
+        ledger->first = entry->next;
     }
-    if (account->next != NULL) {
-        account->next->prev = account->prev;
+    if (entry->next != NULL) {
+        entry->next->prev = entry->prev;
     }
-    table_remove(&ledger->by_creator, hash_of_id(account->creator), account);
+    table_remove(&ledger->by_account, hash_of_id(entry->account), entry);
     ledger->recent = NULL;
-    free(account);
+    free(entry);
 }
 
-void usage_ledger_add(struct usage_ledger *ledger, uint64_t creator, struct usage more, int sign)
+void usage_ledger_add(struct usage_ledger *ledger, uint64_t account, struct usage more, int sign)
 {
-    if (creator == 0 || is_nothing(more)) {
+    if (account == 0 || is_nothing(more)) {
         return;
     }
-    struct usage_account *account = find(ledger, creator);
-    if (account == NULL) {
-        account = open_account(ledger, creator);
+    struct usage_entry *entry = find(ledger, account);
+    if (entry == NULL) {
+        entry = open_entry(ledger, account);
     }
-    ledger->recent = account;
-    usage_add(&account->usage, more, sign);
-    if (is_nothing(account->usage)) {
-        close_account(ledger, account);
+    ledger->recent = entry;
+    usage_add(&entry->usage, more, sign);
+    if (is_nothing(entry->usage)) {
+        close_entry(ledger, entry);
     }
 }
 
-struct usage usage_ledger_find(const struct usage_ledger *ledger, uint64_t creator)
+struct usage usage_ledger_find(const struct usage_ledger *ledger, uint64_t account)
 {
-    const struct usage_account *account = find(ledger, creator);
-    return account == NULL ? (struct usage){0} : account->usage;
+    const struct usage_entry *entry = find(ledger, account);
+    return entry == NULL ? (struct usage){0} : entry->usage;
 }
 
 bool usage_ledger_equal(const struct usage_ledger *a, const struct usage_ledger *b)
 {
-    for (const struct usage_account *account = a->first; account != NULL; account = account->next) {
-        struct usage difference = usage_ledger_find(b, account->creator);
-        usage_add(&difference, account->usage, -1);
+    for (const struct usage_entry *entry = a->first; entry != NULL; entry = entry->next) {
+        struct usage difference = usage_ledger_find(b, entry->account);
+        usage_add(&difference, entry->usage, -1);
         if (!is_nothing(difference)) {
             return false;
         }
     }
-    return a->by_creator.count == b->by_creator.count;
+    return a->by_account.count == b->by_account.count;
 }
 
 void usage_ledger_close(struct usage_ledger *ledger)
 {
     while (ledger->first != NULL) {
-        close_account(ledger, ledger->first);
+        close_entry(ledger, ledger->first);
     }
-    table_close(&ledger->by_creator);
+    table_close(&ledger->by_account);
 }

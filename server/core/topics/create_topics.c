@@ -107,7 +107,7 @@ static void create(struct coordinator *c,
         .name = result->name,
         .uuid = result->topic_id,
         .partitions = result->num_partitions,
-        .creator = state_quota_creator(c, req),
+        .creator = state_quota_account(c, req),
     };
     audit_add(audit, item, RECORD_TOPIC_CREATED, &record, "topic_created topic=%s partitions=%d",
               effect_text(&c->effects, record.name), record.partitions);

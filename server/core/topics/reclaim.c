@@ -54,6 +54,7 @@ static void complete_waiting(struct coordinator *c, int64_t until_ms)
         bool may_wait = !req->gone && req->deadline_ms > until_ms;
         if (response->ending == 0 || !may_wait) {
             request_list_remove(waiting, req);
+            fair_share_remove(&c->shard_waits, &req->share);
             response_send(c, req, response);
         }
     }
@@ -63,12 +64,15 @@ void reclaim_await(struct coordinator *c, struct request *req)
 {
     const struct shard_names_request *request = req->body;
     int32_t wait_ms = min(request->wait_ms, LIMIT_SHARD_WAIT_MS);
-    bool can_wait = !c->is_stopping && c->reclaim->waiting.count < LIMIT_SHARD_WAITS;
+    uint64_t account = principal_account(req->principal, req->client_host);
+    bool can_wait =
+        !c->is_stopping && fair_share_admits(&c->shard_waits, account, LIMIT_SHARD_WAITS);
     if (wait_ms <= 0 || !can_wait) {
         response_send(c, req, req->deferred.response);
         return;
     }
     req->deadline_ms = req->arrived_ms + wait_ms;
+    fair_share_add_request(&c->shard_waits, &req->share, account);
     request_list_push(&c->reclaim->waiting, req);
 }
 

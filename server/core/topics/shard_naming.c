@@ -69,7 +69,7 @@ static struct request_error reserve_quota(struct coordinator *c,
 {
     if (topic == NULL) {
         record->uuid = topics_make_uuid(req, 0);
-        record->creator = state_quota_creator(c, req);
+        record->creator = state_quota_account(c, req);
         record->growth = max(count, 1); /* a topic has at least one partition */
         bytes += STATE_SIZE_LABELS;
     } else {

@@ -95,7 +95,7 @@ void shard_start_handle(struct coordinator *c, struct request *req)
     struct audit *audit = audit_new(c, req, NULL);
     if (slot == NULL) {
         struct record_group_created created = {.name = request->group_id,
-                                               .creator = state_quota_creator(c, req)};
+                                               .creator = state_quota_account(c, req)};
         record_append(&audit->records, RECORD_GROUP_CREATED, &created);
     }
     uint64_t group = slot == NULL ? 0 : slot->committed->id;

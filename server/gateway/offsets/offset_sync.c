@@ -391,6 +391,11 @@ void offset_sync_free(struct offset_sync *sync)
     uv_close((uv_handle_t *)&sync->tasks.alarm.timer, free_sync);
 }
 
+int64_t offset_sync_commits_count(const struct offset_sync *sync)
+{
+    return sync->commits.used;
+}
+
 int16_t offset_sync_check_commit(const struct request *req)
 {
     const struct txn_offset_commit_request *request = req->body;

@@ -57,6 +57,8 @@ struct offset_sync_group {
 bool offset_sync_next_group(const struct offset_sync *sync,
                             uint64_t *at,
                             struct offset_sync_group *group);
+/* Transactional commits in progress. */
+int64_t offset_sync_commits_count(const struct offset_sync *sync);
 /* False on a follower, and until a new leader has scanned all groups. */
 bool offset_sync_is_loaded(const struct offset_sync *sync);
 

@@ -30,7 +30,8 @@ struct offset_sync {
     bool is_loaded;
     int64_t writes_settle_ms; /* until then an outstanding mirror write may still reach Kafka */
     int64_t next_ms[IMPORT_QUEUES]; /* earliest start of each queue's next import */
-    int32_t imports[IMPORT_QUEUES], rounds, stalled, commits; /* running tasks by kind */
+    int32_t imports[IMPORT_QUEUES], rounds, stalled; /* running tasks by kind */
+    struct fair_share commits;                       /* the same for transactional commits */
 };
 
 static inline const struct state *offset_sync_state(const struct offset_sync *sync)

@@ -25,6 +25,7 @@ enum { WAIT_POLL_MS = 2 };
 struct commit {
     struct request *req;
     offset_sync_done *done;
+    struct fair_share_holder share; /* of OFFSET_SYNC_COMMITS */
 };
 
 /* Converts the request for offset_sync_requests.h. find_blocker() fills in the series. */
@@ -250,12 +251,12 @@ static int16_t commit_offsets(struct sync_task *task, const struct request *req)
 
 static void run(struct sync_task *task)
 {
-    const struct commit *commit = task->data;
+    struct commit *commit = task->data;
     int16_t error = commit_offsets(task, commit->req);
     if (error == KAFKA_STALE_MEMBER_EPOCH || error == KAFKA_GROUP_ID_NOT_FOUND) {
         error = KAFKA_ILLEGAL_GENERATION; /* as Kafka does before v6 */
     }
-    task->sync->commits--;
+    fair_share_remove(&task->sync->commits, &commit->share);
     if (error == KAFKA_NONE) {
         task->sync->counters.transactions++;
     }
@@ -296,13 +297,17 @@ static int16_t validate(struct offset_sync *sync, const struct txn_offset_commit
     if (sync->term == 0) {
         return KAFKA_NOT_COORDINATOR;
     }
-    return sync->commits < OFFSET_SYNC_COMMITS ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    return KAFKA_NONE;
 }
 
 void txn_commit_begin(struct offset_sync *sync, struct request *req, offset_sync_done *done)
 {
     const struct txn_offset_commit_request *request = req->body;
+    uint64_t account = principal_account(req->principal, req->client_host);
     int16_t error = validate(sync, request);
+    if (error == KAFKA_NONE && !fair_share_admits(&sync->commits, account, OFFSET_SYNC_COMMITS)) {
+        error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    }
     if (error != KAFKA_NONE || request->topics_count <= 0) {
         done(req, txn_offset_commit_error(req, error));
         return;
@@ -311,10 +316,10 @@ void txn_commit_begin(struct offset_sync *sync, struct request *req, offset_sync
     struct group_sync *group_sync = group_sync_hold(sync, request->group_id);
     struct sync_task *task = sync_task_new(sync, group_sync, run);
     struct commit *commit = arena_alloc(&task->arena, sizeof *commit);
-    *commit = (struct commit){req, done};
+    *commit = (struct commit){.req = req, .done = done};
     task->data = commit;
     task->req.principal = principal_hold(req->principal);
     task->req.client_id = req->client_id;
     task->req.client_host = req->client_host;
-    sync->commits++;
+    fair_share_add_request(&sync->commits, &commit->share, account);
 }

@@ -3,6 +3,7 @@
 import shutil
 import signal
 
+from tests.harness import worker_api
 from tests.integration.game_day.environment import Group
 
 
@@ -25,6 +26,28 @@ def leader_changes_during_a_hang(day):
         group.diagnose("stalled")
         group.repair("hang")
         group.recovers()
+
+
+def one_team_fills_the_shared_tables(day):
+    """Its 20,000 failing shards use up both the failure reports and health.max.shards."""
+    day.shell(f"rosterctl shard create flood {' '.join(f's{i}' for i in range(1000))}")
+    flood = [worker_api.Member(day.roster, f"flood{i}", topics=["flood"]) for i in range(20)]
+    for member in flood:
+        day.poll(member.send_heartbeat, lambda _: len(member.shards) == 1000)
+
+    with Group(day, "newcomer") as group:
+        group.workers(2, busy=4)
+        for member in flood:
+            member.report_failures()
+        group.inject("error", "*/t1 *")
+        assert group.diagnose("failing", "token expired")["shards"] == ["newcomer/t1"]
+        group.repair("error")
+        group.recovers()
+
+    for member in flood:
+        member.leave()
+        day.shell(f"rosterctl group delete {member.group} --execute --force")
+    day.poll(day.alarms, lambda alarms: not alarms)
 
 
 def majority_dies(day):

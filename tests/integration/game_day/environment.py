@@ -21,6 +21,7 @@ WAIT_S = 120 + 30 * timing.TIMEOUT_FACTOR
 PARTITIONS = 2
 SETTINGS = {
     "health.threshold.ms": 1000 * THRESHOLD_S,
+    "health.max.shards": 10_000,
     "gateway.log.ends.interval.ms": 1000,
     "gateway.offsets.mirror.interval.ms": 1000,
     "raft.heartbeat.interval.ms": 250,

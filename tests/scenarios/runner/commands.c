@@ -552,6 +552,7 @@ static void run_config(struct command *cmd)
         KEY("group.max.session.timeout.ms", session_timeout_max_ms),
         KEY("group.max.rebalances.per.minute", rebalances_per_minute_max),
         KEY("coordinator.max.percent.per.ip", percent_per_ip_max),
+        KEY("coordinator.max.offsets.per.user", offsets_per_user_max),
         KEY("group.max.size", group_size_max),
         KEY("workers.append.linger.ms", worker_append_linger_ms),
         KEY("offset.metadata.max.bytes", offset_metadata_bytes_max),

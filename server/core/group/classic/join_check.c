@@ -170,7 +170,7 @@ static bool reserve_state(struct coordinator *c,
 
     const struct request *earlier = own == NULL ? NULL : own->join;
     if (earlier != NULL && more <= reservation_size(&earlier->reserved)) {
-        reservation_add(&c->reservations, &req->reserved, earlier->reserved.creator,
+        reservation_add(&c->reservations, &req->reserved, earlier->reserved.account,
                         earlier->reserved.usage);
         return true;
     }

@@ -185,7 +185,7 @@ void join_missing_group(struct coordinator *c, struct request *req)
     }
 
     struct record_group_created created = {.name = request->group_id,
-                                           .creator = state_quota_creator(c, req)};
+                                           .creator = state_quota_account(c, req)};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_GROUP_CREATED, &created);
     /* One proposal creates the group and issues the id, which saves a Raft round trip. */

@@ -19,6 +19,7 @@
 #include "server/core/group/runtime/rejection_log.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
+#include "server/core/request/group_claim.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_protocol.h"
@@ -100,6 +101,23 @@ static void join_classic_group(struct coordinator *c, struct group_slot *slot, s
     }
 }
 
+/* [slot] may be NULL. */
+static bool waits_for_claim(struct coordinator *c,
+                            const struct group_slot *slot,
+                            struct request *req)
+{
+    if (slot == NULL) {
+        return false;
+    }
+    /* The first members of a classic group are not in the state until their rebalance ends. */
+    const struct group *group = slot->committed;
+    bool is_memberless_classic = group->consumer == NULL && group->members_count == 0;
+    if (is_memberless_classic && runtime_phase(slot) != GROUP_EMPTY) {
+        return false;
+    }
+    return group_claim_delays_join(c, req, group);
+}
+
 void join_group_handle(struct coordinator *c, struct request *req)
 {
     const struct join_group_request *request = req->body;
@@ -107,6 +125,9 @@ void join_group_handle(struct coordinator *c, struct request *req)
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
+    if (waits_for_claim(c, slot, req)) {
+        return;
+    }
     if (slot == NULL) {
         join_missing_group(c, req);
     } else if (slot->committed->consumer == NULL) {
@@ -267,6 +288,11 @@ void consumer_group_heartbeat_handle(struct coordinator *c, struct request *req)
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
+    if (request->member_epoch == 0) {
+        if (waits_for_claim(c, slot, req)) {
+            return;
+        }
+    }
     if ((req->done & STEP_LEFT) != 0) {
         consumer_respond_left(c, req);
     } else if (slot != NULL && slot->committed->consumer != NULL) {

@@ -227,7 +227,7 @@ static struct request_error create_group(struct coordinator *c,
 {
     struct request_error failure = shard_requests_check_group(c, req, name);
     if (failure.error == KAFKA_NONE) {
-        struct record_group_created record = {name, state_quota_creator(c, req)};
+        struct record_group_created record = {name, state_quota_account(c, req)};
         struct buf records = BUF_EMPTY;
         record_append(&records, RECORD_GROUP_CREATED, &record);
         proposal_submit(c, req, &records, created);

@@ -163,7 +163,7 @@ static struct audit *audit_of(struct coordinator *c,
     struct shard_id id = {state_topic_by_id(c->state, first->topic), first->partition};
     struct audit *audit = audit_new(c, req, NULL);
     if (record->group == 0) {
-        struct record_group_created created = {request->group_id, state_quota_creator(c, req)};
+        struct record_group_created created = {request->group_id, state_quota_account(c, req)};
         record_append(&audit->records, RECORD_GROUP_CREATED, &created);
     }
     audit_add(audit, 0, RECORD_SEEK_BEGUN, record,

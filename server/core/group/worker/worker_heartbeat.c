@@ -11,6 +11,7 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/handlers.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/group_claim.h"
 #include "server/core/state/group/group_policy.h"
 
 static void *failure(struct request *req, int16_t error, struct span text)
@@ -364,6 +365,11 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
         return;
     }
     if (member == NULL) {
+        if (slot != NULL && hb->request->version == 0) {
+            if (group_claim_delays_join(c, req, slot->committed)) {
+                return;
+            }
+        }
         worker_join(hb, slot);
         return;
     }
@@ -372,6 +378,7 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
         worker_respond_unknown_member(hb, "No running worker has this id.");
         return;
     }
+    group_claim_by_member(c, req, slot->committed);
     consumer_runtime_charge(c, member);
     hb->group = slot->committed;
     hb->member = member;

@@ -32,7 +32,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_removed, apply_consumer_fenced, apply_consumer_target, apply_consumer_current,
     apply_consumer_patterns, apply_group_downgraded, apply_consumer_imbalance;
 
-apply_fn apply_part, apply_group_policy, apply_seek_begun, apply_seek_ended;
+apply_fn apply_part, apply_group_claimed, apply_group_policy, apply_seek_begun, apply_seek_ended;
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten, apply_outage_ended;
 apply_fn apply_quota, apply_acl, apply_user;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,

@@ -3,6 +3,7 @@
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_assignment.h"
+#include "server/core/state/group/rebalance_history.h"
 
 void apply_group_created(struct apply *apply, const void *body)
 {
@@ -13,13 +14,37 @@ void apply_group_created(struct apply *apply, const void *body)
     apply->group_existed = slot != NULL;
     if (slot == NULL) {
         struct group *group = group_new(&state->cow, state->next_id++, record->name);
-        group->creator = record->creator;
+        group->account = record->creator;
         group->version = state->totals.index;
         slot = state_add_group(state, group);
         apply->result.id = group->id;
     }
     apply->result.group = slot->committed->id;
     apply->created_group = slot->committed->id;
+}
+
+void apply_group_claimed(struct apply *apply, const void *body)
+{
+    const struct record_group_claimed *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    if (slot == NULL) {
+        return;
+    }
+    /* Another client's claim or join may have come first. */
+    if (slot->committed->account != record->old_account ||
+        !usage_may_claim(slot->committed, record->account)) {
+        return;
+    }
+
+    struct group *group = state_edit_group(state, slot);
+    struct usage usage = usage_of_group(group);
+    usage.offsets = group->offsets.count;
+    usage.stored_size += state_offsets_sums(group).size;
+    state_count_usage(state, group->account, usage, -1);
+    group->account = record->account;
+    state_count_usage(state, group->account, usage, 1);
+    rebalance_history_charge(state, group);
 }
 
 void apply_member_pending(struct apply *apply, const void *body)

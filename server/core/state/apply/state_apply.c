@@ -67,6 +67,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_SEEK_BEGUN] = apply_seek_begun,
     [RECORD_SEEK_ENDED] = apply_seek_ended,
     [RECORD_OUTAGE_ENDED] = apply_outage_ended,
+    [RECORD_GROUP_CLAIMED] = apply_group_claimed,
 };
 
 static void begin(struct state *state, uint64_t index, uint64_t term, int64_t stamp_ms)

@@ -58,7 +58,7 @@ struct group_ext {
 struct group {
     uint64_t id;      /* never reused: R7 (interned ids) */
     struct span name; /* stored after the slot, and shared by all versions */
-    uint64_t creator; /* usage.h */
+    uint64_t account; /* usage.h */
     /* Index of the batch that last changed the group: R5 (conditional decisions). Offset commits,
      * target assignments and reconciliation steps do not update it. */
     uint64_t version;

@@ -24,8 +24,7 @@ struct row {
 };
 
 struct rebalance_history {
-    /* Its entry in the heap state.histories, keyed by the id of its oldest row. */
-    struct deadline age;
+    struct fair_share_holder share; /* of state.histories, in bytes */
     uint64_t group;
     uint32_t cow_epoch;
     int32_t count; /* at least 1 */
@@ -129,11 +128,24 @@ static void drop(struct state *state,
             cow_drop(cow, row, row->cow_epoch);
         }
     }
-    deadline_clear(&state->histories, &history->age);
+    fair_share_remove(&state->histories, &history->share);
     cow_drop(cow, history, history->cow_epoch);
 }
 
-static deadline_fn evict_oldest;
+void rebalance_history_charge(struct state *state, const struct group *group)
+{
+    struct rebalance_history *history = group_ext(group)->history;
+    if (history == NULL) {
+        return;
+    }
+    int32_t bytes = 0;
+    for (int32_t i = 0; i < history->count; i++) {
+        bytes += REBALANCE_HISTORY_ROW_BYTES + (int32_t)history->rows[i]->len;
+    }
+    /* Ids ascend and are unique, so all nodes evict the same rebalance: the account's oldest. */
+    uint64_t order = UINT64_MAX - history->rows[0]->id;
+    fair_share_set(&state->histories, &history->share, group->account, bytes, order);
+}
 
 /* Replaces the group's history with its rows [first, end), followed by [more] if not NULL. */
 static void renew(struct state *state,
@@ -156,21 +168,10 @@ static void renew(struct state *state,
         if (more != NULL) {
             next->rows[kept] = more;
         }
-
-        /* The timer heap serves as a priority queue, with ids for times. Ids ascend, so its first
-         * entry is the group with the oldest rebalance. */
-        deadline_init(&next->age, evict_oldest);
-        deadline_set(&state->histories, &next->age, (int64_t)(next->rows[0]->id % INT64_MAX));
     }
     drop(state, &state->cow, group_ext(group)->history, first, end);
     group_edit_ext(group)->history = next;
-}
-
-static void evict_oldest(void *ctx, struct deadline *age)
-{
-    const struct rebalance_history *history = container_of(age, struct rebalance_history, age);
-    struct group *group = state_edit_group(ctx, state_group_by_id(ctx, history->group));
-    renew(ctx, group, 1, history->count, NULL);
+    rebalance_history_charge(state, group);
 }
 
 bool rebalance_history_put(struct state *state,
@@ -195,8 +196,10 @@ bool rebalance_history_put(struct state *state,
 void rebalance_history_trim(struct state *state)
 {
     while (state->totals.rebalance_history_bytes > REBALANCE_HISTORY_BYTES) {
-        /* This calls evict_oldest() for the first entry of the heap. */
-        deadlines_run(&state->histories, state, deadlines_next(&state->histories), 1);
+        const struct rebalance_history *history =
+            container_of(fair_share_victim(&state->histories), struct rebalance_history, share);
+        struct group *group = state_edit_group(state, state_group_by_id(state, history->group));
+        renew(state, group, 1, history->count, NULL);
     }
 }
 
@@ -209,23 +212,19 @@ uint64_t rebalance_history_check(const struct state *state)
 {
     uint64_t hash = 0;
     size_t bytes = 0;
-    size_t count = 0;
     uint64_t at = 0;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     const struct group_slot *slot;
     while ((slot = state_next_group(state, &at)) != NULL) {
         const struct group *group = slot->committed;
-        if (group_ext(group)->history != NULL) {
-            count++;
-        }
         for (int32_t i = 0; i < rebalance_history_count(group); i++) {
             hash += hash_of(group->id, rebalance_history_encoded(group, i, &arena));
             bytes += REBALANCE_HISTORY_ROW_BYTES + group_ext(group)->history->rows[i]->len;
         }
     }
     arena_close(&arena);
-    deadlines_check(&state->histories);
-    ensure(count == state->histories.count && bytes == state->totals.rebalance_history_bytes);
+    ensure(bytes == (size_t)state->histories.used &&
+           bytes == state->totals.rebalance_history_bytes);
     return hash;
 }

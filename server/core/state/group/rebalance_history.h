@@ -17,7 +17,7 @@
 
 enum {
     REBALANCE_HISTORY_ENTRIES = 256,      /* per group; a deploy takes up to three per member */
-    REBALANCE_HISTORY_BYTES = 16 << 20,   /* over all groups; the oldest is evicted */
+    REBALANCE_HISTORY_BYTES = 16 << 20,   /* over all groups, in fair shares */
     REBALANCE_HISTORY_ROW_BYTES = 128,    /* accounted overhead per entry */
     REBALANCE_HISTORY_MOVES = 32,         /* listed per entry; the rest are only counted */
     REBALANCE_HISTORY_TEXT_BYTES = 80,    /* longer names are shortened in the middle */
@@ -52,7 +52,9 @@ bool rebalance_history_decode(struct span bytes, struct arena *arena, struct reb
 bool rebalance_history_put(struct state *state,
                            struct group *group,
                            const struct rebalance *rebalance);
-/* Evicts the oldest entries of all groups until the total fits in REBALANCE_HISTORY_BYTES. */
+/* Charges the history to the group's account. Call it when that has changed. */
+void rebalance_history_charge(struct state *state, const struct group *group);
+/* Evicts the oldest entries of the largest account until all fit in REBALANCE_HISTORY_BYTES. */
 void rebalance_history_trim(struct state *state);
 /* Drops the history of a group that is about to be dropped. */
 struct cow;

@@ -78,7 +78,7 @@ struct offset_before state_put_offset(struct state *state,
 
     /* Most commits replace a row by one of the same size. */
     if (change.stored_size != 0) {
-        state_count_usage(state, group->creator, change, 1);
+        state_count_usage(state, group->account, change, 1);
     }
     return old;
 }
@@ -87,23 +87,25 @@ void state_remove_offset(struct state *state, struct group *group, const struct 
 {
     struct usage change = {0};
     count_row(state, group, row, -1, &change);
-    state_count_usage(state, group->creator, change, 1);
+    state_count_usage(state, group->account, change, 1);
     offset_row_drop(&state->cow, row);
     offsets_remove(&state->cow, &group->offsets, row);
 }
 
+struct offsets_sums state_offsets_sums(const struct group *group)
+{
+    if (group->offsets.large != NULL) {
+        return group->offsets.large->sums;
+    }
+    return state_sum_offsets(group);
+}
+
 void state_remove_offsets(struct state *state, const struct group *group)
 {
-    const struct offsets_large *large = group->offsets.large;
-    struct offsets_sums sums;
-    if (large != NULL) {
-        sums = large->sums;
-    } else {
-        sums = state_sum_offsets(group);
-    }
+    struct offsets_sums sums = state_offsets_sums(group);
     state->rows_hash -= sums.hash;
     struct usage less = {.offsets = group->offsets.count, .stored_size = sums.size};
-    state_count_usage(state, group->creator, less, -1);
+    state_count_usage(state, group->account, less, -1);
 
     struct deleted_offsets deleted_offsets = {
         .next = state->deleted_offsets,

@@ -149,7 +149,7 @@ bool restore_group(struct snapshot_reader *restore, const void *body)
     }
 
     struct group *group = group_new(&state->cow, row->id, row->name);
-    group->creator = row->creator;
+    group->account = row->account;
     group->version = row->version;
     group->generation = row->generation;
     group->has_assignment = row->has_assignment;

@@ -218,7 +218,7 @@ static void put_group_row(struct encoding *encoding, const struct group *group)
     struct snapshot_group row = {
         .id = group->id,
         .name = group->name,
-        .creator = group->creator,
+        .account = group->account,
         .version = group->version,
         .generation = group->generation,
         .protocol_type = group_protocol_type(group),

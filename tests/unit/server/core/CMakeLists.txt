@@ -27,7 +27,8 @@ target_include_directories(core_allocations PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_options(core_allocations INTERFACE
     LINKER:--wrap=malloc LINKER:--wrap=calloc LINKER:--wrap=realloc)
 
-core_test(containers containers test_deadline.c test_ids.c test_paged.c test_repeated.c test_table.c)
+core_test(containers containers test_deadline.c test_fair_share.c test_ids.c
+    test_paged.c test_repeated.c test_table.c)
 core_test(records state/records test_record.c)
 core_test(state state test_acls.c test_hash_flooding.c test_offsets.c
     test_range_set.c test_ranges.c test_state_hash.c)

@@ -20,16 +20,16 @@ static void done(void *ctx, struct job *job)
 {
     (void)ctx;
     cr_assert_leq(loop.active_reqs.count, COMPUTE_THREADS);
-    returned_before_other = job->creator == 2 ? returned : returned_before_other;
+    returned_before_other = job->account == 2 ? returned : returned_before_other;
     returned++;
     job_free(job);
 }
 
-static void start_job(uint64_t creator)
+static void start_job(uint64_t account)
 {
     struct job *job = memory_new(sizeof *job);
     job->kind = JOB_PATTERNS;
-    job->creator = creator;
+    job->account = account;
     compute_start(&compute, job);
 }
 

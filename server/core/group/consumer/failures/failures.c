@@ -61,7 +61,7 @@ static void drop(struct coordinator *c, struct failures *failures, struct shard_
 {
     sorted_array_remove(&failures->shards, key_of(shard->report.topic, shard->report.partition));
     free(shard);
-    c->failures_count--;
+    fair_share_shrink(&c->failures, &failures->share, 1);
 }
 
 /* Expires what is known of the shard, and frees the entry when nothing is left. */
@@ -173,17 +173,48 @@ void failures_mark_incomplete(struct coordinator *c, struct failures *failures)
     schedule_sweep(c, failures);
 }
 
-/* Returns NULL if a limit is reached. */
-static struct shard_failure *add(struct coordinator *c, struct failures *failures, uint64_t key)
+/* Gives one entry to another group. */
+static void evict(void *ctx, struct fair_share_holder *holder, int32_t count)
 {
-    if (failures->shards.count >= LIMIT_GROUP_FAILURES || c->failures_count >= LIMIT_FAILURES) {
+    (void)count;
+    struct coordinator *c = ctx;
+    struct consumer_runtime *cg = container_of(holder, struct consumer_runtime, failures.share);
+    uint64_t at = 0;
+    struct shard_failure *shard = sorted_array_next(&cg->failures.shards, &at);
+    if (shard->former_owners[0] != 0) {
+        target_request(c, cg->runtime, CAUSE_LOAD); /* they are no longer ejected */
+    }
+    drop(c, &cg->failures, shard);
+    failures_mark_incomplete(c, &cg->failures);
+}
+
+static bool reserve_entry(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct failures *failures = &runtime->consumer->failures;
+    if (failures->shards.count >= LIMIT_GROUP_FAILURES) {
+        return false;
+    }
+    struct fair_share_demand demand = {
+        .account = runtime->slot->committed->account,
+        .count = 1,
+        .limit = LIMIT_FAILURES,
+        .evict = evict,
+        .ctx = c,
+    };
+    return fair_share_grow(&c->failures, &failures->share, demand) == 1;
+}
+
+/* Returns NULL if a limit is reached. */
+static struct shard_failure *add(struct coordinator *c, struct group_runtime *runtime, uint64_t key)
+{
+    struct failures *failures = &runtime->consumer->failures;
+    if (!reserve_entry(c, runtime)) {
         failures_mark_incomplete(c, failures);
         return NULL;
     }
     struct shard_failure *shard = memory_new(sizeof *shard);
     shard->waiting_ms = c->now_ms;
     sorted_array_put(&failures->shards, key, shard);
-    c->failures_count++;
     schedule_sweep(c, failures);
     return shard;
 }
@@ -214,7 +245,7 @@ void failures_report(struct coordinator *c,
     uint64_t key = key_of(report->topic, report->partition);
     struct shard_failure *shard = sorted_array_find(&failures->shards, key);
     if (shard == NULL && report->count > 0) {
-        shard = add(c, failures, key);
+        shard = add(c, runtime, key);
     }
     if (shard == NULL) {
         return;
@@ -248,7 +279,7 @@ void failures_report_stall(struct coordinator *c,
     uint64_t key = key_of(topic, partition);
     struct shard_failure *shard = sorted_array_find(&failures->shards, key);
     if (shard == NULL) {
-        shard = add(c, failures, key);
+        shard = add(c, runtime, key);
     }
     if (shard == NULL) {
         return;

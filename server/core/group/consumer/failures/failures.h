@@ -38,7 +38,8 @@ struct shard_failure {
 };
 
 struct failures {
-    struct sorted_array shards; /* struct shard_failure, owned, by a hash of the shard */
+    struct sorted_array shards;     /* struct shard_failure, owned, by a hash of the shard */
+    struct fair_share_holder share; /* of LIMIT_FAILURES */
     struct deadline sweep;
     int64_t incomplete_until_ms; /* 0: no report was ignored recently */
     int32_t failing_count;       /* at the last sweep */

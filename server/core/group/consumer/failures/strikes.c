@@ -32,7 +32,7 @@ struct topic_strikes {
 static void drop(struct coordinator *c, struct strikes *strikes, struct topic_strikes *topic)
 {
     sorted_array_remove(&strikes->topics, topic->id);
-    c->crash_shards -= topic->count;
+    fair_share_shrink(&c->crash_shards, &strikes->share, topic->count);
     free(topic->shards);
     free(topic);
 }
@@ -289,16 +289,49 @@ static bool is_enabled(const struct coordinator *c, const struct group *group, b
            group_policy_setting(group, GROUP_SETTING_CRASH_BACKOFF, is_worker);
 }
 
-/* Schedules a sweep and returns the entries of all shards of the topic; NULL at the limit. */
-static struct shard_strikes *track(struct coordinator *c,
-                                   struct strikes *strikes,
+/* Gives the entries of a topic's last shards to another group. */
+static void evict(void *ctx, struct fair_share_holder *holder, int32_t count)
+{
+    struct coordinator *c = ctx;
+    struct consumer_runtime *cg = container_of(holder, struct consumer_runtime, strikes.share);
+    uint64_t at = 0;
+    struct topic_strikes *topic = sorted_array_next(&cg->strikes.topics, &at);
+    int32_t kept = max(topic->count - count, 0);
+    for (int32_t p = kept; p < topic->count; p++) {
+        clear(c, cg->runtime, &topic->shards[p]);
+    }
+    c->counters.limit_failures++;
+
+    if (kept == 0) {
+        drop(c, &cg->strikes, topic);
+        return;
+    }
+    topic->count = kept;
+    topic->shards = memory_resize(topic->shards, (size_t)kept * sizeof *topic->shards);
+    fair_share_shrink(&c->crash_shards, holder, count);
+}
+
+/* Schedules a sweep and returns the topic's entries. At the limit, these cover only its first
+ * shards, or the result is NULL. */
+static struct topic_strikes *track(struct coordinator *c,
+                                   struct group_runtime *runtime,
                                    const struct topic *live)
 {
+    struct strikes *strikes = &runtime->consumer->strikes;
     struct topic_strikes *topic = sorted_array_find(&strikes->topics, live->id);
     int32_t tracked = topic == NULL ? 0 : topic->count;
-    int32_t more = live->partitions_count - tracked;
-    if (c->crash_shards + more > LIMIT_CRASH_SHARDS) {
+    struct fair_share_demand demand = {
+        .account = runtime->slot->committed->account,
+        .count = live->partitions_count - tracked,
+        .limit = LIMIT_CRASH_SHARDS,
+        .evict = evict,
+        .ctx = c,
+    };
+    int32_t more = fair_share_grow(&c->crash_shards, &strikes->share, demand);
+    if (more < demand.count) {
         c->counters.limit_failures++;
+    }
+    if (tracked + more == 0) {
         return NULL;
     }
     if (topic == NULL) {
@@ -309,10 +342,9 @@ static struct shard_strikes *track(struct coordinator *c,
 
     if (more > 0) {
         size_t size = sizeof *topic->shards;
-        topic->shards = memory_resize(topic->shards, (size_t)live->partitions_count * size);
-        memset(topic->shards + topic->count, 0, (size_t)more * size);
         topic->count += more;
-        c->crash_shards += more;
+        topic->shards = memory_resize(topic->shards, (size_t)topic->count * size);
+        memset(topic->shards + tracked, 0, (size_t)more * size);
     }
 
     int64_t due_ms = c->now_ms + SWEEP_MIN_MS;
@@ -320,7 +352,7 @@ static struct shard_strikes *track(struct coordinator *c,
         deadline_at_ms(&c->deadlines, &strikes->sweep) > due_ms) {
         deadline_set(&c->deadlines, &strikes->sweep, due_ms);
     }
-    return topic->shards;
+    return topic;
 }
 
 void strikes_add_move(struct coordinator *c,
@@ -333,11 +365,11 @@ void strikes_add_move(struct coordinator *c,
         return;
     }
 
-    struct shard_strikes *shards = track(c, &runtime->consumer->strikes, topic);
-    if (shards == NULL) {
+    struct topic_strikes *tracked = track(c, runtime, topic);
+    if (tracked == NULL || partition >= tracked->count) {
         return;
     }
-    struct shard_strikes *shard = &shards[partition];
+    struct shard_strikes *shard = &tracked->shards[partition];
     shard->moves = (int8_t)min(shard->moves + 1, LEVEL_MAX);
     shard->until_ms = c->now_ms;
     if (shard->moves > 1) {
@@ -381,7 +413,7 @@ static void strike(const struct coordinator *c,
 }
 
 static void strike_range(struct coordinator *c,
-                         struct strikes *strikes,
+                         struct group_runtime *runtime,
                          struct crash *crash,
                          struct range range)
 {
@@ -390,11 +422,14 @@ static void strike_range(struct coordinator *c,
         return;
     }
 
-    struct shard_strikes *shards = track(c, strikes, topic);
-    if (shards == NULL) {
+    struct topic_strikes *tracked = track(c, runtime, topic);
+    if (tracked == NULL) {
         return;
     }
-    for (int32_t p = range.first; p < range.first + range.count; p++) {
+    struct strikes *strikes = &runtime->consumer->strikes;
+    struct shard_strikes *shards = tracked->shards;
+    int32_t end = min(range.first + range.count, tracked->count);
+    for (int32_t p = range.first; p < end; p++) {
         /* A shard that was moving reaches its next owner before a new target withholds it. Counting
          * that crash too would single it out during an outage. */
         if (shards[p].is_backing_off) {
@@ -429,7 +464,6 @@ void strikes_add_crash(struct coordinator *c,
                        const struct member *member)
 {
     const struct group *group = runtime->slot->committed;
-    struct strikes *strikes = &runtime->consumer->strikes;
     if (!is_enabled(c, group, consumer_is_worker(member))) {
         return;
     }
@@ -441,7 +475,7 @@ void strikes_add_crash(struct coordinator *c,
         .shards_per_delay = range_set_partitions(&held) / DELAYS_MAX + 1,
     };
     for (int32_t i = 0; i < held.count; i++) {
-        strike_range(c, strikes, &crash, held.ranges[i]);
+        strike_range(c, runtime, &crash, held.ranges[i]);
     }
     if (crash.withheld_count > 0) {
         log_backoff(c, group, member, &crash);

@@ -36,7 +36,8 @@ struct shard_strikes {
 };
 
 struct strikes {
-    struct sorted_array topics; /* the strikes of all shards of a topic, owned, by topic.id */
+    struct sorted_array topics;     /* the strikes of all shards of a topic, owned, by topic.id */
+    struct fair_share_holder share; /* of LIMIT_CRASH_SHARDS */
     struct deadline sweep;
     int32_t suspects_count;
     int32_t withheld_count; /* the suspects that are backing off */

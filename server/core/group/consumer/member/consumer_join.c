@@ -59,7 +59,7 @@ void consumer_join_create(struct coordinator *c, struct request *req)
 {
     struct requester requester = requester_of(req);
     struct record_group_created created_record = {.name = requester.group_id,
-                                                  .creator = state_quota_creator(c, req)};
+                                                  .creator = state_quota_account(c, req)};
     struct record_group_upgraded begun_record = {.epoch = 1};
     struct buf records = BUF_EMPTY;
     if (!check_quota(c, req)) {

@@ -14,7 +14,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/state_quota.h"
 
-/* Retry intervals for topic_names_acquire(). Thousands of groups may wait for their creator's slow
+/* Retry intervals for topic_names_acquire(). Thousands of groups may wait for their account's slow
  * jobs, so those retry less often. */
 enum { COPY_WAIT_MS = 5, JOBS_WAIT_MS = 100 };
 
@@ -122,10 +122,10 @@ void patterns_start_if_due(struct coordinator *c, struct group_runtime *runtime)
         cg->names_version = state_totals(c->state)->topics_version;
     }
 
-    uint64_t creator = runtime->slot->committed->creator;
-    struct topic_names *topic_names = topic_names_acquire(c, creator, cg->names_version);
+    uint64_t account = runtime->slot->committed->account;
+    struct topic_names *topic_names = topic_names_acquire(c, account, cg->names_version);
     if (topic_names == NULL) {
-        int64_t wait_ms = topic_names_in_use(c, creator) ? JOBS_WAIT_MS : COPY_WAIT_MS;
+        int64_t wait_ms = topic_names_in_use(c, account) ? JOBS_WAIT_MS : COPY_WAIT_MS;
         deadline_set(&c->deadlines, &cg->patterns_due, c->now_ms + wait_ms);
         return;
     }
@@ -171,7 +171,7 @@ void patterns_computed(struct coordinator *c, struct group_runtime *runtime, str
     struct consumer_runtime *cg = runtime->consumer;
     job_free(cg->patterns);
     cg->patterns = job;
-    topic_names_release(job->topic_names, job->creator);
+    topic_names_release(job->topic_names, job->account);
     job->topic_names = NULL;
     cg->patterns_job = 0;
     cg->patterns_ms = c->now_ms;

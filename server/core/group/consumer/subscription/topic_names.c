@@ -89,12 +89,12 @@ static struct topic_names *prepare(struct coordinator *c, uint64_t topics_versio
     return topic_names;
 }
 
-/* The copy that the creator's jobs use, or NULL. */
-static struct topic_names *used_by(const struct coordinator *c, uint64_t creator)
+/* The copy that the account's jobs use, or NULL. */
+static struct topic_names *used_by(const struct coordinator *c, uint64_t account)
 {
     for (int i = 0; i < LIMIT_TOPIC_NAME_COPIES; i++) {
         if (c->topic_names[i] != NULL &&
-            c->topic_names[i]->jobs[creator % TOPIC_NAMES_CLIENTS] > 0) {
+            c->topic_names[i]->jobs[account % TOPIC_NAMES_CLIENTS] > 0) {
             return c->topic_names[i];
         }
     }
@@ -102,10 +102,10 @@ static struct topic_names *used_by(const struct coordinator *c, uint64_t creator
 }
 
 struct topic_names *topic_names_acquire(struct coordinator *c,
-                                        uint64_t creator,
+                                        uint64_t account,
                                         uint64_t topics_version)
 {
-    struct topic_names *topic_names = used_by(c, creator);
+    struct topic_names *topic_names = used_by(c, account);
     if (topic_names == NULL) {
         topic_names = prepare(c, topics_version);
     }
@@ -116,19 +116,19 @@ struct topic_names *topic_names_acquire(struct coordinator *c,
         return NULL;
     }
     topic_names->users++;
-    topic_names->jobs[creator % TOPIC_NAMES_CLIENTS]++;
+    topic_names->jobs[account % TOPIC_NAMES_CLIENTS]++;
     return topic_names;
 }
 
-bool topic_names_in_use(const struct coordinator *c, uint64_t creator)
+bool topic_names_in_use(const struct coordinator *c, uint64_t account)
 {
-    return used_by(c, creator) != NULL;
+    return used_by(c, account) != NULL;
 }
 
-void topic_names_release(struct topic_names *topic_names, uint64_t creator)
+void topic_names_release(struct topic_names *topic_names, uint64_t account)
 {
     if (topic_names != NULL) {
-        topic_names->jobs[creator % TOPIC_NAMES_CLIENTS]--;
+        topic_names->jobs[account % TOPIC_NAMES_CLIENTS]--;
         drop(topic_names);
     }
 }

@@ -6,7 +6,7 @@
 #include "rpc/base/arena.h"
 #include "server/core/request/coordinator_private.h"
 
-/* Number of buckets into which group creators (state/usage.h) are hashed. */
+/* Number of buckets into which group accounts (state/usage.h) are hashed. */
 enum { TOPIC_NAMES_CLIENTS = 251 };
 
 struct topic_names {
@@ -26,15 +26,15 @@ struct topic_names {
 
 /* Returns a copy at [topics_version] or later, which the caller must release. On NULL, retry
  * shortly with the same version: LIMIT_SCAN_BATCH names are copied per millisecond, and no copy
- * starts while LIMIT_TOPIC_NAME_COPIES older ones are in use. The jobs of one [creator] share one
+ * starts while LIMIT_TOPIC_NAME_COPIES older ones are in use. The jobs of one [account] share one
  * copy, so a single client's slow jobs cannot occupy all slots. */
 struct topic_names *topic_names_acquire(struct coordinator *c,
-                                        uint64_t creator,
+                                        uint64_t account,
                                         uint64_t topics_version);
-/* Whether jobs of the creator use a copy. It cannot get a newer one until they finish. */
-bool topic_names_in_use(const struct coordinator *c, uint64_t creator);
+/* Whether jobs of the account use a copy. It cannot get a newer one until they finish. */
+bool topic_names_in_use(const struct coordinator *c, uint64_t account);
 /* Accepts NULL. */
-void topic_names_release(struct topic_names *topic_names, uint64_t creator);
+void topic_names_release(struct topic_names *topic_names, uint64_t account);
 /* Releases the coordinator's own references. */
 void topic_names_close_all(struct coordinator *c);
 

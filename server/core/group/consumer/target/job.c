@@ -20,7 +20,7 @@ static struct job *job_new(const struct state *state, const struct group *group,
     arena_init(&job->arena, SIZE_MAX);
     job->kind = kind;
     job->group = group->id;
-    job->creator = group->creator;
+    job->account = group->account;
     job->epoch = group->generation;
     job->topics_version = state_totals(state)->topics_version;
     return job;
@@ -41,7 +41,7 @@ void job_free(struct job *job)
     job_subscriptions_free(job->subscriptions);
     plan_release(job->previous_plan);
     plan_release(job->plan);
-    topic_names_release(job->topic_names, job->creator);
+    topic_names_release(job->topic_names, job->account);
     arena_close(&job->arena);
     free(job);
 }

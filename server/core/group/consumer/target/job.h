@@ -66,7 +66,7 @@ struct job {
     uint64_t number; /* unique within the coordinator */
     uint64_t term;   /* the coordinator's term when it made the job */
     uint64_t group;
-    uint64_t creator;        /* of the group (state/usage.h) */
+    uint64_t account;        /* of the group (state/usage.h) */
     int32_t epoch;           /* of the group */
     uint64_t topics_version; /* when the input was copied */
     struct arena arena;      /* holds the data below, except [record] */

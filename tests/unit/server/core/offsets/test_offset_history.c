@@ -48,3 +48,22 @@ Test(past, forgets_the_oldest_beyond_its_limit)
     cr_assert_eq(offset_at(past, LIMIT_OFFSET_HISTORY * minute_ms), 9);
     offset_history_free(past);
 }
+
+static void flood(struct offset_history *past, int64_t until_ms)
+{
+    static const struct group other = {.id = 8, .account = 2};
+    for (int i = 0; i < LIMIT_OFFSET_HISTORY; i++) {
+        offset_history_add(past, &(struct overwrite){.group = &other, .new_ms = until_ms});
+    }
+}
+
+Test(past, a_larger_account_evicts_only_entries_older_than_a_day)
+{
+    struct offset_history *past = offset_history_new();
+    note(past, 5, 0, minute_ms);
+    flood(past, minute_ms + LIMIT_OFFSET_HISTORY_SHARE_MS);
+    cr_assert_eq(offset_at(past, 0), 5);
+    flood(past, minute_ms + LIMIT_OFFSET_HISTORY_SHARE_MS + 1);
+    cr_assert_eq(offset_at(past, 0), -1);
+    offset_history_free(past);
+}

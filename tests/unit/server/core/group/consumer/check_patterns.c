@@ -269,9 +269,9 @@ static void check_matches_behind_notes(void)
     check_all_match();
 }
 
-static struct topic_names *acquire_names(int creator)
+static struct topic_names *acquire_names(int account)
 {
-    return topic_names_acquire(core, (uint64_t)creator,
+    return topic_names_acquire(core, (uint64_t)account,
                                state_totals(coordinator_state(core))->topics_version);
 }
 

@@ -5,8 +5,10 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
+#include "server/core/request/coordinator_private.h"
 
 struct fixture fixture;
+static struct fair_share_holder other_groups[LIMIT_FAILURES];
 
 struct fixture_request {
     struct request req;
@@ -29,6 +31,9 @@ void fixture_init(void)
 
 void fixture_close(void)
 {
+    for (int32_t i = 0; i < LIMIT_FAILURES; i++) {
+        fair_share_remove(&fixture.harness.core->failures, &other_groups[i]);
+    }
     harness_close(&fixture.harness);
     arena_close(&fixture.arena);
 }
@@ -222,5 +227,12 @@ void fixture_add_workers(int count, int32_t capacity)
     for (int i = 0; i < 3; i++) {
         fixture_heartbeat();
         fixture_wait(100);
+    }
+}
+
+void fixture_add_failing_groups(int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        fair_share_add_request(&fixture.harness.core->failures, &other_groups[i], 0);
     }
 }

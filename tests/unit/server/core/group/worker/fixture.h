@@ -47,6 +47,9 @@ struct span *fixture_names(int32_t first, int32_t count);
 int32_t fixture_shard_number(struct span id);
 const struct shard_names_response *fixture_create(int32_t first, int32_t count, int32_t weight);
 
+/* Counts one entry of LIMIT_FAILURES for each of [count] other groups. Call it once. */
+void fixture_add_failing_groups(int32_t count);
+
 /* Changes the policy of "g", which must succeed. */
 void fixture_policy(struct group_policy_request request);
 void fixture_set(enum group_setting setting, int32_t value);

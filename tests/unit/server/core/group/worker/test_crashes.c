@@ -104,7 +104,7 @@ Test(crashes, strikes_expire_when_an_owner_survives)
     cr_assert_eq(strikes(), 1);
     heartbeat();
     fixture_wait(5000);
-    cr_assert(strikes() == 0 && fixture.harness.core->crash_shards == 0);
+    cr_assert(strikes() == 0 && fixture.harness.core->crash_shards.used == 0);
 }
 
 /* It can have an owner until the next target, if it was moving when the previous one crashed. */
@@ -129,15 +129,38 @@ Test(crashes, an_empty_group_keeps_its_strikes_for_a_while)
     cr_assert_null(slot()->runtime);
 }
 
-Test(crashes, the_tracked_shards_are_limited)
+/* The only worker of a new group crashes. Returns the strikes of the last shard of its topic. */
+static int32_t crash_in(const char *group, struct span topic)
 {
+    struct worker_heartbeat_request join = request_of("w", &topic);
+    join.group_id = span_from_cstr(group);
+    fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &join);
+    struct worker_leave_request leave = {
+        .group_id = join.group_id, .member_id = join.member_id, .cause = CAUSE_CRASH};
+    fixture_request(WORKER_REQUEST_WorkerLeave, 0, &leave);
+
+    const struct state *state = fixture.harness.core->state;
+    const struct topic *found = state_topic(state, topic);
+    return strikes_of(state_group(state, join.group_id), found->id, found->partitions_count - 1)
+        .strikes;
+}
+
+Test(crashes, the_tracked_shards_are_limited_and_a_small_group_gets_its_share)
+{
+    enum { SHARDS = LIMIT_HEARTBEAT_SHARDS };
+    struct shard_names_request large = {
+        .topic = SPAN_LITERAL("large"), .create = fixture_names(0, SHARDS), .create_count = SHARDS};
+    fixture_request(SHARD_REQUEST_ShardNames, 0, &large);
+    for (int i = 0; i < LIMIT_CRASH_SHARDS / SHARDS; i++) {
+        char group[16];
+        snprintf(group, sizeof group, "g%d", i);
+        cr_assert_eq(crash_in(group, large.topic), 1);
+    }
+    cr_assert_eq(crash_in("beyond", large.topic), 0);
+
     fixture_create(0, 2, 0);
-    fixture.harness.core->crash_shards = LIMIT_CRASH_SHARDS - 1; /* as if in other groups */
-    crash_with(2);
-    cr_assert_eq(strikes(), 0);
-    fixture.harness.core->crash_shards--;
-    crash_with(2);
-    cr_assert_eq(strikes(), 1);
+    cr_assert_eq(crash_in("small", SPAN_LITERAL("t")), 1);
+    cr_assert_eq(coordinator_tables(fixture.harness.core).crash_shards, LIMIT_CRASH_SHARDS);
 }
 
 Test(crashes, the_largest_assignment_returns_in_few_ranges)

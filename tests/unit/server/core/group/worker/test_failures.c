@@ -64,7 +64,7 @@ Test(failures, a_single_shard_moves_to_a_healthy_worker_and_stays)
     run((LIMIT_FAILURE_MEMORY_RUNS + 1) * MINUTE_MS);
     cr_assert_eq(fixture.moves, 1);
     cr_assert_eq(fixture.harness.core->counters.shard_failures, LIMIT_FAILURE_ATTEMPTS);
-    cr_assert_eq(fixture.harness.core->failures_count, 0);
+    cr_assert_eq(fixture.harness.core->failures.used, 0);
 }
 
 Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
@@ -142,7 +142,7 @@ Test(failures, reports_are_limited_and_expire)
     run(3000);
     cr_assert_eq(failing(), 0);
 
-    fixture.harness.core->failures_count += LIMIT_FAILURES - 1; /* as if in other groups */
+    fixture_add_failing_groups(LIMIT_FAILURES - 1);
     fixture.workers[0].failures = 1;
     run(1000);
     cr_assert_eq(failing(), 1);

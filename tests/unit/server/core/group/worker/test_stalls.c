@@ -77,7 +77,7 @@ Test(stalls, a_stall_lasts_until_a_heartbeat_omits_it)
     report(0, 1, 0);
     cr_assert(stall(0) != NULL && stall(1) == NULL);
     fixture_work(20000);
-    cr_assert_eq(fixture.harness.core->failures_count, 0);
+    cr_assert_eq(fixture.harness.core->failures.used, 0);
 }
 
 Test(stalls, reports_neither_move_a_shard_nor_are_replicated)
@@ -164,7 +164,7 @@ Test(stalls, a_full_table_marks_the_group)
     cr_assert(stall(0) != NULL && stall(LIMIT_GROUP_FAILURES) == NULL);
     expect_incomplete_for_a_while();
 
-    fixture.harness.core->failures_count += LIMIT_FAILURES - 1; /* as if in other groups */
+    fixture_add_failing_groups(LIMIT_FAILURES - 1);
     report(0, 1, 0);
     cr_assert(stall(0) != NULL && !failures_are_incomplete(slot()));
     report(0, 2, 0);

@@ -264,3 +264,14 @@ Test(timeline, all_groups_together_forget_the_oldest_also_after_a_snapshot)
     state_free(other);
     buf_close(&snapshot);
 }
+
+Test(timeline, the_groups_of_a_larger_account_do_not_evict_a_history)
+{
+    join("a");
+    record_append(&t.records, RECORD_GROUP_CLAIMED,
+                  &(struct record_group_claimed){.group = g, .account = 2});
+    fill(0, 36000);
+    state_apply(t.state, ++t.index, 1, 0, buf_span(&t.records), NULL, 0);
+    cr_assert_gt(state_totals(t.state)->rebalance_history_bytes, REBALANCE_HISTORY_BYTES - 500);
+    cr_assert_eq(rebalance_history_count(state_fixture_facts(&t, g)), 1);
+}
