@@ -60,6 +60,8 @@ add_library(server_base STATIC
     system/log/log_hint.c
     system/log/log_json.c
     system/log/ocsf.c
+    system/log/rejections.c
+    system/log/warnings.c
     system/tasks/coroutine.c
     system/tasks/fair_queue.c
     system/tasks/lazy_free.c
@@ -116,6 +118,7 @@ add_library(server STATIC
     driver/driver_log.c
     driver/effect_log.c
     driver/leader_call.c
+    driver/member_rejection.c
     driver/pattern.c
     driver/pattern_syntax.c
     driver/quota_meter.c

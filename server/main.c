@@ -292,7 +292,7 @@ static int run(struct config *config, struct throwaway *throwaway)
     }
     workers_open(&node.workers, server);
     struct leader_call_targets calls = {&server->driver, gateway_notice, &node.gateway};
-    struct remote_targets targets = {&calls, ports};
+    struct remote_targets targets = {&calls, ports, self_check_write, &node.admin};
     remote_listen(&targets);
     if (throwaway != NULL) {
         node.workers.is_throwaway = true;

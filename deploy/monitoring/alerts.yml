@@ -1,5 +1,6 @@
 # Alert rules for Prometheus. Replace the path in each runbook_url with the URL of your copy.
 # All targets with the same job and namespace count as one cluster; they need no namespace.
+# The annotation `finding` names what `rosterctl doctor` reports; `no_finding` says why it does not.
 groups:
   - name: roster
     rules:
@@ -43,6 +44,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rosternoleader
+          finding: no_leader
           summary: "{{ $labels.job }} has no leader, so commits and heartbeats fail."
 
       - alert: RosterNodeNotScraped
@@ -51,6 +53,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosternodenotscraped
+          no_finding: Only Prometheus knows whether it reaches a node.
           summary: "{{ $labels.instance }} does not respond to scrapes."
 
       - alert: RosterPeerUnreachable
@@ -61,6 +64,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterpeerunreachable
+          finding: node_down, peer_unreachable
           summary: "Other nodes cannot reach node {{ $labels.peer }}."
 
       - alert: RosterNodeNotCaughtUp
@@ -69,6 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosternodenotcaughtup
+          finding: node_behind, node_not_voting, node_not_member
           summary: "{{ $labels.instance }} is running, but has not caught up or cannot vote."
 
       - alert: RosterLeaderChangesOften
@@ -76,6 +81,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterleaderchangesoften
+          finding: leader_changes
           summary: "The leader of {{ $labels.job }} changes frequently."
 
       - alert: RosterClocksDisagree
@@ -84,6 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterclocksdisagree
+          finding: clocks_disagree
           summary: "The nodes' clocks are more than a minute apart, or one has jumped."
 
       - alert: RosterDiskFilling
@@ -92,6 +99,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterdiskfilling
+          finding: disk_filling
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space."
 
       - alert: RosterDiskFull
@@ -100,6 +108,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterdiskfull
+          finding: disk_full
           summary: "{{ $labels.instance }} accepts no commits, because its disk is nearly full."
 
       - alert: RosterDiskSlow
@@ -108,6 +117,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterdiskslow
+          finding: disk_slow
           summary: "Writes on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
 
       - alert: RosterNodeBusy
@@ -116,6 +126,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosternodebusy
+          finding: node_busy
           summary: "The event loop of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy."
 
       - alert: RosterBackupOld
@@ -126,6 +137,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterbackupold
+          finding: backup_old
           summary: "{{ $labels.instance }} has missed its scheduled backups."
 
       - alert: RosterCertificateExpiring
@@ -135,6 +147,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostercertificateexpiring
+          finding: certificate_renewal_due
           summary: >-
             A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}.
@@ -146,6 +159,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rostercertificateabouttoexpire
+          finding: certificate_expiring, certificate_expired
           summary: >-
             A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}.
@@ -156,6 +170,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostercertificaterejected
+          finding: certificate_rejected
           summary: "{{ $labels.instance }} cannot load the new TLS files of {{ $labels.listener }}."
 
       - alert: RosterAuditLinesLost
@@ -163,6 +178,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterauditlineslost
+          finding: audit_lines_lost
           summary: "{{ $labels.instance }} is dropping audit log lines."
 
       - alert: RosterLimitNear
@@ -171,6 +187,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterlimitnear
+          finding: limit_near, state_full
           summary: "{{ $value | humanizePercentage }} of {{ $labels.limit }} is in use."
 
       - alert: RosterQuotaNear
@@ -181,6 +198,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterquotanear
+          no_finding: Only a scrape measures the use of quotas. A full one gives limit_reached.
           summary: "One address has used most of its quota of {{ $labels.limit }}."
 
       - alert: RosterLimitReached
@@ -190,6 +208,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterlimitreached
+          finding: limit_reached
           summary: "{{ $labels.limit }} has rejected clients or left partitions without an owner."
 
       - alert: RosterCommitsFail
@@ -201,6 +220,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rostercommitsfail
+          no_finding: The doctor reports the causes, such as no_leader, disk_slow or limit_reached.
           summary: "{{ $value | humanizePercentage }} of all commits fail."
 
       - alert: RosterMembersEvicted
@@ -210,6 +230,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostermembersevicted
+          finding: frequent_rebalances
           summary: "Many members were removed after session or rebalance timeouts."
 
       - alert: RosterRebalanceStorm
@@ -219,6 +240,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterrebalancestorm
+          finding: limit_reached
           summary: "A client is rate-limited because it triggers repeated rebalances."
 
       - alert: RosterGroupStuck
@@ -229,6 +251,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupstuck
+          finding: rebalance_stuck
           summary: "The rebalance of group {{ $labels.group }} is stuck."
 
       - alert: RosterGroupStalled
@@ -239,6 +262,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupstalled
+          finding: stalled
           summary: "Group {{ $labels.group }} has shards that make no progress."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
@@ -251,6 +275,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsfailing
+          finding: failing, backing_off
           summary: "Group {{ $labels.group }} has shards whose work keeps failing."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
@@ -263,6 +288,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsunowned
+          finding: unowned, no_members
           summary: "Group {{ $labels.group }} has shards without an owner."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
@@ -275,6 +301,7 @@ groups:
         labels: {severity: info}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupdegraded
+          finding: "{{ $labels.code }}"
           summary: "Group {{ $labels.group }} has the finding {{ $labels.code }}."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
@@ -287,6 +314,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterkafkanotseen
+          finding: kafka_unreachable, kafka_refresh_failed
           summary: "The leader cannot refresh Kafka's metadata."
 
       - alert: RosterBrokerNotServed
@@ -295,6 +323,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterbrokernotserved
+          finding: broker_unserved
           summary: "Clients cannot reach Kafka's broker {{ $labels.broker }} through any node."
 
       - alert: RosterBrokerNotReached
@@ -303,6 +332,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterbrokernotreached
+          finding: broker_unreachable
           summary: "{{ $labels.instance }} cannot reach Kafka's broker {{ $labels.broker }}."
 
       - alert: RosterTopicsHidden
@@ -313,6 +343,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostertopicshidden
+          finding: topics_hidden
           summary: "Groups cannot use some of Kafka's topics."
 
       - alert: RosterMirrorBehind
@@ -323,6 +354,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostermirrorbehind
+          finding: mirror_behind
           summary: "Mirroring of offsets to Kafka is lagging."
 
       - alert: RosterGatewayBypassed
@@ -333,4 +365,5 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergatewaybypassed
+          finding: split_group
           summary: "A group has members that bypass the gateway."

@@ -12,7 +12,7 @@
 #include <uv.h>
 
 /* The listener closes first, so a peer that sees its link break finds the port closed. */
-enum close_first_rank { CLOSE_FIRST_LISTENER = 1, CLOSE_FIRST_LINK = 32 };
+enum close_first_rank { CLOSE_FIRST_LISTENER = 1, CLOSE_FIRST_LINK = 64 };
 
 /* Returns the duplicate, or -1 if no descriptor is free, which only slows failover. */
 int close_first_open(const uv_tcp_t *tcp, enum close_first_rank rank);

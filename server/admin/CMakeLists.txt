@@ -1,7 +1,6 @@
 # The admin port. It is a library of its own, because simulated nodes have no HTTP.
 add_library(admin STATIC
     admin.c
-    cluster_findings.c
     gateway_check.c
     gateway_status.c
     group_topics.c
@@ -17,6 +16,7 @@ add_library(admin STATIC
     health/check_history.c
     health/check_members.c
     health/check_progress.c
+    health/check_rejections.c
     health/check_shards.c
     health/finding.c
     health/health.c
@@ -30,6 +30,12 @@ add_library(admin STATIC
     metrics/metrics.c
     metrics/status.c
     metrics/top_k.c
+    nodes/cluster_findings.c
+    nodes/cluster_rejections.c
+    nodes/cluster_warnings.c
+    nodes/collector.c
+    nodes/node_report.c
+    nodes/self_check.c
     routes/acl_routes.c
     routes/backup.c
     routes/cluster.c

@@ -29,11 +29,14 @@ static bool is_busy(void *ctx)
     return port_is_busy(&admin->port);
 }
 
-static void close_port(void *ctx)
+static void close_admin(void *ctx)
 {
     struct admin *admin = ctx;
-    port_close(&admin->port);
-    health_close(&admin->health);
+    if (admin->server->config->has_admin) {
+        port_close(&admin->port);
+        health_close(&admin->health);
+    }
+    collector_close(&admin->collector);
 }
 
 bool admin_open(struct admin *admin,
@@ -45,8 +48,10 @@ bool admin_open(struct admin *admin,
     const struct config *config = server->config;
     *admin = (struct admin){.server = server, .started_ms = clock_wall_ms(), .workers = workers};
 
-    /* The status line is logged with or without a port. */
-    server->admin = (struct server_part){.report = report, .ctx = admin};
+    /* With or without a port, a node logs its status line and reports to its peers. */
+    server->admin = (struct server_part){.close = close_admin, .report = report, .ctx = admin};
+    self_check_init(admin);
+    collector_open(&admin->collector, admin);
     if (!config->has_admin) {
         return true;
     }
@@ -80,8 +85,7 @@ bool admin_open(struct admin *admin,
         .limit_status = 409,
     };
     port_open(&admin->port, server_port_env(server), &options);
-    health_open(&admin->health, server);
-    server->admin.close = close_port;
+    health_open(&admin->health, server, &admin->collector);
     server->admin.stopping = stopping;
     server->admin.is_busy = is_busy;
     return true;

@@ -7,6 +7,8 @@
 #include "server/admin/kafka_groups.h"
 #include "server/admin/kafka_offsets.h"
 #include "server/admin/limits.h"
+#include "server/admin/nodes/collector.h"
+#include "server/admin/nodes/self_check.h"
 #include "server/http/port.h"
 #include "server/http/route.h"
 
@@ -20,6 +22,8 @@ struct admin {
     struct exchange *gateway_checks[ADMIN_GATEWAY_CHECKS]; /* NULL: unused */
     struct port port;
     struct health health;
+    struct self_check self_check;
+    struct collector collector;
     const struct port *workers; /* for its metrics */
 };
 

@@ -10,6 +10,7 @@
 #include "server/net/conn_user.h"
 #include "server/system/clock.h"
 #include "server/system/log/audit_log.h"
+#include "server/system/log/rejections.h"
 
 void sasl_response_cleanup(struct sasl_session *session)
 {
@@ -73,6 +74,8 @@ void sasl_response_log_failure(struct sasl_session *session, const struct login_
     if (is_rejected) {
         auth->counters.rejected++;
         rate = &auth->rates.rejected;
+        rejections_add_login(session->conn->principal, session->conn->listener->name, result->name,
+                             result->why);
     } else {
         auth->counters.undecided++;
         rate = &auth->rates.undecided;

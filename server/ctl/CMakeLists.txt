@@ -34,6 +34,7 @@ add_executable(rosterctl
     commands/cluster_files.c
     commands/cluster_init.c
     commands/doctor.c
+    commands/doctor_events.c
     commands/gateway.c
     commands/gateway_check.c
     commands/gateway_move.c

@@ -5,6 +5,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/system/ip_text.h"
 #include "server/system/log/audit_log.h"
+#include "server/system/log/rejections.h"
 
 enum { RULE_BYTES = 3 * sizeof(struct log_text) + 80 };
 
@@ -23,12 +24,41 @@ static const char *print_rule(char text[RULE_BYTES], const struct access_denial 
     return text;
 }
 
+static void note_rejection(const struct access_denial *denial)
+{
+    /* http/access_log.c adds those of the HTTP ports, where it knows the group of each request. */
+    struct span listener = denial->principal->listener;
+    if (span_equal(listener, SPAN_LITERAL("admin")) ||
+        span_equal(listener, SPAN_LITERAL("workers"))) {
+        return;
+    }
+
+    struct log_text name;
+    char reason[sizeof name + 80];
+    snprintf(reason, sizeof reason, "Permission denied: the user needs \"%s\" on the %s \"%s\".",
+             acl_value_name(ACL_FIELD_OPERATION, (int)denial->operation),
+             acl_value_name(ACL_FIELD_RESOURCE, (int)denial->resource),
+             log_text(&name, denial->name));
+    struct rejection rejection =
+        rejections_begin(REJECTION_OTHER, denial->principal, access_error(denial->resource));
+    rejection.reason = span_from_cstr(reason);
+    if (denial->resource == ACL_GROUP) {
+        rejection.group = denial->name;
+        /* Without DESCRIBE, a consumer gets no further than FindCoordinator. */
+        if (denial->operation == ACL_READ || denial->operation == ACL_DESCRIBE) {
+            rejection.kind = REJECTION_MEMBER;
+        }
+    }
+    rejections_add(&rejection);
+}
+
 void denial_log_write(struct denial_log *log, int64_t now_ms, const struct access_denial *denial)
 {
     const char *operation = acl_value_name(ACL_FIELD_OPERATION, (int)denial->operation);
     uint64_t subject[] = {key_hash(denial->principal->name), key_hash(denial->name),
                           denial->resource};
     char rule[RULE_BYTES];
+    note_rejection(denial);
     if (audit_log_is_open()) {
         audit_log_write(&(struct audit_event){
             .kind = AUDIT_REQUEST,

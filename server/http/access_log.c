@@ -12,6 +12,7 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/system/log/audit_log.h"
+#include "server/system/log/rejections.h"
 #include "server/system/worker_id.h"
 
 /* Keeps printable ASCII characters, and writes all others, quotes and blanks as \xNN. */
@@ -186,10 +187,52 @@ static bool is_write_request(const struct exchange *exchange)
     return strcmp(exchange->method, "GET") != 0 && exchange->method[0] != '\0';
 }
 
+/* On a port that requires no login, the anonymous user counts as authenticated. */
+static bool is_authenticated(const struct exchange *exchange)
+{
+    const struct config_listener *listener = exchange->port->options.listener;
+    if (exchange->status == HTTP_STATUS_UNAUTHORIZED) {
+        return false;
+    }
+    if (exchange->conn->is_remote || principal_is_user(exchange->principal)) {
+        return true;
+    }
+    bool lacks_tls = listener->has_tls && exchange->conn->transport.session == NULL;
+    return !listener->has_sasl && !lacks_tls;
+}
+
+/* Keeps failed logins, denials and rejected heartbeats for the doctor. A follower sets no error for
+ * a response that it relays, so only the leader counts that. */
+static void note_rejection(const struct exchange *exchange)
+{
+    const struct route *route = exchange->route;
+    if (route == NULL || rejections_is_routine(exchange->error)) {
+        return;
+    }
+    bool has_group = route->needs.scope == ROUTE_GROUP;
+    bool is_of_member = has_group && route->kind == ROUTE_HEARTBEAT;
+    bool has_failed_login = !span_is_null(exchange->login_failure);
+    if (!is_of_member && !has_failed_login && exchange->status != HTTP_STATUS_FORBIDDEN) {
+        return;
+    }
+
+    enum rejection_kind kind = is_of_member ? REJECTION_MEMBER : REJECTION_OTHER;
+    struct rejection rejection = rejections_begin(kind, exchange->principal, exchange->error);
+    rejection.listener = span_from_cstr(exchange->port->options.name);
+    rejection.group = has_group ? exchange->parts[0] : SPAN_EMPTY;
+    rejection.reason = has_failed_login ? exchange->login_failure : exchange->why;
+    if (!is_authenticated(exchange)) {
+        rejection.kind = REJECTION_LOGIN;
+        rejection.user = exchange->claimed_user;
+    }
+    rejections_add(&rejection);
+}
+
 void access_log_write(struct exchange *exchange)
 {
     bool is_write = is_write_request(exchange);
     exchange->is_logged = true;
+    note_rejection(exchange);
     if (audit_log_is_open() && needs_event(exchange, is_write)) {
         write_event(exchange);
     }

@@ -65,7 +65,8 @@ struct exchange {
         AUTH_PERMANENT,
         AUTH_TOKEN_FILE,
         AUTH_GRANT
-    } auth_kind; /* how to check for revocation */
+    } auth_kind;                             /* how to check for revocation */
+    struct span claimed_user, login_failure; /* of a failed login; otherwise null */
     struct login_grant grant;
     uint64_t user_hash;  /* of a remote request (envelope.h) */
     struct login *login; /* NULL: it waits for none */

@@ -8,6 +8,7 @@
 #include "server/core/access/change_users.h"
 #include "server/core/coordinator.h"
 #include "server/driver/audit_response.h"
+#include "server/driver/member_rejection.h"
 #include "server/kafka/api_versions.h"
 #include "server/kafka/txn_offset_commit.h"
 #include "server/net/conn_memory.h"
@@ -640,6 +641,7 @@ void dispatch_response(void *ctx, struct request *req, const void *response)
 
     /* A change is audited even if its client is gone. */
     audit_response_write(request->api, req, response);
+    member_rejection_note(req, response);
     if (request->conn == NULL) {
         conn_response(request, response);
         return;

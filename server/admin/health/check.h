@@ -158,6 +158,7 @@ void check_shards(struct check *check);
 void check_group(struct check *check);
 void check_ejected(struct check *check);
 void check_history(struct check *check);
+void check_rejections(struct check *check);
 void check_foreign_changes(struct check *check);
 
 #endif

@@ -19,6 +19,11 @@ const struct remedy finding_remedies[] = {
 
 const char *const finding_severities[] = {"info", "unknown", "warning", "error"};
 
+bool finding_is_about_absent_members(enum finding_code code)
+{
+    return code == FINDING_NO_MEMBERS || code == FINDING_NO_SUBSCRIBER || code == FINDING_NO_TOPICS;
+}
+
 void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition)
 {
     if (finding->shards_count < FINDING_EXAMPLES) {

@@ -58,6 +58,9 @@ struct finding {
     char detail[FINDING_DETAIL_BYTES];     /* the evidence; about the first shard, if any */
 };
 
+/* Whether the finding would follow if members were kept from joining. */
+bool finding_is_about_absent_members(enum finding_code code);
+
 /* These add an example while there is room, and do not change the count. */
 void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition);
 void finding_add_member(struct finding *finding, uint64_t member);

@@ -345,6 +345,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_group(&check);
         check_ejected(&check);
         check_history(&check);
+        check_rejections(&check);
     }
     check_foreign_changes(&check);
 
@@ -452,9 +453,9 @@ static void on_alarm(void *ctx)
     scheduler_add(&health->server->dispatch.scheduler, &kind, health);
 }
 
-void health_open(struct health *health, struct server *server)
+void health_open(struct health *health, struct server *server, const struct collector *collector)
 {
-    *health = (struct health){.server = server};
+    *health = (struct health){.server = server, .collector = collector};
     arena_init(&health->arena, SIZE_MAX);
     alarm_init(&health->alarm, &server->loop, on_alarm, health);
     schedule(health, 0);

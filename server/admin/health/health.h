@@ -12,11 +12,13 @@
 #include "server/core/containers/sorted_array.h"
 #include "server/system/alarm.h"
 
+struct collector;
 struct group;
 struct server;
 
 struct health {
     struct server *server;
+    const struct collector *collector; /* for the rejections at all nodes */
     struct alarm alarm;
     struct sorted_array groups; /* struct group_track, owned, by group.id */
     struct fair_share shards;   /* tracked, for health.max.shards */
@@ -46,7 +48,7 @@ struct group_health {
     double load;         /* the sum of the reported loads */
 };
 
-void health_open(struct health *health, struct server *server);
+void health_open(struct health *health, struct server *server, const struct collector *collector);
 /* The scheduler must be closed first. */
 void health_close(struct health *health);
 

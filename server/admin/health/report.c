@@ -5,6 +5,7 @@
 #include "rpc/base/shell.h"
 #include "server/admin/admin.h"
 #include "server/admin/handlers.h"
+#include "server/admin/nodes/cluster_rejections.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
@@ -239,6 +240,51 @@ static void write_finding(struct buf *out,
     json_writer_end_object(out);
 }
 
+/* Failed logins may explain why members are absent. They are added for each request, because only
+ * some users may see them. */
+static void add_failed_login(struct finding *finding,
+                             const struct exchange *exchange,
+                             const struct group *group)
+{
+    bool is_explained = finding->remedy == REMEDY_AFTER_REJECTION;
+    if (!finding_is_about_absent_members(finding->code) || is_explained) {
+        return;
+    }
+    if (!authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return;
+    }
+
+    const struct collector *collector = health_of(exchange)->collector;
+    const struct rejection *login =
+        cluster_rejections_find(collector, REJECTION_LOGIN, group->name);
+    if (login == NULL) {
+        /* Kafka's logins and TLS handshakes name no group, but the listener gives a clue. */
+        login = cluster_rejections_find(collector, REJECTION_LOGIN, SPAN_EMPTY);
+        if (login == NULL ||
+            span_equal(login->listener, SPAN_LITERAL("workers")) != group->had_workers) {
+            return;
+        }
+    }
+    finding->remedy = REMEDY_FAILED_LOGIN;
+    cluster_rejections_describe(finding, login);
+}
+
+void health_report_rejected_group(struct exchange *exchange, const struct rejection *rejection)
+{
+    struct finding finding = {.code = FINDING_REJECTED, .remedy = REMEDY_REJECTED, .count = 1};
+    cluster_rejections_describe(&finding, rejection);
+    const struct group absent = {.name = rejection->group};
+
+    struct buf *out = &exchange->text;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "group", absent.name);
+    json_writer_set_string(out, "health", "unhealthy");
+    json_writer_set_array(out, "findings");
+    write_finding(out, exchange, &absent, &finding);
+    json_writer_end_array(out);
+    json_writer_end_object(out);
+}
+
 void health_report_set(struct exchange *exchange, const struct group *group)
 {
     struct buf *out = &exchange->text;
@@ -265,6 +311,7 @@ void health_report_set(struct exchange *exchange, const struct group *group)
             finding = (struct finding){
                 .code = finding.code, .remedy = finding.remedy, .count = finding.count};
         }
+        add_failed_login(&finding, exchange, group);
         write_finding(out, exchange, group, &finding);
     }
     json_writer_end_array(out);

@@ -6,6 +6,7 @@
 #include "server/core/group/worker/shard_id.h"
 
 struct exchange;
+struct rejection;
 
 const struct health *health_of(const struct exchange *exchange);
 /* Resolves an example of a finding. The topic is NULL if the shard is gone, or if the user may not
@@ -14,5 +15,9 @@ struct shard_id health_report_shard(const struct exchange *exchange, struct rang
 /* Writes the verdict, the lag and the findings. A user who may list the group but not describe it
  * gets only their kinds and counts. */
 void health_report_set(struct exchange *exchange, const struct group *group);
+
+/* Writes an object with the name, verdict and finding of a group that does not exist because of
+ * this rejection. */
+void health_report_rejected_group(struct exchange *exchange, const struct rejection *rejection);
 
 #endif

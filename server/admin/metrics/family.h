@@ -20,6 +20,17 @@ void family_node_listeners(struct exposition *out, const struct server *server, 
 void family_node_responses(struct exposition *out, const struct server *server);
 void family_node_http_responses(struct exposition *out, const struct port *port);
 void family_node_waits(struct exposition *out, const struct server *server);
+struct family_limit {
+    const char *key;
+    int64_t max;
+    uint64_t used;
+    int64_t peak; /* highest quota use, in millionths; -1: not tracked */
+};
+/* Visits each limit whose use is measured. [scan] gives the peaks. */
+void family_node_visit_limits(const struct admin *admin,
+                              const struct group_scan *scan,
+                              void (*visit)(void *ctx, const struct family_limit *limit),
+                              void *ctx);
 void family_node_limits(struct exposition *out,
                         const struct admin *admin,
                         const struct group_scan *scan,

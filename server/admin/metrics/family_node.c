@@ -110,10 +110,10 @@ void family_node_waits(struct exposition *out, const struct server *server)
 
 /* The limits that have no quota, but fair shares or a permission on the cluster. Histories and
  * caches are left out, because they are normally full. */
-static void put_shared_tables(struct exposition *out,
-                              const struct admin *admin,
-                              const struct group_scan *scan,
-                              enum family_column column)
+static void visit_shared_tables(const struct admin *admin,
+                                const struct group_scan *scan,
+                                void (*visit)(void *ctx, const struct family_limit *limit),
+                                void *ctx)
 {
     const struct server *server = admin->server;
     const struct state *state = driver_state(&server->driver);
@@ -142,16 +142,15 @@ static void put_shared_tables(struct exposition *out,
         {"quotas", LIMIT_QUOTAS, quotas_count(state)},
     };
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        const char *labels = exposition_print(out->arena, "limit=\"%s\"", tables[i].name);
-        int64_t value = column == FAMILY_MAX ? tables[i].max : tables[i].used;
-        exposition_whole(out, labels, (uint64_t)value);
+        visit(ctx,
+              &(struct family_limit){tables[i].name, tables[i].max, (uint64_t)tables[i].used, -1});
     }
 }
 
-void family_node_limits(struct exposition *out,
-                        const struct admin *admin,
-                        const struct group_scan *scan,
-                        enum family_column column)
+void family_node_visit_limits(const struct admin *admin,
+                              const struct group_scan *scan,
+                              void (*visit)(void *ctx, const struct family_limit *limit),
+                              void *ctx)
 {
     const struct server *server = admin->server;
     const struct config *config = server->config;
@@ -165,12 +164,7 @@ void family_node_limits(struct exposition *out,
         workers_max = (int64_t)admin->workers->options.connections_max;
     }
 
-    const struct {
-        const char *key;
-        int64_t max;
-        uint64_t used;
-        int64_t peak; /* highest quota use, in millionths; -1: not tracked */
-    } limits[] = {
+    const struct family_limit limits[] = {
         {"coordinator.max.groups", config->groups_max, totals->groups, scan->peak_groups},
         {"coordinator.max.topics", config->topics_max, totals->topics, scan->peak_topics},
         {"coordinator.max.partitions", config->partitions_max, totals->partitions,
@@ -190,23 +184,44 @@ void family_node_limits(struct exposition *out,
          -1},
     };
 
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        visit(ctx, &limits[i]);
+    }
+    visit_shared_tables(admin, scan, visit, ctx);
+}
+
+struct limit_column {
+    struct exposition *out;
+    enum family_column column;
+    bool has_peaks;
+};
+
+static void put_limit(void *ctx, const struct family_limit *limit)
+{
+    const struct limit_column *to = ctx;
+    const char *labels = exposition_print(to->out->arena, "limit=\"%s\"", limit->key);
+    if (to->column == FAMILY_MAX) {
+        exposition_whole(to->out, labels, (uint64_t)limit->max);
+    } else if (to->column == FAMILY_USED) {
+        exposition_whole(to->out, labels, limit->used);
+    } else if (to->has_peaks && limit->peak >= 0) {
+        exposition_value(to->out, labels, limit->peak, EXPOSITION_MICRO);
+    }
+}
+
+void family_node_limits(struct exposition *out,
+                        const struct admin *admin,
+                        const struct group_scan *scan,
+                        enum family_column column)
+{
+    const struct config *config = admin->server->config;
     bool has_shares = config->percent_per_ip_max < 100 || config->percent_per_user_max < 100;
+    bool has_offset_caps = config->offsets_per_user_max > 0 || config->offsets_per_ip_max > 0;
     bool has_caps = config->groups_per_user_max > 0 || has_offset_caps;
     bool has_quotas = has_shares || has_caps;
     bool has_peaks = has_quotas && scan->is_leader; /* only the leader scans the groups */
-    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
-        const char *labels = exposition_print(out->arena, "limit=\"%s\"", limits[i].key);
-        if (column == FAMILY_MAX) {
-            exposition_whole(out, labels, (uint64_t)limits[i].max);
-        } else if (column == FAMILY_USED) {
-            exposition_whole(out, labels, limits[i].used);
-        } else if (has_peaks && limits[i].peak >= 0) {
-            exposition_value(out, labels, limits[i].peak, EXPOSITION_MICRO);
-        }
-    }
-    if (column != FAMILY_QUOTA) {
-        put_shared_tables(out, admin, scan, column);
-    }
+    family_node_visit_limits(admin, scan, put_limit,
+                             &(struct limit_column){out, column, has_peaks});
 }
 
 bool family_node_is_limit(const char *counter)

@@ -4,9 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/build.h"
-#include "server/admin/cluster_findings.h"
 #include "server/admin/handlers.h"
+#include "server/admin/nodes/cluster_findings.h"
+#include "server/admin/nodes/cluster_rejections.h"
+#include "server/admin/nodes/cluster_warnings.h"
 #include "server/core/state/state.h"
 #include "server/core/state/state_size.h"
 #include "server/http/auth/authz.h"
@@ -55,7 +58,7 @@ static void write_node(struct buf *out, const struct driver *driver, const struc
     json_writer_set_unsigned(out, "id", node->id);
     json_writer_set_text(out, "rack", node->rack);
     json_writer_set_bool(out, "is_leader", node->id == driver->leader_id);
-    json_writer_set_bool(out, "is_up", cluster_findings_is_up(driver, node->id));
+    json_writer_set_bool(out, "is_up", collector_is_up(driver, node->id));
     json_writer_set_optional(out, "silent_ms", is_known ? (int64_t)progress.silent_ms : -1);
     json_writer_set_bool(out, "may_vote", progress.may_vote);
     json_writer_set_optional(out, "index", is_known ? (int64_t)progress.applied_index : -1);
@@ -155,6 +158,29 @@ static void write_totals(struct buf *out,
     json_writer_end_object(out);
 }
 
+static void write_diagnosis(struct exchange *exchange)
+{
+    struct admin *admin = exchange->port->options.owner;
+    struct collector *collector = &admin->collector;
+    collector_refresh_own(collector);
+
+    int64_t now_ms = clock_monotonic_ms();
+    int64_t oldest_ms = now_ms;
+    for (const struct reporter *reporter = TAILQ_FIRST(&collector->reporters); reporter != NULL;
+         reporter = TAILQ_NEXT(reporter, link)) {
+        bool is_peer = reporter->node_id != admin->server->driver.node_id;
+        if (is_peer && reporter->has_report) {
+            oldest_ms = min(oldest_ms, reporter->reported_ms);
+        }
+    }
+    json_writer_set_number(&exchange->text, "reports_age_ms", now_ms - oldest_ms);
+
+    bool is_found[CLUSTER_CODES];
+    cluster_findings_write(exchange, admin, is_found);
+    cluster_warnings_write(exchange, collector, is_found);
+    cluster_rejections_write(exchange, collector);
+}
+
 void cluster_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
@@ -180,7 +206,7 @@ void cluster_respond(struct exchange *exchange, const void *response)
     write_nodes(out, "nodes", &server->driver, MEMBERS);
     write_nodes(out, "learners", &server->driver, LEARNERS);
     write_own(out, "own", server, &stats);
-    cluster_findings_write(exchange, server, &stats);
+    write_diagnosis(exchange);
     if (authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         write_totals(out, "totals", totals, server->config);
     } else {

@@ -80,24 +80,30 @@ function updateMain(view, content) {
 }
 
 // Prefers the leader's findings, because only the leader knows the state of the gateway.
-async function readClusterFindings(node) {
+async function readDiagnosis(node) {
   const isFollower = node.leader !== null && node.leader !== node.node;
   if (!isFollower) {
-    return node.findings;
+    return node;
   }
   try {
-    const fromLeader = await call('v1/cluster');
-    return fromLeader.findings;
+    return await call('v1/cluster');
   } catch {
-    return node.findings;
+    return node;
   }
 }
 
 // Updates [cluster]. Returns why this node's data may be stale, or null.
 async function readCluster() {
   const [node, ready] = await Promise.all([call('node'), request('readyz')]);
-  const findings = await readClusterFindings(node);
-  cluster = { ...node, findings: findings.filter(({ severity }) => severity !== 'info') };
+  const { findings, warnings, rejections, rejected_groups } = await readDiagnosis(node);
+  cluster = {
+    ...node,
+    findings: findings.filter(({ severity }) => severity !== 'info'),
+    notices: findings.filter(({ severity }) => severity === 'info'),
+    warnings,
+    rejections,
+    rejected_groups,
+  };
   chooseSource(cluster);
 
   if (cluster.leader === null) {

@@ -16,6 +16,7 @@ import {
   stats,
 } from './components.js';
 import { h } from './dom.js';
+import { showRejections } from './events.js';
 import { healthBadge, showFindings, showPauses } from './health.js';
 import { historyCharts } from './lag_history.js';
 import { showMembers } from './members.js';
@@ -106,6 +107,7 @@ export async function group(cluster, { name, owner, search }) {
     heading(head.group || '(no name)', healthBadge(head), mayPause && pauseButton(path, {})),
     h('p.lead', summary(head, policy.settings)),
     showFindings(head),
+    showRejections(cluster, head.group),
     showPauses(path, pauses, page.may_change, nowMs),
     showStats(path, { head, page, lagHistory }, { owner, search }),
     showOverview(overview),

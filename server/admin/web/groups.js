@@ -13,7 +13,13 @@ import {
   table,
 } from './components.js';
 import { h } from './dom.js';
-import { hasError, healthBadge, showFindingOfGroup, showFindings } from './health.js';
+import {
+  hasError,
+  healthBadge,
+  showFindingOfGroup,
+  showFindings,
+  showRejectedGroups,
+} from './health.js';
 
 const VERDICTS = { unhealthy: 'Unhealthy', unknown: 'Unknown', healthy: 'Healthy' };
 const ROWS = 25;
@@ -140,6 +146,7 @@ export async function groups(cluster, route) {
     h('h1', 'Groups'),
     showSummary(cluster),
     showFindings(cluster, 'Cluster findings'),
+    showRejectedGroups(cluster),
     showUnhealthy(unhealthy),
     h('section.groups', tools, rows, pager('pages', page.next)),
   ];

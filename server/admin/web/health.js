@@ -43,6 +43,18 @@ export function showFindingOfGroup(finding, group, label) {
   return h('div.finding', severityBadge(finding), label, h('div', showMessage(finding, group)));
 }
 
+// These groups do not exist, so they have no page to link to.
+export function showRejectedGroups({ rejected_groups: groups }) {
+  if (groups.length === 0) {
+    return null;
+  }
+  const title = 'Groups that cannot start';
+  const rows = groups.map(({ group, findings }) =>
+    showFindingOfGroup(findings[0], null, h('b', group)),
+  );
+  return h('section.findings', { 'data-key': title }, h('h2', title), rows);
+}
+
 function showFinding(finding) {
   const { advice, command, members = [] } = finding;
   const details = h(

@@ -1,5 +1,6 @@
 // The nodes of the cluster, as seen by the node that served the page.
 import { h } from './dom.js';
+import { showRejections, showWarnings } from './events.js';
 import { showFindings } from './health.js';
 import { badge, choice, stats, number, search, table } from './components.js';
 
@@ -88,5 +89,8 @@ export function nodes(cluster, route) {
     showFindings(cluster, 'Cluster findings'),
     showStats(cluster),
     h('section', h('div.tools', filters), nodeTable(cluster, route)),
+    showFindings({ findings: cluster.notices }, 'Early warnings and past events'),
+    showRejections(cluster),
+    showWarnings(cluster),
   ];
 }

@@ -198,7 +198,7 @@ static void add_finding(json_t *view,
                                     severity, "message", message, "advice", advice, "command"));
 }
 
-/* Whether each node is down, or has responded within [age_ms]. */
+/* Whether each node is down, or has responded and reported within [age_ms]. */
 static bool is_fresh(const json_t *view, int64_t age_ms)
 {
     const json_t *nodes = json_object_get(view, "nodes");
@@ -208,7 +208,7 @@ static bool is_fresh(const json_t *view, int64_t age_ms)
             return false;
         }
     }
-    return true;
+    return ctl_integer(view, "reports_age_ms") <= age_ms;
 }
 
 /* Gets the leader's view, or else that of any node. */
@@ -249,7 +249,9 @@ static enum ctl_status fetch(struct client *client, enum freshness wanted, json_
         }
         is_stale = wanted == FRESH_VIEW && !is_fresh(*view, age_ms);
         awaits_election = !has_leader && find_finding(*view, "no_leader", NULL) == NULL;
-        if (!is_stale && !awaits_election) {
+        bool awaits_node =
+            wanted == FRESH_VIEW && find_finding(*view, "node_not_ready", NULL) != NULL;
+        if (!is_stale && !awaits_election && !awaits_node) {
             break;
         }
     } while (client_pause(began_ms));
@@ -282,16 +284,21 @@ static void mark_partitioned(json_t *finding, const json_t *view)
 static bool find_partition(struct client *client, json_t *view, bool seeks_leader)
 {
     const json_t *nodes = json_object_get(view, "nodes");
+    /* A node that is behind may lack the leader although it reaches every node. */
+    bool queries_all =
+        seeks_leader && find_finding(view, "node_behind", ctl_text(view, "node")) != NULL;
     bool has_moved = false;
     for (size_t i = 0; i < json_array_size(nodes) && !has_moved; i++) {
         const json_t *node = json_array_get(nodes, i);
         json_t *finding = find_finding(view, "node_down", ctl_text(node, "id"));
-        if (finding == NULL) {
+        if (finding == NULL && !queries_all) {
             continue;
         }
         json_t *own = fetch_own_view(client, node);
         if (json_equal(json_object_get(own, "cluster_id"), json_object_get(view, "cluster_id"))) {
-            mark_partitioned(finding, view);
+            if (finding != NULL) {
+                mark_partitioned(finding, view);
+            }
             has_moved = seeks_leader && json_is_integer(json_object_get(own, "leader"));
         }
         json_decref(own);

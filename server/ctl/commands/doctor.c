@@ -8,6 +8,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/cluster.h"
+#include "server/ctl/commands/doctor_events.h"
 #include "server/ctl/commands/group_members.h"
 
 enum { NAMED_GROUPS = 10 };
@@ -61,21 +62,21 @@ static void add_groups(json_t *all, const json_t *groups, enum selection selecti
     }
 }
 
-/* Moves the findings of the severity unknown to the end. */
-static void defer_unknown(json_t *findings)
+/* Moves the findings of this severity to the end. */
+static void defer(json_t *findings, const char *severity)
 {
-    json_t *known = json_array();
-    json_t *unknown = json_array();
+    json_t *kept = json_array();
+    json_t *deferred = json_array();
     for (size_t i = 0; i < json_array_size(findings); i++) {
         json_t *finding = json_array_get(findings, i);
-        json_array_append(ctl_text_is(finding, "severity", "unknown") ? unknown : known, finding);
+        json_array_append(ctl_text_is(finding, "severity", severity) ? deferred : kept, finding);
     }
 
     json_array_clear(findings);
-    json_array_extend(findings, known);
-    json_array_extend(findings, unknown);
-    json_decref(known);
-    json_decref(unknown);
+    json_array_extend(findings, kept);
+    json_array_extend(findings, deferred);
+    json_decref(kept);
+    json_decref(deferred);
 }
 
 /* Adds the options that make the finding's suggested command reach this cluster. */
@@ -229,15 +230,35 @@ struct diagnosis {
     int healthy, unhealthy, unknown; /* numbers of groups */
 };
 
-/* Puts the most urgent first: the cluster, the groups that have an error, the other groups, and
- * what could not be checked. */
+/* Gets the groups, including those that do not exist because all their members are rejected. */
+static enum ctl_status check_groups(struct ctl *ctl, struct diagnosis *diagnosis)
+{
+    json_t *rejected = json_object_get(diagnosis->view, "rejected_groups");
+    if (diagnosis->name == NULL) {
+        enum ctl_status status = fetch_groups(ctl, NULL, &diagnosis->groups);
+        json_array_extend(diagnosis->groups, rejected);
+        return status;
+    }
+    for (size_t i = 0; i < json_array_size(rejected); i++) {
+        json_t *group = json_array_get(rejected, i);
+        if (ctl_text_is(group, "group", diagnosis->name)) {
+            diagnosis->groups = json_pack("[O]", group);
+            return CTL_OK;
+        }
+    }
+    return fetch_groups(ctl, diagnosis->name, &diagnosis->groups);
+}
+
+/* Puts the most urgent first: the cluster, the groups that have an error, the other groups, what
+ * could not be checked, and information. */
 static void merge_findings(const struct ctl *ctl, struct diagnosis *diagnosis)
 {
     json_t *findings = diagnosis->findings;
     bool shows_info = diagnosis->name != NULL;
     add_groups(findings, diagnosis->groups, GROUPS_WITH_ERROR, shows_info);
     add_groups(findings, diagnosis->groups, OTHER_GROUPS, shows_info);
-    defer_unknown(findings);
+    defer(findings, "unknown");
+    defer(findings, "info");
     for (size_t i = 0; i < json_array_size(findings); i++) {
         add_connection(ctl, json_array_get(findings, i));
     }
@@ -266,6 +287,8 @@ static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, co
         json_t *report =
             json_pack("{ss sO? so sO}", "health", verdict, "findings", diagnosis->findings,
                       "groups", totals, "disabled_findings", disabled);
+        json_object_set(report, "rejections", json_object_get(diagnosis->view, "rejections"));
+        json_object_set(report, "warnings", json_object_get(diagnosis->view, "warnings"));
         ctl_print_json(report);
         json_decref(report);
     } else if (diagnosis->scope == CLUSTER_ONLY) {
@@ -300,11 +323,15 @@ static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *n
     status = CTL_OK;
     bool has_leader = count(diagnosis.findings, "code", "no_leader") == 0;
     if (scope == CLUSTER_AND_GROUPS && has_leader) {
-        status = fetch_groups(ctl, name, &diagnosis.groups);
+        status = check_groups(ctl, &diagnosis);
     }
     merge_findings(ctl, &diagnosis);
+    if (name != NULL) {
+        doctor_events_select(diagnosis.view, name);
+    }
     if (!ctl->is_json) {
         print_findings(ctl, diagnosis.findings);
+        doctor_events_print(diagnosis.view);
     }
 
     count_groups(&diagnosis);

@@ -13,6 +13,7 @@
 #include "server/net/conn_unauth.h"
 #include "server/net/conn_user.h"
 #include "server/system/log/audit_log.h"
+#include "server/system/log/rejections.h"
 
 static const char FILES[] = "the open file limit";
 
@@ -110,6 +111,9 @@ void downstream_audit(const struct downstream *downstream, const char *mechanism
         who = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), downstream->address.bytes);
     }
     struct span claimed = why == NULL ? SPAN_NULL : buf_span(&downstream->observer.name);
+    if (why != NULL) {
+        rejections_add_login(who, downstream->listener->name, claimed, why);
+    }
     char detail[48];
     snprintf(detail, sizeof detail, "the endpoint of broker %d", downstream->endpoint->broker_id);
     audit_log_write(&(struct audit_event){.kind = AUDIT_LOGIN,

@@ -127,6 +127,8 @@ static void on_result(struct exchange *exchange, const struct login_result *logi
         reject_unavailable(exchange, login->why);
     } else {
         exchange->port->counters.failed_logins++;
+        exchange->claimed_user = arena_copy(&exchange->arena, login->name);
+        exchange->login_failure = arena_copy(&exchange->arena, span_from_cstr(login->why));
         audit(exchange, mechanism, login);
         log_limited(&exchange->port->failed_logins, LOG_LEVEL_WARN,
                     "login_rejected listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",

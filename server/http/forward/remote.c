@@ -150,6 +150,13 @@ static bool on_received(void *ctx, struct span message)
         return downstream->call != NULL;
     }
 
+    if (type == REMOTE_REPORT_TYPE) {
+        const struct remote_targets *targets = downstream->targets;
+        targets->write_report(targets->report_ctx, raftlog_channel_begin(downstream->channel));
+        raftlog_channel_send(downstream->channel);
+        return true;
+    }
+
     uint32_t id = reader_be32(&in);
     if (reader_is_failed(&in) || type > ENVELOPE_CANCEL) {
         return false;

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "rpc/base/buf.h"
 #include "server/http/conn/keepalive.h"
 
 struct leader_call_targets;
@@ -20,9 +21,15 @@ struct remote {
     bool is_blocked; /* the client has not taken the last chunk yet */
 };
 
+/* This byte requests the node's report. It differs from LEADER_CALL_TYPE and every envelope type.
+ */
+enum { REMOTE_REPORT_TYPE = 0x81 };
+
 struct remote_targets {
     const struct leader_call_targets *calls;
     struct port **ports; /* ends with NULL; a disabled port is zeroed */
+    void (*write_report)(void *ctx, struct buf *out);
+    void *report_ctx;
 };
 
 /* Serves requests that other nodes forward. [targets] must outlive the log. */

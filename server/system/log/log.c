@@ -24,6 +24,7 @@ static _Atomic uint32_t lost;   /* lines that were lost since the last one that 
 static _Atomic bool is_cut_off; /* only the beginning of the last line was written */
 static bool is_journal;
 static _Atomic bool is_json;
+static log_observer_fn *_Atomic warning_observer;
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 static const char *const level_marks[] = {"DEBUG", "INFO", "WARN", "ERROR"};
@@ -66,6 +67,19 @@ bool log_parse_level(const char *name, enum log_level *level)
         }
     }
     return false;
+}
+
+void log_observe_warnings(log_observer_fn *observer)
+{
+    warning_observer = observer;
+}
+
+static void observe(enum log_level level, struct span line, uint32_t suppressed)
+{
+    log_observer_fn *observer = warning_observer;
+    if (level >= LOG_LEVEL_WARN && observer != NULL) {
+        observer(line, 1 + suppressed, clock_monotonic_ms());
+    }
 }
 
 static size_t put_head(char *line, size_t size, enum log_level level)
@@ -174,6 +188,7 @@ static void write_line(enum log_level level,
         memcpy(line + len, "...", sizeof "...");
         len += strlen("...");
     }
+    observe(level, span_of(line + head, len - head), suppressed);
 
     if (is_json) {
         memcpy(text, line + head, len - head);
@@ -220,6 +235,7 @@ void log_batch_add(struct log_batch *batch,
         write_plain(level, suppressed, "%s", line);
         return;
     }
+    observe(level, span_of(line, len), suppressed);
     char *at = batch->bytes + batch->len;
     at += put_head(at, HEAD_BYTES, level);
     at = mempcpy(at, line, len);

@@ -29,6 +29,11 @@ bool log_has_level(enum log_level level);
 /* Reads "debug", "info", "warn" or "error". Returns false for any other name. */
 bool log_parse_level(const char *name, enum log_level *level);
 
+/* Gets each warning and error that is written, on the thread that writes it, as plain text from its
+ * event on. [count] is 1 plus the lines that were suppressed before it. [now_ms] is monotonic. */
+typedef void log_observer_fn(struct span line, uint32_t count, int64_t now_ms);
+void log_observe_warnings(log_observer_fn *observer);
+
 /* Writes a line. [format] makes the event name and the pairs, without a newline. */
 void log_event(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

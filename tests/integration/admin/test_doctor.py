@@ -37,7 +37,10 @@ class Case(worker_api.Case):
         report = json.loads(done.stdout)
         statuses = {"healthy": OK, "unhealthy": REJECTED, "unknown": HEALTH_UNKNOWN}
         self.assertEqual(done.returncode, statuses[report["health"]], done)
-        return [(one["code"], one["name"]) for one in report["findings"]]
+        # Early warnings depend on the machine, such as the speed of its disk.
+        return [
+            (one["code"], one["name"]) for one in report["findings"] if one["severity"] != "info"
+        ]
 
     def until(self, *expected, node=1):
         def is_reached():

@@ -124,6 +124,7 @@ class Alerts(Watched):
             "exp_annotations": {
                 "summary": "The event loop of 45 is 75% busy.",
                 "runbook_url": "docs/operations/runbook.md#rosternodebusy",
+                "finding": "node_busy",
             },
         }
         test = {
@@ -144,6 +145,7 @@ class Alerts(Watched):
                 "summary": f"Group {name} has shards that make no progress.",
                 "description": f"Run: rosterctl doctor -- {shlex.quote(name)}",
                 "runbook_url": "docs/operations/runbook.md#rostergroupstalled",
+                "finding": "stalled",
             },
         }
         case = {"alertname": "RosterGroupStalled", "eval_time": "9m", "exp_alerts": [firing]}

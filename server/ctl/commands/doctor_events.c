@@ -1,0 +1,115 @@
+#include "server/ctl/commands/doctor_events.h"
+
+#include "server/ctl/cli/terminal.h"
+#include "server/ctl/ctl.h"
+
+enum { SIMILAR_REJECTIONS = 3, WRAP_INDENT = 6 };
+
+static bool has_string(const json_t *object, const char *name)
+{
+    return json_is_string(json_object_get(object, name));
+}
+
+void doctor_events_select(json_t *view, const char *group)
+{
+    json_t *rejections = json_object_get(view, "rejections");
+    for (size_t i = json_array_size(rejections); i > 0; i--) {
+        const json_t *rejection = json_array_get(rejections, i - 1);
+        if (has_string(rejection, "group") && !ctl_text_is(rejection, "group", group)) {
+            json_array_remove(rejections, i - 1);
+        }
+    }
+}
+
+static bool have_same(const json_t *a, const json_t *b, const char *name)
+{
+    return json_equal(json_object_get(a, name), json_object_get(b, name));
+}
+
+/* One host that tries many names, or one application on many hosts. */
+static bool are_similar(const json_t *a, const json_t *b)
+{
+    bool is_same_application = have_same(a, b, "user") && have_same(a, b, "group");
+    return have_same(a, b, "error") && (is_same_application || have_same(a, b, "address"));
+}
+
+/* Of similar rejections, only the most frequent are printed, so that they do not bury the rest. */
+static bool is_printed(const json_t *rejections, size_t at)
+{
+    const json_t *rejection = json_array_get(rejections, at);
+    int preceding = 0;
+    for (size_t i = 0; i < json_array_size(rejections); i++) {
+        const json_t *other = json_array_get(rejections, i);
+        json_int_t difference = ctl_integer(other, "count") - ctl_integer(rejection, "count");
+        bool precedes = difference > 0 || (difference == 0 && i < at);
+        if (precedes && are_similar(rejection, other)) {
+            preceding++;
+        }
+    }
+    return preceding < SIMILAR_REJECTIONS;
+}
+
+static void print_occurrences(const json_t *event)
+{
+    json_int_t count = ctl_integer(event, "count");
+    terminal_print(": %lld %s on node %lld, last %llds ago\n", count, count == 1 ? "time" : "times",
+                   ctl_integer(event, "node"), ctl_integer(event, "age_ms") / 1000);
+}
+
+static void print_rejection(const json_t *rejection)
+{
+    const char *user = has_string(rejection, "user") ? ctl_text(rejection, "user") : "a client";
+    terminal_print("  %s at %s", user, ctl_text(rejection, "address"));
+    if (has_string(rejection, "group")) {
+        terminal_print(", group %s", ctl_text(rejection, "group"));
+    }
+    print_occurrences(rejection);
+    bool is_authenticated = ctl_is_true(rejection, "is_authenticated");
+    terminal_print_wrapped(WRAP_INDENT, "    %s on the listener %s: %s",
+                           is_authenticated ? ctl_text(rejection, "error") : "Failed login",
+                           ctl_text(rejection, "listener"), ctl_text(rejection, "reason"));
+}
+
+static void print_rejections(const json_t *rejections)
+{
+    size_t omitted = 0;
+    terminal_print("Rejected in the last ten minutes:\n");
+    for (size_t i = 0; i < json_array_size(rejections); i++) {
+        if (is_printed(rejections, i)) {
+            print_rejection(json_array_get(rejections, i));
+        } else {
+            omitted++;
+        }
+    }
+    if (omitted > 0) {
+        terminal_print("  and %zu more like these; -o json lists all.\n", omitted);
+    }
+    terminal_print("\n");
+}
+
+static void print_warnings(const json_t *warnings)
+{
+    terminal_print("Repeated in the nodes' logs in the last ten minutes:\n");
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const json_t *warning = json_array_get(warnings, i);
+        terminal_print("  %s", ctl_text(warning, "event"));
+        print_occurrences(warning);
+        terminal_print_wrapped(WRAP_INDENT, "    %s", ctl_text(warning, "line"));
+        if (has_string(warning, "hint")) {
+            terminal_print_wrapped(WRAP_INDENT, "    Hint: %s", ctl_text(warning, "hint"));
+        }
+    }
+    terminal_print("\n");
+}
+
+void doctor_events_print(const json_t *view)
+{
+    const json_t *rejections = json_object_get(view, "rejections");
+    if (json_array_size(rejections) > 0) {
+        print_rejections(rejections);
+    }
+    const json_t *warnings = json_object_get(view, "warnings");
+    if (json_array_size(warnings) > 0) {
+        print_warnings(warnings);
+    }
+}

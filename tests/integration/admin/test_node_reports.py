@@ -1,0 +1,148 @@
+"""What any node knows reaches the doctor: its own faults, repeated warnings, and rejections."""
+
+import time
+
+from tests.harness import certificates, groups, worker_api
+from tests.harness.https_api import basic, bearer
+from tests.integration.admin import peer_faults, reports
+from tests.integration.admin.reports import alarms
+
+
+class Readiness(reports.Case):
+    def test_a_follower_without_a_leader(self):
+        self.prepare(3)
+        faults = peer_faults.PeerFaults(self, self.cluster)
+        self.node = self.cluster.start()
+        victim, self.node = self.followers()
+        faults.block(self.cluster.ids, [victim], [peer_faults.RAFT])
+        report = self.until_alarms(("node_behind", str(victim)))
+        self.assertRegex(report["findings"][0]["message"], r"no leader\. It is at index \d+ of")
+
+    def test_the_faults_of_a_node_without_an_admin_port(self):
+        self.prepare(3)
+        self.node = self.cluster.start()
+        victim, self.node = self.followers()
+        certificate = self.ca.node("old", days=2)
+        self.cluster.kill(victim)
+        settings = {"admin.listen": "", "ssl.reload.interval.ms": 50, **certificate.settings()}
+        self.configure_node(victim, settings)
+        self.cluster.spawn(victim)
+        expiring = "certificate_expiring", str(victim)
+        self.until(lambda report: set(alarms(report)) == {expiring})
+
+        certificates.write(certificate.pem, "damaged")
+        self.until(lambda report: ("certificate_rejected", str(victim)) in alarms(report))
+
+    def test_early_warnings_and_past_events_are_healthy(self):
+        shares = {"coordinator.max.percent.per.ip": 100, "coordinator.max.percent.per.user": 100}
+        self.prepare(1, {"coordinator.max.topics": 5, **shares})
+        self.cluster.reconfigure(self.ca.node(days=10).settings())
+        self.node = self.cluster.start()
+        for i in range(6):
+            self.send("POST", "/v1/topics", {"topic": f"t{i}", "partitions": 1}, bearer("root"))
+        report = self.until_alarms()
+        self.assertEqual(report["health"], "healthy")
+        codes = {finding["code"] for finding in report["findings"]}
+        self.assertLessEqual({"certificate_renewal_due", "limit_near", "limit_reached"}, codes)
+
+
+class Warnings(reports.Case):
+    def test_a_repeated_warning_of_a_follower(self):
+        def listed(report):
+            return [one for one in report["warnings"] if one["event"] == "unknown_host"]
+
+        self.begin(3, tokens=["ann"])
+        follower = self.followers()[0]
+        for _ in range(5):
+            self.send("GET", "/node", headers={"Host": "wrong.example"}, node=follower)
+        report = self.until(lambda report: listed(report) and report["health"] == "healthy")
+        self.assertEqual([(one["node"], one["count"]) for one in listed(report)], [(follower, 5)])
+        text = self.run_doctor().stdout
+        self.assertRegex(
+            text, rf"unknown_host: 5 times on node {follower}, last \d+s ago\n.*\n +Hint"
+        )
+        self.assertEqual(self.until_alarms(user="ann")["warnings"], [])
+
+
+class Rejections(reports.Case):
+    def begin(self, n=1):
+        super().begin(n, {"health.threshold.ms": 240}, tokens=["ann", "eve"])
+        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
+        self.grant(("ann", "describe", "group", "g"))
+
+    def heartbeat(self, who, node=None, **about):
+        member = worker_api.Member(self.cluster, **about)
+        self.send("PUT", member.path, member.body(wait_ms=0), who, listener="workers", node=node)
+        return member
+
+    def create_empty_group(self):
+        self.as_root("PUT", "/v1/groups/g/settings", {"max_shards": 1})
+        self.as_root("DELETE", self.heartbeat(bearer("root")).path, listener="workers")
+
+    def test_a_misspelt_topic_keeps_a_group_from_existing(self):
+        def work():
+            self.heartbeat(bearer("root"), topics=["jbos"])
+
+        self.begin()
+        self.until_alarms(("rejected", "g"), meanwhile=work)
+        report = self.until(alarms, "g", user="ann", meanwhile=work)
+        self.assertRegex(report["findings"][0]["message"], "root at 127.0.0.1 .* jbos not found")
+        self.assertEqual(self.until_alarms(user="eve")["rejections"], [])
+
+    def test_a_missing_acl_replaces_the_advice(self):
+        self.begin()
+        self.create_empty_group()
+        expected = ("rejected", "g"), ("no_members", "g")
+        report = self.until_alarms(*expected, meanwhile=lambda: self.heartbeat(basic("bob")))
+        self.assertIn('"bob" needs "read" on the group', report["findings"][0]["message"])
+        self.assertNotIn("must be started", str(report))
+
+    def test_a_working_group_stays_healthy(self):
+        def work():
+            body = member.body(wait_ms=0)
+            member.take(self.as_root("PUT", member.path, body, listener="workers").json)
+            self.heartbeat(bearer("eve"))
+            self.heartbeat(bearer("eve"), group="new")
+
+        def is_listed_only(report):
+            has_lasted = ("rejected", "new") in alarms(report)
+            return has_lasted and report["groups"]["healthy"] == 1
+
+        self.begin()
+        member = worker_api.Member(self.cluster)
+        self.until(is_listed_only, meanwhile=work)
+        time.sleep(0.2)  # several checks of the group
+        self.until(is_listed_only, meanwhile=work)
+
+    def test_failed_logins_at_a_follower(self):
+        def work():
+            for _ in range(2):
+                self.heartbeat(basic("bob", "outdated"), follower)
+
+        self.begin(3)
+        follower = self.followers()[0]
+        report = self.until_alarms(meanwhile=work)
+        found = [(one["node"], one["user"], one["group"]) for one in report["rejections"]]
+        self.assertEqual(found, [(follower, "bob", "g")])
+        self.assertNotIn("outdated", str(report))
+
+        self.create_empty_group()
+        self.until(lambda report: "bob at 127.0.0.1" in str(report["findings"]), meanwhile=work)
+        self.assertNotIn("bob", str(self.until_alarms(("no_members", "g"), user="ann")))
+
+    def test_a_kafka_consumer_is_denied_at_a_follower(self):
+        self.begin(3)
+        client = self.enterContext(groups.connect(self.cluster, self.followers()[0]))
+        report = self.until_alarms(
+            ("rejected", "g"), meanwhile=lambda: client.find_coordinator("g")
+        )
+        self.assertIn('needs "describe" on the group', report["findings"][0]["message"])
+
+    def test_a_kafka_consumer_cannot_join_or_commit(self):
+        self.begin()
+        self.grant(("ANONYMOUS", "read", "group", "g"))
+        client = self.enterContext(groups.connect(self.cluster, 1))
+        client.join("g", session_ms=1)
+        client.commit("g", {("jobs", 0): 1})
+        errors = {one["error"] for one in self.until(bool, user="ann")["rejections"]}
+        self.assertEqual(errors, {"INVALID_SESSION_TIMEOUT", "TOPIC_AUTHORIZATION_FAILED"})

@@ -1,0 +1,41 @@
+/* The counts of repeated warnings. Each test has its own process, and so an empty table. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "server/system/log/warnings.h"
+
+enum { MINUTE_MS = 60000 };
+
+static void add_count(void *total, const struct warning *warning)
+{
+    *(uint64_t *)total += warning->count;
+}
+
+static uint64_t total_at(int64_t now_ms)
+{
+    uint64_t total = 0;
+    warnings_visit(now_ms, add_count, &total);
+    return total;
+}
+
+Test(warnings, count_while_they_repeat)
+{
+    warnings_add(SPAN_LITERAL("event peer=1"), 1, 0);
+    warnings_add(SPAN_LITERAL("event peer=2"), 1, 1);
+    cr_assert_eq(total_at(1), 0);
+    warnings_add(SPAN_LITERAL("event peer=1"), 1, MINUTE_MS);
+    cr_assert_eq(total_at(WARNINGS_MINUTES * MINUTE_MS), 3);
+    cr_assert_eq(total_at((WARNINGS_MINUTES + 1) * MINUTE_MS), 0);
+}
+
+Test(warnings, a_further_event_replaces_the_oldest)
+{
+    for (int i = 0; i < WARNINGS_EVENTS; i++) {
+        char line[24];
+        snprintf(line, sizeof line, "event%d", i);
+        warnings_add(span_from_cstr(line), i == 0 ? 11 : 10, i);
+    }
+    cr_assert_eq(total_at(100), 10 * WARNINGS_EVENTS + 1);
+    warnings_add(SPAN_LITERAL("further"), 10, 100);
+    cr_assert_eq(total_at(100), 10 * WARNINGS_EVENTS);
+}
