@@ -172,6 +172,7 @@ static unsigned status_of(const struct exchange *exchange, int16_t code)
         case KAFKA_UNSUPPORTED_VERSION:
         case KAFKA_TOPIC_ALREADY_EXISTS:
         case KAFKA_DUPLICATE_RESOURCE:
+        case KAFKA_INVALID_UPDATE_VERSION:
         case KAFKA_INCONSISTENT_GROUP_PROTOCOL:
         case KAFKA_OPERATION_NOT_ATTEMPTED:
             return HTTP_STATUS_CONFLICT;

@@ -33,9 +33,24 @@ static struct shard_names_request *new_request(struct exchange *exchange, const 
     return request;
 }
 
+/* Reads the optional "if_version". Returns false after sending an error response. */
+static bool read_condition(struct exchange *exchange, struct shard_names_request *request)
+{
+    static const int64_t absent = -1;
+    int64_t version;
+    if (!body_number(exchange, exchange->json, "if_version", 0, INT64_MAX, &absent, &version)) {
+        return false;
+    }
+    if (version != absent) {
+        request->is_conditional = true;
+        request->if_version = version;
+    }
+    return true;
+}
+
 void named_shards_begin(struct exchange *exchange)
 {
-    struct shard_names_request *request = new_request(exchange, "create delete weight");
+    struct shard_names_request *request = new_request(exchange, "create delete weight if_version");
     if (request == NULL) {
         return;
     }
@@ -45,6 +60,9 @@ void named_shards_begin(struct exchange *exchange)
     }
     if (!body_texts(exchange, exchange->json, "delete", LIMIT_SHARD_NAMES, &request->remove,
                     &request->remove_count)) {
+        return;
+    }
+    if (!read_condition(exchange, request)) {
         return;
     }
     exchange_call_large(exchange, SHARD_REQUEST_ShardNames, 0, request);
@@ -100,6 +118,9 @@ void named_shards_respond(struct exchange *exchange, const void *response)
         struct buf *out = respond_begin_json(exchange);
         json_writer_set_number(out, "created", done->created);
         json_writer_set_number(out, "deleted", done->deleted);
+        if (done->version != 0) {
+            json_writer_set_number(out, "version", done->version);
+        }
         respond_end_json(exchange, 200);
     }
 }

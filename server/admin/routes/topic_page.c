@@ -55,6 +55,8 @@ void topic_page_respond(struct exchange *exchange, const char *key, topic_page_i
     uint64_t count = (uint64_t)topic->partitions_count;
     struct buf *out = respond_begin_json(exchange);
     topic_page_write_head(exchange, topic);
+    /* Read before the first yield, so that the version is never newer than an item. */
+    json_writer_set_number(out, "version", (int64_t)topic->shards_version);
     json_writer_set_array(out, key);
     int32_t found = 0;
     for (; at < count && found < exchange->query.limit; at++) {

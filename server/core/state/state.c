@@ -457,6 +457,13 @@ void state_touch_names(struct state *state, uint64_t topic)
     state->touched[topic % STATE_FILTER_BITS] = next_topics_version(state);
 }
 
+void state_raise_shards_version(struct state *state, struct topic *topic)
+{
+    uint64_t hash_before = topic_head_hash(topic);
+    topic->shards_version = next_topics_version(state);
+    state_rehash_topic(state, topic, topic_head_hash(topic) - hash_before);
+}
+
 bool state_topics_changed_since(const struct state *state, uint64_t topics_version, uint64_t filter)
 {
     /* Each round takes the lowest bit that is set. */
@@ -504,6 +511,7 @@ void state_update_topic(struct state *state, struct topic *topic)
     topic->version = state->totals.index;
     state_touch_topics(state);
     state_rehash_topic(state, topic, topic_head_hash(topic) - head);
+    state_raise_shards_version(state, topic);
 }
 
 void state_remove_node(struct state *state, uint64_t id)

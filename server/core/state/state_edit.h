@@ -328,6 +328,8 @@ void state_sweep_former(struct state *state, size_t max);
 void state_touch_topics(struct state *state);
 /* The same, if only the names of one topic have changed. */
 void state_touch_names(struct state *state, uint64_t topic);
+/* Gives a writable topic a new shards_version, because shards were created, deleted or sealed. */
+void state_raise_shards_version(struct state *state, struct topic *topic);
 /* Computes totals.hash. */
 void state_update_hash(struct state *state);
 

@@ -2,7 +2,9 @@
  *
  * The creations are one atomic proposal. The deletions are a second one, made only after the first
  * has succeeded. req->done counts the applied names, and req->deferred.response accumulates the
- * results. A list that changes nothing proposes an empty entry as a read barrier. */
+ * results. A list that changes nothing proposes an empty entry as a read barrier.
+ *
+ * Each record of a conditional request carries the version that it expects, and apply checks it. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -42,6 +44,22 @@ static int32_t find_shard(const struct topic *topic, struct span name)
         return -1;
     }
     return shard_names_find(topic, name);
+}
+
+/* The version that the next record of a conditional request expects: the client's, or the one that
+ * the request's own creations have led to. */
+static uint64_t expected_version(const struct request *req)
+{
+    const struct shard_names_request *request = req->body;
+    const struct shard_names_response *response = req->deferred.response;
+    return (uint64_t)(response->version != 0 ? response->version : request->if_version);
+}
+
+/* Whether another request has changed the shards of a conditional one. [topic] may be NULL. */
+static bool has_version_conflict(const struct request *req, const struct topic *topic)
+{
+    const struct shard_names_request *request = req->body;
+    return request->is_conditional && topic_shards_version(topic) != expected_version(req);
 }
 
 /* Formats names for the log as "a,b", truncating a long list. */
@@ -131,7 +149,12 @@ static struct request_error add_named(struct coordinator *c,
     struct name_list list = current_list(req);
     struct span *names = arena_alloc_raw(&c->effects.arena, (size_t)list.count * sizeof *names);
     struct record_shards_named record = {
-        .topic = request->topic, .weight = request->weight, .names = names};
+        .topic = request->topic,
+        .weight = request->weight,
+        .names = names,
+        .is_conditional = request->is_conditional,
+        .if_version = expected_version(req),
+    };
     int32_t new_count = 0;
     int64_t new_bytes = 0;
     for (int32_t i = 0; i < list.count; i++) {
@@ -174,9 +197,15 @@ static void add_deleted(struct coordinator *c,
                         const struct topic *topic,
                         struct audit *audit)
 {
+    const struct shard_names_request *request = req->body;
     struct name_list list = current_list(req);
     struct span *names = arena_alloc_raw(&c->effects.arena, (size_t)list.count * sizeof *names);
-    struct record_shards_deleted record = {.topic = topic->id, .names = names};
+    struct record_shards_deleted record = {
+        .topic = topic->id,
+        .names = names,
+        .is_conditional = request->is_conditional,
+        .if_version = expected_version(req),
+    };
     for (int32_t i = 0; i < list.count; i++) {
         int32_t partition = shard_names_find(topic, list.names[i]);
         if (partition >= 0 && shard_names_phase(topic, partition) == SHARD_LIVE) {
@@ -286,11 +315,20 @@ static void list_applied(struct coordinator *c,
     } else {
         response->created += (int32_t)apply_result.id;
     }
-    if (apply_result.error == KAFKA_NONE) {
-        finish_list(c, req, response);
-    } else {
+
+    /* No later proposal has been applied yet, so this is the topic as the list has left it. */
+    const struct shard_names_request *request = req->body;
+    const struct topic *topic = state_topic(c->state, request->topic);
+    /* Without a record, apply has not checked the version. */
+    bool is_stale = count == 0 && has_version_conflict(req, topic);
+    if (apply_result.error != KAFKA_NONE || is_stale) {
         request_dispatch(c, req); /* the state has changed since the list was decided */
+        return;
     }
+    if (request->is_conditional) {
+        response->version = (int64_t)topic_shards_version(topic);
+    }
+    finish_list(c, req, response);
 }
 
 /* ---- The request ---- */
@@ -401,6 +439,12 @@ static struct request_error decide(struct coordinator *c, struct request *req, s
         return response_format_error(
             req, KAFKA_TOPIC_ALREADY_EXISTS,
             "This topic's shards are numbered. Create named shards in a new topic.");
+    }
+    if (has_version_conflict(req, topic)) {
+        return response_format_error(req, KAFKA_INVALID_UPDATE_VERSION,
+                                     "The topic's shards have changed since version %" PRId64
+                                     ". List them again.",
+                                     request->if_version);
     }
 
     /* A missing topic is an error only for deletions. */

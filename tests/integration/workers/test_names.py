@@ -181,3 +181,57 @@ class Balance(Case):
         self.assertRegex(self.ctl("group", "plan", "g", "--without", "one"), r"two +1 +3 +30 +6 ")
         self.assertIn("No member", self.ctl("group", "plan", "g", "--without", "x", status=1))
         self.assertEqual(report(), [3, 3])
+
+
+class Versions(Case):
+    def version(self):
+        return self.request(200, "GET", BOTS)["version"]
+
+    def assert_stale(self, version):
+        before = self.version()
+        for change in {"create": ["stale"]}, {"delete": ["alice"]}, {}:
+            response = self.request(409, "POST", BOTS, {**change, "if_version": version})
+            self.assertEqual(response["error"], "INVALID_UPDATE_VERSION")
+        self.assertEqual(self.version(), before)
+
+    def test_each_change_of_the_shards_makes_a_version_stale(self):
+        self.begin()
+        self.request(400, "POST", BOTS, {"if_version": -1})
+        self.request(409, "POST", BOTS, {"create": ["alice"], "if_version": 1})
+        self.request(200, "POST", BOTS, {"create": ["alice", "eu"], "if_version": 0})
+        self.assert_stale(0)
+        for command in (
+            "shard create bots bob",
+            "shard delete bots bob --execute",
+            "topic split bots eu=10 --children east,west",
+        ):
+            before = self.version()
+            self.ctl(*command.split())
+            self.assert_stale(before)
+
+    def test_the_response_has_the_version_for_the_next_request(self):
+        self.begin()
+        version = 0
+        for change in {"create": ["a"]}, {"create": ["b"], "delete": ["a"]}, {"create": ["b"]}:
+            version = self.request(200, "POST", BOTS, {**change, "if_version": version})["version"]
+            self.assertEqual(self.version(), version)
+
+    def test_ends_weights_other_topics_and_a_restart_keep_the_version(self):
+        cluster = self.begin()
+        self.request(201, "PUT", BOTS + "/alice")
+        before = self.version()
+        self.request(200, "POST", BOTS + "/end", {"shards": [{"partition": 0, "end": 9}]})
+        self.request(200, "PUT", BOTS + "/alice", {"weight": 3})
+        self.request(201, "PUT", "/v1/topics/other/shards/alice")
+        cluster.kill(1)
+        cluster.spawn(1)
+        self.assertEqual(self.version(), before)
+
+    def test_a_recreated_topic_has_a_higher_version(self):
+        self.begin()
+        self.request(201, "PUT", BOTS + "/alice")
+        before = self.version()
+        self.ctl("topic", "delete", "bots", "--execute")
+        self.request(201, "PUT", BOTS + "/alice")
+        self.assertGreater(self.version(), before)
+        self.assert_stale(before)

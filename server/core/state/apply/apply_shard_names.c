@@ -136,6 +136,11 @@ void apply_shards_named(struct apply *apply, const void *body)
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;
     }
+    uint64_t version = topic_shards_version(state_topic(state, record->topic));
+    if (record->is_conditional && record->if_version != version) {
+        apply->result.error = KAFKA_INVALID_UPDATE_VERSION;
+        return;
+    }
     struct topic *topic = prepare(apply, record);
     apply->result.id = 0; /* counts the new shards, even if the topic was created too */
     if (topic == NULL) {
@@ -154,6 +159,9 @@ void apply_shards_named(struct apply *apply, const void *body)
         }
     }
     state_touch_names(state, topic->id);
+    if (apply->result.id > 0) {
+        state_raise_shards_version(state, topic);
+    }
 }
 
 void apply_shards_resharded(struct apply *apply, const void *body)
@@ -198,6 +206,10 @@ void apply_shards_deleted(struct apply *apply, const void *body)
     if (topic == NULL) {
         return;
     }
+    if (record->is_conditional && record->if_version != topic->shards_version) {
+        apply->result.error = KAFKA_INVALID_UPDATE_VERSION;
+        return;
+    }
 
     /* Members may still hold these shards. Records shards_cleared and shards_freed do the rest. */
     for (int32_t i = 0; i < record->names_count; i++) {
@@ -206,9 +218,12 @@ void apply_shards_deleted(struct apply *apply, const void *body)
             struct shard_label label = shard_names_label(topic, partition);
             label.phase = SHARD_ENDING;
             set_label(apply->state, topic, partition, label);
-            state_touch_names(apply->state, topic->id);
             apply->result.id++;
         }
+    }
+    if (apply->result.id > 0) {
+        state_touch_names(apply->state, topic->id);
+        state_raise_shards_version(apply->state, topic);
     }
 }
 

@@ -51,6 +51,7 @@ struct topic *apply_new_topic(struct apply *apply,
     /* This computes the topic's hash and size, so the topic must be complete. */
     state_add_topic(state, topic);
     state_touch_topics(state);
+    state_raise_shards_version(state, topic);
     apply->result.id = topic->id;
     return topic;
 }

@@ -129,6 +129,7 @@ static void put_topic(struct encoding *encoding, const struct topic *topic)
         .is_kafkas = topic->is_upstream,
         .uuid = topic->uuid,
         .version = topic->version,
+        .shards_version = topic->shards_version,
         .high_offsets = highs,
         .high_offsets_count = topic->partitions_count,
     };

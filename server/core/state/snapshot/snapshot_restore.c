@@ -198,6 +198,7 @@ static bool restore_topic(struct snapshot_reader *restore, const void *body)
     topic->creator = row->creator;
     topic->is_upstream = row->is_kafkas;
     topic->version = row->version;
+    topic->shards_version = row->shards_version;
     restore_highs(&state->cow, row, topic);
     bool is_valid = restore_lineage(&state->cow, row, topic);
     if (is_valid) {

@@ -32,6 +32,7 @@ struct topic *topic_copy(struct cow *cow, const struct topic *topic)
     copy->creator = topic->creator;
     copy->is_upstream = topic->is_upstream;
     copy->version = topic->version;
+    copy->shards_version = topic->shards_version;
     copy->hash = topic->hash;
     copy->high_offsets = paged_copy(&topic->high_offsets);
     copy->lineage = lineage_copy(topic->lineage);
@@ -74,6 +75,7 @@ uint64_t topic_head_hash(const struct topic *topic)
     hash = hash_span(hash, topic->name);
     hash = hash_span(hash, span_of(topic->uuid.bytes, sizeof topic->uuid.bytes));
     hash = hash_word(hash, topic->version);
+    hash = hash_word(hash, topic->shards_version);
     hash = hash_word(hash, (uint32_t)topic->partitions_count);
     return hash_end(hash);
 }

@@ -22,6 +22,10 @@ struct topic {
     struct uuid uuid;
     /* Index of the last batch that created or enlarged it, or split, merged or sealed shards. */
     uint64_t version;
+    /* state_totals.topics_version when the topic was created, or a shard was last created, deleted
+     * or sealed. Unlike an index, it differs between the proposals of one batch. It is never 0, and
+     * a recreated topic has a higher one. Clients make changes conditional on it. */
+    uint64_t shards_version;
     int32_t partitions_count;
     /* Per partition, the highest offset that any group has committed, at least 0. ListOffsets
      * returns it, because some clients discard a committed offset above the latest one. */
@@ -44,6 +48,12 @@ static const int64_t topic_no_high = 0;
 static inline int64_t topic_high_offset(const struct topic *topic, int32_t partition)
 {
     return *(const int64_t *)paged_at(&topic->high_offsets, TOPIC_HIGHS, partition);
+}
+
+/* [topic] may be NULL: a missing topic has version 0. */
+static inline uint64_t topic_shards_version(const struct topic *topic)
+{
+    return topic == NULL ? 0 : topic->shards_version;
 }
 
 /* 1-249 of [a-zA-Z0-9._-], not "." or "..". */
