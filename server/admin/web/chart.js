@@ -1,6 +1,6 @@
 // A chart of one value over time, with marked events. Positions are percentages, so the style
 // sheet decides its size.
-import { compact, roundUp } from './components.js';
+import { clock, compact, roundUp } from './components.js';
 import { h } from './dom.js';
 
 const MINUTE_MS = 60e3;
@@ -12,10 +12,6 @@ const MARK_DISTANCE = 0.025; // events that are closer share a mark
 const EVENTS_PER_TIP = 5;
 
 const percent = (fraction) => `${(100 * fraction).toFixed(2)}%`;
-
-export function clock(ms, timeStyle = 'medium') {
-  return new Date(ms).toLocaleTimeString([], { timeStyle, hourCycle: 'h23' });
-}
 
 // Its x() maps a time to a position between 0 and 1.
 export function timeAxis(firstMs, endMs) {

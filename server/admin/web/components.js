@@ -52,6 +52,10 @@ export function ago(ms) {
   return `${duration(ms)} ago`;
 }
 
+export function clock(at, timeStyle = 'medium') {
+  return new Date(at).toLocaleTimeString([], { timeStyle, hourCycle: 'h23' });
+}
+
 // A point in time, in the browser's time zone and relative to the node's clock.
 export function moment(at, nowMs) {
   const date = new Date(at);

@@ -1,12 +1,12 @@
 // The last hour of a group's lag and progress, as the leader has recorded it.
-import { chart, clock, timeAxis } from './chart.js';
-import { duration, number, perSecond } from './components.js';
+import { chart, timeAxis } from './chart.js';
+import { clock, duration, number, perSecond } from './components.js';
 import { h } from './dom.js';
 import { headline } from './timeline.js';
 
 const WHOLE_HOUR_MS = 3590e3;
-// Commits come in bursts, by default every 5 s from a Kafka client. Rates are means over this time.
-const SMOOTHING_MS = 10e3;
+// Commits come in bursts, such as with a worker's heartbeats. Rates are means over this time.
+const SMOOTHING_MS = 30e3;
 
 function pointsOf(samples, field) {
   return samples.map((sample) => {

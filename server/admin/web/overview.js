@@ -5,6 +5,7 @@ import { compact, count, labelOf, number, roundUp } from './components.js';
 import { h } from './dom.js';
 import { STATUSES } from './shards.js';
 
+const SPARSE_CELLS_MAX = 40; // so few are not spread over the whole width
 const LARGE_CELLS_MAX = 300; // more cells are drawn smaller
 const LABELED_BLOCKS_MAX = 120; // more blocks have their names only in tooltips
 const BROAD_CELLS = 100; // a block with this many more than the mean takes the whole width
@@ -96,6 +97,9 @@ function showSwitch(showsLag) {
 function densityOf(blocks, cells) {
   if (blocks.length > LABELED_BLOCKS_MAX) {
     return 'unlabeled';
+  }
+  if (cells.length <= SPARSE_CELLS_MAX) {
+    return 'sparse';
   }
   return cells.length > LARGE_CELLS_MAX ? 'dense' : '';
 }

@@ -1,6 +1,6 @@
 // The last rebalances of a group, the newest first.
 import { h } from './dom.js';
-import { ago, badge, clientOf, count, duration, nameOf, who } from './components.js';
+import { ago, badge, clientOf, clock, count, duration, nameOf, who } from './components.js';
 
 const UNFOLDED = 2; // this many are initially expanded
 
@@ -118,7 +118,7 @@ function showTitle(rebalance, nowMs) {
 
 function showSubtitle({ began_at, member, members_before, members_after }) {
   const parts = [
-    new Date(began_at).toLocaleTimeString(),
+    clock(began_at),
     member && clientOf(member),
     `${members_before} → ${count(members_after, 'member')}`,
   ];

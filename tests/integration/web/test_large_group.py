@@ -45,16 +45,19 @@ class LargeGroup(worker_api.Case):
         )
         self.workers = []
         self.join(40)
+        self.wait(self.samples, 20, "the history does not begin")
         for number in range(1, ROUNDS + 1):
             if number == ROUNDS // 2:
                 self.join(10)
             self.work(number)
             time.sleep(1)
 
+    def samples(self):
+        return http_api.get(self.cluster, 1, "/v1/groups/indexer/lag-history").json["samples"]
+
     def has_progress(self):
         self.work(next(self.later_rounds))
-        history = http_api.get(self.cluster, 1, "/v1/groups/indexer/lag-history").json
-        return any(sample["rate"] for sample in history["samples"])
+        return any(sample["rate"] for sample in self.samples())
 
     def test_charts_and_overview(self):
         tab = self.enterContext(Browser())
