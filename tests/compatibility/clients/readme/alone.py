@@ -26,7 +26,7 @@ ip link set lo up
 sees() { echo "waiting for $*"; until "${@:2}" | grep -E "$1" >/dev/null; do sleep 0.1; done; }
 """
 SCRIPT = """
-export no_proxy=localhost
+export no_proxy=localhost TMPDIR=$PWD
 crew() {{ curl -s localhost:9094/v1/groups/crew/$1; }}
 {node}
 {workers}
@@ -54,6 +54,11 @@ sees '"health":"healthy"' crew health
 {operations}
 sees '"committed":[0-9]{{4}}' crew offsets
 sees 'two.*drained' rosterctl group members crew
+# A reader who goes on from the README to the quick start finds nothing of the first example.
+kill $one $two; wait $one $two; kill %rosterd; wait
+{node}
+rosterctl group list >groups
+if grep crew groups; then exit 1; fi
 """
 BLOCKS = {
     "node": "PATH=$(dirname",
