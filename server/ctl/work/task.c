@@ -199,7 +199,10 @@ static void count_result(struct work_task *task, const struct ending *ending)
         failures_add(&task->failures, ending->how);
         task->worker->stats.command_failures++;
     } else if (ending->was_stopped) {
-        warn_if_no_offset(task);
+        /* A shard may move before its command has had time to print anything. */
+        if (task->worker->is_stopping) {
+            warn_if_no_offset(task);
+        }
     } else {
         task->failures.count = 0;
         task->worker->stats.has_succeeded = true;

@@ -95,6 +95,13 @@ class Supervisor(fixtures.WorkTest):
         self.assertIn("\noops\n", worker.log())
         self.assertIn("WARN no_offset", worker.log())
 
+    def test_a_shard_that_moves_before_its_first_offset_gives_no_warning(self):
+        worker = self.work(f"echo >$T/ready; {FOREVER}")
+        worker.wait_trace("ready")
+        self.coordinator.assign({})
+        worker.wait_log("stopped shard=")
+        self.assertNotIn("no_offset", worker.log())
+
     def test_no_join_without_a_subreaper(self):
         worker = self.work(
             FOREVER,
