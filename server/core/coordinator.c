@@ -514,3 +514,8 @@ int coordinator_restore(struct coordinator *c, struct span snapshot)
     c->restores++;
     return state_restore(c->state, snapshot);
 }
+
+void coordinator_retain_group(struct coordinator *c, uint64_t group, bool is_retained)
+{
+    expiry_retain_group(c, group, is_retained);
+}

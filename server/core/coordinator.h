@@ -186,6 +186,11 @@ uint64_t coordinator_state_hash(const struct coordinator *c);
 /* For tests: aborts if a hash, counter or index is inconsistent with the state. */
 void coordinator_check(const struct coordinator *c);
 
+/* Sets whether this node keeps the group with this id for the offset retention after its last
+ * member, even without offsets. It is not replicated, and has no effects to execute. The caller
+ * must also clear it for a deleted group. */
+void coordinator_retain_group(struct coordinator *c, uint64_t group, bool is_retained);
+
 /* Notifies [observer] of every ownership change, on followers too (state/state.h). */
 struct owners_observer;
 void coordinator_observe_owners(struct coordinator *c, const struct owners_observer *observer);

@@ -295,7 +295,9 @@ class Workload:
         yield from self.consume_classic(name, name, n % 16 != 0)
 
     def abandoned_group(self, name, n):
-        """Nobody deletes the group. It has no offsets, so the server must."""
+        """The group has no offsets. With a short retention, it is left to expire."""
+        if "offsets.retention.minutes" not in self.cluster.settings_of(self.leader):
+            self.garbage[name].append(("DELETE", f"/v1/groups/{name}"))
         member = self.join(name, "jobs", name)
         yield
         self.end(member, n)

@@ -32,7 +32,8 @@ struct expiry {
     struct expiry_rule rule;
     struct record_expired_offset expired[LIMIT_SCAN_BATCH]; /* scratch space for a record */
     struct expiry_batch batch;
-    bool is_in_flight; /* the batch is proposed but not yet applied */
+    bool is_in_flight;            /* the batch is proposed but not yet applied */
+    struct sorted_array retained; /* the ids of expiry_retain_group(); the items mean nothing */
 };
 
 /* Schedules the next batch: at [earliest_ms] during a pass, and otherwise when a pass is due. */
@@ -54,6 +55,17 @@ void expiry_schedule_early(struct coordinator *c)
     if (is_started && !is_scheduled) {
         c->expiry->early_ms = c->now_ms + LIMIT_EXPIRE_EARLY_MS;
         set_due(c, c->now_ms + 1);
+    }
+}
+
+void expiry_retain_group(struct coordinator *c, uint64_t group, bool is_retained)
+{
+    struct sorted_array *retained = &c->expiry->retained;
+    bool was_retained = sorted_array_find(retained, group) != NULL;
+    if (is_retained && !was_retained) {
+        sorted_array_put(retained, group, c->expiry);
+    } else if (was_retained && !is_retained) {
+        sorted_array_remove(retained, group);
     }
 }
 
@@ -114,6 +126,15 @@ static bool is_in_use(const struct state *state, const struct group_slot *slot)
     return group_policy_exists(state, group) || group_ext(group)->was_paused_for_loss;
 }
 
+/* Whether an empty group is kept as the only evidence that its work has stopped. Workers need not
+ * save offsets. */
+static bool awaits_members(const struct expiry *expiry, const struct group *group)
+{
+    bool expects_members =
+        group->had_workers || sorted_array_find(&expiry->retained, group->id) != NULL;
+    return expects_members && !expiry_rule_is_group_expired(&expiry->rule);
+}
+
 static void scan_group(struct coordinator *c, const struct group_slot *slot, struct buf *records)
 {
     struct expiry *expiry = c->expiry;
@@ -128,7 +149,7 @@ static void scan_group(struct coordinator *c, const struct group_slot *slot, str
 
     bool has_nothing_left = has_ended && (uint32_t)expired == group->offsets.count;
     bool may_delete = expiry->pass == PASS_REGULAR && has_nothing_left;
-    bool is_deleted = may_delete && !is_in_use(c->state, slot);
+    bool is_deleted = may_delete && !is_in_use(c->state, slot) && !awaits_members(expiry, group);
     if (expired == 0 && !is_deleted) {
         return;
     }
@@ -294,6 +315,7 @@ void expiry_init(struct coordinator *c)
 void expiry_close(struct coordinator *c)
 {
     expiry_batch_close(&c->expiry->batch);
+    sorted_array_close(&c->expiry->retained);
     free(c->expiry);
     c->expiry = NULL;
 }

@@ -3,6 +3,9 @@
 #ifndef SERVER_CORE_EXPIRY_H
 #define SERVER_CORE_EXPIRY_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 struct coordinator;
 
 void expiry_init(struct coordinator *c);
@@ -13,6 +16,8 @@ void expiry_start(struct coordinator *c);
 /* Schedules a pass after LIMIT_EXPIRE_EARLY_MS for the offsets of deleted topics, which still count
  * against the state quota. Does nothing on a follower. */
 void expiry_schedule_early(struct coordinator *c);
+/* See coordinator_retain_group(). */
+void expiry_retain_group(struct coordinator *c, uint64_t group, bool is_retained);
 /* Call on loss of leadership. */
 void expiry_stop(struct coordinator *c);
 

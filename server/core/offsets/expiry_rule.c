@@ -70,6 +70,18 @@ static enum expiry_reason check_retention(const struct expiry_rule *rule,
     return is_over ? EXPIRY_RETENTION : EXPIRY_KEEP;
 }
 
+/* Expiry is suspended by an unreliable clock, R19 (wall clock), and after a restore. */
+static bool is_suspended(const struct coordinator *c)
+{
+    return c->wall_ms < 0 || c->wall_ms < c->limits.offsets_kept_until_ms;
+}
+
+bool expiry_rule_is_group_expired(const struct expiry_rule *rule)
+{
+    const struct coordinator *c = rule->c;
+    return !is_suspended(c) && rule->since_ms <= c->wall_ms - c->limits.offsets_retention_ms;
+}
+
 enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_row *row)
 {
     const struct topic *topic = state_topic_by_id(rule->c->state, row->topic);
@@ -77,13 +89,10 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
         return EXPIRY_TOPIC_DELETED;
     }
 
-    /* Expiry is suspended by an unreliable clock, R19 (wall clock), and after a restore. */
-    int64_t wall_ms = rule->c->wall_ms;
-    bool is_suspended = wall_ms < 0 || wall_ms < rule->c->limits.offsets_kept_until_ms;
-    if (rule->scope == EXPIRES_NONE || is_suspended) {
+    if (rule->scope == EXPIRES_NONE || is_suspended(rule->c)) {
         return EXPIRY_KEEP;
     }
-    enum expiry_reason reason = check_retention(rule, row, wall_ms);
+    enum expiry_reason reason = check_retention(rule, row, rule->c->wall_ms);
     if (reason == EXPIRY_KEEP) {
         return EXPIRY_KEEP;
     }

@@ -36,5 +36,7 @@ void expiry_rule_init(struct expiry_rule *rule,
                       const struct group_slot *slot);
 
 enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_row *row);
+/* Whether the retention of the group itself is over, provided that it is empty. */
+bool expiry_rule_is_group_expired(const struct expiry_rule *rule);
 
 #endif

@@ -82,6 +82,7 @@ class Group:
     has_started_latest: bool = False
     had_members: bool = False
     had_workers: bool = False
+    was_left_recently: bool = False  # by a member, within the retention time
     is_provisional: bool = False  # it has recently begun without offsets, and none were set since
     was_paused_for_loss: bool = False
     is_paused_for_loss: bool = False
@@ -265,6 +266,7 @@ class Model:
 
     def leave(self, group_name, name):
         del self.groups[group_name].members[name]
+        self.groups[group_name].was_left_recently = True
 
     def commit(self, group_name, offsets):
         """Stores {shard id: offset}."""
@@ -373,6 +375,7 @@ class Model:
         self.is_retirement_suspended = False
         for group in self.groups.values():
             group.is_provisional = False
+            group.was_left_recently = False
             if group.members or group.had_workers:
                 continue
             unpaused = [shard for shard in group.offsets if not group.is_paused(shard)]
@@ -384,6 +387,7 @@ class Model:
         self.is_retirement_suspended = True
         for group in self.groups.values():
             group.members.clear()
+            group.was_left_recently = True  # a restore restarts the retention
             group.running.clear()
 
     # What a node does in the background
@@ -448,6 +452,8 @@ class Model:
         if any([group.members, group.offsets, group.pauses, group.settings, group.start]):
             return True
         if group.was_paused_for_loss:
+            return True
+        if group.had_workers and group.was_left_recently:
             return True
         # Starting such a topic a second time could give other positions.
         return any(
