@@ -10,17 +10,22 @@ add_library(admin STATIC
     probes.c
     web.c
     health/backlog.c
+    health/check_confined.c
     health/check_ejected.c
     health/check_foreign_changes.c
     health/check_group.c
     health/check_history.c
     health/check_members.c
     health/check_progress.c
+    health/check_rebalancing.c
     health/check_rejections.c
+    health/check_restarts.c
     health/check_shards.c
     health/finding.c
     health/health.c
+    health/history_cursor.c
     health/lag_history.c
+    health/member_health.c
     health/report.c
     health/shard_status.c
     metrics/family_groups.c

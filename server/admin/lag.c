@@ -73,6 +73,31 @@ int64_t lag_sum(int64_t total, int64_t lag)
     return min(total, INT64_MAX - lag) + lag;
 }
 
+/* The lag that the owner reports, or -1. Heartbeats repeat the last value even if the work no
+ * longer updates it. So it is outdated if the end has grown since it or the offset last changed. */
+static int64_t reported_lag(const struct health *health,
+                            const struct group_slot *slot,
+                            const struct topic *topic,
+                            int32_t partition,
+                            int64_t end)
+{
+    struct lag_view report =
+        shard_view_lag(slot, topic->id, partition, driver_now_ms(&health->server->driver));
+    if (report.offsets < 0) {
+        return -1;
+    }
+
+    /* The core does not know Kafka's ends, so the health monitor notes them at its next check. */
+    if (topic->is_upstream) {
+        report.end = health_end_at_report(health, slot->committed->id, topic->id, partition,
+                                          report.changed_ms);
+        if (report.end < 0) {
+            return report.offsets;
+        }
+    }
+    return end > report.end ? -1 : report.offsets;
+}
+
 struct lag lag_of(const struct health *health,
                   const struct group_slot *slot,
                   const struct topic *topic,
@@ -80,9 +105,8 @@ struct lag lag_of(const struct health *health,
                   const struct offset_row *row,
                   int64_t wall_ms)
 {
-    const struct server *server = health->server;
-    int64_t reported = shard_view_lag(slot, topic->id, partition, driver_now_ms(&server->driver));
-    struct metadata_sync_bounds bounds = bounds_of(server, topic, partition);
+    struct metadata_sync_bounds bounds = bounds_of(health->server, topic, partition);
+    int64_t reported = reported_lag(health, slot, topic, partition, bounds.end);
     struct lag lag = {
         .committed = -1,
         .start = bounds.start,

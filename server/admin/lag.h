@@ -21,8 +21,14 @@ struct lag {
      * the time since then, or else the health monitor's estimate. It is 0 without a lag. */
     int64_t time_ms;
     int64_t commit_age_ms;
-    bool is_reported; /* by the worker that owns the shard */
+    bool is_reported; /* by the worker that owns the shard, and not outdated */
 };
+
+/* Whether the shard is known to have records, processed or not. */
+static inline bool lag_has_records(const struct lag *lag)
+{
+    return lag->end > 0 && lag->end > lag->start;
+}
 
 /* The end offset last reported, or recently fetched from Kafka; -1 if unknown. */
 int64_t lag_end(const struct server *server, const struct topic *topic, int32_t partition);

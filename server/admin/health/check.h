@@ -21,12 +21,14 @@ struct shard_track {
     int64_t excused_ms;      /* the same, or when its lag last had a harmless explanation */
     int64_t position, end;   /* at the last check; -1: unknown */
     int64_t end_ms;          /* when the end last moved */
+    int64_t report_ms;       /* lag_view.changed_ms at the last check that knew the end */
+    int64_t report_end;      /* the end at the first such check with that value */
     struct backlog *backlog; /* owned; NULL without a lag */
     bool was_committed;      /* [position] is a committed offset, not an assumed one */
     uint8_t status;          /* enum shard_status */
     bool is_stalled;         /* the stall timer of check_progress.c has expired */
     bool is_failing;         /* it is part of the finding `failing` */
-    bool is_abandoned;       /* a blocked owner has left, and the group is empty */
+    bool is_abandoned;       /* a blocked owner has left, and it has had none since */
     bool is_unverified;      /* not seen to keep up since a gap in the observations */
 };
 
@@ -37,7 +39,17 @@ struct topic_track {
     bool is_subscribed; /* these two are found anew by each check */
     bool has_offsets;
     bool was_subscribed; /* these two are from the previous check */
-    bool had_backlog;
+    bool had_work;
+    bool has_several_owners; /* these two are from check_shards() */
+    uint64_t first_owner;    /* member.id; 0: none */
+};
+
+/* Rebalances in close succession: see check_rebalancing.c. Times are on the wall clock. */
+struct rebalance_series {
+    int64_t count;
+    int64_t first_ms, last_ms;
+    uint64_t last_id;    /* of the newest one's entry in the history */
+    int32_t members_max; /* the largest size of the group */
 };
 
 struct group_track {
@@ -52,6 +64,7 @@ struct group_track {
     int64_t stable_ms; /* when the group was last stable or got a new generation */
     int32_t poll_ms;   /* max.poll.interval.ms of the last consumer seen; 0: none */
     int64_t outage_ms; /* the last checked_ms at which most members had failures */
+    struct rebalance_series series;
     bool has_result;
     struct group_health result;
 
@@ -91,6 +104,7 @@ struct check {
     int64_t any_saved_ms;   /* the same for the last commit of any shard */
     int32_t most_strikes;   /* of any shard */
     int32_t second_most_strikes; /* of any other shard */
+    bool has_blocked_shards;     /* an owner seems blocked, or has left in that state */
     bool lacks_ends;             /* of Kafka's partitions */
 };
 
@@ -157,8 +171,11 @@ void check_members(struct check *check);
 void check_shards(struct check *check);
 void check_group(struct check *check);
 void check_ejected(struct check *check);
+void check_confined(struct check *check);
 void check_history(struct check *check);
 void check_rejections(struct check *check);
+void check_rebalancing(struct check *check);
+void check_restarts(struct check *check);
 void check_foreign_changes(struct check *check);
 
 #endif

@@ -2,18 +2,15 @@
  * deploy do not count, however many they are. */
 
 #include "rpc/base/minmax.h"
-#include "server/admin/health/check.h"
+#include "server/admin/health/history_cursor.h"
 #include "server/core/containers/hash.h"
-#include "server/core/state/group/rebalance_history.h"
 
 enum {
-    ENTRIES = 40, /* the newest are examined */
-    DROPOUTS = 5, /* this many within the window are a finding */
-    WINDOW_THRESHOLDS = 30,
+    ENTRIES = 40,              /* the newest are examined */
+    DROPOUTS = 5,              /* this many recent ones are a finding */
     HARMLESS_RETURNS = 2,      /* of one consumer: a deploy and its rollback */
     WORKER_CRASHES = 3,        /* in a row single out a worker, whatever preceded them */
     BURSTS_PER_THRESHOLD = 12, /* dropouts that are closer together count once */
-    DECODE_COST = 8,           /* of a byte, relative to copying it */
 };
 
 /* The clients that joined after the present entry. */
@@ -117,36 +114,6 @@ static enum remedy_id remedy_of(const struct check *check, int8_t cause, int64_t
     }
 }
 
-/* ---- Reading the history, from the newest entry backwards ---- */
-
-struct history_cursor {
-    int32_t at; /* the index of the entry that was read last */
-    int32_t read_count;
-};
-static const struct history_cursor FROM_NEWEST = {.at = INT32_MAX};
-
-/* The number of entries before the cursor. The history may have shrunk during a yield. */
-static int32_t count_older(const struct check *check, const struct history_cursor *cursor)
-{
-    return min(cursor->at, rebalance_history_count(check->slot->committed));
-}
-
-/* Returns false at the end, or after ENTRIES. May yield; [entry] is a copy in the check's arena. */
-static bool read_older(struct check *check, struct history_cursor *cursor, struct rebalance *entry)
-{
-    int32_t older_count = count_older(check, cursor);
-    if (older_count == 0 || cursor->read_count == ENTRIES) {
-        return false;
-    }
-    cursor->at = older_count - 1;
-    cursor->read_count++;
-
-    struct arena *arena = &check->health->arena;
-    struct span bytes = rebalance_history_encoded(check->slot->committed, cursor->at, arena);
-    check_step(check, bytes.len * DECODE_COST);
-    return rebalance_history_decode(bytes, arena, entry);
-}
-
 /* ---- Better remedies for the findings of check_shards() ---- */
 
 /* If the last member to depart has failed, its topic is probably still needed. */
@@ -157,9 +124,9 @@ static void check_last_departure(struct check *check)
         return;
     }
 
-    struct history_cursor cursor = FROM_NEWEST;
+    struct history_cursor cursor = history_cursor_newest(ENTRIES);
     struct rebalance entry;
-    while (read_older(check, &cursor, &entry)) {
+    while (history_cursor_read(check, &cursor, &entry)) {
         if (entry.cause == CAUSE_LEAVE) {
             return;
         }
@@ -168,17 +135,6 @@ static void check_last_departure(struct check *check)
             return;
         }
     }
-}
-
-/* The part of a worker's process name before the colon. */
-static struct span host_of(struct span process)
-{
-    for (size_t i = 0; i < process.len; i++) {
-        if (process.data[i] == ':') {
-            return span_of(process.data, i);
-        }
-    }
-    return process;
 }
 
 /* The name by which the entry's worker is best recognized across restarts. */
@@ -192,11 +148,11 @@ static struct span worker_of(const struct group *group, const struct rebalance *
     }
 
     /* A restart changes the process, so the host is used, unless all workers share it. */
-    struct span host = host_of(entry->process);
+    struct span host = history_cursor_host(entry->process);
     for (int32_t i = 0; i < min(group->members_count, ENTRIES); i++) {
         const struct member *member = group->members[i];
         if (consumer_is_worker(member) &&
-            !span_equal(host_of(member->consumer->worker->process), host)) {
+            !span_equal(history_cursor_host(member->consumer->worker->process), host)) {
             return host;
         }
     }
@@ -215,10 +171,10 @@ struct crash_run {
 static struct crash_run find_crash_run(struct check *check)
 {
     struct crash_run run = {.worker = SPAN_NULL};
-    struct history_cursor cursor = FROM_NEWEST;
+    struct history_cursor cursor = history_cursor_newest(ENTRIES);
     while (run.count < check->strikes && run.other_ms == 0) {
         struct rebalance entry;
-        if (!read_older(check, &cursor, &entry)) {
+        if (!history_cursor_read(check, &cursor, &entry)) {
             break;
         }
         if (!is_failure(entry.cause)) {
@@ -272,7 +228,7 @@ static void attribute_crashes(struct check *check)
 
 /* ---- Frequent rebalances ---- */
 
-/* The dropouts within the window. Times are on the wall clock. */
+/* The recent dropouts. Times are on the wall clock. */
 struct dropouts {
     int32_t count;
     struct rebalance latest;
@@ -311,15 +267,15 @@ static struct dropouts find_dropouts(struct check *check)
 {
     struct dropouts dropouts = {.oldest_ms = INT64_MAX, .stay_ms = -1};
     struct joins joins = {0};
-    struct history_cursor cursor = FROM_NEWEST;
+    struct history_cursor cursor = history_cursor_newest(ENTRIES);
 
     /* A single dropout never matters, so the search ends when it cannot find two. */
-    while (dropouts.count + count_older(check, &cursor) >= 2) {
+    while (dropouts.count + history_cursor_count_older(check, &cursor) >= 2) {
         struct rebalance entry;
-        if (!read_older(check, &cursor, &entry)) {
+        if (!history_cursor_read(check, &cursor, &entry)) {
             break;
         }
-        if (check->wall_ms - entry.began_ms > WINDOW_THRESHOLDS * check->brief_ms) {
+        if (!history_cursor_is_recent(check, &entry)) {
             break;
         }
 
@@ -359,14 +315,6 @@ static bool are_frequent(const struct check *check, const struct dropouts *dropo
     return check->wall_ms - last_ms < max(check->brief_ms, 2 * dropouts->gap_ms);
 }
 
-static struct span display_name(const struct rebalance *entry)
-{
-    if (entry->instance_id.len > 0) {
-        return entry->instance_id;
-    }
-    return entry->process.len > 0 ? entry->process : entry->client_id;
-}
-
 static void report_dropouts(struct check *check, const struct dropouts *dropouts)
 {
     const struct rebalance *latest = &dropouts->latest;
@@ -374,7 +322,7 @@ static void report_dropouts(struct check *check, const struct dropouts *dropouts
     finding->count = dropouts->count;
     finding->remedy = remedy_of(check, latest->cause, dropouts->stay_ms);
 
-    struct span name = display_name(latest);
+    struct span name = history_cursor_name(latest);
     if (name.len > 0) {
         finding_set_detail(finding, "for example %.*s, with the cause `%s`", (int)name.len,
                            (const char *)name.data,

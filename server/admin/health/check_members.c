@@ -1,5 +1,6 @@
 /* Checks a group's members, and finds the topics that they subscribe to. */
 
+#include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/admin/health/check.h"
@@ -260,6 +261,24 @@ static void check_settled(struct check *check, uint64_t members_sum)
     }
 }
 
+/* Starts the members' totals, to which the later stages add. */
+static void list_members(struct check *check)
+{
+    const struct group *group = check->slot->committed;
+    struct member_health_list *list = &check->result.members;
+    if (group->members_count == 0) {
+        return;
+    }
+    list->count = group->members_count;
+    size_t bytes = (size_t)list->count * sizeof *list->at;
+    list->at = memory_alloc(bytes);
+    for (int32_t i = 0; i < list->count; i++) {
+        list->at[i] = (struct member_health){.id = group->members[i]->id, .lag = -1};
+    }
+    member_health_sort(list);
+    check_step(check, bytes);
+}
+
 void check_members(struct check *check)
 {
     bool is_stuck = time_rebalance(check);
@@ -287,6 +306,7 @@ void check_members(struct check *check)
         remaining = min(remaining - 1, check->slot->committed->members_count);
     }
 
+    list_members(check);
     read_patterns(check);
     check_missing(check);
     check_settled(check, members_sum);

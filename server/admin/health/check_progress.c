@@ -55,7 +55,14 @@ static void drop_backlog(struct shard_track *track)
 
 /* ---- Measuring. Here track->status is still that of the previous check. ---- */
 
-/* Whether the shard's owner was stuck at the previous check. */
+/* Whether the group is expected to commit in the shard's topic. One that commits only in others may
+ * keep this position itself, as stream processors do for their changelog topics. */
+static bool expects_commits(const struct check *check, const struct sample *sample)
+{
+    return sample->topic->has_offsets || check->slot->committed->offsets.count == 0;
+}
+
+/* Whether the shard's owner has been stuck until now. */
 static bool was_blocked(const struct check *check, const struct sample *sample)
 {
     const struct shard_track *track = sample->track;
@@ -66,19 +73,24 @@ static bool was_blocked(const struct check *check, const struct sample *sample)
         return false;
     }
 
-    /* A consumer may exceed max.poll.interval.ms in its first batch, and so leave the group before
-     * the stall timer expires. */
+    bool has_never_committed = check->slot->committed->offsets.count == 0;
+    bool had_work =
+        track->backlog != NULL || (has_never_committed && lag_has_records(&sample->raw));
     int32_t poll_ms = check->track->poll_ms;
-    bool was_in_first_batch = sample->row == NULL && track->backlog != NULL;
-    bool has_missed_poll = poll_ms > 0 && check_elapsed_ms(check, track->status_ms) >= poll_ms;
-    return was_in_first_batch && has_missed_poll;
+    if (sample->row != NULL || !had_work || poll_ms <= 0) {
+        return false;
+    }
+
+    /* A consumer may exceed max.poll.interval.ms in its first batch, and so leave the group before
+     * the stall timer expires. Half of it is enough, because a check sees the assignment late. */
+    return check_elapsed_ms(check, track->status_ms) >= min(poll_ms / 2, check->threshold_ms);
 }
 
-/* Whether the group is empty because a blocked consumer has left it. Without a commit, nothing else
- * would show that work is waiting. check_shards.c reports such a shard as `no_subscriber`. */
+/* Whether the shard has had no owner since a blocked one left. Without a commit, nothing else would
+ * show that work is waiting. check_shards.c reports it once the last subscriber has left. */
 static bool is_abandoned(const struct check *check, const struct sample *sample)
 {
-    if (check->slot->committed->members_count > 0 || sample->track->position < 0) {
+    if (sample->owner != NULL || sample->track->position < 0) {
         return false;
     }
     return sample->track->is_abandoned || was_blocked(check, sample);
@@ -120,7 +132,7 @@ static void measure(const struct check *check, const struct topic *topic, struct
         return;
     }
 
-    if (raw->committed < 0) {
+    if (raw->committed < 0 && expects_commits(check, sample)) {
         if (sample->owner != NULL && raw->end >= 0) {
             sample->position = assumed_position(check, topic, sample);
             sample->lag = raw->end - sample->position;
@@ -195,6 +207,18 @@ static void update_progress(const struct check *check, const struct sample *samp
     track->end = end;
 }
 
+/* Remembers the end at which the reported lag was current, for health_end_at_report(). */
+static void update_report(const struct check *check, const struct sample *sample)
+{
+    struct shard_track *track = sample->track;
+    struct lag_view report =
+        shard_view_lag(check->slot, sample->topic->id, sample->partition, check->track->checked_ms);
+    if (report.changed_ms != track->report_ms && sample->raw.end >= 0) {
+        track->report_ms = report.changed_ms;
+        track->report_end = sample->raw.end;
+    }
+}
+
 /* How long the shard may go without progress. */
 static int64_t stall_limit_ms(const struct check *check, const struct sample *sample)
 {
@@ -232,6 +256,7 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
     measure(check, topic, sample);
     update_backlog(check, sample);
     update_progress(check, sample);
+    update_report(check, sample);
 
     sample->stall_ms = stall_limit_ms(check, sample);
     if (is_lag_excused(check, sample)) {
@@ -242,6 +267,12 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
     int64_t stalled_ms = check_elapsed_ms(check, track->excused_ms);
     track->is_stalled = stalled_ms >= sample->stall_ms && !check->is_disabled[FINDING_STALLED];
     check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
+
+    /* Keep the group and the topic now. Once the owner has left, both would be forgotten. */
+    if (track->is_abandoned || was_blocked(check, sample)) {
+        check->has_blocked_shards = true;
+        sample->topic->had_work = true;
+    }
 }
 
 /* ---- Findings. Here track->status is up to date. ---- */
@@ -353,20 +384,31 @@ static void check_backlog(struct check *check, const struct sample *sample)
     }
 }
 
-/* Whether a Kafka consumer owns a partition that has records, and should have committed there. */
+/* Whether the shard has records, but neither a commit nor a reported lag. */
 static bool lacks_first_commit(const struct check *check, const struct sample *sample)
 {
-    if (consumer_is_worker(sample->owner) || check->is_disabled[FINDING_STALLED]) {
+    if (check->is_disabled[FINDING_STALLED]) {
         return false;
     }
-    bool has_records = sample->raw.end > max(sample->raw.start, 0);
-    return has_records && sample->raw.offsets < 0; /* the end is known, so the commit is missing */
+    return lag_has_records(&sample->raw) && sample->raw.offsets < 0;
 }
 
-/* Judges such a partition while no records arrive. The consumer is either blocked in its first
- * batch, or has started at the end and has nothing to do. */
+/* Judges such a shard if none of its records count as work. A Kafka consumer is then either blocked
+ * in its first batch, or has started at the end and has nothing to do. */
 static void check_uncommitted(struct check *check, const struct sample *sample)
 {
+    if (!expects_commits(check, sample)) {
+        if (check_elapsed_ms(check, sample->track->status_ms) >= sample->stall_ms) {
+            check_report(check, FINDING_NO_COMMITS, sample);
+        }
+        sample->track->is_unverified = false;
+        return;
+    }
+    if (consumer_is_worker(sample->owner)) {
+        sample->track->is_unverified = false; /* it would report a hang itself */
+        return;
+    }
+
     /* A group that commits in other partitions is assumed to be idle in this one. A new leader
      * first waits a while for records that would show a stall. */
     if (check->slot->committed->offsets.count > 0) {

@@ -44,7 +44,7 @@ void check_report_detail(struct check *check,
 
 /* ---- Statuses ---- */
 
-/* A single failure that a retry cures is no finding. A finding outlasts a move, during which no
+/* Failures that a quick retry cures are no finding. A finding outlasts a move, during which no
  * owner reports. */
 static void check_failing(struct check *check, const struct sample *sample)
 {
@@ -176,6 +176,25 @@ static bool may_have_finished(const struct sample *sample)
     return sample->may_be_aborted && !has_grown_since;
 }
 
+/* Whether the shard has records, and its owner has left while it seemed blocked in the first. */
+static bool is_abandoned_unread(const struct sample *sample)
+{
+    return sample->track->is_abandoned && sample->row == NULL && lag_has_records(&sample->raw);
+}
+
+/* No records have arrived since the shard's last assignment, but the older ones may be unread. */
+static void check_abandoned(struct check *check, const struct sample *sample)
+{
+    bool is_stopped_on_purpose =
+        check->is_disabled[FINDING_NO_SUBSCRIBER] || check->is_disabled[FINDING_NO_MEMBERS];
+    if (is_abandoned_unread(sample) && !is_stopped_on_purpose) {
+        check_report_detail(
+            check, FINDING_LAG_UNCERTAIN, sample,
+            "nothing is being read, and the last consumer left before its first commit");
+        check->findings[FINDING_LAG_UNCERTAIN].remedy = REMEDY_NO_SUBSCRIBER;
+    }
+}
+
 /* Checks an unowned shard of a topic that no member subscribes to. */
 static void check_unsubscribed(struct check *check, const struct sample *sample)
 {
@@ -183,6 +202,7 @@ static void check_unsubscribed(struct check *check, const struct sample *sample)
     const struct group *group = check->slot->committed;
     bool has_work = sample->lag < 0 ? group->had_workers : sample->lag > 0;
     if (!has_work) {
+        check_abandoned(check, sample);
         return;
     }
     check->result.unowned[UNOWNED_NO_SUBSCRIBER]++;
@@ -253,12 +273,28 @@ static void check_status(struct check *check, const struct sample *sample, enum 
 
 /* ---- All shards ---- */
 
+static void add_to_owner(struct check *check, const struct sample *sample)
+{
+    struct topic_track *topic = sample->topic;
+    if (topic->first_owner == 0) {
+        topic->first_owner = sample->owner->id;
+    } else if (topic->first_owner != sample->owner->id) {
+        topic->has_several_owners = true;
+    }
+
+    struct member_health *owner = member_health_find(&check->result.members, sample->owner->id);
+    if (owner != NULL) {
+        owner->shards_count++;
+        owner->lag = lag_sum(owner->lag, sample->raw.offsets);
+    }
+}
+
 static void add_to_totals(struct check *check, const struct sample *sample)
 {
     if (sample->topic->is_subscribed) {
         check->shards_count++;
     }
-    if (sample->lag == 0) {
+    if (sample->lag == 0 && !is_abandoned_unread(sample)) {
         check->finished_count++;
     } else if (sample->track->status != SHARD_STATUS_PAUSED) {
         check->waiting_count++;
@@ -312,6 +348,9 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     check_strikes(check, sample);
     check_progress(check, topic, sample);
     add_to_totals(check, sample);
+    if (sample->owner != NULL) {
+        add_to_owner(check, sample);
+    }
 }
 
 static void check_partitions(struct check *check, struct topic_track *track)
@@ -322,7 +361,9 @@ static void check_partitions(struct check *check, struct topic_track *track)
         metadata_sync_watch(gateway->metadata_sync, state_topic_by_id(check->state, track->id));
     }
 
-    track->had_backlog = false;
+    track->had_work = false;
+    track->has_several_owners = false;
+    track->first_owner = 0;
     size_t cursor = 0;
     for (int32_t i = 0; i < track->count; i++) {
         /* The topic may have changed or been deleted during a yield. */
@@ -333,8 +374,8 @@ static void check_partitions(struct check *check, struct topic_track *track)
 
         struct sample sample = {.topic = track, .partition = i, .track = &track->shards[i]};
         check_shard(check, topic, &sample);
-        if (sample.track->backlog != NULL || sample.track->is_abandoned) {
-            track->had_backlog = true;
+        if (sample.track->backlog != NULL) {
+            track->had_work = true;
         }
         size_t metadata_bytes = sample.row == NULL ? 0 : offset_row_metadata(sample.row).len;
         check_step(check, SHARD_BYTES + metadata_bytes);
@@ -381,7 +422,7 @@ static bool is_topic_in_use(const struct check *check, const struct topic_track 
     if (group->members_count > 0 || state_topic_by_id(check->state, track->id) == NULL) {
         return false;
     }
-    return group->had_workers || track->had_backlog;
+    return group->had_workers || track->had_work;
 }
 
 void check_shards(struct check *check)

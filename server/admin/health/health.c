@@ -3,6 +3,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
+#include "server/core/coordinator.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group_routes.h"
@@ -108,6 +109,7 @@ static void drop_group(struct health *health, uint64_t id, struct yield *yield)
     sorted_array_close(&track->topics);
     lag_history_close(&track->history);
     free(track->result.findings);
+    free(track->result.members.at);
     free(track);
 }
 
@@ -137,6 +139,30 @@ const struct shard_track *check_track_of(const struct health *health,
         return NULL;
     }
     return &found->shards[partition];
+}
+
+const struct member_health *health_of_member(const struct health *health,
+                                             uint64_t group,
+                                             uint64_t member)
+{
+    const struct group_track *track = track_of(health, group);
+    if (track == NULL) {
+        return NULL;
+    }
+    return member_health_find(&track->result.members, member);
+}
+
+int64_t health_end_at_report(const struct health *health,
+                             uint64_t group,
+                             uint64_t topic,
+                             int32_t partition,
+                             int64_t changed_ms)
+{
+    const struct shard_track *track = check_track_of(health, group, topic, partition);
+    if (track == NULL || track->report_ms != changed_ms) {
+        return -1;
+    }
+    return track->report_end;
 }
 
 int64_t health_lag_ms(const struct health *health,
@@ -273,6 +299,7 @@ static void publish(struct check *check)
 {
     struct group_health *result = &check->track->result;
     free(result->findings);
+    free(result->members.at);
     *result = check->result;
     check->track->has_result = true;
 
@@ -344,10 +371,17 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         record_history(&check, seeks);
         check_group(&check);
         check_ejected(&check);
+        check_confined(&check);
         check_history(&check);
         check_rejections(&check);
+        check_rebalancing(&check);
+        check_restarts(&check);
     }
     check_foreign_changes(&check);
+
+    /* A group whose consumer was blocked in its first batch has no offsets that would keep it. */
+    coordinator_retain_group(health->server->driver.coordinator, check.id,
+                             check.has_blocked_shards);
 
     publish(&check);
     arena_reset(&health->arena, ARENA_KEEP_BYTES);
@@ -393,6 +427,7 @@ static bool advance(struct health *health, struct yield *yield)
     if (sorted_array_next(&health->groups, &after_track) != NULL) {
         uint64_t id = after_track - 1;
         if (is_obsolete(health, id, slot)) {
+            coordinator_retain_group(driver->coordinator, id, false);
             drop_group(health, id, yield);
             return true;
         }

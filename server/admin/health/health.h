@@ -8,6 +8,7 @@
 #include "rpc/base/arena.h"
 #include "server/admin/health/finding.h"
 #include "server/admin/health/lag_history.h"
+#include "server/admin/health/member_health.h"
 #include "server/core/containers/fair_share.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/system/alarm.h"
@@ -46,6 +47,7 @@ struct group_health {
     int64_t stalled_ms;  /* the longest that work has made no progress; -1: not checked yet */
     int64_t lag, lag_ms; /* the sum and the maximum; -1: unknown */
     double load;         /* the sum of the reported loads */
+    struct member_health_list members;
 };
 
 void health_open(struct health *health, struct server *server, const struct collector *collector);
@@ -56,6 +58,16 @@ void health_close(struct health *health);
 const struct group_health *health_of_group(const struct health *health, const struct group *group);
 /* "healthy", "unhealthy" or "unknown". Accepts NULL. */
 const char *health_verdict(const struct group_health *result);
+/* Valid until the next yield. NULL: this node has not checked the member. */
+const struct member_health *health_of_member(const struct health *health,
+                                             uint64_t group,
+                                             uint64_t member);
+/* The shard's end at the first check after its reported lag changed at [changed_ms], or -1. */
+int64_t health_end_at_report(const struct health *health,
+                             uint64_t group,
+                             uint64_t topic,
+                             int32_t partition,
+                             int64_t changed_ms);
 /* The estimated age of the record at [offset], or -1. */
 int64_t health_lag_ms(const struct health *health,
                       uint64_t group,

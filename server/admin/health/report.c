@@ -73,6 +73,16 @@ static void write_message(struct buf *out,
     json_writer_set_string(out, name, text);
 }
 
+/* [member] may be NULL. */
+static struct span member_operand(const struct remedy *remedy, const struct member *member)
+{
+    if (member == NULL) {
+        return SPAN_NULL;
+    }
+    bool uses_name = remedy->operand == OPERAND_MEMBER_NAME && member->instance_id.len > 0;
+    return uses_name ? member->instance_id : member->member_id;
+}
+
 /* Stores the operands of the finding's command in [words], and returns their number. One that is
  * gone, or hidden from the user, is null. */
 static int32_t find_operands(struct exchange *exchange,
@@ -83,9 +93,9 @@ static int32_t find_operands(struct exchange *exchange,
     const struct remedy *remedy = &finding_remedies[finding->remedy];
     int32_t count = 0;
     words[count++] = group->name;
-    if (remedy->operand == OPERAND_MEMBER) {
+    if (remedy->operand == OPERAND_MEMBER || remedy->operand == OPERAND_MEMBER_NAME) {
         const struct member *member = group_member_by_id(group, finding->members[0]);
-        words[count++] = member == NULL ? SPAN_NULL : member->member_id;
+        words[count++] = member_operand(remedy, member);
     } else if (remedy->operand == OPERAND_TOPIC) {
         const struct topic *topic = health_report_shard(exchange, finding->shards[0]).topic;
         words[count++] = topic == NULL ? SPAN_NULL : topic->name;

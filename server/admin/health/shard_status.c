@@ -1,9 +1,44 @@
 #include "server/admin/health/shard_status.h"
 
 #include "server/admin/health/check.h"
+#include "server/admin/routes/cron_list.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/view/shard_view.h"
+#include "server/server.h"
+
+/* A worker withdraws its report when the work has run for a minute. This leaves another minute for
+ * the retry's back-off and for a long poll. */
+enum { WITHDRAWAL_MS = 120000 };
+
+bool shard_status_has_resumed(const struct failure_view *failure,
+                              const struct offset_row *row,
+                              int64_t now_ms)
+{
+    /* A failed cron run is not repeated until the next one is due. */
+    if (failure->count > 1 || cron_list_is_job(row)) {
+        return false;
+    }
+    return now_ms - failure->failed_ms < WITHDRAWAL_MS;
+}
+
+static bool is_failing(const struct health *health,
+                       const struct group_slot *slot,
+                       uint64_t topic,
+                       int32_t partition)
+{
+    struct failure_view failure = shard_view_failure(slot, topic, partition);
+    if (!failure.is_failing) {
+        return false;
+    }
+    /* The first failure under a new owner continues those under the last. */
+    const struct shard_track *track = check_track_of(health, slot->committed->id, topic, partition);
+    if (track != NULL && track->is_failing) {
+        return true;
+    }
+    const struct offset_row *row = offsets_find(&slot->committed->offsets, topic, partition);
+    return !shard_status_has_resumed(&failure, row, driver_now_ms(&health->server->driver));
+}
 
 enum shard_status shard_status_of(const struct health *health,
                                   const struct group_slot *slot,
@@ -29,7 +64,7 @@ enum shard_status shard_status_of(const struct health *health,
     if (shard_view_strikes(slot, topic->id, partition).is_backing_off) {
         return SHARD_STATUS_BACKING_OFF;
     }
-    if (shard_view_failure(slot, topic->id, partition).is_failing) {
+    if (is_failing(health, slot, topic->id, partition)) {
         return SHARD_STATUS_FAILING;
     }
 

@@ -4,6 +4,7 @@
 
 #include "server/core/state/state.h"
 
+struct failure_view;
 struct health;
 
 /* In ascending order of urgency. */
@@ -23,6 +24,12 @@ static inline bool shard_status_is_running(enum shard_status status)
 {
     return status == SHARD_STATUS_RUNNING || status == SHARD_STATUS_STALLED;
 }
+
+/* Whether a failure is the only one, and the work has been running again since. [row] is the
+ * shard's offset, or NULL. */
+bool shard_status_has_resumed(const struct failure_view *failure,
+                              const struct offset_row *row,
+                              int64_t now_ms);
 
 /* [owner]: the member that holds the shard, or NULL. Only the leader knows the last three
  * statuses. Does not yield. */

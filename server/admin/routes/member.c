@@ -3,6 +3,8 @@
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
+#include "server/admin/health/health.h"
+#include "server/admin/health/report.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
@@ -29,6 +31,7 @@ struct member_copy {
     struct span rack, regex, address, process;
     int32_t capacity; /* -1: it is no worker */
     const char *role;
+    int64_t failures;  /* -1: unknown */
     struct span names; /* of topics, each behind two bytes with its length */
     bool is_long;      /* too many ranges to copy without yielding */
     struct range_set lists[LISTS];
@@ -214,6 +217,7 @@ const struct member_copy *member_copy(struct arena *arena,
         .id = member->id,
         .capacity = -1,
         .role = role_of(slot, member),
+        .failures = member_view_failures(slot, member),
         .member_id = arena_copy(arena, member->member_id),
         .instance_id = arena_copy(arena, member->instance_id),
         .client_id = arena_copy(arena, member->client_id),
@@ -411,6 +415,16 @@ static const char *protocol_of(const struct member_copy *member)
     return member->capacity >= 0 ? "worker" : "consumer";
 }
 
+static void write_health(struct exchange *exchange, const struct member_copy *member)
+{
+    struct buf *out = &exchange->text;
+    const struct member_health *health =
+        health_of_member(health_of(exchange), member->group, member->id);
+    json_writer_set_optional(out, "lag", health == NULL ? -1 : health->lag);
+    json_writer_set_optional(out, "failures", member->failures);
+    json_writer_set_optional(out, "restarts", health == NULL ? -1 : health->restarts);
+}
+
 int32_t member_respond(struct exchange *exchange, const struct member_copy *member)
 {
     struct buf *out = &exchange->text;
@@ -434,6 +448,7 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     json_writer_set_number(out, "epoch", member->epoch);
     json_writer_set_string(out, "state", member->state);
     json_writer_set_text(out, "subscribed_regex", member->regex);
+    write_health(exchange, member);
     page_yield(exchange);
 
     bool is_in_consumer_group = member->state != NULL;

@@ -63,7 +63,13 @@ function nameCell(member) {
 
 export function showMembers({ members, member_count, next }) {
   const filter = search('name', 'Search members…', { 'data-pager': 'members' });
-  const columns = { Member: nameCell, 'Shards.number': (member) => number(shardCount(member)) };
+  const columns = {
+    Member: nameCell,
+    'Shards.number': (member) => number(shardCount(member)),
+    'Lag.number': (member) => number(member.lag),
+    'Failures.number': (member) => number(member.failures),
+    'Restarts.number': (member) => number(member.restarts),
+  };
   const none = route().name ? 'No member matches.' : 'This group has no members.';
   return h(
     'section.members',

@@ -25,6 +25,18 @@ struct session_view member_view_session(const struct group_slot *slot, const str
     return view;
 }
 
+int64_t member_view_failures(const struct group_slot *slot, const struct member *member)
+{
+    if (slot->runtime == NULL || !consumer_is_worker(member)) {
+        return -1;
+    }
+    const struct member_session *session = session_of(slot->runtime, member);
+    if (session == NULL || session->consumer == NULL) {
+        return -1;
+    }
+    return session->consumer->failures;
+}
+
 enum member_view_role member_view_role(const struct group_slot *slot, const struct member *member)
 {
     if (group_policy_drain(slot->committed, member) != NULL) {

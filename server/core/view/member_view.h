@@ -22,6 +22,10 @@ struct session_view {
 };
 struct session_view member_view_session(const struct group_slot *slot, const struct member *member);
 
+/* The failures that a worker has reported to this leader; -1: it is no worker, or has no session.
+ */
+int64_t member_view_failures(const struct group_slot *slot, const struct member *member);
+
 /* See docs/guides/deploys.md. */
 enum member_view_role {
     MEMBER_VIEW_ACTIVE,

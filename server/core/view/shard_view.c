@@ -17,14 +17,15 @@ struct failure_view shard_view_failure(const struct group_slot *slot,
                                        uint64_t topic,
                                        int32_t partition)
 {
-    const struct failure_report *report = failures_of(slot, topic, partition);
-    if (report == NULL) {
+    const struct shard_failure *shard = failures_of(slot, topic, partition);
+    if (shard == NULL) {
         return (struct failure_view){.is_failing = false};
     }
     return (struct failure_view){
         .is_failing = true,
-        .count = report->count,
-        .error = report->error,
+        .count = shard->report.count,
+        .failed_ms = shard->failed_ms,
+        .error = shard->report.error,
     };
 }
 
@@ -41,12 +42,17 @@ struct stall_view shard_view_stall(const struct group_slot *slot, uint64_t topic
     };
 }
 
-int64_t shard_view_lag(const struct group_slot *slot,
-                       uint64_t topic,
-                       int32_t partition,
-                       int64_t now_ms)
+struct lag_view shard_view_lag(const struct group_slot *slot,
+                               uint64_t topic,
+                               int32_t partition,
+                               int64_t now_ms)
 {
-    return loads_lag_of(slot, topic, partition, now_ms);
+    const struct shard_lag *lag = loads_lag_of(slot, topic, partition, now_ms);
+    if (lag == NULL) {
+        return (struct lag_view){.offsets = -1};
+    }
+    return (struct lag_view){
+        .offsets = lag->offsets, .changed_ms = lag->changed_ms, .end = lag->end};
 }
 
 double shard_view_load(const struct group_slot *slot,

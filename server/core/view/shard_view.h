@@ -17,8 +17,9 @@ struct group_slot;
 /* ---- Reports of workers ---- */
 
 struct failure_view {
-    bool is_failing; /* under its current owner; if not, the rest is zero */
-    int32_t count;   /* consecutive failures */
+    bool is_failing;   /* under its current owner; if not, the rest is zero */
+    int32_t count;     /* consecutive failures */
+    int64_t failed_ms; /* when this leader learned of the last one */
     struct span error;
 };
 struct failure_view shard_view_failure(const struct group_slot *slot,
@@ -34,11 +35,15 @@ struct stall_view shard_view_stall(const struct group_slot *slot,
                                    uint64_t topic,
                                    int32_t partition);
 
-/* The lag that the current owner has reported, or -1. */
-int64_t shard_view_lag(const struct group_slot *slot,
-                       uint64_t topic,
-                       int32_t partition,
-                       int64_t now_ms);
+struct lag_view {
+    int64_t offsets;    /* as the current owner has reported; if -1, the rest is zero */
+    int64_t changed_ms; /* when that number or the shard's offset last changed */
+    int64_t end;        /* of the shard at that time; -1: unknown, as in Kafka's topics */
+};
+struct lag_view shard_view_lag(const struct group_slot *slot,
+                               uint64_t topic,
+                               int32_t partition,
+                               int64_t now_ms);
 /* The smoothed load, or 0 without a recent report. */
 double shard_view_load(const struct group_slot *slot,
                        uint64_t topic,

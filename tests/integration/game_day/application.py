@@ -1,7 +1,8 @@
 """A worker or a Kafka consumer: application.py FUNCTION ARGUMENTS-AS-JSON.
 
 It appends each processed record to the file `journal`. A file named after a fault enables that
-fault for the records that match its content, a pattern for "TOPIC/SHARD OFFSET".
+fault for the records that match its content, a pattern for "TOPIC/SHARD OFFSET". The
+pattern of `retry` is for "TOPIC/SHARD", and that of `slow_worker` for the name of a worker.
 """
 
 import fnmatch
@@ -29,6 +30,9 @@ def process(record):
         time.sleep(86400)
     if has_fault("error", record):
         raise RuntimeError("token expired")
+    if has_fault("disconnect", record):  # the retry succeeds
+        os.unlink("disconnect")
+        raise ConnectionResetError()
     if has_fault("crash", record):
         os.kill(os.getpid(), signal.SIGKILL)
     if has_fault("slow", record):
@@ -45,8 +49,12 @@ def worker(group, started, batch_s=0, sleep_s=1, reports_lag=False, **options):
         while shard.is_mine():
             end = 0 if shard.name.startswith("idle") else int(time.monotonic() - started)
             time.sleep(batch_s)
+            while has_fault("retry", shard.id) and shard.is_mine():
+                shard.sleep(1)
             while shard.offset < end and shard.is_mine():
                 process(f"{shard.id} {shard.offset}")
+                if has_fault("slow_worker", options.get("name", "")):
+                    time.sleep(4)
                 shard.save(shard.offset + 1)
                 if reports_lag:
                     shard.report_lag(int(time.monotonic() - started) - shard.offset)
@@ -56,7 +64,7 @@ def worker(group, started, batch_s=0, sleep_s=1, reports_lag=False, **options):
     roster.Worker(client, group, [group], work, **options).run()
 
 
-def consumer(topics, **settings):
+def consumer(topics, changelog=None, **settings):
     import confluent_kafka
 
     stop = threading.Event()
@@ -77,7 +85,8 @@ def consumer(topics, **settings):
         record = client.poll(1)
         if record is not None and not record.error():
             process(f"{record.topic()}/{record.partition()} {record.offset()}")
-            client.store_offsets(record)
+            if record.topic() != changelog:
+                client.store_offsets(record)
     client.close()
 
 

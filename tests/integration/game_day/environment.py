@@ -24,6 +24,7 @@ SETTINGS = {
     "health.max.shards": 10_000,
     "gateway.log.ends.interval.ms": 1000,
     "gateway.offsets.mirror.interval.ms": 1000,
+    "offsets.retention.check.interval.ms": 1000 * THRESHOLD_S,
     "raft.heartbeat.interval.ms": 250,
     "disk.free.min.bytes": 32 << 20,
 }
@@ -251,7 +252,7 @@ class Group:
 
     def __exit__(self, *_):
         """Deletes the group, so that it raises no alarm in later incidents."""
-        for fault in "hang", "crash", "slow":
+        for fault in "hang", "crash", "slow", "slow_worker":
             (self.directory / fault).unlink(missing_ok=True)
         self.stop()
         self.day.poll(lambda: not self.describe()["members"])

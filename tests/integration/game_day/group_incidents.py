@@ -1,5 +1,7 @@
 """Each function causes, diagnoses and cures an incident. Its group must then recover."""
 
+import time
+
 from tests.harness import brokers
 from tests.integration.game_day.environment import PARTITIONS
 from tests.integration.gateway.testbed import CLASSES
@@ -136,6 +138,45 @@ def worker_falls_behind(group):
     group.repair("slow")
 
 
+def one_worker_is_slow(group):
+    group.workers(2, busy=6, reports_lag=True)
+    group.worker(name="old-host", reports_lag=True)
+    group.settles()
+    group.inject("slow_worker", "old-host")
+    finding = group.diagnose("lagging", "group drain")
+    assert finding["members"] == ["old-host"]
+    group.run_command(finding)
+
+
+def two_workers_have_one_name(group):
+    group.workers(1, busy=2, name="twin")
+    twin = group.worker(name="twin")
+    group.diagnose("frequent_rebalances", "twin", "--name")
+    group.stop(twin)
+
+
+def only_singleton_dies(group):
+    command = "rosterctl", "work", "--single", group.name, "--", "sleep", "86400"
+    group.spawn(*command)
+    group.settles()
+    group.stop()
+    group.diagnose("no_members")
+    group.spawn(*command)
+
+
+def worker_only_retries_after_reporting_no_lag(group):
+    def is_stalled():
+        end = int(time.monotonic() - group.started)
+        group.day.shell(f"rosterctl topic end {group.name} 0={end}")
+        return group.day.doctor(group.name)["health"] == "unhealthy"
+
+    group.workers(1, busy=1, reports_lag=True)
+    group.inject("retry")
+    group.day.poll(is_stalled)
+    group.diagnose("stalled", "the same offset")
+    group.repair("retry")
+
+
 # Kafka consumers
 
 
@@ -144,6 +185,16 @@ def consumer_blocks_in_its_first_batch(group):
     group.consumer(group.day.feed("unread", count=1, every_s=1))
     group.day.poll(lambda: group.describe()["members"])
     group.diagnose("stalled")
+    group.repair("hang")
+
+
+def blocked_consumer_leaves_its_group(group):
+    group.inject("hang")
+    topic = group.day.feed("abandoned", count=1, every_s=1)
+    group.consumer(topic, session_timeout_ms=10_000, max_poll_interval_ms=10_000)
+    group.day.poll(lambda: group.describe()["members"])
+    group.day.poll(lambda: "no_subscriber" in str(group.day.doctor(group.name)))
+    group.diagnose("no_subscriber")
     group.repair("hang")
 
 

@@ -20,6 +20,11 @@ def long_batch(group):
     group.workers(1, busy=0, idle=1, batch_s=2 * THRESHOLD_S, session_ms=120_000)
 
 
+def connection_drops_once(group):
+    group.workers(1, busy=1)
+    group.inject("disconnect")
+
+
 def daily_job(group):
     group.create_shards(busy=0, idle=1)
     group.command("true", "--cron", "@daily")
@@ -47,6 +52,12 @@ def scaled_to_zero(group):
 
 def idle_consumer(group):
     group.consumer(group.day.feed("idle", count=0, every_s=86400))
+
+
+def stream_processor_with_a_changelog(group):
+    changelog = group.day.feed("changelog", count=1, every_s=1)
+    group.consumer(group.day.orders, changelog, changelog=changelog)
+    group.shards -= {f"{changelog}/{partition}" for partition in range(PARTITIONS)}
 
 
 def bursty_consumer(group):

@@ -219,6 +219,7 @@ class Visit:
         self.sees_only(OWNERS, "worker-3")
         self.tab.enter("name", "r-3")
         self.sees_only(".members .who", "worker-3")
+        self.sees_only(".members td:nth-child(n+4)", "0")  # failures and restarts
         self.tab.click(".members a.member")
         self.wait_for_text("h1", "worker-3")
         self.wait_for_text(".stats", "peak")

@@ -23,7 +23,7 @@ class Commands(worker_api.Case):
 
     def test_members_and_owners_have_names(self):
         self.assertEqual(
-            [row[:1] + row[3:5] for row in rows(self.ctl("group members g -o wide"))[1:]],
+            [[row[0], row[3], row[7]] for row in rows(self.ctl("group members g -o wide"))[1:]],
             [["big", "1", "10.0.0.7:80"], ["web:42", "1", "-"]],
         )
         self.assertNotIn(self.other.id, self.ctl("group describe g"))
@@ -69,14 +69,14 @@ class Commands(worker_api.Case):
 
     def test_failing_shards_have_that_state_and_their_error_is_shown_once(self):
         for member in self.members:
-            self.report(member, "failures", count=1, error="no database")
+            self.report(member, "failures", count=2, error="no database")
         self.wait(lambda: "(failing" in self.ctl("group describe g"), 10, "no finding")
         text = self.ctl("group describe g")
         self.assertEqual([row[-1] for row in rows(text)[1:3]], ["failing"] * 2)
         self.assertRegex(text, r"\njobs/0 +2 +no database\n")
         self.assertEqual(text.count("no database"), 1)
         self.assertRegex(
-            self.ctl("shard describe g jobs/1"), "Failures +1\nLast error +no database"
+            self.ctl("shard describe g jobs/1"), "Failures +2\nLast error +no database"
         )
 
     def test_a_stalled_shard_has_that_state_and_a_location(self):

@@ -159,6 +159,33 @@ class Consumers(Case):
         self.classic().commit({JOBS[0]: next(ends)})
         self.until()
 
+    def test_a_blocked_consumer_leaves_a_backlog_that_does_not_grow(self):
+        self.watch(settings={"offsets.retention.check.interval.ms": 100})
+        self.report_ends(1000)
+        member = self.classic()
+        self.until("lag_uncertain")
+        member.leave()
+        self.wait(lambda: "nothing is being read" in str(self.findings()), 10, "no finding")
+        self.classic("other", partitions=[]).leave()
+        self.wait(lambda: len(self.get("/v1/groups")["groups"]) < 2, 10, "no group expires")
+        self.until("lag_uncertain")
+        self.report_ends(1005)
+        self.until("no_subscriber")
+
+    def test_a_topic_without_commits_is_no_stall_if_the_group_commits_in_another(self):
+        def produce():
+            self.report_ends(next(ends))
+
+        self.watch()
+        self.cluster.create_topic("input", 1)
+        member, ends = self.classic(partitions=[*JOBS, ("input", 0)]), itertools.count(1000)
+        self.until("stalled", step=produce)
+        member.commit({("input", 0): 1})
+        found = self.until("no_commits", step=produce)
+        self.assertEqual((found["severity"], found["shards"]), ("info", ["jobs/0"]))
+        member.commit({JOBS[1]: 0})
+        self.until("stalled", step=produce)
+
     def test_commands_quote_any_name(self):
         self.watch()
         for name in "-x", "it's $(false) *", "a\n\x1b'1\\é":
@@ -358,6 +385,87 @@ class Consumers(Case):
         self.wait(lambda: "not_monitored" not in self.findings("h"), 10, "no room is freed")
 
 
+def report(member, shards, **fields):
+    """The same report for each of these shards of a worker."""
+    return {name: {"owner_epoch": member.shards[name]["owner_epoch"], **fields} for name in shards}
+
+
+class Members(Case):
+    def two_workers(self, threshold_ms=240):
+        self.watch(threshold_ms)
+        members = [worker_api.Member(self.cluster, name=name) for name in ("bad", "good")]
+        self.settle(members, [2, 2])
+        return members
+
+    def shows(self, column, expected):
+        """Waits until `group members` has these values, by member."""
+
+        def is_shown():
+            node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+            lines = rosterctl("-b", node, "group", "members", "g").stdout.splitlines()
+            head, *rows = map(str.split, lines)
+            shown[:] = [{row[0]: row[head.index(column)] for row in rows}]
+            return shown == [expected]
+
+        shown = []
+        self.wait(is_shown, 10, shown)
+
+    def test_the_advice_for_a_lag_depends_on_where_it_is(self):
+        def advises(words, slow_shards):
+            offset = next(offsets)
+            for member in bad, good:
+                lag = {name: 9 * offset if name in slow_shards else 0 for name in member.shards}
+                member.send_heartbeat(offsets=report(member, member.shards, offset=offset), lag=lag)
+            found.update(self.findings().get("lagging", {}))
+            return words in found["advice"] and found["count"] == len(slow_shards)
+
+        bad, good = self.two_workers()
+        offsets, found = itertools.count(1), {"advice": ""}
+        self.wait(lambda: advises("Add members", bad.shards | good.shards), 20, found)
+        self.wait(lambda: advises("Only this member", bad.shards), 20, found)
+        self.assertEqual(found["members"], ["bad"])
+        self.assertEqual(found["command"], "rosterctl group drain g bad")
+        self.wait(lambda: advises("Only this shard", [min(bad.shards)]), 20, found)
+
+    def test_failures_on_one_member(self):
+        bad, _ = self.two_workers()
+        failures = report(bad, bad.shards, count=2, error="disk full")
+        for _ in range(2):
+            bad.send_heartbeat(failures=failures, lag=dict.fromkeys(bad.shards, 30))
+        self.wait(lambda: "group drain g bad" in str(self.findings()), 10, "no drain")
+        self.shows("LAG", {"bad": "60", "good": "-"})
+        bad.send_heartbeat(failures=report(bad, bad.shards, count=0))
+        self.shows("FAILURES", {"bad": "4", "good": "0"})
+
+    def test_restarts_are_counted_by_name_or_by_host(self):
+        self.watch(12_000, shards=2)
+        steady = worker_api.Member(self.cluster, process="host:1")
+        self.settle([steady], [2])
+        for pid in 2, 3:
+            for about in {"process": f"host:{pid}"}, {"name": "w", "process": f"pod-{pid}:1"}:
+                member = worker_api.Member(self.cluster, **about)
+                self.settle([steady, member], [1, 1])
+                member.leave()
+                self.settle([steady], [2])
+        worker_api.Member(self.cluster, process="host:4").send_heartbeat()
+        worker_api.Member(self.cluster, name="w").send_heartbeat()
+        self.shows("RESTARTS", {"host:1": "0", "host:4": "2", "w": "2"})
+
+    def test_two_workers_with_one_name(self):
+        def replace():
+            members.append(worker_api.Member(self.cluster, name="twin"))
+            members[-1].send_heartbeat()
+            if len(members) > 1:
+                members.pop(0).leave()
+            self.settle(members, [4])
+            return "its own --name" in str(self.findings())
+
+        self.watch(2400, settings={"group.consumer.assignment.interval.ms": 0})
+        members = []
+        self.wait(replace, 60, "no finding")
+        self.until(step=members[0].send_heartbeat)
+
+
 class Workers(Case):
     def save(self, member, idle=()):
         offset = time.monotonic_ns() // 1000
@@ -432,6 +540,32 @@ class Workers(Case):
         self.until("lag_uncertain", step=lambda: member.send_heartbeat(lag={"jobs/0": 500}))
         self.assertEqual(self.get("/v1/groups/g")["lag"], 500)
         self.until("stalled", step=lambda: member.send_heartbeat(lag={"jobs/0": next(lags)}))
+
+    def test_a_reported_lag_is_outdated_when_the_end_grows(self):
+        def shown_lag(offset, lag):
+            offsets = report(member, ["jobs/0"], offset=offset)
+            member.send_heartbeat(offsets=offsets, lag={"jobs/0": lag})
+            return self.get("/v1/groups/g/offsets")["offsets"][0]["lag"]
+
+        member = worker_api.Member(self.watch(shards=1))
+        self.settle([member], [1])
+        self.assertEqual(shown_lag(offset=5, lag=0), 0)
+        self.report_ends(4000)
+        self.assertEqual(shown_lag(offset=5, lag=0), 3995)
+        self.until("stalled", step=lambda: shown_lag(offset=5, lag=0))
+        self.assertEqual(shown_lag(offset=5, lag=7), 7)
+        self.report_ends(4001)
+        self.assertEqual(shown_lag(offset=5, lag=7), 3996)
+        self.assertEqual(shown_lag(offset=6, lag=7), 7)
+
+    def test_one_failure_is_a_finding_only_for_a_cron_job(self):
+        member = worker_api.Member(self.watch())
+        self.settle([member], [4])
+        text = "2020-01-01T00:00:00Z begun next=2020-01-02T00:00:00Z schedule=@daily"
+        member.send_heartbeat(offsets=report(member, ["jobs/1"], offset=1000, text=text))
+        failures = report(member, ["jobs/0", "jobs/1"], count=1, error="connection reset")
+        found = self.until("failing", step=lambda: member.send_heartbeat(failures=failures))
+        self.assertEqual(found["shards"], ["jobs/1"])
 
     def test_the_commands_for_unowned_shards(self):
         self.watch()

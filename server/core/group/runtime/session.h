@@ -54,6 +54,7 @@ struct consumer_session {
     int64_t began_ms;              /* when the member joined, or this leader took it over */
     int64_t heard_ms;              /* the last renewal by the client; -1: none */
     int64_t worked_ms;           /* for how long it has had shards, between began_ms and heard_ms */
+    int64_t failures;            /* of its work, as reported since began_ms */
     uint64_t batch;              /* the last batch of the group with a record of this member */
     struct principal *principal; /* a reference, for regex_acl.h; may be NULL */
     uint32_t delegate_version;   /* of [principal] at the last heartbeat */

@@ -2,6 +2,7 @@
  * end offset. */
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/worker/offset_metadata.h"
 #include "server/core/group/worker/shard_id.h"
@@ -135,10 +136,15 @@ static const char *add(struct collector *collector,
     }
 
     const char *why = reserve_quota(collector, row, progress.metadata);
-    if (why == NULL) {
-        collector->record->offsets[collector->record->offsets_count++] = progress;
+    if (why != NULL) {
+        return why;
     }
-    return why;
+    collector->record->offsets[collector->record->offsets_count++] = progress;
+    if (row == NULL || row->offset != progress.offset) {
+        loads_confirm_lag(&hb->runtime->consumer->balance.loads, id.topic, id.partition,
+                          hb->c->now_ms);
+    }
+    return NULL;
 }
 
 /* Indexes the request's offsets, followed by its finished shards. */

@@ -5,6 +5,7 @@
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state_edit.h"
+#include "server/core/view/shard_view.h"
 #include "server/server.h"
 #include "tests/unit/server/core/state/apply/state_fixture.h"
 
@@ -95,6 +96,56 @@ Test(health, five_dropouts_are_reported_until_two_more_would_have_been_due)
     cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 5);
     check.wall_ms++;
     cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 0);
+}
+
+static struct finding rebalance_after(int64_t ms, enum rebalance_cause cause, int32_t members)
+{
+    check.wall_ms += ms;
+    struct rebalance entry = {.id = (uint64_t)check.wall_ms,
+                              .cause = (int8_t)cause,
+                              .began_ms = check.wall_ms,
+                              .members_before = members};
+    struct group_slot *slot = state_group_by_id(fixture.state, check.id);
+    cr_assert(rebalance_history_put(fixture.state, state_edit_group(fixture.state, slot), &entry));
+    return find(check_rebalancing, FINDING_FREQUENT_REBALANCES);
+}
+
+Test(health, more_rebalances_than_two_deploys_take_are_reported_until_a_quiet_minute)
+{
+    for (int i = 0; i < 20 + 6 * 50; i++) {
+        cr_assert_eq(rebalance_after(MINUTE_MS - 1, CAUSE_CHANGE, 50).count, 0);
+    }
+    cr_assert_eq(rebalance_after(1, CAUSE_CHANGE, 50).count, 321);
+    check.wall_ms += MINUTE_MS - 1;
+    cr_assert_eq(find(check_rebalancing, FINDING_FREQUENT_REBALANCES).count, 321);
+    check.wall_ms++;
+    cr_assert_eq(find(check_rebalancing, FINDING_FREQUENT_REBALANCES).count, 0);
+    cr_assert_eq(rebalance_after(1, CAUSE_CHANGE, 50).count, 0);
+}
+
+Test(health, a_series_of_rebalances_must_last_a_minute_and_survives_a_failover)
+{
+    for (int i = 0; i < 60; i++) {
+        cr_assert_eq(rebalance_after(1000, CAUSE_PIN, 1).count, 0);
+    }
+    track = (struct group_track){0};
+    struct finding finding = rebalance_after(1000, CAUSE_LOAD, 1);
+    cr_assert_eq(finding.count, 61);
+    cr_assert_str_eq(finding.detail, "for 60 s, most often with the cause `pin`");
+}
+
+Test(health, new_shards_that_move_no_others_are_not_constant_rebalancing)
+{
+    for (int i = 0; i < 100; i++) {
+        cr_assert_eq(rebalance_after(10000, CAUSE_TOPICS, 1).count, 0);
+    }
+}
+
+Test(health, a_single_failure_counts_if_it_is_never_withdrawn)
+{
+    struct failure_view failure = {.is_failing = true, .count = 1, .failed_ms = NOW_MS};
+    cr_assert(shard_status_has_resumed(&failure, NULL, NOW_MS + 2 * MINUTE_MS - 1));
+    cr_assert_not(shard_status_has_resumed(&failure, NULL, NOW_MS + 2 * MINUTE_MS));
 }
 
 /* Whether the verdict is unknown while a new leader has seen no progress of the shard. */

@@ -237,6 +237,18 @@ static struct span truncated(struct span text, size_t len_max)
     return span_of(text.data, len);
 }
 
+static void count_for_owner(struct group_runtime *runtime,
+                            const struct failure_report *report,
+                            int32_t added)
+{
+    const struct member *owner =
+        consumer_owner(runtime->slot->committed, report->topic, report->partition);
+    struct member_session *session = owner == NULL ? NULL : session_of(runtime, owner);
+    if (session != NULL) {
+        session->consumer->failures += added;
+    }
+}
+
 void failures_report(struct coordinator *c,
                      struct group_runtime *runtime,
                      const struct failure_report *report)
@@ -255,6 +267,7 @@ void failures_report(struct coordinator *c,
     int32_t known = shard->report.owner_epoch == report->owner_epoch ? shard->report.count : 0;
     if (report->count > known) {
         c->counters.shard_failures += (uint64_t)(report->count - known);
+        count_for_owner(runtime, report, report->count - known);
         if (known > 0) {
             shard->interval_ms = max(shard->interval_ms, c->now_ms - shard->failed_ms);
         }
@@ -301,16 +314,16 @@ static const struct failures *table_of(const struct group_slot *slot)
     return &runtime->consumer->failures;
 }
 
-const struct failure_report *failures_of(const struct group_slot *slot,
-                                         uint64_t topic,
-                                         int32_t partition)
+const struct shard_failure *failures_of(const struct group_slot *slot,
+                                        uint64_t topic,
+                                        int32_t partition)
 {
     const struct shard_failure *shard =
         sorted_array_find(&table_of(slot)->shards, key_of(topic, partition));
     if (shard == NULL || !is_failing(slot->committed, &shard->report)) {
         return NULL;
     }
-    return &shard->report;
+    return shard;
 }
 
 const struct stall_report *failures_stall_of(const struct group_slot *slot,

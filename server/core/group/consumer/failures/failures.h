@@ -72,11 +72,12 @@ bool failures_should_move(const struct group_slot *slot,
 
 /* ---- For any group on any node; a follower knows no failures ---- */
 
-/* The current owner's report, valid until the next yield; NULL: the shard is not failing. */
-const struct failure_report *failures_of(const struct group_slot *slot,
-                                         uint64_t topic,
-                                         int32_t partition);
-/* The same for a stall. */
+/* The entry with the current owner's report, valid until the next yield; NULL: the shard is not
+ * failing. */
+const struct shard_failure *failures_of(const struct group_slot *slot,
+                                        uint64_t topic,
+                                        int32_t partition);
+/* The current owner's report of a stall, or NULL. */
 const struct stall_report *failures_stall_of(const struct group_slot *slot,
                                              uint64_t topic,
                                              int32_t partition);

@@ -4,6 +4,7 @@
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/limits.h"
+#include "server/core/state/topic/lineage.h"
 
 _Static_assert(LIMIT_LOAD_MEMORY_MS < LIMIT_SHARD_REST_MS, "a new shard inherits no load");
 
@@ -55,32 +56,51 @@ void loads_set_lag(struct loads *loads,
 {
     struct topic_loads *entry = edit_topic(loads, topic, lag.reported_ms);
     struct shard_lag *stored = sparse_edit(&entry->lags, sizeof lag, partition);
+    if (stored->owner_epoch == lag.owner_epoch && stored->offsets == lag.offsets) {
+        stored->reported_ms = lag.reported_ms;
+        return;
+    }
     *stored = lag;
+    loads_confirm_lag(loads, topic, partition, lag.reported_ms);
 }
 
-int64_t loads_lag_of(const struct group_slot *slot,
-                     uint64_t topic,
-                     int32_t partition,
-                     int64_t now_ms)
+void loads_confirm_lag(struct loads *loads,
+                       const struct topic *topic,
+                       int32_t partition,
+                       int64_t now_ms)
+{
+    struct topic_loads *entry = sorted_array_find(&loads->topics, topic->id);
+    if (entry == NULL || sparse_find(&entry->lags, sizeof(struct shard_lag), partition) == NULL) {
+        return;
+    }
+    struct shard_lag *lag = sparse_edit(&entry->lags, sizeof *lag, partition);
+    lag->changed_ms = now_ms;
+    lag->end = lineage_shard(topic, partition)->end;
+}
+
+const struct shard_lag *loads_lag_of(const struct group_slot *slot,
+                                     uint64_t topic,
+                                     int32_t partition,
+                                     int64_t now_ms)
 {
     bool has_runtime = slot->runtime != NULL && slot->runtime->consumer != NULL;
     if (!has_runtime || slot->committed->consumer == NULL) {
-        return -1;
+        return NULL;
     }
 
     const struct topic_loads *entry =
         sorted_array_find(&slot->runtime->consumer->balance.loads.topics, topic);
     if (entry == NULL) {
-        return -1;
+        return NULL;
     }
 
     const struct shard_lag *lag = sparse_find(&entry->lags, sizeof *lag, partition);
     if (lag == NULL || now_ms - lag->reported_ms >= LIMIT_LOAD_MEMORY_MS) {
-        return -1;
+        return NULL;
     }
     const struct assigned_range *range = consumer_assigned_range(slot->committed, topic, partition);
     bool is_from_current_owner = range != NULL && range->owner_epoch == lag->owner_epoch;
-    return is_from_current_owner ? lag->offsets : -1;
+    return is_from_current_owner ? lag : NULL;
 }
 
 static void drop(struct loads *loads, uint64_t topic, struct topic_loads *entry)

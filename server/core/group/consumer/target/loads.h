@@ -21,6 +21,10 @@ struct shard_lag {
     uint64_t owner_epoch; /* 0: none was reported */
     int64_t reported_ms;
     int64_t offsets;
+
+    /* Set by this module. They let readers tell whether a repeated report is outdated. */
+    int64_t changed_ms; /* when [offsets] or the shard's offset last changed */
+    int64_t end;        /* of the shard at that time; -1: unknown */
 };
 
 struct topic_loads {
@@ -47,11 +51,16 @@ void loads_set_lag(struct loads *loads,
                    const struct topic *topic,
                    int32_t partition,
                    struct shard_lag lag);
-/* The lag that the shard's current owner has reported, or -1. For any group on any node. */
-int64_t loads_lag_of(const struct group_slot *slot,
-                     uint64_t topic,
-                     int32_t partition,
-                     int64_t now_ms);
+/* Notes that the shard's offset advances, which confirms its reported lag, if it has one. */
+void loads_confirm_lag(struct loads *loads,
+                       const struct topic *topic,
+                       int32_t partition,
+                       int64_t now_ms);
+/* The lag that the shard's current owner has reported, or NULL. For any group on any node. */
+const struct shard_lag *loads_lag_of(const struct group_slot *slot,
+                                     uint64_t topic,
+                                     int32_t partition,
+                                     int64_t now_ms);
 /* Drops the topics that were not edited for LIMIT_LOAD_MEMORY_MS. */
 void loads_expire(struct loads *loads, int64_t now_ms);
 /* Drops all topics but those with these ids, which are sorted. */

@@ -63,7 +63,8 @@ static const struct stall_report *stall(int32_t shard)
 
 static int64_t lag(int32_t shard)
 {
-    return loads_lag_of(slot(), topic(), shard, fixture.harness.now_ms);
+    const struct shard_lag *report = loads_lag_of(slot(), topic(), shard, fixture.harness.now_ms);
+    return report == NULL ? -1 : report->offsets;
 }
 
 Test(stalls, a_stall_lasts_until_a_heartbeat_omits_it)

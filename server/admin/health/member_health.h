@@ -1,0 +1,23 @@
+/* What a group's check has found about each of its members. */
+#ifndef SERVER_ADMIN_HEALTH_MEMBER_HEALTH_H
+#define SERVER_ADMIN_HEALTH_MEMBER_HEALTH_H
+
+#include <stdint.h>
+
+struct member_health {
+    uint64_t id;          /* member.id */
+    int64_t lag;          /* the sum over its shards; -1: unknown */
+    int32_t shards_count; /* that it owns */
+    int32_t restarts;     /* see check_restarts.c */
+};
+
+struct member_health_list {
+    struct member_health *at; /* owned */
+    int32_t count;
+};
+
+void member_health_sort(struct member_health_list *list);
+/* The list must be sorted. NULL: the member has joined since it was made. */
+struct member_health *member_health_find(const struct member_health_list *list, uint64_t id);
+
+#endif
