@@ -345,9 +345,8 @@ def main(root):
         with open(os.path.join(root, path), encoding="utf-8", errors="replace") as f:
             texts[path] = f.read()
     cmake = "\n".join(t for p, t in texts.items() if p.endswith("CMakeLists.txt"))
-    documents = citations.Documents(
-        texts["docs/internals/invariants.md"], texts["docs/reference/protocol.md"], paths
-    )
+    rules = "\n".join(t for p, t in texts.items() if p.startswith(citations.RULE_PAGES))
+    documents = citations.Documents(rules, texts["docs/reference/protocol.md"], paths)
     bad = 0
     for path in paths:
         found = [

@@ -134,7 +134,8 @@ class Rules(unittest.TestCase):
 
 
 INVARIANTS = """
-- **R13 (lost responses).** A client that has missed a response gets it again.
+## R13 (lost responses)
+A client that has missed a response gets it again.
 | L8 (torn truncation) | cannot load it | `raftlog/disk/truncation.h` |
 """
 DOCUMENTS = citations.Documents(

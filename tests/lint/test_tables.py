@@ -72,7 +72,14 @@ class Records(unittest.TestCase):
 class Invariants(unittest.TestCase):
     def setUp(self):
         self.text = (DOCS / "invariants.md").read_text(encoding="utf-8")
-        self.words = set(re.findall(r"`([^`]+)`", self.text))
+        self.rules = text_of("docs/internals/rules/*.md")
+        self.words = set(re.findall(r"`([^`\n]+)`", self.text + self.rules))
+
+    def test_every_rule_has_a_section_and_a_row(self):
+        sections = re.findall(r"^## (R\d+ .+)$", self.rules, re.M)
+        rows = re.findall(r"^\| (R\d+ .+?) \|", self.text, re.M)
+        self.assertGreater(len(rows), 30)
+        self.assertCountEqual(sections, rows)
 
     def test_functions_exist(self):
         code = text_of("rpc/*/*.[ch]", "server/**/*.[ch]", "raftlog/**/*.[ch]")
