@@ -19,22 +19,38 @@ type Credentials struct {
 	// TokenProvider returns a bearer token. It is called for each request, and should cache. While
 	// a call is slow, requests use the previous token. It takes precedence over Token, TokenFile
 	// and User, in that order.
-	TokenProvider                func(context.Context) (string, error)
-	Token, TokenFile             string
+	TokenProvider func(context.Context) (string, error)
+
+	// Token is a bearer token. TokenFile has one in its first line.
+	Token, TokenFile string
+
+	// User logs in with Password, or with the first line of PasswordFile.
 	User, Password, PasswordFile string
-	CAFile, CertFile, KeyFile    string // PEM. The key may be in CertFile.
+
+	// These are PEM files: the trusted authorities, and the client's own certificate and key.
+	// The key may be in CertFile.
+	CAFile, CertFile, KeyFile string
 }
 
 func (c *Credentials) variables() map[string]*string {
-	return map[string]*string{"ROSTER_TOKEN_FILE": &c.TokenFile, "ROSTER_USER": &c.User,
-		"ROSTER_PASSWORD": &c.Password, "ROSTER_PASSWORD_FILE": &c.PasswordFile,
-		"ROSTER_CA_FILE": &c.CAFile, "ROSTER_CERT_FILE": &c.CertFile, "ROSTER_KEY_FILE": &c.KeyFile}
+	return map[string]*string{
+		"ROSTER_TOKEN_FILE":    &c.TokenFile,
+		"ROSTER_USER":          &c.User,
+		"ROSTER_PASSWORD":      &c.Password,
+		"ROSTER_PASSWORD_FILE": &c.PasswordFile,
+		"ROSTER_CA_FILE":       &c.CAFile,
+		"ROSTER_CERT_FILE":     &c.CertFile,
+		"ROSTER_KEY_FILE":      &c.KeyFile,
+	}
 }
 
 func (c *Credentials) setDefaults() {
 	// A variable is ignored if it would override, or not match, this argument.
 	conflicts := map[*string]string{
-		&c.TokenFile: c.User, &c.PasswordFile: c.Password, &c.KeyFile: c.CertFile}
+		&c.TokenFile:    c.User,
+		&c.PasswordFile: c.Password,
+		&c.KeyFile:      c.CertFile,
+	}
 	for name, field := range c.variables() {
 		if *field == "" && conflicts[field] == "" {
 			*field = os.Getenv(name)

@@ -8,8 +8,11 @@ import (
 	"time"
 )
 
-const lookupWait = 200 * time.Millisecond // before the previous addresses are used
-const attemptDelay, maxAttempts = 100 * time.Millisecond, 10
+const (
+	lookupWait   = 200 * time.Millisecond // before the previous addresses are used
+	attemptDelay = 100 * time.Millisecond // between the starts of two connection attempts
+	maxAttempts  = 10
+)
 
 var lookupHost = net.DefaultResolver.LookupHost
 
@@ -53,41 +56,66 @@ func (d *dialer) dial(ctx context.Context, network, target string) (net.Conn, er
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(target)
-	if len(d.known()) > 0 {
-		done := make(chan struct{})
-		go func() { d.resolve(context.Background(), host); close(done) }()
-		sleep(done, lookupWait)
-	} else if err := d.resolve(ctx, host); err != nil {
+	if err := d.refresh(ctx, host); err != nil {
 		return nil, err
 	}
-	type result struct {
-		conn net.Conn
-		err  error
-		i    int
+	return d.connectToAny(ctx, network, port)
+}
+
+// refresh looks the host up. Once addresses are known, a slow or failed lookup does not matter.
+func (d *dialer) refresh(ctx context.Context, host string) error {
+	if len(d.known()) == 0 {
+		return d.resolve(ctx, host)
 	}
-	addresses, results, ended := d.known(), make(chan result), make(chan struct{})
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		d.resolve(context.Background(), host) // A late result serves the next dial.
+	}()
+	sleep(done, lookupWait)
+	return nil
+}
+
+// connectToAny starts overlapping attempts, and returns the first connection. It tries an address
+// more than once, since a virtual address may lead to another machine each time.
+func (d *dialer) connectToAny(ctx context.Context, network, port string) (net.Conn, error) {
+	type result struct {
+		conn  net.Conn
+		err   error
+		index int
+	}
+	addresses := d.known()
+	results := make(chan result)
+	ended := make(chan struct{})
 	defer close(ended)
-	for started, failed := 0, 0; ; {
+
+	connect := func(index int) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(addresses[index], port))
+		select {
+		case results <- result{conn, err, index}:
+		case <-ended:
+			if err == nil {
+				conn.Close() // Another attempt was faster.
+			}
+		}
+	}
+
+	var started, failed int
+	for {
 		if started < maxAttempts {
-			go func(i int) {
-				conn, err := new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(addresses[i], port))
-				select {
-				case results <- result{conn, err, i}:
-				case <-ended:
-					if err == nil {
-						conn.Close()
-					}
-				}
-			}(started % len(addresses))
+			go connect(started % len(addresses))
 			started++
 		}
 		select {
 		case <-time.After(attemptDelay):
 		case r := <-results:
 			if r.err == nil {
-				d.demote(addresses[:r.i])
+				d.demote(addresses[:r.index])
 				return r.conn, nil
-			} else if failed++; failed == started && started >= min(len(addresses), maxAttempts) {
+			}
+			failed++
+			hasTriedAll := started >= min(len(addresses), maxAttempts)
+			if hasTriedAll && failed == started {
 				return nil, r.err
 			}
 		}

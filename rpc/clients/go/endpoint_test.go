@@ -32,7 +32,7 @@ func TestAWatchMovesPastTheSilentAndTheStaleAddressOfAName(t *testing.T) {
 	}
 	ctx, stop := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer stop()
-	err := NewClient("roster:"+port).Watch(ctx, "crew", func(map[string]*Owner) { stop() })
+	err := clientOf("roster:"+port).Watch(ctx, "crew", func(map[string]Owner) { stop() })
 	if err != context.Canceled {
 		t.Error(err)
 	}

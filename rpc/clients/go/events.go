@@ -4,19 +4,20 @@ package roster
 
 import (
 	"fmt"
-	"runtime/pprof"
 	"slices"
 	"strings"
 	"time"
 )
 
-const maxStopGrace = 5 * time.Second
-const maxLoggedShards = 10
-const groupLabel, shardLabel = "roster_group", "roster_shard" // pprof labels of a shard's goroutines
+const (
+	maxStopGrace    = 5 * time.Second
+	maxLoggedShards = 10
+)
 
 // notify runs the callback after all earlier ones, without delaying heartbeats.
 func (m *member) notify(callback func()) {
-	previous, done := m.lastCallback, make(chan struct{})
+	previous := m.lastCallback
+	done := make(chan struct{})
 	m.lastCallback = done
 	go func() {
 		defer close(done)
@@ -28,7 +29,11 @@ func (m *member) notify(callback func()) {
 }
 
 func (m *member) invoke(callback func()) {
-	if err := catchPanic(func() error { callback(); return nil }); err != nil {
+	err := catchPanic(func() error {
+		callback()
+		return nil
+	})
+	if err != nil {
 		m.log.Error("a callback failed", "error", err)
 	}
 }
@@ -42,6 +47,16 @@ func (m *member) announce(event string, ids []string, callback func([]string)) {
 	if callback != nil {
 		m.notify(func() { callback(ids) })
 	}
+}
+
+func (m *member) reachLeader() {
+	if m.ackedSeq == 0 {
+		m.readiness.hasJoined.Store(true)
+		m.log.Info("joined")
+	} else if !m.hasLeader {
+		m.log.Info("reached a leader again")
+	}
+	m.hasLeader = true
 }
 
 func (m *member) loseLeader(err error) {
@@ -72,26 +87,6 @@ func (m *member) warnIfOverdue(id string, ended <-chan struct{}) {
 			"shard", id, "waited", grace, "stack", strings.Join(m.stacksByShard()[id], "\n"))
 	}
 	<-ended
-}
-
-func (m *member) stacksByShard() map[string][]string {
-	var profile strings.Builder
-	pprof.Lookup("goroutine").WriteTo(&profile, 1)
-	group, stacks := fmt.Sprintf("%q:%q", groupLabel, m.Group), map[string][]string{}
-	for _, stack := range strings.Split(profile.String(), "\n\n") {
-		if _, rest, ok := strings.Cut(stack, shardLabel+`":"`); ok && strings.Contains(stack, group) {
-			id, _, _ := strings.Cut(rest, `"`)
-			stacks[id] = append(stacks[id], stack)
-		}
-	}
-	return stacks
-}
-
-func (m *member) expireLease() {
-	if m.OnLeaseExpired != nil && len(m.running) > 0 {
-		ids := sortedKeys(m.running)
-		go m.invoke(func() { m.OnLeaseExpired(ids) }) // It must not wait for other callbacks.
-	}
 }
 
 func summarize(ids []string) string {

@@ -36,26 +36,36 @@ type failures struct {
 
 func (f *failures) hasRunLong() bool { return now()-f.startedAt >= recoveryTime }
 
+func (f *failures) reset() {
+	f.count = 0
+	f.lastError = ""
+}
+
 // ended records the result of the work, and returns the back-off.
 func (f *failures) ended(err error) time.Duration {
 	if err == nil || f.hasRunLong() {
-		f.count, f.lastError = 0, ""
+		f.reset()
 	}
 	f.startedAt = never
 	if err == nil {
 		return backoff
 	}
 	text := strings.ReplaceAll(err.Error(), "\x00", "?")
-	f.count, f.lastError, f.mustReport = f.count+1, text[:min(len(text), maxErrorBytes)], true
-	return min(backoff<<min(f.count-1, 16), maxBackoff)
+	f.count++
+	f.lastError = text[:min(len(text), maxErrorBytes)]
+	f.mustReport = true
+
+	doublings := min(f.count-1, 16) // More could overflow.
+	return min(backoff<<doublings, maxBackoff)
 }
 
 // report returns the shard's entry for the heartbeat with the number seq.
-func (f *failures) report(ownerEpoch int64, seq int) object {
+func (f *failures) report(ownerEpoch int64, seq int) failureReport {
 	if f.count == 0 || f.hasRunLong() {
-		f.count, f.lastError, f.resetSeq = 0, "", seq
+		f.reset()
+		f.resetSeq = seq
 	}
-	return object{"owner_epoch": ownerEpoch, "count": f.count, "error": f.lastError}
+	return failureReport{OwnerEpoch: ownerEpoch, Count: f.count, Error: f.lastError}
 }
 
 func (f *failures) acknowledged(seq int) {

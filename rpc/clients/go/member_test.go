@@ -12,26 +12,37 @@ import (
 	"time"
 )
 
-func working(stopAt time.Duration) (*member, *Shard) {
-	m := &member{Worker: &Worker{Client: NewClient("node")}, ctx: context.Background(),
-		stopAt: stopAt, running: map[string]context.CancelFunc{}, urgent: make(chan *Error, 1)}
+func clientOf(nodes ...string) *Client {
+	client, err := NewClient(Config{Nodes: nodes})
+	if err != nil {
+		panic(err)
+	}
+	return client
+}
+
+// working returns a member without a watchdog, and a shard whose work counts as running.
+func working(stopAt time.Duration) (*member, *ownedShard) {
+	m := newMember(context.Background(), &Worker{Client: clientOf("node")}, false)
+	m.stopAt = stopAt
 	reader, writer := io.Pipe()
 	reader.Close()
 	m.watchdog.pipe = writer
-	s := &Shard{member: m}
-	s.ctx, m.running[s.ID] = context.WithCancel(context.Background())
+	s := newOwnedShard(m, "t/a", shardOffset{})
+	m.shards[s.id] = s
+	s.ctx, m.running[s.id] = context.WithCancel(context.Background())
 	return m, s
 }
 
 func TestWorkThatNoticesAPauseBeforeTheTimerDoesNotRest(t *testing.T) {
 	m, s := working(now())
-	if m.onWorkDone(s, nil); s.restartAt != 0 || len(m.urgent) == 0 {
+	m.onWorkDone(s, nil)
+	if s.restartAt != 0 || len(m.urgent) == 0 {
 		t.Error("the next response would not start the work")
 	}
 }
 
 func TestThePortIs9095UnlessOneIsNamed(t *testing.T) {
-	urls := strings.Join(*NewClient("a", "https://b/", "[::1]", "[::1]:80/").nodes.Load(), " ")
+	urls := strings.Join(*clientOf("a", "https://b/", "[::1]", "[::1]:80/").nodes.Load(), " ")
 	if urls != "http://a:9095 https://b:9095 http://[::1]:9095 http://[::1]:80" {
 		t.Error(urls)
 	}
@@ -43,16 +54,17 @@ func TestALackOfOpenFilesPasses(t *testing.T) {
 	syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit)
 	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit)
 	syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max})
-	result := NewClient("a").attempt(context.Background(), "GET", "/leaderz", nil, nil, requestTimeout)
-	if result.Status != 503 || !strings.Contains(result.Message, "/dev/null") {
+	r := request{method: "GET", path: "/leaderz"}
+	result := clientOf("a").attempt(context.Background(), r, requestTimeout)
+	if result.status != 503 || !strings.Contains(result.Message, "/dev/null") {
 		t.Error(result)
 	}
 }
 
 func TestAnEndlessLoadIsNotReported(t *testing.T) {
 	m, s := working(never)
-	m.shards = map[string]*Shard{s.ID: s}
-	if s.ReportLoad(math.Inf(1)); len(m.report(0)["load"].(object)) > 0 {
+	s.ReportLoad(math.Inf(1))
+	if len(m.nextHeartbeat().Load) > 0 {
 		t.Error("the heartbeat has it")
 	}
 }
@@ -61,7 +73,8 @@ func TestATimerThatANewLeaseHasOvertakenStopsNothing(t *testing.T) {
 	m, s := working(never)
 	pause := m.unlessRenewed(m.pause)
 	m.leaseEnd++
-	if pause(); !s.IsMine() {
+	pause()
+	if !s.IsMine() {
 		t.Error("the work was stopped")
 	}
 }

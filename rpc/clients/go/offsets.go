@@ -4,73 +4,110 @@ package roster
 
 import (
 	"encoding/json"
+	"fmt"
+	"net/http"
 	"slices"
-	"time"
 )
 
 const maxOffsetsBytes = 512 << 10 // per heartbeat: half of the limit for a request
 
-func (s *Shard) isUnacked() bool { return s.savedSeq > s.ackedSeq }
+func (s *ownedShard) isUnacked() bool { return s.savedSeq > s.ackedSeq }
+
+// reject makes Flush fail for what was saved before the heartbeat seq.
+func (s *ownedShard) reject(seq int, reason error) {
+	s.rejectedSeq = seq
+	s.rejection = reason
+}
 
 // nextOffsets returns the oldest unacknowledged offsets that fit into the heartbeat m.sentSeq.
-func (m *member) nextOffsets() (offsets object, hasMore bool) {
-	var queue []*Shard
+func (m *member) nextOffsets() (batch map[string]shardOffset, hasMore bool) {
+	var queue []*ownedShard
 	for _, s := range m.shards {
 		if s.isUnacked() {
 			queue = append(queue, s)
 		}
 	}
-	slices.SortFunc(queue, func(a, b *Shard) int { return a.queuedSeq - b.queuedSeq })
-	offsets, size := object{}, 0
+	slices.SortFunc(queue, func(a, b *ownedShard) int { return a.queuedSeq - b.queuedSeq })
+
+	batch = map[string]shardOffset{}
+	size := 0
 	for _, s := range queue {
-		offset := shardOffset{s.OwnerEpoch, s.saved}
-		encoded, _ := json.Marshal(object{s.ID: offset})
-		if size += len(encoded); size > maxOffsetsBytes && len(offsets) > 0 {
-			return offsets, true
+		offset := encodeOffset(s.ownerEpoch, s.saved)
+		// Escaping can make a text six times as long, so its length is no estimate.
+		encoded, _ := json.Marshal(map[string]shardOffset{s.id: offset})
+		size += len(encoded)
+		if size > maxOffsetsBytes && len(batch) > 0 {
+			return batch, true
 		}
-		offsets[s.ID], s.sentSeq = offset, m.sentSeq
+		batch[s.id] = offset
+		s.sentSeq = m.sentSeq
 	}
-	return offsets, false
+	return batch, false
 }
 
 // mayRelease reports whether the work has ended, and no offset is left for a later heartbeat.
 func (m *member) mayRelease(id string) bool {
+	if m.running[id] != nil {
+		return false
+	}
 	s := m.shards[id]
-	return m.running[id] == nil && (s == nil || !s.isUnacked() || s.sentSeq == m.sentSeq)
+	isOffsetDeferred := s != nil && s.isUnacked() && s.sentSeq != m.sentSeq
+	return !isOffsetDeferred
 }
 
-// ackOffsets takes the offsets of the last heartbeat off the queue.
-func (m *member) ackOffsets(areConfirmed bool) {
+// ackOffsets takes the offsets of the last heartbeat off the queue. Flush returns flushErr for them.
+func (m *member) ackOffsets(flushErr error) {
 	for _, s := range m.shards {
 		if s.sentSeq != m.sentSeq {
 			continue
 		}
-		s.ackedSeq, s.queuedSeq = m.sentSeq, m.sentSeq+1
-		if !areConfirmed {
-			s.rejectedSeq = m.sentSeq
+		s.ackedSeq = m.sentSeq
+		s.queuedSeq = m.sentSeq + 1
+		if flushErr != nil {
+			s.reject(m.sentSeq, flushErr)
 		}
 	}
 }
 
-// commitLastOffsets runs after all work has ended. Offsets are committed even with a 410.
+func (m *member) recordRefusals() {
+	for id, reason := range m.lastResponse.Refused {
+		s := m.shards[id]
+		if s == nil {
+			continue
+		}
+		m.log.Warn("an offset was rejected", "shard", id, "reason", reason)
+
+		kind := ErrShardLost
+		if m.isAssigned(s) || m.lastResponse.Release[id] == s.ownerEpoch {
+			kind = ErrOffsetRejected
+		}
+		s.reject(m.sentSeq, fmt.Errorf("%w: %s: %s", kind, id, reason))
+
+		// A finish is sent only after the work has ended. Until then, a refusal is not about it.
+		if m.running[id] == nil {
+			s.isFinished = false
+		}
+	}
+}
+
+// commitLastOffsets runs after all work has ended.
 func (m *member) commitLastOffsets() {
-	for deadline := now() + retryTime; !m.isDone() && now() < deadline; {
-		switch status := m.heartbeat().Status; status {
-		case 200, 410:
-			if m.ackOffsets(status == 200); !m.hasBacklog {
+	deadline := now() + retryTime
+	for !m.isDone() && now() < deadline {
+		status := m.heartbeat().status
+		if status == http.StatusGone {
+			// A removed member can still commit, but gets no confirmation.
+			m.ackOffsets(ErrShardLost)
+		}
+		switch {
+		case status == http.StatusOK || status == http.StatusGone:
+			if !m.hasBacklog {
 				return
 			}
-		case 503:
-		case 401, 403, 404, 409, 429:
+		case m.isRetriable(status):
 			m.backOff()
-		default:
+		case status != http.StatusServiceUnavailable:
 			return
 		}
 	}
-}
-
-func (m *member) backOff() {
-	m.Unlock()
-	defer m.Lock()
-	time.Sleep(backoff)
 }

@@ -11,17 +11,15 @@ import (
 
 const routerRetryInterval = 20 * time.Millisecond
 
-// ErrNotOwner means that a call has not reached the shard's owner, and has had no effect.
-var ErrNotOwner = errors.New("no owner accepted the call")
-
-// Router routes calls to the owners of shards. Goroutines may share it.
+// Router routes calls to the owners of shards. Create it with [Client.Router], and keep it for many
+// calls. It is safe for concurrent use.
 type Router struct {
 	watching context.Context
 	view     atomic.Pointer[routerView]
 }
 
 type routerView struct {
-	owners map[string]*Owner
+	owners map[string]Owner
 	err    error // of the watch
 }
 
@@ -31,14 +29,14 @@ func (c *Client) Router(ctx context.Context, group string) *Router {
 	r.view.Store(&routerView{})
 	go func() {
 		for {
-			err := c.Watch(ctx, group, func(owners map[string]*Owner) {
+			err := c.Watch(ctx, group, func(owners map[string]Owner) {
 				r.view.Store(&routerView{owners: owners})
 			})
 			if ctx.Err() != nil {
 				return
 			}
 			c.log.Warn("the watch was rejected", "group", group, "error", err)
-			r.view.Store(&routerView{r.view.Load().owners, err})
+			r.view.Store(&routerView{owners: r.view.Load().owners, err: err})
 			sleep(ctx.Done(), backoff)
 		}
 	}()
@@ -47,17 +45,18 @@ func (c *Client) Router(ctx context.Context, group string) *Router {
 
 // Call returns the result of send. It retries while there is no owner, or send returns
 // ErrNotOwner. When ctx or the router's context ends, the error wraps ErrNotOwner and the cause.
-func (r *Router) Call(ctx context.Context, shard string, send func(Owner) error) error {
+func (r *Router) Call(ctx context.Context, shardID string,
+	send func(context.Context, Owner) error) error {
 	for ctx.Err() == nil && r.watching.Err() == nil {
-		if owner := r.view.Load().owners[shard]; owner != nil {
-			if err := send(*owner); !errors.Is(err, ErrNotOwner) {
+		if owner, ok := r.view.Load().owners[shardID]; ok {
+			if err := send(ctx, owner); !errors.Is(err, ErrNotOwner) {
 				return err
 			}
 		}
 		sleep(ctx.Done(), routerRetryInterval)
 	}
 	cause := errors.Join(ctx.Err(), r.watching.Err(), r.view.Load().err)
-	return fmt.Errorf("%s: %w: %w", shard, ErrNotOwner, cause)
+	return fmt.Errorf("%s: %w: %w", shardID, ErrNotOwner, cause)
 }
 
 // ShardFor returns "topic/N", where N is the partition that Kafka's Java producer chooses for the
@@ -66,9 +65,11 @@ func ShardFor[Key ~string | ~[]byte](topic string, key Key, count int) string {
 	if count < 1 {
 		panic("roster: count must be positive")
 	}
-	return fmt.Sprintf("%s/%d", topic, int(murmur2([]byte(key))&0x7fffffff)%count)
+	hash := int(murmur2([]byte(key)) & 0x7fffffff)
+	return fmt.Sprintf("%s/%d", topic, hash%count)
 }
 
+// murmur2 is the 32-bit MurmurHash2, with Kafka's seed.
 func murmur2(data []byte) uint32 {
 	const factor = 0x5bd1e995
 	state := 0x9747b28c ^ uint32(len(data))
@@ -76,7 +77,9 @@ func murmur2(data []byte) uint32 {
 		word := binary.LittleEndian.Uint32(data) * factor
 		state = state*factor ^ (word^word>>24)*factor
 	}
-	if tail := [4]byte{}; copy(tail[:], data) > 0 {
+	if len(data) > 0 {
+		var tail [4]byte
+		copy(tail[:], data)
 		state = (state ^ binary.LittleEndian.Uint32(tail[:])) * factor
 	}
 	state = (state ^ state>>13) * factor

@@ -1,31 +1,45 @@
 package roster
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // State is a stage in a worker's life cycle.
 type State string
 
 // The states of a worker.
 const (
-	Joining State = "joining"
-	Active  State = "active" // It is a member, and its lease permits work.
-	Paused  State = "paused" // The lease was not renewed in time.
-	Leaving State = "leaving"
-	Stopped State = "stopped"
-	Failed  State = "failed" // Run has returned an error.
+	StateJoining State = "joining"
+	StateActive  State = "active" // It is a member, and its lease permits work.
+	StatePaused  State = "paused" // The lease was not renewed in time.
+	StateLeaving State = "leaving"
+	StateStopped State = "stopped"
+	StateFailed  State = "failed" // Run has returned an error.
 )
 
 // Status describes a worker for health checks.
 type Status struct {
-	Healthy   bool // The state is Active.
+	Healthy   bool // The state is StateActive.
 	Ready     bool // The worker has joined, and its work has not failed or has succeeded once.
 	State     State
-	LastError error // of a heartbeat or of the work; it is kept after recovery
+	LastError error // of a heartbeat, a sync or the work; it is kept after recovery
 }
 
-// Status may be called from any goroutine.
+// readiness outlasts shards and sessions, so that a broken release stays unready when its shards
+// have moved away.
+type readiness struct {
+	hasJoined, hasFailed, hasSucceeded atomic.Bool
+}
+
+func (r *readiness) isReady() bool {
+	hasOnlyFailed := r.hasFailed.Load() && !r.hasSucceeded.Load()
+	return r.hasJoined.Load() && !hasOnlyFailed
+}
+
+// Status returns the worker's current status. See also [Worker.HealthHandler].
 func (w *Worker) Status() Status {
-	status := Status{State: Joining}
+	status := Status{State: StateJoining}
 	if state := w.endState.Load(); state != nil {
 		status.State = *state
 	} else if m := w.current.Load(); m != nil {
@@ -34,51 +48,52 @@ func (w *Worker) Status() Status {
 	if err := w.lastError.Load(); err != nil {
 		status.LastError = *err
 	}
-	status.Healthy = status.State == Active
-	r := &w.readiness
-	status.Ready = r.hasJoined.Load() && (!r.hasFailed.Load() || r.hasSucceeded.Load())
+	status.Healthy = status.State == StateActive
+	status.Ready = w.readiness.isReady()
 	return status
 }
 
 // Shards returns the sorted ids of the shards on which this process may work now.
 func (w *Worker) Shards() []string {
 	m := w.current.Load()
-	if m == nil || m.state() != Active {
+	if m == nil || m.state() != StateActive {
 		return nil
 	}
 	m.Lock()
 	defer m.Unlock()
 	return slices.DeleteFunc(sortedKeys(m.shards), func(id string) bool {
 		s := m.shards[id]
-		return s.isFinished || s.OwnerEpoch != m.lastResponse.Shards[id].OwnerEpoch
+		return s.isFinished || !m.isAssigned(s)
 	})
 }
 
-// Shard returns the shard if its work runs here under that epoch. If it is nil, reject the call.
-func (w *Worker) Shard(id string, ownerEpoch int64) *Shard {
+// Shard returns the shard for a routed call, if its work runs here under that epoch.
+// Otherwise it returns [ErrNotOwner], and the call must be rejected.
+func (w *Worker) Shard(id string, ownerEpoch int64) (Shard, error) {
 	m := w.current.Load()
 	if m == nil {
-		return nil
+		return nil, ErrNotOwner
 	}
 	m.Lock()
 	defer m.Unlock()
-	if s := m.shards[id]; m.running[id] != nil && s.OwnerEpoch == ownerEpoch && s.isMine() {
-		s.isRouted = true
-		return s
+	s := m.shards[id]
+	if m.running[id] == nil || s.ownerEpoch != ownerEpoch || !s.isMine() {
+		return nil, ErrNotOwner
 	}
-	return nil
+	s.isRouted = true
+	return s, nil
 }
 
 func (m *member) state() State {
 	m.Lock()
 	defer m.Unlock()
 	switch {
-	case m.ctx.Err() != nil:
-		return Leaving
+	case m.isLeaving():
+		return StateLeaving
 	case m.ackedSeq == 0:
-		return Joining
-	case now() < m.stopAt:
-		return Active
+		return StateJoining
+	case m.leasePermitsWork():
+		return StateActive
 	}
-	return Paused
+	return StatePaused
 }

@@ -32,7 +32,9 @@ func (m *member) updateWarmups(announced map[string]IncomingShard, assigned map[
 	for id, w := range m.warmups {
 		if _, isAnnounced := announced[id]; !isAnnounced {
 			_, isAssigned := assigned[id]
-			w.isCancelled = w.isCancelled || !isAssigned
+			if !isAssigned {
+				w.isCancelled = true
+			}
 			w.endPending()
 		}
 	}
@@ -40,7 +42,8 @@ func (m *member) updateWarmups(announced map[string]IncomingShard, assigned map[
 		if m.warmups[id] == nil && m.shards[id] == nil {
 			w := new(warmup)
 			w.pending, w.endPending = context.WithCancel(m.ctx)
-			shard.ID, m.warmups[id] = id, w
+			m.warmups[id] = w
+			shard.ID = id
 			shard.Topic, shard.Name, _ = strings.Cut(id, "/")
 			go m.runWarmup(w, shard)
 		}
@@ -48,22 +51,18 @@ func (m *member) updateWarmups(announced map[string]IncomingShard, assigned map[
 	m.changed.Broadcast()
 }
 
-func (m *member) reportWarmups(heartbeat object) {
+func (m *member) reportWarmups(body *heartbeatRequest) {
 	if m.Prepare == nil {
 		return
 	}
-	heartbeat["prepare_ms"] = defaultPrepareTimeout.Milliseconds()
+	body.PrepareMs = defaultPrepareTimeout.Milliseconds()
 	if m.PrepareTimeout != 0 {
-		heartbeat["prepare_ms"] = m.PrepareTimeout.Milliseconds()
+		body.PrepareMs = m.PrepareTimeout.Milliseconds()
 	}
-	var ready []string
 	for id, w := range m.warmups {
 		if w.isReady && w.pending.Err() == nil {
-			ready = append(ready, id)
+			body.Ready = append(body.Ready, id)
 		}
-	}
-	if ready != nil {
-		heartbeat["ready"] = ready
 	}
 }
 
@@ -95,8 +94,9 @@ func (m *member) runWarmup(w *warmup, shard IncomingShard) {
 	w.isReady = true
 	m.wakeup()
 	for !w.isCancelled {
-		if m.changed.Wait(); m.warmups[shard.ID] != w {
-			return
+		m.changed.Wait()
+		if m.warmups[shard.ID] != w {
+			return // The work has claimed it.
 		}
 	}
 	if m.Discard != nil {

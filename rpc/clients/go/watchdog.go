@@ -5,29 +5,22 @@ package roster
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"io"
 	"log"
 	"os"
 	"os/exec"
-	"os/signal"
 	"runtime"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-const never = time.Duration(1 << 62)
-const ready = 0
-
-func init() {
-	if len(os.Args) == 1 && os.Args[0] == "roster-watchdog" {
-		watchdogMain(os.Getenv("ROSTER_LEAVE_PATH"))
-		os.Exit(0)
-	}
-}
+const (
+	watchdogName      = "roster-watchdog"
+	leavePathVariable = "ROSTER_LEAVE_PATH"
+	readyByte         = 0 // The watchdog prints it, after whatever other init functions have printed.
+)
 
 // watchdogMessage is a line of JSON on the pipe. An omitted field keeps its value.
 type watchdogMessage struct {
@@ -48,9 +41,15 @@ type watchdog struct {
 
 func (k *watchdog) start(leavePath string, credentials *Credentials) (err error) {
 	output, writer := io.Pipe()
-	command := exec.Cmd{Path: "/proc/self/exe", Args: []string{"roster-watchdog"},
-		Stdout: writer, Stderr: os.Stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
-	command.Env = append(os.Environ(), "ROSTER_LEAVE_PATH="+leavePath) // Arguments are public.
+	command := exec.Cmd{
+		Path:        "/proc/self/exe", // It works even if a deployment has replaced the file.
+		Args:        []string{watchdogName},
+		Stdout:      writer,
+		Stderr:      os.Stderr,
+		SysProcAttr: &syscall.SysProcAttr{Setsid: true}, // out of reach of signals to our group
+	}
+	// The path has the member's secret, and every local user can read a command line.
+	command.Env = append(os.Environ(), leavePathVariable+"="+leavePath)
 	for name, value := range credentials.variables() {
 		command.Env = append(command.Env, name+"="+*value)
 	}
@@ -61,18 +60,22 @@ func (k *watchdog) start(leavePath string, credentials *Credentials) (err error)
 		return err
 	}
 	go func() { writer.CloseWithError(command.Run()) }()
-	if _, err = bufio.NewReader(output).ReadString(ready); err != nil {
+	if _, err = bufio.NewReader(output).ReadString(readyByte); err != nil {
 		return err
 	}
 	k.ended = make(chan struct{})
-	go func() {
-		if io.ReadAll(output); !k.isClosed.Load() {
-			time.AfterFunc(20*time.Millisecond, func() { os.Exit(1) }) // A log may block.
-			log.Fatal("roster: the watchdog exited; stopping the worker")
-		}
-		close(k.ended)
-	}()
+	go k.awaitExit(output)
 	return nil
+}
+
+// awaitExit ends the worker if the watchdog exits early, since nothing would enforce the lease.
+func (k *watchdog) awaitExit(output io.Reader) {
+	io.Copy(io.Discard, output)
+	if !k.isClosed.Load() {
+		time.AfterFunc(20*time.Millisecond, func() { os.Exit(1) }) // A log may block.
+		log.Fatal("roster: the watchdog exited; stopping the worker")
+	}
+	close(k.ended)
 }
 
 func (k *watchdog) update(message watchdogMessage) {
@@ -89,44 +92,4 @@ func (k *watchdog) close(wait time.Duration) {
 	k.update(watchdogMessage{KillAt: never, HasLeft: true})
 	k.pipe.Close()
 	sleep(k.ended, wait)
-}
-
-func watchdogMain(leavePath string) {
-	signal.Ignore()
-	syscall.SetNonblock(0, true)
-	worker, last, cause, unread := os.Getppid(), watchdogMessage{KillAt: never}, "crash", ""
-	os.Stdout.Write([]byte{ready})
-	for buffer := make([]byte, 1<<20); ; {
-		left := last.KillAt - now() // Clock first: the pipe may hold a later time.
-		var pipe syscall.FdSet
-		pipe.Bits[0] = 1
-		timeout := syscall.NsecToTimeval(int64(clamp(0, left, 100*time.Millisecond)))
-		syscall.Select(1, &pipe, nil, nil, &timeout) // Poll, in case of a suspend.
-		if n, _ := syscall.Read(0, buffer); n == 0 {
-			break
-		} else if n > 0 {
-			lines := strings.Split(unread+string(buffer[:n]), "\n")
-			unread = lines[len(lines)-1] // Long lines come in parts.
-			for _, line := range lines[:len(lines)-1] {
-				json.Unmarshal([]byte(line), &last)
-			}
-		} else if left <= 0 && os.Getppid() == worker {
-			last.KillAt, cause = never, "watchdog"
-			if worker == 1 || syscall.Kill(worker, syscall.SIGKILL) != nil {
-				return // Nobody can kill a container's first process. It ends with us.
-			}
-			log.Print("roster: killed the worker, whose lease expired during work on ", last.Shards)
-		}
-	}
-	if last.Nodes == nil {
-		return // No heartbeat was sent.
-	}
-	if !last.HasLeft {
-		leavePath += "&cause=" + cause
-	}
-	client := NewClientWithConfig(
-		Config{Nodes: last.Nodes, Credentials: Credentials{Token: last.Token}})
-	if err := client.Call(context.Background(), "DELETE", leavePath, nil, nil); err != nil {
-		log.Print("roster: could not leave: ", err)
-	}
 }

@@ -1,81 +1,123 @@
-// Package roster works on shards that Roster assigns: every shard has exactly one owner.
 package roster
 
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// ErrNameTaken is returned by Run, wrapped, when another worker has joined with the same Name.
-var ErrNameTaken = errors.New("another worker has taken this worker's name")
-
 // PinnedOnly is the Capacity of a worker that gets only pinned shards: the protocol's capacity 0.
 const PinnedOnly = -1
 
-// Worker keeps a process in a group. The fields after Work are optional.
+// StartPosition says where a group starts in a topic that is new to it.
+type StartPosition string
+
+// The start positions.
+const (
+	StartEarliest StartPosition = "earliest" // at offset 0
+	StartLatest   StartPosition = "latest"   // at the reported ends
+)
+
+// WorkFunc works on one shard. It must return soon after its context has ended. If it runs past the
+// lease, THE PROCESS IS KILLED. If it returns while the shard stays here, it is called again.
+//
+// Errors and panics are logged and reported to the cluster, except for [ErrShardLost] and the
+// context's own error.
+type WorkFunc func(context.Context, Shard) error
+
+// Worker keeps a process in a group. The fields after Work are optional. Do not change or copy a
+// worker once it runs. Its methods are safe for concurrent use.
 type Worker struct {
 	Client *Client
 	Group  string
 	Topics []string
 
-	// Work runs in a goroutine for each shard that this process owns. It must return soon after
-	// its context has ended. If it runs past the lease, THE PROCESS IS KILLED. If it
-	// returns while the shard stays here, it is called again. Errors and panics are logged and
-	// reported to the cluster.
-	Work func(context.Context, *Shard) error
+	// Work runs in a goroutine for each shard that this process owns.
+	Work WorkFunc
 
-	Address  string        // the address that owner lookups return
-	Session  time.Duration // the session timeout
-	Capacity int           // how much load this worker takes, compared with the others; or PinnedOnly
-	Name     string        // a static name that is stable across restarts
-	Back     time.Duration // how long the shards wait for the name's next worker
-	Release  time.Duration // how long the work may take to stop in an ordinary handover
-	Start    string        // "earliest" or "latest": where the group starts in a new topic
-	Rack     string        // as for a Kafka consumer
-	Drain    time.Duration // how long work may continue after Run's context, while the shards move
+	// Address is what owner lookups return.
+	Address string
+
+	// Name identifies the worker across restarts.
+	Name string
+
+	// Rack is the worker's location, as for a Kafka consumer.
+	Rack string
+
+	// Capacity is how much load this worker takes, compared with the others, or [PinnedOnly].
+	Capacity int
+
+	// StartPosition is [StartEarliest] by default.
+	StartPosition StartPosition
+
+	// SessionTimeout is how long an unresponsive worker keeps its shards.
+	SessionTimeout time.Duration
+
+	// ReleaseTimeout is how long the work may take to stop in an ordinary handover.
+	ReleaseTimeout time.Duration
+
+	// RestartTimeout is how long the shards wait for the next worker with this Name.
+	RestartTimeout time.Duration
+
+	// DrainTimeout is how long work may continue after Run's context, while the shards move.
+	DrainTimeout time.Duration
+
+	// SyncShards keeps the shards of topics equal to lists. Every worker of a group may do so.
+	SyncShards []ShardSync
 
 	// Prepare loads a shard's state before it moves here. Its context ends when the move no longer
-	// waits for it. An error is logged, and counts as ready. Discard follows if the shard is not
-	// assigned after all. Neither overlaps with the shard's Work. A shard without a live owner is
-	// assigned without Prepare.
-	Prepare        func(context.Context, IncomingShard) error
-	Discard        func(IncomingShard)
-	PrepareTimeout time.Duration // how long a move waits for Prepare; a minute by default
+	// waits for it. An error is logged, and counts as ready. It never overlaps with the shard's Work.
+	// A shard without a live owner is assigned without Prepare.
+	Prepare func(context.Context, IncomingShard) error
+
+	// Discard follows Prepare if the shard is not assigned after all.
+	Discard func(IncomingShard)
+
+	// PrepareTimeout is how long a move waits for Prepare. The default is a minute.
+	PrepareTimeout time.Duration
 
 	// These callbacks run one at a time and in order, concurrently with heartbeats and Work.
 	// A panic in a callback is logged.
-	OnAssigned   func(shards []string)
-	OnRevoked    func(shards []string) // after their work has stopped
-	OnLeaderLost func()                // once per outage, when a heartbeat reaches no leader
+	OnAssigned   func(shardIDs []string)
+	OnRevoked    func(shardIDs []string) // after their work has stopped
+	OnLeaderLost func()                  // once per outage, when a heartbeat reaches no leader
 
 	// OnLeaseExpired replaces the kill, and gets the shards whose work has outlived the lease.
 	// Another worker may then work on them AT THE SAME TIME, so all writes must be fenced.
-	OnLeaseExpired func(shards []string)
+	OnLeaseExpired func(shardIDs []string)
 
-	readiness    struct{ hasJoined, hasFailed, hasSucceeded atomic.Bool }
-	current      atomic.Pointer[member]
-	endState     atomic.Pointer[State]
-	lastError    atomic.Pointer[error]
-	maxTextBytes atomic.Pointer[int] // the cluster's limit, once it is known
-	lastCallback chan struct{}       // closed when all callbacks so far have returned
-
-	formerCluster string // the last cluster on which the group had offsets
+	isRunning     atomic.Bool
+	readiness     readiness
+	current       atomic.Pointer[member]
+	endState      atomic.Pointer[State]
+	lastError     atomic.Pointer[error]
+	maxTextBytes  atomic.Pointer[int] // the cluster's limit, once it is known
+	lastCallback  chan struct{}       // closed when all callbacks so far have returned
+	formerCluster string              // the last cluster on which the group had offsets
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It retries through outages.
-// It fails if the cluster rejects the worker's settings, or with ErrNameTaken.
-func (w *Worker) Run(ctx context.Context) (err error) {
+// It fails if the worker's settings or first credentials are rejected, or with [ErrNameTaken].
+func (w *Worker) Run(ctx context.Context) error {
+	if !w.isRunning.CompareAndSwap(false, true) {
+		return errors.New("roster: the worker is already running")
+	}
+	defer w.isRunning.Store(false)
 	w.endState.Store(nil)
-	state := Stopped
-	for hasJoined := false; ctx.Err() == nil; hasJoined = true {
-		if err = (&member{Worker: w, hasJoined: hasJoined}).runSession(ctx); err != nil {
-			state = Failed
-			w.setLastError(err)
-			break
-		}
-		sleep(ctx.Done(), backoff)
+
+	err := w.validate()
+	if err == nil {
+		stopSyncs := w.startSyncs(ctx)
+		defer stopSyncs()
+		err = w.runSessions(ctx)
+	}
+
+	state := StateStopped
+	if err != nil {
+		state = StateFailed
+		w.setLastError(err)
 	}
 	w.endState.Store(&state)
 	if w.lastCallback != nil {
@@ -84,15 +126,54 @@ func (w *Worker) Run(ctx context.Context) (err error) {
 	return err
 }
 
-func (w *Worker) setLastError(err error) { w.lastError.Store(&err) }
+// validate checks what the cluster cannot.
+func (w *Worker) validate() error {
+	switch {
+	case w.Client == nil:
+		return errors.New("roster: Worker.Client is required")
+	case w.Group == "":
+		return errors.New("roster: Worker.Group is required")
+	case w.Work == nil:
+		return errors.New("roster: Worker.Work is required")
+	}
+	for _, config := range w.SyncShards {
+		if config.Topic == "" || config.List == nil {
+			return errors.New("roster: ShardSync.Topic and ShardSync.List are required")
+		}
+		if config.Interval < 0 {
+			return errors.New("roster: ShardSync.Interval must not be negative")
+		}
+	}
+	return nil
+}
 
-func sleep(done <-chan struct{}, longest time.Duration) {
-	select {
-	case <-done:
-	case <-time.After(longest):
+func (w *Worker) startSyncs(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, config := range w.SyncShards {
+		running.Add(1)
+		go func(config ShardSync) {
+			defer running.Done()
+			w.syncRepeatedly(ctx, config)
+		}(config)
+	}
+	return func() {
+		cancel()
+		running.Wait()
 	}
 }
 
-func clamp(low, value, high time.Duration) time.Duration {
-	return max(low, min(value, high))
+// runSessions joins as a new member whenever the cluster has removed the last one.
+func (w *Worker) runSessions(ctx context.Context) error {
+	hasJoined := false
+	for ctx.Err() == nil {
+		if err := newMember(ctx, w, hasJoined).runSession(ctx); err != nil {
+			return err
+		}
+		hasJoined = true
+		sleep(ctx.Done(), backoff)
+	}
+	return nil
 }
+
+func (w *Worker) setLastError(err error) { w.lastError.Store(&err) }

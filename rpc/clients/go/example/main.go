@@ -14,23 +14,17 @@ import (
 	"roster"
 )
 
-func work(_ context.Context, shard *roster.Shard) error {
+func work(ctx context.Context, shard roster.Shard) error {
 	for offset := shard.Saved().Offset; shard.IsMine(); offset++ {
-		fmt.Println(shard.Name, "is at", offset)
-		shard.Save(roster.OffsetAndMetadata{Offset: offset + 1})
-		shard.Sleep(time.Second)
+		fmt.Println(shard.Name(), "is at", offset)
+		if err := shard.Save(roster.OffsetAndMetadata{Offset: offset + 1}); err != nil {
+			return err
+		}
+		if err := shard.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
 	}
 	return nil
-}
-
-func serveProbes(port string, worker *roster.Worker) {
-	http.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {})
-	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if !worker.Status().Ready {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-	})
-	log.Fatal(http.ListenAndServe(":"+port, nil))
 }
 
 func main() {
@@ -40,10 +34,15 @@ func main() {
 	if len(nodes) == 0 {
 		nodes = []string{"127.0.0.1:9095"}
 	}
-	client := roster.NewClient(nodes...)
+	client, err := roster.NewClient(roster.Config{Nodes: nodes})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+
 	worker := roster.Worker{Client: client, Group: "crew", Topics: []string{"bots"}, Work: work}
 	if port := os.Getenv("PROBE_PORT"); port != "" {
-		go serveProbes(port, &worker)
+		go func() { log.Fatal(http.ListenAndServe(":"+port, worker.HealthHandler())) }()
 	}
 	if err := client.CreateShards(ctx, "bots", "alice", "bob", "carol", "dave"); err != nil {
 		log.Fatal(err)

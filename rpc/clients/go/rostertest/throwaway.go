@@ -1,4 +1,5 @@
-// Package rostertest gives a test a real Roster.
+// Package rostertest has a [FakeShard] for unit tests of work functions, and a real Roster for other
+// tests: see [Start].
 package rostertest
 
 import (
@@ -42,7 +43,9 @@ func Start(t testing.TB) *Throwaway {
 	})
 	node := new(Throwaway)
 	must(json.NewDecoder(output).Decode(node))
-	node.Client = roster.NewClient(node.Workers)
+	node.Client, err = roster.NewClient(roster.Config{Nodes: []string{node.Workers}})
+	must(err)
+	t.Cleanup(node.Client.Close)
 	return node
 }
 

@@ -22,25 +22,27 @@ func must(err error) {
 	}
 }
 
-func step(shard *roster.Shard) {
+func step(shard roster.Shard) {
 	offset := shard.Saved().Offset + 1
-	fmt.Println(shard.ID, shard.OwnerEpoch, offset)
+	fmt.Println(shard.ID(), shard.OwnerEpoch(), offset)
 	must(shard.Save(roster.OffsetAndMetadata{Offset: offset}))
 	time.Sleep(10 * time.Millisecond)
 }
 
 var worker roster.Worker
 
-func hang(shard *roster.Shard) error {
-	if shard.Name == "erin" {
-		step(worker.Shard(shard.ID, shard.OwnerEpoch))
-	} else if shard.Name != "carol" && shard.Saved().Offset == 0 {
+func hang(ctx context.Context, shard roster.Shard) error {
+	if shard.Name() == "erin" {
+		routed, err := worker.Shard(shard.ID(), shard.OwnerEpoch())
+		must(err)
+		step(routed)
+	} else if shard.Name() != "carol" && shard.Saved().Offset == 0 {
 		step(shard)
-		switch shard.Name {
+		switch shard.Name() {
 		case "dave":
 			return errors.New("this step fails")
 		case "bob":
-			shard.Sleep(time.Hour)
+			shard.Sleep(ctx, time.Hour)
 		}
 		shard.ReportLag(7)
 	}
@@ -52,23 +54,23 @@ func hang(shard *roster.Shard) error {
 	}
 }
 
-func work(ctx context.Context, shard *roster.Shard) error {
+func work(ctx context.Context, shard roster.Shard) error {
 	mode := os.Args[5]
-	if mode == "probed" && shard.Name != "alice" {
+	if mode == "probed" && shard.Name() != "alice" {
 		must(shard.Save(shard.Saved()))
-		switch shard.Name {
+		switch shard.Name() {
 		case "aborted":
-			shard.Sleep(time.Hour)
+			shard.Sleep(ctx, time.Hour)
 			fallthrough
 		case "broken":
 			return errors.New("this work fails")
 		case "idle":
-			shard.Sleep(time.Hour)
+			shard.Sleep(ctx, time.Hour)
 		}
 		return nil
 	}
 	if mode == "hanging" {
-		if err := hang(shard); err != nil {
+		if err := hang(ctx, shard); err != nil {
 			return err
 		}
 	}
@@ -79,7 +81,7 @@ func work(ctx context.Context, shard *roster.Shard) error {
 		} else if mode == "failing" && offset == 3 {
 			return nil
 		}
-		if mode == "finish" && shard.Name == "0" {
+		if mode == "finish" && shard.Name() == "0" {
 			shard.Finish()
 			break
 		}
@@ -120,20 +122,28 @@ func main() {
 	defer stop()
 	session, err := strconv.Atoi(os.Args[4])
 	must(err)
-	worker = roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
-		Group: os.Args[2], Topics: os.Args[3:4], Work: work,
-		Session: time.Duration(session) * time.Millisecond}
+	client, err := roster.NewClient(roster.Config{Nodes: strings.Split(os.Args[1], ",")})
+	must(err)
+	worker = roster.Worker{
+		Client:         client,
+		Group:          os.Args[2],
+		Topics:         []string{os.Args[3]},
+		Work:           work,
+		SessionTimeout: time.Duration(session) * time.Millisecond,
+	}
 	switch os.Args[5] {
 	case "drain":
-		worker.Drain = 5 * time.Minute
+		worker.DrainTimeout = 5 * time.Minute
 	case "deadline":
-		worker.Drain = 500 * time.Millisecond
+		worker.DrainTimeout = 500 * time.Millisecond
 	case "probed":
 		go serveProbes(os.Getenv("SCENARIO"))
 	case "pinned":
 		worker.Capacity = roster.PinnedOnly
 	case "prepare":
-		worker.Prepare, worker.Discard, worker.PrepareTimeout = prepare, discard, 5*time.Minute
+		worker.Prepare = prepare
+		worker.Discard = discard
+		worker.PrepareTimeout = 5 * time.Minute
 	}
 	must(worker.Run(ctx))
 }

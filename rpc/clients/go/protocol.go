@@ -1,0 +1,88 @@
+package roster
+
+// The heartbeat, as docs/reference/workers.md specifies it. The keys of all maps are shard ids.
+
+import "time"
+
+type heartbeatRequest struct {
+	// The worker's settings.
+	Topics    []string      `json:"topics"`
+	Process   string        `json:"process"`
+	Address   string        `json:"address,omitempty"`
+	Name      string        `json:"name,omitempty"`
+	Rack      string        `json:"rack,omitempty"`
+	Capacity  *int          `json:"capacity,omitempty"`
+	Start     StartPosition `json:"start,omitempty"`
+	SessionMs int64         `json:"session_ms,omitempty"`
+	ReleaseMs int64         `json:"release_ms,omitempty"`
+	PrepareMs int64         `json:"prepare_ms,omitempty"`
+
+	// The state of the member.
+	Version       int64  `json:"version"`
+	WaitMs        int64  `json:"wait_ms"`
+	Rejoin        bool   `json:"rejoin"`
+	FormerCluster string `json:"former_cluster,omitempty"`
+	Leaving       bool   `json:"leaving"`
+	Draining      bool   `json:"draining,omitempty"`
+
+	// The state of its shards.
+	Offsets  map[string]shardOffset   `json:"offsets"`
+	Released map[string]int64         `json:"released"`
+	Finished map[string]int64         `json:"finished"`
+	Load     map[string]float64       `json:"load"`
+	Failures map[string]failureReport `json:"failures"`
+	Stalled  map[string]stallReport   `json:"stalled,omitempty"`
+	Lag      map[string]int64         `json:"lag,omitempty"`
+	Ready    []string                 `json:"ready,omitempty"`
+}
+
+type heartbeatResponse struct {
+	Version      int64                    `json:"version"`
+	ValidMs      *int64                   `json:"valid_ms"`
+	MaxTextBytes *int                     `json:"max_text_bytes"`
+	StallMs      *int64                   `json:"stall_ms"`
+	Shards       map[string]shardOffset   `json:"shards"` // nil if they have not changed
+	Release      map[string]int64         `json:"release"`
+	Refused      map[string]string        `json:"refused"`
+	Prepare      map[string]IncomingShard `json:"prepare"`
+	Drained      bool                     `json:"drained"`
+	Cluster      string                   `json:"cluster"`
+	HasOffsets   bool                     `json:"has_offsets"`
+}
+
+func (r *heartbeatResponse) isFromRoster() bool { return r.ValidMs != nil }
+
+type failureReport struct {
+	OwnerEpoch int64  `json:"owner_epoch"`
+	Count      int    `json:"count"`
+	Error      string `json:"error"`
+}
+
+type stallReport struct {
+	OwnerEpoch int64  `json:"owner_epoch"`
+	SilentMs   int64  `json:"silent_ms"`
+	Location   string `json:"location,omitempty"`
+}
+
+type shardOffset struct {
+	OwnerEpoch int64  `json:"owner_epoch"`
+	Offset     int64  `json:"offset"`
+	Text       string `json:"text,omitempty"`
+	TimeMs     int64  `json:"time,omitempty"`
+}
+
+func encodeOffset(ownerEpoch int64, saved OffsetAndMetadata) shardOffset {
+	encoded := shardOffset{OwnerEpoch: ownerEpoch, Offset: saved.Offset, Text: saved.Text}
+	if !saved.Time.IsZero() {
+		encoded.TimeMs = saved.Time.UnixMilli()
+	}
+	return encoded
+}
+
+func decodeOffset(encoded shardOffset) OffsetAndMetadata {
+	saved := OffsetAndMetadata{Offset: encoded.Offset, Text: encoded.Text}
+	if encoded.TimeMs > 0 {
+		saved.Time = time.UnixMilli(encoded.TimeMs)
+	}
+	return saved
+}

@@ -1,0 +1,183 @@
+package rostertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"roster"
+	"roster/internal/offsets"
+)
+
+// FakeShardConfig configures a [FakeShard]. All fields are optional.
+type FakeShardConfig struct {
+	ID         string                   // "test/0" by default
+	OwnerEpoch int64                    // 1 by default
+	Saved      roster.OffsetAndMetadata // what the previous owner has committed
+
+	// These end a work loop: the shard is revoked by that call of Save or Sleep, counted from 1.
+	RevokeAfterSaves  int
+	RevokeAfterSleeps int
+}
+
+// Record is what the work has done with a [FakeShard].
+type Record struct {
+	Saves    []roster.OffsetAndMetadata
+	Flushed  roster.OffsetAndMetadata // as of the last successful Flush, or the start
+	Sleeps   []time.Duration
+	Finished bool
+	Load     float64
+	Lag      int64
+}
+
+// FakeShard is a [roster.Shard] that needs no server, and does not really sleep. Create it with
+// [NewFakeShard]. It is safe for concurrent use.
+type FakeShard struct {
+	config      FakeShardConfig
+	topic, name string
+	ctx         context.Context
+	revoke      context.CancelFunc
+
+	mu     sync.Mutex
+	saved  roster.OffsetAndMetadata
+	isLost bool
+	record Record
+}
+
+var _ roster.Shard = (*FakeShard)(nil)
+
+// NewFakeShard returns a shard that is owned until it is revoked.
+func NewFakeShard(config FakeShardConfig) *FakeShard {
+	if config.ID == "" {
+		config.ID = "test/0"
+	}
+	if config.OwnerEpoch == 0 {
+		config.OwnerEpoch = 1
+	}
+	s := &FakeShard{config: config, saved: config.Saved, record: Record{Flushed: config.Saved}}
+	s.topic, s.name, _ = strings.Cut(config.ID, "/")
+	s.ctx, s.revoke = context.WithCancel(context.Background())
+	return s
+}
+
+// Context returns the context to pass to the work. It ends when the shard is revoked or lost.
+func (s *FakeShard) Context() context.Context { return s.ctx }
+
+// Revoke begins an orderly handover: the work must stop, but Flush still succeeds.
+func (s *FakeShard) Revoke() { s.revoke() }
+
+// Lose ends the lease: the work must stop, and Flush fails with [roster.ErrShardLost].
+func (s *FakeShard) Lose() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isLost = true
+	s.revoke()
+}
+
+// Record returns a copy of what has been recorded so far.
+func (s *FakeShard) Record() Record {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	record := s.record
+	record.Saves = slices.Clone(record.Saves)
+	record.Sleeps = slices.Clone(record.Sleeps)
+	return record
+}
+
+// ID returns "topic/name".
+func (s *FakeShard) ID() string { return s.config.ID }
+
+// Topic returns the first part of the id.
+func (s *FakeShard) Topic() string { return s.topic }
+
+// Name returns the second part of the id.
+func (s *FakeShard) Name() string { return s.name }
+
+// OwnerEpoch returns the configured epoch.
+func (s *FakeShard) OwnerEpoch() int64 { return s.config.OwnerEpoch }
+
+// IsMine is true until the shard is revoked, lost or finished.
+func (s *FakeShard) IsMine() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ctx.Err() == nil && !s.record.Finished
+}
+
+// Sleep records the duration, and returns at once.
+func (s *FakeShard) Sleep(ctx context.Context, duration time.Duration) error {
+	s.mu.Lock()
+	s.record.Sleeps = append(s.record.Sleeps, duration)
+	if len(s.record.Sleeps) == s.config.RevokeAfterSleeps {
+		s.revoke()
+	}
+	s.mu.Unlock()
+
+	if !s.IsMine() {
+		return roster.ErrShardLost
+	}
+	return ctx.Err()
+}
+
+// Saved returns what was saved last.
+func (s *FakeShard) Saved() roster.OffsetAndMetadata {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.saved
+}
+
+// Save records the offset. It rejects what a real shard rejects with the default limits.
+func (s *FakeShard) Save(next roster.OffsetAndMetadata) error {
+	err := offsets.Validate(next.Offset, next.Text, next.Time, offsets.DefaultMaxTextBytes)
+	if err != nil {
+		return fmt.Errorf("%w for %s: %w", roster.ErrInvalidOffset, s.ID(), err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.saved = next
+	s.record.Saves = append(s.record.Saves, next)
+	if len(s.record.Saves) == s.config.RevokeAfterSaves {
+		s.revoke()
+	}
+	return nil
+}
+
+// Flush records the saved offset as flushed. Like the cluster, it rejects one that has decreased.
+func (s *FakeShard) Flush(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isLost {
+		return roster.ErrShardLost
+	}
+	if err := ctx.Err(); err != nil && err != s.ctx.Err() {
+		return err
+	}
+	if s.saved.Offset < s.record.Flushed.Offset {
+		return fmt.Errorf("%w: it is below the committed one", roster.ErrOffsetRejected)
+	}
+	s.record.Flushed = s.saved
+	return nil
+}
+
+// Finish records that the shard is finished.
+func (s *FakeShard) Finish() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.record.Finished = true
+}
+
+// ReportLoad records the load.
+func (s *FakeShard) ReportLoad(load float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.record.Load = load
+}
+
+// ReportLag records the lag.
+func (s *FakeShard) ReportLag(lag int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.record.Lag = max(lag, 0)
+}

@@ -1,0 +1,152 @@
+package roster
+
+// Keeps a topic's shards equal to a list.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand"
+	"time"
+)
+
+const (
+	maxSyncAttempts     = 5
+	syncRetryDelay      = 100 * time.Millisecond
+	defaultSyncInterval = 30 * time.Second
+)
+
+// ShardSpec describes a shard that should exist.
+type ShardSpec struct {
+	Name string
+}
+
+// ShardSpecs returns a spec for each name.
+func ShardSpecs(names ...string) []ShardSpec {
+	specs := make([]ShardSpec, len(names))
+	for i, name := range names {
+		specs[i].Name = name
+	}
+	return specs
+}
+
+// ListFunc returns all shards that a topic should have. It must read its source anew in each call:
+// a list from a cache or a lagging replica can delete a new shard, with its offset.
+type ListFunc func(context.Context) ([]ShardSpec, error)
+
+// SyncResult has the names of the shards that [Client.SyncShards] is known to have changed.
+type SyncResult struct {
+	Created []string
+	Deleted []string
+
+	// Deferred shards are in the list, but are still being deleted. A later call creates them.
+	Deferred []string
+}
+
+// ShardSync makes a [Worker] call [Client.SyncShards] when it starts, and then at an interval.
+// Errors are logged, and do not end the worker.
+type ShardSync struct {
+	Topic    string
+	List     ListFunc
+	Interval time.Duration // on average; 30 seconds by default
+}
+
+// SyncShards creates and deletes shards so that the topic has those that list returns.
+//
+// Any number of processes may call it at once. If the shards change while list runs, it begins
+// again, and fails with [ErrSyncConflict] after five attempts. Nothing is deleted if list fails, or
+// if it returns no shards, which is [ErrEmptyList]. A change may take several requests, so the
+// result is valid even with an error.
+func (c *Client) SyncShards(ctx context.Context, topic string, list ListFunc) (SyncResult, error) {
+	var result SyncResult
+	for attempt := 1; ; attempt++ {
+		err := c.trySync(ctx, topic, list, &result)
+		if !errors.Is(err, ErrSyncConflict) || attempt == maxSyncAttempts {
+			return result, err
+		}
+		sleep(ctx.Done(), jitter(time.Duration(attempt)*syncRetryDelay))
+	}
+}
+
+func (c *Client) trySync(ctx context.Context, topic string, list ListFunc,
+	result *SyncResult) error {
+	// The version must be older than the list. Then a shard that the list is too old to have was
+	// created after that version, and the cluster rejects its deletion.
+	listing, err := c.readTopic(ctx, topic)
+	if err != nil {
+		return err
+	}
+	specs, err := list(ctx)
+	if err != nil {
+		return fmt.Errorf("roster: listing the shards of %s: %w", topic, err)
+	}
+	if len(specs) == 0 {
+		return ErrEmptyList
+	}
+
+	changes, deferred := planSync(listing, specs)
+	result.Deferred = deferred
+	version := listing.version
+	for _, change := range changes {
+		change.IfVersion = &version
+		version, err = c.changeShards(ctx, topic, change)
+		if err != nil {
+			return err
+		}
+		result.Created = append(result.Created, change.Create...)
+		result.Deleted = append(result.Deleted, change.Delete...)
+	}
+	return nil
+}
+
+func planSync(listing topicListing, specs []ShardSpec) (changes []shardChange, deferred []string) {
+	wanted := map[string]bool{}
+	for _, spec := range specs {
+		wanted[spec.Name] = true
+	}
+
+	var missing, surplus []string
+	for _, name := range sortedKeys(wanted) {
+		if listing.ending[name] {
+			deferred = append(deferred, name)
+		} else if !listing.live[name] {
+			missing = append(missing, name)
+		}
+	}
+	for _, name := range sortedKeys(listing.live) {
+		if !wanted[name] {
+			surplus = append(surplus, name)
+		}
+	}
+
+	// Creation comes first, so that a list with an invalid name deletes nothing.
+	for _, batch := range batches(missing) {
+		changes = append(changes, shardChange{Create: batch})
+	}
+	for _, batch := range batches(surplus) {
+		changes = append(changes, shardChange{Delete: batch})
+	}
+	return changes, deferred
+}
+
+func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
+	if config.Interval == 0 {
+		config.Interval = defaultSyncInterval
+	}
+	for ctx.Err() == nil {
+		err := catchPanic(func() error {
+			_, err := w.Client.SyncShards(ctx, config.Topic, config.List)
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			w.setLastError(err)
+			w.Client.log.Warn("the shards were not synced", "topic", config.Topic, "error", err)
+		}
+		sleep(ctx.Done(), jitter(config.Interval))
+	}
+}
+
+// jitter keeps processes that have started together from conflicting again and again.
+func jitter(mean time.Duration) time.Duration {
+	return time.Duration(float64(mean) * (0.5 + rand.Float64()))
+}

@@ -1,0 +1,115 @@
+package roster_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"roster"
+)
+
+func listOf(names ...string) roster.ListFunc {
+	return func(context.Context) ([]roster.ShardSpec, error) {
+		return roster.ShardSpecs(names...), nil
+	}
+}
+
+func expectBots(t *testing.T, client *roster.Client, want ...string) {
+	t.Helper()
+	got, err := client.ListShards(background, "bots")
+	expect(t, err, nil)
+	expect(t, got, want)
+}
+
+func TestSyncCreatesATopicInBatches(t *testing.T) {
+	node, _ := start(t)
+	var names []string
+	for i := 0; i < 4001; i++ {
+		names = append(names, fmt.Sprintf("s%04d", i))
+	}
+	calls := 0
+	list := func(context.Context) ([]roster.ShardSpec, error) {
+		calls++
+		return roster.ShardSpecs(names...), nil
+	}
+	_, err := node.Client.SyncShards(background, "new", list)
+	expect(t, err, nil)
+	expect(t, calls, 1) // Its own batches are no conflict.
+	listed, _ := node.Client.ListShards(background, "new")
+	expect(t, slices.Equal(listed, names), true)
+}
+
+func TestSyncDoesNotApplyAStaleList(t *testing.T) {
+	node, _ := start(t)
+	tenants := []string{"bob"}
+	list := func(ctx context.Context) ([]roster.ShardSpec, error) {
+		specs := roster.ShardSpecs(tenants...)
+		if len(tenants) == 1 { // Another process overtakes the first call.
+			tenants = []string{"alice", "bob", "eve"}
+			expect(t, node.Client.CreateShards(ctx, "bots", "eve"), nil)
+		}
+		return specs, nil
+	}
+	result, err := node.Client.SyncShards(background, "bots", list)
+	expect(t, err, nil)
+	expect(t, result, roster.SyncResult{})
+	expectBots(t, node.Client, "alice", "bob", "eve")
+}
+
+func TestSyncGivesUpAfterFiveConflicts(t *testing.T) {
+	node, _ := start(t)
+	calls := 0
+	list := func(ctx context.Context) ([]roster.ShardSpec, error) {
+		calls++
+		return roster.ShardSpecs("bob"), node.Client.CreateShards(ctx, "bots", fmt.Sprint("s", calls))
+	}
+	_, err := node.Client.SyncShards(background, "bots", list)
+	expectError(t, err, roster.ErrSyncConflict)
+	expect(t, calls, 5)
+}
+
+func TestSyncDeletesNothingForABadList(t *testing.T) {
+	node, _ := start(t)
+	partial := func(context.Context) ([]roster.ShardSpec, error) {
+		return roster.ShardSpecs("bob"), io.ErrUnexpectedEOF
+	}
+	_, err := node.Client.SyncShards(background, "bots", partial)
+	expectError(t, err, io.ErrUnexpectedEOF)
+	_, err = node.Client.SyncShards(background, "bots", listOf())
+	expectError(t, err, roster.ErrEmptyList)
+	_, err = node.Client.SyncShards(background, "bots", listOf("in/valid"))
+	expectMatch(t, err, "^400")
+	expectBots(t, node.Client, "alice", "bob")
+}
+
+func TestSyncDefersAShardThatIsBeingDeleted(t *testing.T) {
+	node, _ := start(t)
+	joinByHand(t, node.Client, "here:80")
+	expect(t, node.Client.DeleteShards(background, "bots", "alice"), nil)
+	result, err := node.Client.SyncShards(background, "bots", listOf("alice", "eve"))
+	expect(t, err, nil)
+	expect(t, result, roster.SyncResult{
+		Created:  []string{"eve"},
+		Deleted:  []string{"bob"},
+		Deferred: []string{"alice"},
+	})
+}
+
+func TestAWorkerSyncsRepeatedlyDespiteAPanic(t *testing.T) {
+	_, worker := start(t)
+	calls := 0
+	list := func(context.Context) ([]roster.ShardSpec, error) {
+		calls++
+		if calls == 1 {
+			panic("no database")
+		}
+		return roster.ShardSpecs("eve"), nil
+	}
+	worker.Topics = []string{"new"}
+	worker.SyncShards = []roster.ShardSync{{Topic: "new", List: list, Interval: time.Second}}
+	run(t, worker)
+	until(func() bool { return slices.Equal(worker.Shards(), []string{"new/eve"}) })
+}

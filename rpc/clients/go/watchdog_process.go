@@ -1,0 +1,103 @@
+package roster
+
+// What runs in the watchdog's process. Its standard input is the pipe from the worker.
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Timers stop during suspend, so the watchdog polls the clock.
+const watchdogPollInterval = 100 * time.Millisecond
+
+func init() {
+	if len(os.Args) == 1 && os.Args[0] == watchdogName {
+		watchdogMain(os.Getenv(leavePathVariable))
+		os.Exit(0)
+	}
+}
+
+func watchdogMain(leavePath string) {
+	signal.Ignore() // A service manager signals all processes, and this one must end last.
+	syscall.SetNonblock(syscall.Stdin, true)
+	worker := os.Getppid()
+	os.Stdout.Write([]byte{readyByte})
+
+	state := watchdogMessage{KillAt: never}
+	cause := "crash"
+	buffer := make([]byte, 1<<20)
+	partialLine := ""
+	for {
+		// The clock comes before the pipe. If this process stalls between the two, it finds the
+		// renewals that have arrived meanwhile, and does not kill for an old lease.
+		left := state.KillAt - now()
+		waitForInput(clamp(0, left, watchdogPollInterval))
+		n, _ := syscall.Read(syscall.Stdin, buffer)
+		if n == 0 {
+			break // The worker has left or died.
+		}
+		if n > 0 {
+			partialLine = applyMessages(&state, partialLine+string(buffer[:n]))
+			continue
+		}
+
+		// The pid of a dead worker may belong to another process by now.
+		if left > 0 || os.Getppid() != worker {
+			continue
+		}
+		// A worker that cannot be killed, like a container's first process, exits when we do.
+		if worker == 1 {
+			return
+		}
+		if err := syscall.Kill(worker, syscall.SIGKILL); err != nil {
+			return
+		}
+		state.KillAt = never
+		cause = "watchdog"
+		log.Print("roster: killed the worker, whose lease expired during work on ", state.Shards)
+	}
+
+	if !state.HasLeft {
+		leavePath += "&cause=" + cause
+	}
+	if err := deleteMember(state, leavePath); err != nil {
+		log.Print("roster: could not leave: ", err)
+	}
+}
+
+func waitForInput(longest time.Duration) {
+	var readable syscall.FdSet
+	readable.Bits[0] = 1 << syscall.Stdin
+	timeout := syscall.NsecToTimeval(longest.Nanoseconds())
+	syscall.Select(syscall.Stdin+1, &readable, nil, nil, &timeout)
+}
+
+// applyMessages applies the whole lines, and returns the rest. Long lines arrive in parts.
+func applyMessages(state *watchdogMessage, input string) string {
+	for {
+		line, rest, isWhole := strings.Cut(input, "\n")
+		if !isWhole {
+			return input
+		}
+		json.Unmarshal([]byte(line), state)
+		input = rest
+	}
+}
+
+func deleteMember(state watchdogMessage, leavePath string) error {
+	if state.Nodes == nil {
+		return nil // No heartbeat was sent.
+	}
+	client, err := NewClient(Config{Nodes: state.Nodes, Credentials: Credentials{Token: state.Token}})
+	if err != nil {
+		return err
+	}
+	return client.Call(context.Background(), http.MethodDelete, leavePath, nil, nil)
+}
