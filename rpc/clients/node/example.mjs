@@ -11,16 +11,14 @@ async function work(shard) {
   }
 }
 
-const client = new Client(process.argv.length > 2 ? process.argv.slice(2) : ['127.0.0.1:9095']);
-const worker = new Worker(client, 'crew', ['bots'], work);
+const nodes = process.argv.length > 2 ? process.argv.slice(2) : ['127.0.0.1:9095'];
+const client = new Client({ nodes });
+const worker = new Worker({ client, group: 'crew', topics: ['bots'], work });
 if (process.env.PROBE_PORT) {
-  createServer((request, response) => {
-    const statuses = { '/livez': 200, '/readyz': worker.status().ready ? 200 : 503 };
-    response.writeHead(statuses[request.url] ?? 404).end();
-  })
-    .listen(process.env.PROBE_PORT)
-    .unref();
+  createServer(worker.healthHandler()).listen(process.env.PROBE_PORT).unref();
 }
 await client.createShards('bots', ['alice', 'bob', 'carol', 'dave']);
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => worker.stop());
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.on(signal, () => worker.stop());
+}
 await worker.run();

@@ -29,18 +29,23 @@ class Credentials {
 
   constructor({ token, ...given }) {
     for (const name of Object.keys(given)) {
-      if (!(name in VARIABLES)) throw new TypeError(`unknown option ${name} for Client`);
+      if (!(name in VARIABLES)) {
+        throw new TypeError(`unknown option ${name} for Client`);
+      }
     }
     for (const [name, variable] of Object.entries(VARIABLES)) {
-      const fallback = !given[CONFLICTS[name]] && process.env[variable];
-      this.#settings[name] = given[name] || fallback || undefined;
+      if (given[name]) {
+        this.#settings[name] = given[name];
+      } else if (!given[CONFLICTS[name]]) {
+        this.#settings[name] = process.env[variable] || undefined;
+      }
     }
     this.#token = token;
   }
 
   get areGiven() {
     const { caFile, certFile, user, tokenFile } = this.#settings;
-    return Boolean(this.#token || caFile || certFile || user || tokenFile);
+    return [this.#token, caFile, certFile, user, tokenFile].some(Boolean);
   }
 
   // The watchdog cannot call a token provider, so it uses the latest result.
@@ -56,9 +61,15 @@ class Credentials {
 
   async headers() {
     const { tokenFile, user, password = '', passwordFile } = this.#settings;
-    if (this.#token) return { Authorization: `Bearer ${await this.#currentToken()}` };
-    if (tokenFile) return { Authorization: `Bearer ${firstLine(tokenFile).trim()}` };
-    if (!user) return {};
+    if (this.#token) {
+      return { Authorization: `Bearer ${await this.#currentToken()}` };
+    }
+    if (tokenFile) {
+      return { Authorization: `Bearer ${firstLine(tokenFile).trim()}` };
+    }
+    if (!user) {
+      return {};
+    }
     const pair = `${user}:${passwordFile ? firstLine(passwordFile) : password}`;
     return { Authorization: `Basic ${Buffer.from(pair).toString('base64')}` };
   }
@@ -69,16 +80,20 @@ class Credentials {
     return { ca: caFile && [read(caFile)], cert: read(certFile), key: read(keyFile) };
   }
 
+  // Concurrent requests share a call of the provider, and a slow call must not delay heartbeats.
   async #currentToken() {
     if (!this.#refresh || performance.now() > this.#refresh.startedAt + PROVIDER_TIMEOUT_MS) {
       const token = this.#fetchToken().finally(() => {
-        if (this.#refresh?.token === token) this.#refresh = undefined;
+        if (this.#refresh?.token === token) {
+          this.#refresh = undefined;
+        }
       });
       const timeout = sleep(PROVIDER_WAIT_MS, null, { ref: false });
       this.#refresh = { token, timeout, startedAt: performance.now() };
     }
     const { token, timeout } = this.#refresh;
-    return (await Promise.race([token, timeout])) ?? this.#lastToken ?? token;
+    await Promise.race([token, timeout]);
+    return this.#lastToken ?? token; // The first call has no earlier token to fall back on.
   }
 
   async #fetchToken() {
@@ -98,7 +113,9 @@ function read(path) {
   try {
     return path && readFileSync(path, 'utf8');
   } catch (error) {
-    if (error.code === 'EMFILE' || error.code === 'ENFILE') throw error; // Retriable.
+    if (error.code === 'EMFILE' || error.code === 'ENFILE') {
+      throw error;
+    } // Retriable.
     throw new CredentialsError(`${path} (${error.code})`);
   }
 }

@@ -1,11 +1,11 @@
 'use strict';
 // The connections to one URL, until a request fails.
 
-const { once } = require('node:events');
 const http = require('node:http');
 const https = require('node:https');
 const tls = require('node:tls');
 const { Dialer } = require('./dialer');
+const { abortable } = require('./time');
 
 const IDLE_TIMEOUT_MS = 60000;
 
@@ -26,27 +26,30 @@ exports.Endpoint = class Endpoint {
     };
   }
 
-  // Returns the endpoint to use after this one has failed. Running requests continue.
-  next() {
+  // Closes the idle connections. Running requests continue.
+  close() {
     this.#agent.maxFreeSockets = 0;
-    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket.destroy();
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) {
+      socket.destroy();
+    }
+  }
+
+  // Returns the endpoint to use after this one has failed.
+  next() {
+    this.close();
     this.#dialer.demote();
     return new Endpoint(this.#url, this.#credentials, this.#dialer);
   }
 
   // The timeout also covers name resolution and the token provider.
   async send(method, path, content, timeoutMs, signal) {
-    const controller = new AbortController(),
-      abort = () => controller.abort();
+    const controller = new AbortController();
+    const abort = () => controller.abort(new Error('the request timed out'));
     const timer = setTimeout(abort, timeoutMs);
     signal?.addEventListener('abort', abort);
     try {
-      const response = await Promise.race([
-        once(controller.signal, 'abort').then(() => null),
-        this.#exchange(path, { method, signal: controller.signal }, content),
-      ]);
-      if (!response) throw new Error('the request timed out');
-      return response;
+      const exchange = this.#exchange(path, { method, signal: controller.signal }, content);
+      return await abortable(exchange, controller.signal);
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
@@ -60,10 +63,13 @@ exports.Endpoint = class Endpoint {
       'User-Agent': 'roster-node',
       ...(await this.#credentials.headers()),
     };
-    const request =
-      url.protocol === 'http:'
-        ? http.request(url, { ...options, agent: this.#agent })
-        : https.request(url, { ...options, agent: this.#agent, ...this.#credentials.tlsOptions() });
+    options.agent = this.#agent;
+    let request;
+    if (url.protocol === 'http:') {
+      request = http.request(url, options);
+    } else {
+      request = https.request(url, { ...options, ...this.#credentials.tlsOptions() });
+    }
     const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
@@ -72,9 +78,12 @@ exports.Endpoint = class Endpoint {
   }
 
   async #connect({ host, port, servername, ca, cert, key }) {
-    const secureContext =
-      this.#agent instanceof https.Agent && tls.createSecureContext({ ca, cert, key });
+    if (!(this.#agent instanceof https.Agent)) {
+      return this.#dialer.dial(host, port);
+    }
+    // An invalid key throws here, before there is a socket to leak.
+    const secureContext = tls.createSecureContext({ ca, cert, key });
     const socket = await this.#dialer.dial(host, port);
-    return secureContext ? tls.connect({ socket, host, servername, secureContext }) : socket;
+    return tls.connect({ socket, host, servername, secureContext });
   }
 };

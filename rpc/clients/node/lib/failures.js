@@ -2,7 +2,7 @@
 // Counts the consecutive failures of the work on one shard, for the back-off and the heartbeat.
 
 const { inspect } = require('node:util');
-const { now } = require('./watchdog');
+const { now } = require('./time');
 
 const BACKOFF_MS = 1000; // after an error, and before work that has returned is called again
 const MAX_BACKOFF_MS = 10000;
@@ -19,8 +19,8 @@ function describe(error) {
 }
 
 class Failures {
-  #report;
-  #sent;
+  #report; // It is repeated until the cluster has acknowledged a count of 0.
+  #sent; // what the last heartbeat carried
   #startedAt = Infinity;
 
   started() {
@@ -33,9 +33,13 @@ class Failures {
 
   // `error` is undefined after a success. Returns the back-off in milliseconds.
   ended(error) {
-    if (error === undefined || this.hasRunLong()) this.#reset();
+    if (error === undefined || this.hasRunLong()) {
+      this.#reset();
+    }
     this.#startedAt = Infinity;
-    if (error === undefined) return BACKOFF_MS;
+    if (error === undefined) {
+      return BACKOFF_MS;
+    }
     const count = (this.#report?.count ?? 0) + 1;
     const text = describe(error)
       .slice(0, MAX_ERROR_LENGTH)
@@ -46,17 +50,23 @@ class Failures {
 
   // Returns what the next heartbeat reports, if anything.
   report(hasRoom) {
-    if (this.#report && this.hasRunLong()) this.#reset();
+    if (this.#report && this.hasRunLong()) {
+      this.#reset();
+    }
     this.#sent = hasRoom ? this.#report : undefined;
     return this.#sent;
   }
 
   acknowledged() {
-    if (this.#sent?.count === 0 && this.#report?.count === 0) this.#report = undefined;
+    if (this.#sent?.count === 0 && this.#report?.count === 0) {
+      this.#report = undefined;
+    }
   }
 
   #reset() {
-    this.#report &&= { count: 0, error: '' };
+    if (this.#report) {
+      this.#report = { count: 0, error: '' };
+    }
   }
 }
 

@@ -1,50 +1,26 @@
 'use strict';
-// Tracks the calls of a shard, to report stalled work and lag in heartbeats.
+// The HTTP handler for a worker's probes.
 
-const { basename } = require('node:path');
+const PROBES = new Map([
+  ['readyz', (status) => status.ready],
+  ['livez', (status) => status.state !== 'failed'],
+]);
 
-const MAX_FIELD_BYTES = 128 * 1024;
-
-// The calls during one attempt of the work.
-class Activity {
-  #calledAt = Infinity;
-  #waits = 0;
-  // Node cannot show where an async function waits, so its last call of the shard is recorded.
-  lastCall = { name: 'its last call of the shard was', stack: 'it has never called the shard' };
-  // The calls of a routed shard may all come from request handlers, unless one is sleep().
-  isRouted = false;
-  hasSlept = false;
-  isLogged = false; // the current stall
-
-  called(method) {
-    Error.captureStackTrace(this.lastCall, method);
-    this.#calledAt = performance.now();
-    this.isLogged = false;
-  }
-
-  async waitFor(promise) {
-    this.#waits++;
-    await promise.catch(() => {}); // An aborted sleep rejects.
-    this.#waits--;
-    this.#calledAt = performance.now();
-  }
-
-  silentMs() {
-    if (this.#waits > 0 || (this.isRouted && !this.hasSlept)) return 0;
-    return Math.max(Math.floor(performance.now() - this.#calledAt), 0);
-  }
-
-  location() {
-    const [, name, line] = /^ +at (?:(.+?) \()?(.+:\d+):\d+\)?$/m.exec(this.lastCall.stack) ?? [];
-    return line && `after ${basename(line)}${name ? ` in ${name}` : ''}`;
-  }
+function healthHandler(worker) {
+  return (request, response, next) => {
+    const [path] = request.url.split('?');
+    const passes = PROBES.get(path.split('/').at(-1));
+    if (passes) {
+      const status = worker.status();
+      response.writeHead(passes(status) ? 200 : 503, { 'Content-Type': 'text/plain' });
+      response.end(`${status.state}\n`);
+    } else if (next) {
+      next();
+    } else {
+      response.writeHead(404);
+      response.end();
+    }
+  };
 }
 
-// Returns a field of the heartbeat with the entries that fit, or undefined if there are none.
-function bounded(entries) {
-  let size = 0;
-  const fitting = entries.filter((item) => (size += JSON.stringify(item).length) < MAX_FIELD_BYTES);
-  return fitting.length > 0 ? Object.fromEntries(fitting) : undefined;
-}
-
-module.exports = { Activity, bounded };
+module.exports = { healthHandler };

@@ -1,39 +1,95 @@
+/**
+ * Works on shards that Roster assigns: every shard has exactly one owner. A {@link Client} creates
+ * shards and looks up their owners. A {@link Worker} calls a function with each {@link Shard} that
+ * its process owns.
+ *
+ * @module roster-client
+ */
+
+/// <reference lib="esnext.disposable" />
+
+/** A request has failed. */
 export class RosterError extends Error {
+  constructor(status: number, body?: { message?: string; error?: string });
   /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
   readonly status: number;
   /** Roster's name for the error, such as "FENCED_INSTANCE_ID". */
-  readonly error?: string;
+  readonly code?: string;
 }
 
-export interface Owner {
-  owner_epoch: number;
-  member: string;
-  name: string | null;
-  address: string | null;
-}
+/**
+ * The shard or the lease is lost. Work that throws this, even as the `cause` of another error, is
+ * not reported as failing.
+ */
+export class ShardLostError extends Error {}
+
+/** The cluster has rejected a saved offset, for example because it is below the committed one. */
+export class OffsetRejectedError extends Error {}
 
 /** A call has not reached the shard's owner, and has had no effect. */
-export class NotOwner extends Error {}
+export class NotOwnerError extends Error {}
+
+/** The options of a call that waits. */
+export interface Abortable {
+  /** Makes the call reject with the signal's reason. What was sent may still take effect. */
+  signal?: AbortSignal;
+}
+
+/** The member that has a shard. */
+export interface Owner {
+  /** Send it with a call, for {@link Worker.shard}. */
+  readonly ownerEpoch: number;
+  /** The member's public id. */
+  readonly member: string;
+  readonly name?: string;
+  readonly address?: string;
+}
+
+/**
+ * Returns the names of all shards that a topic should have. It must read its source anew in each
+ * call: a list from a cache or a lagging replica can delete a new shard, with its offset.
+ */
+export type ListShards = (options: Abortable) => Iterable<string> | Promise<Iterable<string>>;
+
+/** The names of the shards that {@link Client.syncShards} is known to have changed. */
+export interface SyncResult {
+  created: string[];
+  deleted: string[];
+  /** These are in the list, but are still being deleted. A later call creates them. */
+  deferred: string[];
+}
+
+/** Makes a worker call {@link Client.syncShards} at its start, and then at an interval. */
+export interface ShardSync {
+  topic: string;
+  list: ListShards;
+  /** The average interval; 30,000 by default. */
+  intervalMs?: number;
+}
 
 /** Returns "topic/N", where N is the partition that Kafka's Java producer chooses for the key. */
 export function shardFor(topic: string, key: string | Uint8Array, count: number): string;
 
 /** Caches the owners of a group with a watch, which keeps the process alive until close(). */
-export interface Router {
+export interface Router extends AsyncDisposable {
   /**
-   * Resolves to the result of `send`. Retries while there is no owner, or `send` throws NotOwner.
-   * Rejects with NotOwner after `timeoutMs` (10,000) or close(). It does not interrupt `send`.
+   * Resolves to the result of `send`. Retries while there is no owner, or `send` throws
+   * {@link NotOwnerError}. Rejects with that error after `timeoutMs` (10,000) or close().
+   * Neither these nor the signal interrupt `send`.
    */
   call<T>(
-    shard: string,
+    shardId: string,
     send: (owner: Owner) => T | Promise<T>,
-    options?: { timeoutMs?: number },
+    options?: Abortable & { timeoutMs?: number },
   ): Promise<T>;
-  close(): void;
+  /** Ends the watch. */
+  close(): Promise<void>;
 }
 
 /** Credentials default to ROSTER_TOKEN_FILE, ROSTER_USER and so on. They imply https. */
 export interface ClientOptions {
+  /** Each is "[https://]host[:9095]". One name with an address for each node will do. */
+  nodes: readonly string[];
   /**
    * A bearer token, or a provider that is called for each request and should cache. While a call
    * takes longer than 250 ms, requests use the previous token.
@@ -51,32 +107,54 @@ export interface ClientOptions {
   logger?: { info(message: string): void; warn(message: string): void };
 }
 
-export class Client {
-  /** `nodes` are "[https://]host[:9095]". A call tries them for ten seconds. */
-  constructor(nodes: string[], options?: ClientOptions);
+/** Manages shards and looks up owners. A call tries the nodes for ten seconds. */
+export class Client implements AsyncDisposable {
+  /** The client connects on first use. */
+  constructor(options: ClientOptions);
   /** Creates the shards, and the topic, unless they exist. */
-  createShards(topic: string, names: string[]): Promise<void>;
+  createShards(topic: string, names: Iterable<string>, options?: Abortable): Promise<void>;
   /**
-   * Deletes the shards and their offsets, once their owners have released them.
-   * Resolves to true if `waitMs` is given and all were released within that time.
+   * Asks the owners to release the shards, which are then deleted with their offsets.
+   * With `wait`, it resolves only when nobody works on them.
    */
-  deleteShards(topic: string, names: string[], options?: { waitMs?: number }): Promise<boolean>;
-  /** The sorted names of the topic's shards, without those that are being deleted. */
-  listShards(topic: string): Promise<string[]>;
-  /** Creates and deletes shards so that the topic has exactly these. This is not atomic. */
-  syncShards(
+  deleteShards(
     topic: string,
-    names: string[],
-    options?: { allowEmpty?: boolean },
-  ): Promise<{ created: string[]; deleted: string[] }>;
-  /** `shard` is "topic/name". */
-  owner(group: string, shard: string): Promise<Owner | undefined>;
-  /** Yields all owners, now and after each change, until the signal. It retries through outages. */
-  watch(group: string, options?: { signal?: AbortSignal }): AsyncGenerator<Record<string, Owner>>;
+    names: Iterable<string>,
+    options?: Abortable & { wait?: boolean },
+  ): Promise<void>;
+  /** The sorted names of the topic's shards, without those that are being deleted. */
+  listShards(topic: string, options?: Abortable): Promise<string[]>;
+  /**
+   * Creates and deletes shards so that the topic has those that `list` returns.
+   *
+   * Any number of processes may call it at once. If the shards change while `list` runs, it begins
+   * again, and rejects with the code "INVALID_UPDATE_VERSION" after five attempts. Nothing is
+   * deleted if `list` throws, or if it returns no names, which is a RangeError.
+   */
+  syncShards(topic: string, list: ListShards, options?: Abortable): Promise<SyncResult>;
+  /** The owner of the shard "topic/name", if it has one. */
+  owner(group: string, shardId: string, options?: Abortable): Promise<Owner | undefined>;
+  /** Yields all owners by shard id, now and after each change. It retries through outages. */
+  watch(group: string, options?: Abortable): AsyncGenerator<Map<string, Owner>, void>;
   /** Starts a router for the group. Keep it for many calls. */
   router(group: string): Router;
-  /** Sends a request, with failover. */
-  call(method: string, path: string, body?: object): Promise<any>;
+  /** Sends a request for which there is no method. Both bodies have the protocol's field names. */
+  call<T = unknown>(
+    method: string,
+    path: string,
+    options?: Abortable & { body?: object },
+  ): Promise<T>;
+  /** Closes the idle connections. Stop the client's workers, watches and routers first. */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** What is stored with an offset. */
+export interface OffsetMetadata {
+  /** Any text, such as a cursor. */
+  text?: string;
+  /** The time of the record at the offset, as from Date.now(). */
+  timeMs?: number;
 }
 
 /** A shard under one owner epoch. */
@@ -101,9 +179,15 @@ export interface Shard {
    * Sets the offset to resume from. A heartbeat commits it, before any handover. Throws if `text`
    * exceeds the cluster's limit, by default 4,096 bytes of UTF-8.
    */
-  save(offset: number, text?: string, timeMs?: number): void;
-  /** Waits until the saved offset is committed. Resolves to false if unconfirmed. */
-  flush(): Promise<boolean>;
+  save(offset: number, metadata?: OffsetMetadata): void;
+  /**
+   * Waits until the saved offset is committed, even during a handover.
+   *
+   * @throws {@link ShardLostError} if the shard or the lease is lost first. The offset may or may
+   * not be committed.
+   * @throws {@link OffsetRejectedError} if the cluster rejects the offset.
+   */
+  flush(options?: Abortable): Promise<void>;
   /** Says that this sealed shard has been read to its end. Return afterwards. */
   finish(): void;
   /** Reports the shard's load for balancing, in a unit common to the group. */
@@ -117,30 +201,46 @@ export interface IncomingShard extends Pick<Shard, 'id' | 'topic' | 'name'> {
   /** As committed when the shard was announced. The work may begin at a later offset. */
   readonly offset: number;
   readonly text: string;
-  readonly ownerAddress: string | null;
+  readonly ownerAddress?: string;
   /** It is aborted when the move no longer waits for `prepare`, which should then settle soon. */
   readonly signal: AbortSignal;
 }
 
+/** The settings of a {@link Worker}. */
 export interface WorkerOptions {
+  client: Client;
+  group: string;
+  topics: readonly string[];
+  /**
+   * Runs for each shard that this process owns. It must settle soon after `isMine()` has become
+   * false. If it is still pending when the lease ends, THE PROCESS IS KILLED. If it settles while
+   * the shard stays here, it is called again. Errors are logged and reported to the cluster, except
+   * for {@link ShardLostError} and an abort by the shard's signal.
+   */
+  work: (shard: Shard) => unknown;
+  /**
+   * Keeps the shards of topics equal to lists. Every worker of a group may do so. Errors are logged,
+   * and do not end the worker.
+   */
+  syncShards?: readonly ShardSync[];
   /** The address that owner lookups return. */
   address?: string;
   /** The session timeout, after which an unresponsive worker's shards are reassigned. */
-  sessionMs?: number;
+  sessionTimeoutMs?: number;
   /** How much load this worker takes, compared with the others. 0: only pinned shards. */
   capacity?: number;
   /** How long the work may take to stop in an ordinary handover. */
-  releaseMs?: number;
-  /** Where a shard without a committed offset begins. */
-  start?: 'earliest' | 'latest';
+  releaseTimeoutMs?: number;
+  /** Where the group starts in a topic that is new to it; "earliest" by default. */
+  startPosition?: 'earliest' | 'latest';
   /** As for a Kafka consumer. */
   rack?: string;
   /** A static name that is stable across restarts. */
   name?: string;
   /** How long the shards wait for the next worker of that name, once this one has ended. */
-  backMs?: number;
+  restartTimeoutMs?: number;
   /** How long the work may continue after stop(), while the cluster moves the shards. */
-  drainMs?: number;
+  drainTimeoutMs?: number;
   /**
    * Loads a shard's state before it moves here. An error is logged, and counts as ready. It never
    * overlaps with the shard's work. A shard without a live owner is assigned without it.
@@ -149,7 +249,7 @@ export interface WorkerOptions {
   /** Follows `prepare` if the shard is not assigned after all. Both are awaited. */
   discard?: (shard: IncomingShard) => unknown;
   /** How long a move waits for `prepare`; 60,000 by default. */
-  prepareMs?: number;
+  prepareTimeoutMs?: number;
   /** Gets the ids of new shards. This and the following callbacks are not awaited. */
   onAssigned?: (shards: string[]) => void;
   /** Gets the ids of shards that were given up, after their work has stopped. */
@@ -163,49 +263,52 @@ export interface WorkerOptions {
   onLeaseExpired?: (shards: string[]) => void;
 }
 
+/** Describes a worker for health checks. */
 export interface Status {
   /** The state is "active": the worker is a member, and its lease permits work. */
   healthy: boolean;
   /** The worker has joined, and its work has not failed or has succeeded once. */
   ready: boolean;
   state: 'joining' | 'active' | 'paused' | 'leaving' | 'stopped' | 'failed';
-  /** The latest error of a heartbeat or of the work. It is kept after recovery. */
+  /** The latest error of a heartbeat, a sync or the work. It is kept after recovery. */
   lastError?: Error;
 }
 
-/**
- * Calls `work` for each shard that this process owns. It must settle soon after `isMine()` has
- * become false. If it is still pending when the lease ends, THE PROCESS IS KILLED.
- * If it settles while the shard stays here, it is called again.
- */
-export class Worker {
-  constructor(
-    client: Client,
-    group: string,
-    topics: string[],
-    work: (shard: Shard) => Promise<void>,
-    options?: WorkerOptions,
-  );
-  /** Works until stop(), and resolves when all is handed over. */
-  run(): Promise<void>;
-  /** Begins to hand all shards over and to leave. */
+/** A request listener for node:http, which is also a middleware for Express. */
+export type HealthHandler = (
+  request: { url?: string },
+  response: {
+    writeHead(status: number, headers?: Record<string, string>): unknown;
+    end(body?: string): unknown;
+  },
+  next?: () => void,
+) => void;
+
+/** Keeps a process in a group, and works on the shards that it owns. */
+export class Worker implements AsyncDisposable {
+  constructor(options: WorkerOptions);
+  /**
+   * Works until the signal or {@link stop}, and resolves when all shards are handed over. It retries
+   * through outages. A worker runs only once.
+   *
+   * @throws {@link RosterError} if the worker's settings or first credentials are rejected, or if
+   * another worker takes its name.
+   */
+  run(options?: { signal?: AbortSignal }): Promise<void>;
+  /** Begins to hand all shards over and to leave. It does not wait, so the work may call it. */
   stop(): void;
+  /** Stops the worker, and waits until it has left. */
+  [Symbol.asyncDispose](): Promise<void>;
   /** The sorted ids of the shards on which this process may work now. */
   shards(): string[];
   /** The shard, if its work runs here under that epoch. Otherwise reject the call. */
   shard(id: string, ownerEpoch: number): Shard | undefined;
+  /** The worker's current status. */
   status(): Status;
-}
-
-/** A real Roster for a test. It ends with close() or with this process. */
-export class Throwaway {
-  /** The program is `rosterd`, else $ROSTERD, else it is looked for on the PATH. */
-  static start(rosterd?: string): Promise<Throwaway>;
-  readonly client: Client;
-  readonly workers: string;
-  readonly admin: string;
-  readonly kafka: string;
-  /** Ends a member's session now, without regard to its lease. Client.owner() names it. */
-  expire(member: string): Promise<void>;
-  close(): Promise<void>;
+  /**
+   * Serves the probes /readyz and /livez, under any prefix, with 200 or 503. A worker is ready as
+   * its status says, and live unless run() has failed. An outage of Roster changes neither.
+   * Other paths go to `next`, or get 404.
+   */
+  healthHandler(): HealthHandler;
 }

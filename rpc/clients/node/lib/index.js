@@ -1,9 +1,18 @@
 'use strict';
-// index.d.ts is the manual.
+// The public API, which index.d.ts documents.
 
-const { Client, RosterError } = require('./client');
-const { NotOwner, shardFor } = require('./router');
-const { Throwaway } = require('./throwaway');
+const { Client } = require('./client');
+const { NotOwnerError, OffsetRejectedError, RosterError, ShardLostError } = require('./errors');
+const { shardFor } = require('./router');
 const { Worker } = require('./worker');
 
-module.exports = { Client, NotOwner, RosterError, Throwaway, Worker, shardFor };
+// Node finds the named exports for ES modules only in a literal of this form.
+module.exports = {
+  Client,
+  NotOwnerError,
+  OffsetRejectedError,
+  RosterError,
+  ShardLostError,
+  Worker,
+  shardFor,
+};

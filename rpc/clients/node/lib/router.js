@@ -1,76 +1,98 @@
 'use strict';
 // Routes calls to the owners of shards.
 
-const { setTimeout: sleep } = require('node:timers/promises');
+const { NotOwnerError } = require('./errors');
+const { sleep } = require('./time');
 
-const RETRY_INTERVAL_MS = 20,
-  WATCH_BACKOFF_MS = 1000;
-
-class NotOwner extends Error {
-  name = 'NotOwner';
-}
+const DEFAULT_TIMEOUT_MS = 10000;
+const RETRY_INTERVAL_MS = 20;
+const WATCH_BACKOFF_MS = 1000;
 
 class Router {
-  #owners = {};
-  #error;
+  #owners = new Map();
+  #watchError;
+  #watching;
   #closer = new AbortController();
 
-  constructor(client, group) {
-    this.#watch(client, group, this.#closer.signal);
+  constructor(client, group, logger) {
+    this.#watching = this.#watch(client, group, logger);
   }
 
-  async call(shard, send, { timeoutMs = 10000 } = {}) {
-    for (const deadline = performance.now() + timeoutMs; ; ) {
-      const hasOwner = !this.#closer.signal.aborted && Object.hasOwn(this.#owners, shard);
+  async call(shardId, send, { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = {}) {
+    const deadline = performance.now() + timeoutMs;
+    while (!this.#closer.signal.aborted) {
+      signal?.throwIfAborted();
+      const owner = this.#owners.get(shardId);
       try {
-        if (hasOwner) return await send(this.#owners[shard]);
+        if (owner) {
+          return await send(owner);
+        }
       } catch (error) {
-        if (!(error instanceof NotOwner)) throw error;
+        // After any other error, the call may have had an effect.
+        if (!(error instanceof NotOwnerError)) {
+          throw error;
+        }
       }
-      if (this.#closer.signal.aborted || performance.now() >= deadline) {
-        throw new NotOwner(`no owner of ${shard} accepted the call`, { cause: this.#error });
+      if (performance.now() >= deadline) {
+        break;
       }
       await sleep(RETRY_INTERVAL_MS);
     }
+    throw new NotOwnerError(`no owner of ${shardId} accepted the call`, {
+      cause: this.#watchError,
+    });
   }
 
-  close() {
+  async close() {
     this.#closer.abort();
+    await this.#watching;
   }
 
-  async #watch(client, group, signal) {
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+
+  async #watch(client, group, logger) {
+    const { signal } = this.#closer;
     while (!signal.aborted) {
       try {
         for await (const owners of client.watch(group, { signal })) {
           this.#owners = owners;
-          this.#error = undefined;
+          this.#watchError = undefined;
         }
       } catch (error) {
-        client.logger.warn(`group ${group}: the watch was rejected: ${error.message}`);
-        this.#error = error;
-        await sleep(WATCH_BACKOFF_MS);
+        if (signal.aborted) {
+          return;
+        }
+        logger.warn(`group ${group}: the watch was rejected: ${error.message}`);
+        this.#watchError = error;
+        await sleep(WATCH_BACKOFF_MS, signal);
       }
     }
   }
 }
 
+// The 32-bit MurmurHash2, with Kafka's seed.
 function murmur2(data) {
-  const multiply = (value) => Math.imul(value, 0x5bd1e995),
-    tail = data.length & ~3;
+  const multiply = (value) => Math.imul(value, 0x5bd1e995);
+  const tail = data.length & ~3;
   let state = 0x9747b28c ^ data.length;
   for (let at = 0; at < tail; at += 4) {
     const word = multiply(data.readInt32LE(at));
     state = multiply(state) ^ multiply(word ^ (word >>> 24));
   }
-  if (tail < data.length) state = multiply(state ^ data.readUIntLE(tail, data.length - tail));
+  if (tail < data.length) {
+    state = multiply(state ^ data.readUIntLE(tail, data.length - tail));
+  }
   state = multiply(state ^ (state >>> 13));
   return state ^ (state >>> 15);
 }
 
 function shardFor(topic, key, count) {
-  if (!Number.isInteger(count) || count < 1)
+  if (!Number.isInteger(count) || count < 1) {
     throw new RangeError('count must be a positive integer');
+  }
   return `${topic}/${(murmur2(Buffer.from(key)) & 0x7fffffff) % count}`;
 }
 
-module.exports = { NotOwner, Router, shardFor };
+module.exports = { Router, shardFor };

@@ -4,22 +4,27 @@
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const { createInterface } = require('node:readline');
-const { Client, pathOf } = require('./client');
+const { Client } = require('./client');
+const { pathOf } = require('./transport');
 
 exports.Throwaway = class Throwaway {
   #child;
 
-  static async start(rosterd = process.env.ROSTERD ?? 'rosterd') {
+  static async start({ rosterd = process.env.ROSTERD ?? 'rosterd' } = {}) {
     const child = spawn(rosterd, ['--throwaway'], { stdio: ['pipe', 'pipe', 'inherit'] });
     await once(child, 'spawn');
-    for await (const line of createInterface(child.stdout))
+    for await (const line of createInterface(child.stdout)) {
       return new Throwaway(child, JSON.parse(line));
+    }
     throw new Error(`${rosterd} exited; see its standard error`);
   }
 
   constructor(child, { workers, admin, kafka }) {
     this.#child = child;
-    Object.assign(this, { workers, admin, kafka, client: new Client([workers]) });
+    this.workers = workers;
+    this.admin = admin;
+    this.kafka = kafka;
+    this.client = new Client({ nodes: [workers] });
   }
 
   async expire(member) {
@@ -27,6 +32,14 @@ exports.Throwaway = class Throwaway {
   }
 
   async close() {
-    if (this.#child.kill()) await once(this.#child, 'exit');
+    await this.client.close();
+    const wasRunning = this.#child.kill();
+    if (wasRunning) {
+      await once(this.#child, 'exit');
+    }
+  }
+
+  [Symbol.asyncDispose]() {
+    return this.close();
   }
 };

@@ -12,25 +12,35 @@ exports.Warmup = class Warmup {
 
   update(announced, assigned) {
     for (const [id, move] of this.#incoming) {
-      if (id in announced) continue;
+      if (id in announced) {
+        continue;
+      }
       move.pending.abort();
-      if (!(id in assigned)) move.discarded ??= this.#discard(move);
+      if (!(id in assigned)) {
+        move.discarded ??= this.#discard(move);
+      }
     }
     for (const [id, entry] of Object.entries(announced)) {
-      if (!this.#incoming.has(id) && !this.#member.shards.has(id)) this.#prepare(id, entry);
+      if (!this.#incoming.has(id) && !this.#member.shards.has(id)) {
+        this.#prepare(id, entry);
+      }
     }
   }
 
   // The field `ready` of a heartbeat.
-  ready() {
-    const moves = [...this.#incoming].filter(([, m]) => m.isReady && !m.shard.signal.aborted);
-    return moves.length > 0 ? moves.map(([id]) => id) : undefined;
+  readyIds() {
+    const ids = [...this.#incoming.values()]
+      .filter((move) => move.isReady && !move.pending.signal.aborted)
+      .map((move) => move.shard.id);
+    return ids.length > 0 ? ids : undefined;
   }
 
   // Passes what was prepared to the work. Returns false if the work must wait.
   claim(id) {
     const move = this.#incoming.get(id);
-    if (move && (!move.isReady || move.discarded)) return false;
+    if (move && (!move.isReady || move.discarded)) {
+      return false;
+    }
     this.#incoming.delete(id);
     return true;
   }
@@ -40,13 +50,20 @@ exports.Warmup = class Warmup {
     await Promise.all([...this.#incoming.values()].map((move) => move.discarded));
   }
 
-  #prepare(id, { offset = 0, text = '', address: ownerAddress = null }) {
-    const [topic, name] = id.split('/'),
-      pending = new AbortController();
+  #prepare(id, { offset = 0, text = '', address }) {
+    const [topic, name] = id.split('/');
+    const pending = new AbortController();
+    const ownerAddress = address ?? undefined;
     const shard = { id, topic, name, offset, text, ownerAddress, signal: pending.signal };
-    const move = { shard, pending };
+    const move = {
+      shard,
+      pending, // aborted when the move no longer waits for `prepare`
+      isReady: false,
+      prepared: undefined, // a promise
+      discarded: undefined, // a promise, once the move is cancelled
+    };
     this.#incoming.set(id, move);
-    move.prepared = this.#member.notify('prepare', shard).then(() => {
+    move.prepared = this.#member.events.notify('prepare', shard).then(() => {
       move.isReady = true;
       this.#member.wakeup();
     });
@@ -54,7 +71,7 @@ exports.Warmup = class Warmup {
 
   async #discard({ shard, prepared }) {
     await prepared;
-    await this.#member.notify('discard', shard);
+    await this.#member.events.notify('discard', shard);
     this.#incoming.delete(shard.id);
     this.#member.wakeup();
   }

@@ -1,63 +1,106 @@
 'use strict';
-// Runs a group member, and rejoins after its session ends.
+// The public worker. It runs a member, and joins as a new one when the cluster has removed that.
 
-const { setTimeout: sleep } = require('node:timers/promises');
+const { setMaxListeners } = require('node:events');
+const { transports } = require('./client');
+const { Events } = require('./events');
 const { BACKOFF_MS } = require('./failures');
+const { healthHandler } = require('./health');
 const { Member } = require('./member');
+const { workerOptions } = require('./options');
+const { syncRepeatedly } = require('./sync');
+const { sleep } = require('./time');
 
-exports.Worker = class Worker {
-  #newMember;
+class Worker {
+  #options;
+  #events;
   #member;
-  #isStopping = false;
+  #stopper = new AbortController();
+  #running;
   #endState;
-  #lastError;
-  #readiness = { hasJoined: false, hasFailed: false, hasSucceeded: false };
 
-  constructor(client, group, topics, work, options = {}) {
-    this.#newMember = () =>
-      new Member(client, group, topics, work, options, this.#readiness).on('failure', (error) => {
-        this.#lastError = error;
-      });
-    this.#member = this.#newMember();
+  constructor(options) {
+    this.#options = workerOptions(options);
+    const transport = transports.get(options.client);
+    this.#events = new Events(transport.logger, this.#options);
+    this.#member = new Member(transport, this.#options, this.#events);
+    setMaxListeners(0, this.#stopper.signal); // Each synced topic has a listener.
   }
 
-  async run() {
+  async run({ signal } = {}) {
+    if (this.#running) {
+      throw new Error('a worker runs only once');
+    }
+    const stop = () => this.stop();
+    signal?.addEventListener('abort', stop);
+    if (signal?.aborted) {
+      stop();
+    }
     try {
-      let formerCluster;
-      for (let hasJoined = false; !this.#isStopping; hasJoined = true) {
-        await this.#member.runSession(hasJoined, formerCluster);
-        ({ formerCluster } = this.#member);
-        this.#member = this.#newMember();
-        if (!this.#isStopping) await sleep(BACKOFF_MS);
-      }
-      this.#endState = 'stopped';
-    } catch (error) {
-      this.#endState = 'failed';
-      this.#lastError = error;
-      throw error;
+      this.#running = this.#runSessions();
+      await this.#running;
+    } finally {
+      signal?.removeEventListener('abort', stop);
     }
   }
 
   stop() {
-    this.#isStopping = true;
+    this.#stopper.abort();
     this.#member.drain();
   }
 
+  async [Symbol.asyncDispose]() {
+    this.stop();
+    await Promise.allSettled([this.#running]); // An error goes to the caller of run().
+  }
+
   shard(id, ownerEpoch) {
-    const shard = this.#member.running.has(id) && this.#member.shards.get(id);
-    if (!shard || shard.ownerEpoch !== ownerEpoch || !shard.mayRun()) return undefined;
+    const shard = this.#member.shards.get(id);
+    if (!shard?.mayRun() || shard.ownerEpoch !== ownerEpoch) {
+      return undefined;
+    }
     shard.activity.isRouted = true;
-    return shard;
+    return shard.handle;
   }
 
   shards() {
-    return this.#member.ownedShards();
+    return this.#member.workableShardIds();
   }
 
   status() {
     const state = this.#endState ?? this.#member.state();
-    const { hasJoined, hasFailed, hasSucceeded } = this.#readiness;
-    const ready = hasJoined && (hasSucceeded || !hasFailed);
-    return { healthy: state === 'active', ready, state, lastError: this.#lastError };
+    return {
+      healthy: state === 'active',
+      ready: this.#events.isReady(),
+      state,
+      lastError: this.#events.lastError,
+    };
   }
-};
+
+  healthHandler() {
+    return healthHandler(this);
+  }
+
+  async #runSessions() {
+    const { signal } = this.#stopper;
+    const { client, syncShards } = this.#options;
+    const syncs = syncShards.map((entry) => syncRepeatedly(client, entry, this.#events, signal));
+    try {
+      while (!signal.aborted) {
+        await this.#member.runSession();
+        this.#member = this.#member.successor();
+        await sleep(BACKOFF_MS, signal);
+      }
+      this.#endState = 'stopped';
+    } catch (error) {
+      this.#endState = 'failed';
+      this.#events.lastError = error;
+      throw error;
+    } finally {
+      this.#stopper.abort();
+      await Promise.all(syncs);
+    }
+  }
+}
+
+module.exports = { Worker };

@@ -4,7 +4,7 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, Worker } from 'roster-client';
 
-const [nodes, group, topic, sessionMs, mode] = process.argv.slice(2);
+const [nodes, group, topic, sessionTimeoutMs, mode] = process.argv.slice(2);
 
 async function step(shard) {
   console.log(`${shard.id} ${shard.ownerEpoch} ${shard.offset + 1}`);
@@ -17,53 +17,83 @@ async function hang(shard) {
     await step(worker.shard(shard.id, shard.ownerEpoch));
   } else if (shard.name !== 'carol' && shard.offset === 0) {
     await step(shard);
-    if (shard.name === 'dave') throw new Error('this step fails');
-    if (shard.name === 'bob') await shard.sleep(3600000);
+    if (shard.name === 'dave') {
+      throw new Error('this step fails');
+    }
+    if (shard.name === 'bob') {
+      await shard.sleep(3600000);
+    }
     shard.reportLag(7);
   }
-  while (!existsSync(`${process.env.SCENARIO}/resume`)) await sleep(10);
+  while (!existsSync(`${process.env.SCENARIO}/resume`)) {
+    await sleep(10);
+  }
 }
 
 async function prepare(shard) {
   const marker = `${process.env.SCENARIO}/${shard.name}.preparing`;
   writeFileSync(marker, `${shard.offset} ${shard.ownerAddress}`);
-  while (existsSync(marker)) await sleep(10);
-  if (shard.name === 'erin') throw new Error('this warm-up fails');
+  while (existsSync(marker)) {
+    await sleep(10);
+  }
+  if (shard.name === 'erin') {
+    throw new Error('this warm-up fails');
+  }
 }
 
 const discard = (shard) => writeFileSync(`${process.env.SCENARIO}/${shard.name}.discarded`, '');
 const options = {
-  drain: { drainMs: 300000 },
-  deadline: { drainMs: 500 },
+  drain: { drainTimeoutMs: 300000 },
+  deadline: { drainTimeoutMs: 500 },
   pinned: { capacity: 0 },
-  prepare: { prepare, discard, prepareMs: 300000 },
+  prepare: { prepare, discard, prepareTimeoutMs: 300000 },
 }[mode];
-const worker = new Worker(
-  new Client(nodes.split(',')),
-  group,
-  [topic],
-  async (shard) => {
-    if (mode === 'probed' && shard.name !== 'alice') {
-      shard.save(shard.offset);
-      if (['idle', 'aborted'].includes(shard.name)) await shard.sleep(3600000);
-      if (['broken', 'aborted'].includes(shard.name)) throw new Error('this work fails');
+
+async function work(shard) {
+  if (mode === 'probed' && shard.name !== 'alice') {
+    shard.save(shard.offset);
+    if (['idle', 'aborted'].includes(shard.name)) {
+      await shard.sleep(3600000);
+    }
+    if (['broken', 'aborted'].includes(shard.name)) {
+      throw new Error('this work fails');
+    }
+    return;
+  }
+  if (mode === 'hanging') {
+    await hang(shard);
+  }
+  while (shard.isMine() || mode === 'stubborn') {
+    await step(shard);
+    if (mode === 'failing' && shard.offset < 3) {
+      throw new Error('this step fails');
+    }
+    if (mode === 'failing' && shard.offset === 3) {
       return;
     }
-    if (mode === 'hanging') await hang(shard);
-    while (shard.isMine() || mode === 'stubborn') {
-      await step(shard);
-      if (mode === 'failing' && shard.offset < 3) throw new Error('this step fails');
-      if (mode === 'failing' && shard.offset === 3) return;
-      if (mode === 'finish' && shard.name === '0') shard.finish();
+    if (mode === 'finish' && shard.name === '0') {
+      shard.finish();
     }
-    for (let more = mode === 'slow' ? 20 : 0; more > 0; more--) await step(shard);
-  },
-  { sessionMs: Number(sessionMs), ...options },
-);
+  }
+  for (let more = mode === 'slow' ? 20 : 0; more > 0; more--) {
+    await step(shard);
+  }
+}
+
+const worker = new Worker({
+  client: new Client({ nodes: nodes.split(',') }),
+  group,
+  topics: [topic],
+  work,
+  sessionTimeoutMs: Number(sessionTimeoutMs),
+  ...options,
+});
 if (mode === 'probed') {
   setInterval(() => {
     const folder = process.env.SCENARIO;
-    if (!existsSync(`${folder}/probe`)) return;
+    if (!existsSync(`${folder}/probe`)) {
+      return;
+    }
     renameSync(`${folder}/probe`, `${folder}/${worker.status().ready ? 'ready' : 'unready'}`);
   }, 10).unref();
 }

@@ -1,13 +1,32 @@
-// The compiler finds the types of the installed package.
+// The compiler finds the types of the installed package. This file is not run.
 
-import { Shard, Throwaway, Worker, shardFor } from 'roster-client';
+import { createServer } from 'node:http';
+import { type Shard, Worker, shardFor } from 'roster-client';
+import { FakeShard, Throwaway } from 'roster-client/testing';
 
-const { client } = await Throwaway.start();
-for await (const owners of client.watch('crew')) console.log(owners['bots/alice'].owner_epoch);
-const epoch: number = await client.router('crew')
-  .call(shardFor('users', 'alice', 8), async (owner) => owner.owner_epoch);
-await new Worker(client, 'crew', ['bots'], async (shard: Shard) => {
-  shard.reportLag(0);
+async function work(shard: Shard) {
+  shard.save(1, { text: 'cursor' });
+  await shard.flush({ signal: AbortSignal.timeout(1000) });
   // @ts-expect-error An offset is a number.
   shard.save(shard.text);
-}, { sessionMs: 2000, drainMs: 50000, prepare: (shard) => shard.ownerAddress }).run();
+}
+
+await work(new FakeShard({ revokeAfterSaves: 1 }));
+
+await using node = await Throwaway.start();
+await using router = node.client.router('crew');
+const epoch: number = await router.call(shardFor('users', 'alice', 8), (owner) => owner.ownerEpoch);
+for await (const owners of node.client.watch('crew')) {
+  console.log(owners.get('bots/alice')?.ownerEpoch === epoch);
+}
+
+await using worker = new Worker({
+  client: node.client,
+  group: 'crew',
+  topics: ['bots'],
+  work,
+  syncShards: [{ topic: 'bots', list: async () => new Set(['alice']) }],
+  prepare: (shard) => shard.ownerAddress,
+});
+createServer(worker.healthHandler());
+await worker.run({ signal: AbortSignal.timeout(1000) });

@@ -1,0 +1,100 @@
+'use strict';
+// A shard for unit tests of a work function.
+
+const { setImmediate: nextTurn } = require('node:timers/promises');
+const { OffsetRejectedError, ShardLostError } = require('./errors');
+const { DEFAULT_MAX_TEXT_BYTES, checkLag, checkLoad, checkSave } = require('./values');
+
+class FakeShard {
+  saves = [];
+  sleeps = [];
+  finished = false;
+  load;
+  lag;
+  #saved;
+  #options;
+  #isLost = false;
+  #stopper = new AbortController();
+
+  constructor(options = {}) {
+    const { id = 'test/0', ownerEpoch = 1, offset = 0, text, timeMs } = options;
+    this.#options = options;
+    this.#saved = checkSave(offset, { text, timeMs }, DEFAULT_MAX_TEXT_BYTES);
+    this.flushed = this.#saved;
+    this.id = id;
+    [this.topic, this.name] = id.split('/');
+    this.ownerEpoch = ownerEpoch;
+  }
+
+  get offset() {
+    return this.#saved.offset;
+  }
+
+  get text() {
+    return this.#saved.text;
+  }
+
+  get timeMs() {
+    return this.#saved.timeMs;
+  }
+
+  get signal() {
+    return this.#stopper.signal;
+  }
+
+  revoke() {
+    this.#stopper.abort();
+  }
+
+  lose() {
+    this.#isLost = true;
+    this.revoke();
+  }
+
+  isMine() {
+    return !this.signal.aborted && !this.finished;
+  }
+
+  async sleep(ms) {
+    this.sleeps.push(ms);
+    if (this.sleeps.length === this.#options.revokeAfterSleeps) {
+      this.revoke();
+    }
+    await nextTurn(); // Otherwise a work loop would starve the test's timers and I/O.
+    return this.isMine();
+  }
+
+  save(offset, metadata = {}) {
+    this.#saved = checkSave(offset, metadata, DEFAULT_MAX_TEXT_BYTES);
+    this.saves.push(this.#saved);
+    if (this.saves.length === this.#options.revokeAfterSaves) {
+      this.revoke();
+    }
+  }
+
+  async flush({ signal } = {}) {
+    await nextTurn();
+    signal?.throwIfAborted();
+    if (this.#isLost) {
+      throw new ShardLostError(`${this.id} is lost`);
+    }
+    if (this.offset < this.flushed.offset) {
+      throw new OffsetRejectedError(`the offset of ${this.id} is below the committed one`);
+    }
+    this.flushed = this.#saved;
+  }
+
+  finish() {
+    this.finished = true;
+  }
+
+  reportLoad(load) {
+    this.load = checkLoad(load);
+  }
+
+  reportLag(lag) {
+    this.lag = checkLag(lag);
+  }
+}
+
+module.exports = { FakeShard };

@@ -1,0 +1,89 @@
+'use strict';
+// Builds the body of a heartbeat, as docs/reference/workers.md specifies it.
+
+const { hostname } = require('node:os');
+const { stallReports } = require('./stalls');
+
+const MAX_FAILURES = 100;
+const MAX_FIELD_BYTES = 128 * 1024; // for the stalls, and again for the lags
+
+function buildHeartbeat(member, offsets, waitMs) {
+  const shards = [...member.shards.values()];
+  const lagging = shards.filter((shard) => shard.lag !== undefined);
+  return {
+    ...settings(member.options),
+    // After the lease, the assignment may be outdated. Version 0 asks for all of it.
+    version: member.lease.hasEnded() ? 0 : member.latest.version,
+    wait_ms: waitMs,
+    rejoin: member.hasJoined,
+    former_cluster: member.formerCluster,
+    // Shards that are to wait for a restart must not be moved.
+    leaving: member.isLeaving && member.options.restartTimeoutMs === 0,
+    draining: member.isDraining ? true : undefined,
+    offsets,
+    ...releases(member, offsets),
+    load: Object.fromEntries(shards.map((shard) => [shard.id, shard.load])),
+    lag: bounded(lagging.map((shard) => [shard.id, shard.lag])),
+    failures: failureReports(shards),
+    stalled: bounded(stallReports(member.execution.running, member.events, member.latest.stallMs)),
+    ready: member.warmup.readyIds(),
+  };
+}
+
+function settings(options) {
+  return {
+    topics: options.topics,
+    process: `${hostname()}:${process.pid}`,
+    address: options.address,
+    name: options.name,
+    rack: options.rack,
+    capacity: options.capacity,
+    start: options.startPosition,
+    session_ms: options.sessionTimeoutMs,
+    release_ms: options.releaseTimeoutMs,
+    prepare_ms: options.prepare ? options.prepareTimeoutMs : undefined,
+  };
+}
+
+// A shard is given up only when its work has ended, and with or after its last offset.
+function releases(member, offsets) {
+  const released = { ...member.latest.release };
+  const finished = {};
+  for (const [id, shard] of member.shards) {
+    const isOffsetDeferred = member.pending.has(shard) && !(id in offsets);
+    if (shard.isRunning() || isOffsetDeferred) {
+      delete released[id];
+    } else if (shard.isFinished) {
+      finished[id] = shard.ownerEpoch;
+    }
+  }
+  return { released, finished };
+}
+
+function failureReports(shards) {
+  const entries = [];
+  for (const shard of shards) {
+    const hasRoom = entries.length < MAX_FAILURES;
+    const report = shard.failures.report(hasRoom);
+    if (report) {
+      entries.push([shard.id, { owner_epoch: shard.ownerEpoch, ...report }]);
+    }
+  }
+  return Object.fromEntries(entries);
+}
+
+// Returns an object with the entries that fit, or undefined if there are none.
+function bounded(entries) {
+  const fitting = [];
+  let size = 0;
+  for (const entry of entries) {
+    size += JSON.stringify(entry).length;
+    if (size >= MAX_FIELD_BYTES) {
+      break;
+    }
+    fitting.push(entry);
+  }
+  return fitting.length > 0 ? Object.fromEntries(fitting) : undefined;
+}
+
+module.exports = { buildHeartbeat };

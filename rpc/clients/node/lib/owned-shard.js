@@ -1,0 +1,114 @@
+'use strict';
+// What a member knows about a shard under one owner epoch. The work sees only its `handle`.
+
+const { once } = require('node:events');
+const { OffsetRejectedError, ShardLostError } = require('./errors');
+const { Failures } = require('./failures');
+const { Shard } = require('./shard');
+const { abortable } = require('./time');
+const { checkSave } = require('./values');
+
+class OwnedShard {
+  savedSeq = 0; // Saves are numbered from 1.
+  #ackedSeq = 0; // the last save that has got a response
+  #rejection; // { seq, error } of the last save that was not committed
+  #member;
+
+  stopper; // the AbortController of the latest attempt of the work
+  activity; // of that attempt
+  failures = new Failures();
+  restartAt = 0;
+  isFinished = false;
+  load;
+  lag;
+
+  constructor(member, id, start) {
+    this.#member = member;
+    this.id = id;
+    this.ownerEpoch = start.owner_epoch;
+    this.saved = { offset: start.offset, text: start.text, timeMs: start.time };
+    this.handle = new Shard(this);
+  }
+
+  isAssigned() {
+    return this.#member.latest.shards[this.id]?.owner_epoch === this.ownerEpoch;
+  }
+
+  isRunning() {
+    return this.#member.execution.running.has(this);
+  }
+
+  mayRun() {
+    const isStopped = !this.isRunning() || this.stopper.signal.aborted;
+    return !isStopped && !this.isFinished && this.#member.lease.permitsWork();
+  }
+
+  save(offset, metadata) {
+    const member = this.#member;
+    const next = checkSave(offset, metadata, member.maxTextBytes);
+    if (offset > this.saved.offset) {
+      member.events.hasSucceeded = true;
+    }
+    this.saved = next;
+    this.savedSeq++;
+    if (member.shards.get(this.id) === this) {
+      member.pending.add(this);
+    } else {
+      const error = new ShardLostError(`${this.id} has been released`);
+      this.#rejection = { seq: this.savedSeq, error };
+    }
+  }
+
+  async flush(signal) {
+    signal?.throwIfAborted();
+    const seq = this.savedSeq;
+    this.#member.wakeup();
+    for (;;) {
+      if (this.#rejection && this.#rejection.seq >= seq) {
+        throw this.#rejection.error;
+      }
+      if (this.#ackedSeq >= seq) {
+        return;
+      }
+      if (!this.#member.lease.permitsWork()) {
+        throw new ShardLostError(
+          `the lease was lost before the offset of ${this.id} was confirmed`,
+        );
+      }
+      await abortable(once(this.#member, 'change'), signal);
+    }
+  }
+
+  encodeOffset() {
+    const { offset, text, timeMs } = this.saved;
+    return { owner_epoch: this.ownerEpoch, offset, text: text || undefined, time: timeMs };
+  }
+
+  // Applies a successful heartbeat. `seq` is the save that it carried, and `refusal` the cluster's
+  // reason to reject that or a finish. Both may be undefined.
+  acknowledge(seq, refusal) {
+    const { events, latest } = this.#member;
+    this.#ackedSeq = seq ?? this.#ackedSeq;
+    this.failures.acknowledged();
+    if (this.failures.hasRunLong()) {
+      events.hasSucceeded = true;
+    }
+    if (!refusal) {
+      return;
+    }
+
+    const message = `the offset of ${this.id} was rejected: ${refusal}`;
+    events.warn(message);
+    if (seq !== undefined) {
+      const isOwned = this.isAssigned() || latest.release[this.id] === this.ownerEpoch;
+      const Rejection = isOwned ? OffsetRejectedError : ShardLostError;
+      this.#rejection = { seq, error: new Rejection(message) };
+    }
+    // A finish is sent only after the work has ended. Until then, a refusal is not about it.
+    if (!this.isRunning()) {
+      this.isFinished = false;
+    }
+  }
+}
+
+module.exports = { OwnedShard };

@@ -1,0 +1,67 @@
+/**
+ * A fake shard for unit tests of a work function, and a real Roster for other tests.
+ *
+ * @module roster-client/testing
+ */
+
+import type { Client, OffsetMetadata, Shard } from './index.js';
+
+/** The arguments of one call of save(). */
+export interface SavedOffset extends OffsetMetadata {
+  offset: number;
+}
+
+/** The settings of a {@link FakeShard}. */
+export interface FakeShardOptions extends OffsetMetadata {
+  /** "test/0" by default. */
+  id?: string;
+  /** 1 by default. */
+  ownerEpoch?: number;
+  /** What the previous owner has committed; 0 by default. */
+  offset?: number;
+  /** Ends a work loop: the shard is revoked by this call of save(), counted from 1. */
+  revokeAfterSaves?: number;
+  /** The same for sleep(). */
+  revokeAfterSleeps?: number;
+}
+
+export interface FakeShard extends Shard {}
+
+/**
+ * A shard that needs no server, and does not really sleep. It rejects the values that a real shard
+ * rejects with the default limits.
+ */
+export class FakeShard {
+  constructor(options?: FakeShardOptions);
+  /** All saves, in order. */
+  readonly saves: readonly SavedOffset[];
+  /** What was saved at the last successful flush(), or at the start. */
+  readonly flushed: SavedOffset;
+  /** The milliseconds of each sleep(). */
+  readonly sleeps: readonly number[];
+  readonly finished: boolean;
+  readonly load?: number;
+  readonly lag?: number;
+  /** Begins an orderly handover: the work must stop, but flush() still succeeds. */
+  revoke(): void;
+  /** Ends the lease: the work must stop, and flush() rejects with ShardLostError. */
+  lose(): void;
+}
+
+/** A real Roster for a test. It ends with close() or with this process. */
+export class Throwaway implements AsyncDisposable {
+  private constructor();
+  /** The program is `rosterd`, else $ROSTERD, else it is looked for on the PATH. */
+  static start(options?: { rosterd?: string }): Promise<Throwaway>;
+  readonly client: Client;
+  /** The address of the workers' port. */
+  readonly workers: string;
+  /** The address of the admin port. */
+  readonly admin: string;
+  /** The address of the Kafka port. */
+  readonly kafka: string;
+  /** Ends a member's session now, without regard to its lease. Client.owner() names it. */
+  expire(member: string): Promise<void>;
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}

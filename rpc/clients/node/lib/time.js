@@ -1,0 +1,42 @@
+'use strict';
+// The clock of leases, and waits that a signal can end. All times are in milliseconds.
+
+const os = require('node:os');
+const timers = require('node:timers/promises');
+
+const MAX_TIMER_MS = 2 ** 31 - 1; // A longer timer would fire at once.
+
+// All processes share this clock. On Linux it runs during suspend.
+function now() {
+  if (process.platform === 'linux') {
+    return os.uptime() * 1000;
+  }
+  return Number(process.hrtime.bigint() / 1000000n);
+}
+
+// Resolves after the time, or as soon as the optional signal is aborted.
+async function sleep(ms, signal) {
+  try {
+    await timers.setTimeout(Math.min(ms, MAX_TIMER_MS), undefined, { signal });
+  } catch (error) {
+    if (!signal?.aborted) {
+      throw error;
+    }
+  }
+}
+
+// Settles like the promise, unless the optional signal is aborted first.
+function abortable(promise, signal) {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    signal?.addEventListener('abort', abort);
+    if (signal?.aborted) {
+      abort();
+    }
+    Promise.resolve(promise)
+      .then(resolve, reject)
+      .finally(() => signal?.removeEventListener('abort', abort));
+  });
+}
+
+module.exports = { MAX_TIMER_MS, abortable, now, sleep };

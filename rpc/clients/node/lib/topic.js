@@ -1,0 +1,97 @@
+'use strict';
+// The requests for the shards of one topic.
+
+const { MAX_WAIT_MS, pathOf } = require('./transport');
+
+const MAX_BATCH = 4000; // This many names of the maximum length fit into a request.
+
+class Topic {
+  #transport;
+  #path;
+
+  constructor(transport, name, signal) {
+    this.#transport = transport;
+    this.#path = pathOf('topics', name, 'shards');
+    this.name = name;
+    this.signal = signal;
+  }
+
+  // Resolves to the version, and the sets of names that are `live` and `ending`.
+  async read() {
+    const listing = { version: undefined, live: new Set(), ending: new Set() };
+    let after;
+    do {
+      const page = await this.#readPage(after);
+      // A later page's version would hide a change to the pages before it.
+      listing.version ??= page.version;
+      // Numbered shards have neither a phase nor a name.
+      for (const { name, partition, phase = 'live' } of page.shards) {
+        if (phase === 'live') {
+          listing.live.add(name ?? String(partition));
+        } else if (phase === 'ending') {
+          listing.ending.add(name);
+        }
+      }
+      after = page.next;
+    } while (after);
+    return listing;
+  }
+
+  // Resolves to the new version.
+  async change(body) {
+    const response = await this.#transport.send('POST', this.#path, {
+      body,
+      signal: this.signal,
+      isFromRoster: (result) => 'created' in result,
+    });
+    return response.body.version;
+  }
+
+  async waitUntilDeleted(name) {
+    const path = `${this.#path}/${encodeURIComponent(name)}?wait_ms=${MAX_WAIT_MS}`;
+    let response;
+    do {
+      response = await this.#transport.send('DELETE', path, {
+        waitMs: MAX_WAIT_MS,
+        signal: this.signal,
+        isFromRoster: (_, status) => status !== 200,
+      });
+    } while (response.status !== 204);
+  }
+
+  async #readPage(after) {
+    const query = after ? `?after=${encodeURIComponent(after)}` : '';
+    try {
+      const response = await this.#transport.send('GET', this.#path + query, {
+        signal: this.signal,
+        isFromRoster: (body) => 'shards' in body,
+      });
+      return response.body;
+    } catch (error) {
+      if (error?.code === 'UNKNOWN_TOPIC_OR_PARTITION') {
+        return { version: 0, shards: [] };
+      }
+      throw error;
+    }
+  }
+}
+
+// Returns an iterable of names as an array. A string is iterable too, but is always a mistake.
+function toNames(iterable) {
+  if (typeof iterable === 'string' || !iterable?.[Symbol.iterator]) {
+    throw new TypeError('the names of shards must be an array or another iterable');
+  }
+  const names = [...iterable];
+  if (names.some((name) => typeof name !== 'string')) {
+    throw new TypeError('the name of a shard must be a string');
+  }
+  return names;
+}
+
+function* batches(names) {
+  for (let start = 0; start < names.length; start += MAX_BATCH) {
+    yield names.slice(start, start + MAX_BATCH);
+  }
+}
+
+module.exports = { Topic, batches, toNames };

@@ -1,0 +1,46 @@
+'use strict';
+// Checks the arguments of a shard's methods, for both the real shard and the fake one.
+// Each function throws, or returns the value to keep.
+
+const DEFAULT_MAX_TEXT_BYTES = 4096; // until the cluster reports its limit
+
+function checkSave(offset, metadata, maxTextBytes) {
+  if (!Number.isSafeInteger(offset) || offset < 0) {
+    throw new TypeError('offset must be a non-negative integer below 2^53');
+  }
+  if (typeof metadata !== 'object') {
+    throw new TypeError('metadata must be an object like { text, timeMs }');
+  }
+  const { text = '', timeMs } = metadata;
+  if (typeof text !== 'string' || /[\0\p{Surrogate}]/u.test(text)) {
+    throw new TypeError('text must be a string without NUL or unpaired surrogates');
+  }
+  if (timeMs !== undefined && !Number.isSafeInteger(timeMs)) {
+    throw new TypeError('timeMs must be an integer, such as Date.now()');
+  }
+
+  // The cluster stores the time in front of the text.
+  const prefix = timeMs >= 0 ? `ts=${timeMs} ` : '';
+  const limit = maxTextBytes - prefix.length;
+  if (Buffer.byteLength(text) > limit) {
+    throw new RangeError(`text must have at most ${limit} bytes`);
+  }
+  return { offset, text, timeMs };
+}
+
+function checkLoad(load) {
+  if (typeof load !== 'number') {
+    throw new TypeError('load must be a number');
+  }
+  // A rate over no time is NaN or infinite. That is no reason to fail the work.
+  return Number.isFinite(load) ? Math.min(load, Number.MAX_SAFE_INTEGER) : undefined;
+}
+
+function checkLag(lag) {
+  if (!Number.isSafeInteger(lag)) {
+    throw new TypeError('lag must be an integer below 2^53');
+  }
+  return Math.max(lag, 0);
+}
+
+module.exports = { DEFAULT_MAX_TEXT_BYTES, checkLag, checkLoad, checkSave };

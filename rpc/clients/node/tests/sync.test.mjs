@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { joinByHand, newWorker, start, until, whileRunning } from './helpers.mjs';
+
+test('sync creates a topic in batches', async (t) => {
+  const { client } = await start(t);
+  const names = Array.from({ length: 4001 }, (_, i) => `s${i}`);
+  const list = t.mock.fn(() => names);
+  await client.syncShards('new', list);
+  assert.equal(list.mock.callCount(), 1, 'its own batches are no conflict');
+  assert.deepEqual(await client.listShards('new'), names.sort());
+});
+
+test('sync does not apply a stale list', async (t) => {
+  const { client } = await start(t);
+  const lists = [['bob'], ['alice', 'bob', 'eve']];
+  const result = await client.syncShards('bots', async () => {
+    await client.createShards('bots', ['eve']); // Another process overtakes the first call.
+    return lists.shift();
+  });
+  assert.deepEqual(result.deleted, []);
+  assert.deepEqual(await client.listShards('bots'), ['alice', 'bob', 'eve']);
+});
+
+test('sync gives up after five conflicts', async (t) => {
+  const { client } = await start(t);
+  let calls = 0;
+  const syncing = client.syncShards('bots', async () => {
+    calls++;
+    await client.createShards('bots', [`s${calls}`]);
+    return ['bob'];
+  });
+  await assert.rejects(syncing, { code: 'INVALID_UPDATE_VERSION' });
+  assert.equal(calls, 5);
+});
+
+test('sync deletes nothing for a bad list', async (t) => {
+  const { client } = await start(t);
+  const syncTo = (names) => client.syncShards('bots', () => names);
+  await assert.rejects(
+    client.syncShards('bots', () => assert.fail('no database')),
+    /no database/,
+  );
+  await assert.rejects(syncTo([]), /is empty/);
+  await assert.rejects(syncTo(['in/valid']), { status: 400 });
+  for (const names of [undefined, 'bob', [1]]) {
+    await assert.rejects(syncTo(names), TypeError);
+  }
+  assert.deepEqual(await client.listShards('bots'), ['alice', 'bob']);
+});
+
+test('sync defers a shard that is being deleted', async (t) => {
+  const { client } = await start(t);
+  await joinByHand(client);
+  await client.deleteShards('bots', ['alice']);
+  const result = await client.syncShards('bots', () => ['alice', 'eve']);
+  assert.deepEqual(result, { created: ['eve'], deleted: ['bob'], deferred: ['alice'] });
+});
+
+test('a worker syncs again after an error, and stops although its list hangs', async (t) => {
+  const { client } = await start(t);
+  const lists = [[], ['eve'], new Promise(() => {})];
+  const worker = newWorker(client, {
+    topics: ['new'],
+    syncShards: [{ topic: 'new', list: () => lists.shift(), intervalMs: 10 }],
+  });
+  await whileRunning(worker, () =>
+    until(() => worker.shards().includes('new/eve') && lists.length === 0),
+  );
+});

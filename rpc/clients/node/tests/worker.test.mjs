@@ -1,0 +1,220 @@
+import assert from 'node:assert/strict';
+import os from 'node:os';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client, ShardLostError } from 'roster-client';
+import {
+  GROUP,
+  flushOften,
+  idle,
+  newWorker,
+  runScripted,
+  serve,
+  start,
+  startProxy,
+  until,
+  whileRunning,
+} from './helpers.mjs';
+
+// Runs the work on bots/alice, and resolves to the milliseconds until it is called again.
+async function runTwice(client, work) {
+  const calls = [];
+  const worker = newWorker(client, {
+    work(shard) {
+      if (shard.name === 'bob') {
+        return flushOften(shard); // Work is called again only with a response.
+      }
+      calls.push(performance.now());
+      return work(shard);
+    },
+  });
+  await whileRunning(worker, () => until(() => calls.length > 1));
+  return calls[1] - calls[0];
+}
+
+function failureReports(proxy) {
+  return proxy.requests.flatMap(({ failures = {} }) => Object.values(failures));
+}
+
+test('work that fails, or finishes an open shard, is called again after a back-off', async (t) => {
+  for (const work of [() => assert.fail('a test'), (shard) => shard.finish()]) {
+    const { client } = await start(t);
+    assert.ok((await runTwice(client, work)) > 900);
+  }
+});
+
+test('a wrapped ShardLostError is no failure', async (t) => {
+  const proxy = await startProxy(t);
+  await runTwice(proxy.client, () => {
+    throw new Error('storing a page', { cause: new AggregateError([new ShardLostError()]) });
+  });
+  assert.deepEqual(failureReports(proxy), []);
+  assert.doesNotMatch(proxy.log.join(), /failed/);
+});
+
+test('a signal or disposal hands the shards over', async (t) => {
+  const { client } = await start(t);
+  await newWorker(client).run({ signal: AbortSignal.abort() });
+
+  const controller = new AbortController();
+  await newWorker(client, { onAssigned: () => controller.abort() }).run({
+    signal: controller.signal,
+  });
+  assert.equal(await client.owner(GROUP, 'bots/alice'), undefined);
+
+  const worker = newWorker(client);
+  worker.run();
+  await until(() => worker.shards().length > 0);
+  await worker[Symbol.asyncDispose]();
+  assert.equal(worker.status().state, 'stopped');
+  await assert.rejects(worker.run(), /only once/);
+});
+
+test('work that notices a pause before the timer does is called again at once', async (t) => {
+  const { client, requests } = await startProxy(t);
+  const { uptime } = os;
+  const worker = newWorker(client, {
+    async work(shard) {
+      if (shard.name === 'bob') {
+        await idle(shard);
+      } else if (os.uptime === uptime) {
+        t.mock.method(os, 'uptime', () => uptime() + 200); // The machine has slept.
+      } else {
+        worker.stop();
+      }
+    },
+  });
+  await worker.run();
+  assert.deepEqual(
+    requests.filter((request) => request.wait_ms > 0),
+    [],
+  );
+});
+
+test('a worker reports events and failures, and outlasts 403 and 502', async (t) => {
+  let token = 'old';
+  let hasFailed = false;
+  const proxy = await startProxy(t, { token: async () => token });
+  const events = [];
+  const worker = newWorker(proxy.client, {
+    async work(shard) {
+      if (shard.name === 'bob') {
+        await flushOften(shard);
+      } else if (!hasFailed) {
+        hasFailed = true;
+        throw new Error('bad \ud83d', { cause: new Error('refused') });
+      }
+    },
+    onAssigned: (ids) => events.push(...ids.map((id) => `+${id}`)),
+    onRevoked: (ids) => events.push(...ids.map((id) => `-${id}`)),
+    onLeaderLost: () => events.push('lost'),
+  });
+
+  await whileRunning(worker, async () => {
+    await until(() => failureReports(proxy).at(-1)?.count === 0);
+    assert.equal(failureReports(proxy)[0].error, 'Error: bad ?; caused by Error: refused');
+    assert.equal(worker.status().healthy, true);
+    assert.deepEqual(worker.shards(), ['bots/alice', 'bots/bob']);
+
+    proxy.override = { status: 403 };
+    await until(() => worker.status().lastError.status === 403);
+    token = 'x'.repeat(10000);
+    proxy.override = { status: 502, body: '<html>' };
+    await until(() => events.includes('lost'));
+    proxy.override = null;
+  });
+
+  assert.deepEqual(events.sort(), ['+bots/alice', '+bots/bob', '-bots/alice', '-bots/bob', 'lost']);
+  assert.match(proxy.log.join(), /joined.*assigned.*revoked.*left/s);
+  const leave = proxy.requests.find(({ method }) => method === 'DELETE');
+  assert.equal(leave.authorization, `Bearer ${token}`);
+  assert.doesNotMatch(leave.url, /cause/);
+});
+
+test('onLeaseExpired replaces the kill, after a warning', async (t) => {
+  const proxy = await startProxy(t);
+  const expired = [];
+  async function hang(shard) {
+    if (shard.name === 'bob' || !shard.isMine()) {
+      return;
+    }
+    proxy.override = { status: 503 };
+    await until(() => expired.length > 0);
+    await sleep(300); // A kill would come now.
+    proxy.override = null;
+    worker.stop();
+  }
+  const worker = newWorker(proxy.client, {
+    work: hang,
+    sessionTimeoutMs: 2000,
+    onLeaseExpired: (ids) => expired.push(...ids),
+  });
+  await worker.run();
+  assert.deepEqual(expired, ['bots/alice']);
+  assert.match(proxy.log.join(), /bots\/alice has not stopped.*hang/s);
+});
+
+test('a hung handover is reported while the lease lasts', async (t) => {
+  const log = [];
+  const logger = { info() {}, warn: (line) => log.push(line) };
+  await runScripted(t, { logger }, async (_, worker) => {
+    worker.stop();
+    await sleep(6000); // Timers fire in order, so the warning comes first.
+  });
+  assert.match(log.join(), /bots\/0 has not stopped/);
+});
+
+test('a worker whose name is taken ends', async (t) => {
+  const { client } = await start(t);
+  const first = newWorker(client, { name: 'a', work: flushOften });
+  const second = newWorker(client, { name: 'a' });
+  const ousted = assert.rejects(first.run(), { name: 'RosterError', code: 'FENCED_INSTANCE_ID' });
+  await until(() => first.status().healthy);
+  await whileRunning(second, () => ousted);
+  assert.equal(first.status().state, 'failed');
+  assert.equal(second.status().state, 'stopped');
+});
+
+test('a drain without a deadline waits for a successor', async (t) => {
+  const { client } = await start(t);
+  const old = newWorker(client, { drainTimeoutMs: Infinity });
+  const draining = old.run();
+  await until(() => old.shards().length > 0);
+  old.stop();
+  await sleep(10); // A timer whose delay overflows fires after 1 ms.
+  assert.equal(old.status().state, 'active');
+  await whileRunning(newWorker(client), () => draining);
+});
+
+test('a watchdog that does not start is an error, and the process lives on', async (t) => {
+  const { client } = await start(t);
+  const { execPath } = process;
+  process.execPath = '/bin/false';
+  try {
+    await assert.rejects(newWorker(client).run(), /did not start/);
+  } finally {
+    process.execPath = execPath;
+  }
+});
+
+test('a wrong option is an error at once', () => {
+  const client = new Client({ nodes: ['a'] });
+  assert.throws(() => newWorker(client, { session: 1 }), /unknown option session/);
+  assert.throws(() => newWorker(client, { work: undefined }), /work is required/);
+  assert.throws(() => newWorker(client, { topics: 'bots' }), /topics must be of type array/);
+  assert.throws(() => newWorker(client, { syncShards: [{ topic: 't' }] }), /list is required/);
+});
+
+test('a worker is live until a mistake ends it', async (t) => {
+  const { client } = await start(t);
+  const worker = newWorker(client, { sessionTimeoutMs: 1 });
+  const url = await serve(t, worker.healthHandler());
+  const probe = async (path) => (await fetch(url + path)).status;
+  assert.equal(await probe('/readyz'), 503);
+  assert.equal(await probe('/health/livez?verbose'), 200);
+  assert.equal(await probe('/other'), 404);
+  await new Promise((next) => worker.healthHandler()({ url: '/other' }, null, next));
+
+  await assert.rejects(worker.run(), { status: 400, message: /session/ });
+  assert.equal(await probe('/livez'), 503);
+});
