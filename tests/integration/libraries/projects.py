@@ -63,11 +63,11 @@ class Node:
         shell(
             "cd $LIBRARY_DIR; npm install --no-audit; npm run lint",
             "$LIBRARY_DIR/node_modules/.bin/tsc --noEmit --strict --module node16 --target es2022"
-            " types.mts",
+            " --typeRoots $LIBRARY_DIR/node_modules/@types --types node types.mts",
         )
 
     def test(self):
-        shell("node library.mjs")
+        shell("node --test *.test.mjs")
 
 
 class Go:
@@ -90,7 +90,7 @@ class Go:
             shell("go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 roster/...")
 
     def test(self):
-        shell("go test -vet=off -count=1 roster")
+        shell("go test -vet=off -count=1 roster/...")
 
 
 class Java:

@@ -183,9 +183,9 @@ export interface Shard {
   /**
    * Waits until the saved offset is committed, even during a handover.
    *
-   * @throws {@link ShardLostError} if the shard or the lease is lost first. The offset may or may
+   * @throws `ShardLostError` if the shard or the lease is lost first. The offset may or may
    * not be committed.
-   * @throws {@link OffsetRejectedError} if the cluster rejects the offset.
+   * @throws `OffsetRejectedError` if the cluster rejects the offset.
    */
   flush(options?: Abortable): Promise<void>;
   /** Says that this sealed shard has been read to its end. Return afterwards. */

@@ -1,0 +1,58 @@
+"""Runs the worked cases of the Go and Node libraries' READMEs, each in an empty project."""
+
+import contextlib
+import json
+import os
+import re
+import signal
+import subprocess
+
+import pytest
+
+from tests.harness.programs import ROOT, ROSTERD
+
+pytestmark = pytest.mark.slow
+
+TIMEOUT_S = 300
+
+
+@pytest.fixture
+def address():
+    """The workers' port of a node, which ends with its standard input."""
+    command = [ROSTERD, "--throwaway"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
+        yield json.loads(node.stdout.readline())["workers"]
+
+
+@pytest.mark.parametrize(
+    "language, unit_test",
+    [("go", "go test main.go main_test.go"), ("node", "node count.test.mjs")],
+    ids=["go", "node"],
+)
+def test_worked_case(language, unit_test, address, tmp_path):
+    page = (ROOT / "rpc/clients" / language / "README.md").read_text()
+    page = re.sub("/?PATH/TO", str(ROOT), page).replace("127.0.0.1:9095", address)
+    for name, code in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", page, re.S):
+        (tmp_path / name).write_text(code)
+    if language == "node":
+        (tmp_path / "package.json").write_text("{}")  # Otherwise npm looks in the parent folders.
+    commands, shown = re.search(r"\n\n((?:    [^\n]+\n)+)\n```text\n(.*?)```", page, re.S).groups()
+
+    missing = set(shown.splitlines())
+    with subprocess.Popen(
+        ["timeout", str(TIMEOUT_S), "bash", "-ec", commands],
+        cwd=tmp_path,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    ) as program:
+        try:
+            while missing:
+                line = program.stdout.readline()
+                assert line, f"the program has ended without printing {missing}"
+                missing.discard(line.strip())
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(program.pid, signal.SIGINT)
+            program.communicate(timeout=TIMEOUT_S)
+    subprocess.run(unit_test.split(), cwd=tmp_path, check=True, timeout=TIMEOUT_S)
