@@ -1,13 +1,13 @@
 """A worker inside a web server: ROSTER=127.0.0.1:9095 uvicorn example_fastapi:app"""
 
-import asyncio
 import contextlib
 import os
 from collections.abc import AsyncIterator
 
-from fastapi import FastAPI, Response
+from fastapi import FastAPI
 
 import roster
+from roster import probes
 
 
 async def work(shard: roster.AsyncShard) -> None:
@@ -17,25 +17,20 @@ async def work(shard: roster.AsyncShard) -> None:
         await shard.sleep(1)
 
 
+async def list_bots() -> list[str]:
+    """A real service would query its database here."""
+    return ["alice", "bob", "carol", "dave"]
+
+
+client = roster.Client(os.environ.get("ROSTER", "127.0.0.1:9095"))
+worker = roster.Worker(client, "crew", ["bots"], work, sync_shards={"bots": list_bots})
+
+
 @contextlib.asynccontextmanager
-async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    client = roster.Client(os.environ.get("ROSTER", "127.0.0.1:9095").split(","))
-    await asyncio.to_thread(client.create_shards, "bots", ["alice", "bob", "carol", "dave"])
-    async with roster.Worker(client, "crew", ["bots"], work) as app.state.worker:
+async def lifespan(_app: FastAPI) -> AsyncIterator[None]:
+    async with worker:
         yield
 
 
 app = FastAPI(lifespan=lifespan)
-
-
-@app.get("/livez")
-async def live() -> Response:
-    """The server outlives a worker that has ended with an error, so it needs a restart then."""
-    return Response(status_code=503 if app.state.worker.status().state == "failed" else 200)
-
-
-@app.get("/readyz")
-async def ready(response: Response) -> dict[str, object]:
-    status = app.state.worker.status()
-    response.status_code = 200 if status.ready else 503
-    return {"state": status.state, "shards": app.state.worker.shards()}
+app.mount("/health", probes.make_asgi_app(worker))  # /health/readyz and /health/livez

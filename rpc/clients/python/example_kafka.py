@@ -112,12 +112,12 @@ def work(shard: roster.Shard) -> None:
 
 
 nodes, brokers, group, topic, *start = sys.argv[1:]
-client = roster.Client(nodes.split(","))
+client = roster.Client(nodes)
 fetcher = Fetcher(brokers, group)
 fetcher.start()
 try:
     roster.Worker(
-        client, group, [topic], work, start="latest" if start == ["latest"] else "earliest"
+        client, group, [topic], work, start_from="latest" if start == ["latest"] else "earliest"
     ).run()
 finally:
     fetcher.stopping.set()

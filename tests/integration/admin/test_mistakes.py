@@ -157,7 +157,7 @@ class FormerCluster(MistakeTest):
         for _ in range(3):
             self.wait(lambda: int(file.read_text() or 0) > last, 20, "no higher epoch")
             owners = next(filter(None, watch))
-            self.assertGreater(min(owner["owner_epoch"] for owner in owners.values()), last)
+            self.assertGreater(min(owner.owner_epoch for owner in owners.values()), last)
             last = int(file.read_text())
             self.assertLess(last, 2**53)
             self.wipe_all()

@@ -118,7 +118,7 @@ def max_shards_after_scaling_in(group):
 
 def member_with_a_reservation_never_returns(group):
     group.workers(1, busy=4)
-    absent = group.worker(name="night shift's", back_ms=1_800_000)
+    absent = group.worker(name="night shift's", restart_timeout=1800)
     group.settles()
     group.stop(absent)
     group.run_command(group.diagnose("unowned"))

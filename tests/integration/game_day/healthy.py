@@ -17,7 +17,7 @@ def long_sleep(group):
 
 def long_batch(group):
     group.ctl("set", "--health-threshold 1m")
-    group.workers(1, busy=0, idle=1, batch_s=2 * THRESHOLD_S, session_ms=120_000)
+    group.workers(1, busy=0, idle=1, batch_s=2 * THRESHOLD_S, session_timeout=120)
 
 
 def connection_drops_once(group):

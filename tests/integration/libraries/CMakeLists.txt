@@ -1,6 +1,8 @@
 # The Python library and the conformance suite. test_libraries.py has all four libraries.
 set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
-python_test(libraries.python integration ${clients}/python/tests/test_library.py)
+set(files client docstrings fakes offsets probes topics worker)
+list(TRANSFORM files REPLACE ".+" "${clients}/python/tests/test_\\0.py")
+python_test(libraries.python integration ${files})
 python_test(libraries.processes integration ${clients}/python/tests/test_processes.py)
 python_test(libraries.routing integration ${clients}/python/tests/test_routing.py)
 python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
@@ -11,7 +13,7 @@ set(scenarios alone handover slow finish lossy unseen nodes removed ousted denie
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)
-python_test(libraries.page integration test_page.py)
+python_test(libraries.page integration test_page.py test_readme.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
     libraries.routing libraries.stalls PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")

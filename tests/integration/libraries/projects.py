@@ -25,22 +25,28 @@ class Python:
         need("python3-venv")
         shell(
             "/usr/bin/python3 -m venv venv",
-            "venv/bin/pip wheel $LIBRARY_DIR",
-            "venv/bin/pip install roster_client-*.whl mypy==2.5.0 ruff==0.17.8 fastapi==0.169.1"
-            " uvicorn==0.58.0 gevent==26.9.0 confluent-kafka==2.16.2",
+            "venv/bin/pip install build==1.6.1",
+            # It builds the wheel from the source distribution, so both must be complete.
+            "venv/bin/python -m build --outdir dist $LIBRARY_DIR",
+            "venv/bin/pip install --no-index dist/*.whl",
+            "venv/bin/python -I -c 'import roster.probes, roster.testing'",
+            "venv/bin/pip install mypy==2.5.0 ruff==0.17.8 twine==7.0.0 pytest==8.4.2"
+            " fastapi==0.169.1 uvicorn==0.58.0 gevent==26.9.0 confluent-kafka==2.16.2",
             "cp $LIBRARY_DIR/example*.py .",
         )
 
     def lint(self):
         shell(
+            "venv/bin/twine check --strict dist/*",
+            "cd venv/lib/*/site-packages/roster_client-*.dist-info;"
+            " grep -x 'License-Expression: Apache-2.0' METADATA; test -s licenses/LICENSE",
             "venv/bin/ruff check $LIBRARY_DIR/{roster,tests,example*.py}",
             "venv/bin/mypy --strict $LIBRARY_DIR/roster",
             "venv/bin/mypy --strict example*.py",  # against the installed package
         )
 
     def test(self):
-        for name in "library", "processes", "routing", "stalls", "fastapi":
-            shell(f"venv/bin/python -I $LIBRARY_DIR/tests/test_{name}.py")
+        shell("venv/bin/python -I -m pytest $LIBRARY_DIR/tests")
         if IS_FULL:
             shell("venv/bin/python -I $LIBRARY_DIR/tests/busy.py")
 

@@ -23,7 +23,7 @@ from pathlib import Path
 from unittest import mock
 
 import pytest
-import roster
+from roster.testing import Throwaway
 
 from tests.harness import timing
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
@@ -120,7 +120,7 @@ def working(project, node):
 
 
 def test_example(project):
-    with roster.Throwaway() as node:
+    with Throwaway() as node:
         with working(project, node) as (worker, watchdog, _):
             for pid in (watchdog, worker.pid):  # as systemd does
                 os.kill(pid, signal.SIGTERM)
@@ -147,13 +147,13 @@ def test_probes_of_the_example(project, monkeypatch):
             time.sleep(0.05)
         assert (status("/livez"), status("/readyz")) == (200, 503)
         assert worker.wait() == 1, "the probes do not keep a failed worker alive"
-    with roster.Throwaway() as node, working(project, node):
+    with Throwaway() as node, working(project, node):
         assert (status("/livez"), status("/readyz")) == (200, 200)
 
 
 @only_full
 def test_a_stalled_watchdog_reads_pending_deadlines_before_it_kills(project):
-    with roster.Throwaway() as node:
+    with Throwaway() as node:
         node.client.create_shards("bots", ["alice"])
         command = [*project.counter, node.workers, "crew", "bots", str(SESSION_S * 1000), "plain"]
         with spawn(command) as worker:

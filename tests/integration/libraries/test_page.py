@@ -5,7 +5,7 @@ import os
 import re
 import subprocess
 
-import roster
+from roster.testing import Throwaway
 from rules import RULES
 from scenarios import SCENARIOS
 
@@ -33,7 +33,7 @@ def test_the_page_lists_all_rules_and_scenarios():
 def test_commands_print_what_the_page_shows():
     session = "".join(re.findall(r"```console\n(.*?)```", PAGE, re.S))
     with (
-        roster.Throwaway(ROSTERD) as node,
+        Throwaway(ROSTERD) as node,
         subprocess.Popen(
             ["bash"],
             stdin=subprocess.PIPE,

@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
-import roster
+from roster.testing import Throwaway
 
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, need
 
@@ -76,7 +76,7 @@ def test_tutorial():
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         start_postgresql(stack, folder)
-        node = stack.enter_context(roster.Throwaway(ROSTERD))
+        node = stack.enter_context(Throwaway(ROSTERD))
         shell = subprocess.Popen(
             ["bash", "-c", "\n".join([PRELUDE, *commands()])],
             cwd=folder,

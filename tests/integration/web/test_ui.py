@@ -41,7 +41,7 @@ def work(shard):
         shard.save(shard.offset + ord(shard.name[0]))
         shard.sleep(0.2)
 client = roster.Client(sys.argv[2:])
-roster.Worker(client, "crew", ["bots"], work, name=sys.argv[1], session_ms=60_000).run()
+roster.Worker(client, "crew", ["bots"], work, name=sys.argv[1], session_timeout=60).run()
 """
 TENANT_WORKER = """
 import sys, time, roster
@@ -55,7 +55,7 @@ def work(shard):
         shard.report_lag(3)
         shard.sleep(3)
 client = roster.Client(sys.argv[2:])
-roster.Worker(client, "sync", ["tenants"], work, name=sys.argv[1], session_ms=60_000).run()
+roster.Worker(client, "sync", ["tenants"], work, name=sys.argv[1], session_timeout=60).run()
 """
 
 

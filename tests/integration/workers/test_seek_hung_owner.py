@@ -21,8 +21,8 @@ def work(shard):
     while shard.is_mine():
         shard.sleep(1)
 
-roster.Worker(roster.Client(sys.argv[1:]), "g", ["jobs"], work, name="w", session_ms=20000,
-              release_ms=500000).run()
+roster.Worker(roster.Client(sys.argv[1:]), "g", ["jobs"], work, name="w", session_timeout=20,
+              release_timeout=500).run()
 """
 
 

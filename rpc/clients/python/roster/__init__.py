@@ -1,24 +1,58 @@
-"""Works on shards that Roster assigns: every shard has exactly one owner."""
+"""Works on shards that Roster assigns: every shard has exactly one owner.
 
-from .client import Client, Owner
-from .router import NotOwner, Router, shard_for
-from .shard import AsyncShard, Shard
-from .throwaway import Throwaway
-from .transport import Error
-from .warmup import IncomingShard
-from .worker import Status, Worker
+```python
+import roster
 
+def work(shard: roster.Shard) -> None:
+    while shard.is_mine():
+        print(shard.name, shard.offset)
+        shard.save(shard.offset + 1)
+        shard.sleep(1)
+
+client = roster.Client("localhost:9095")
+client.create_shards("bots", ["alice", "bob"])
+roster.Worker(client, "crew", ["bots"], work).run()
+```
+
+Begin with `Worker` and `Shard`. `roster.probes` serves health checks, and `roster.testing` has fake
+shards and a real server for tests. All durations and times are in seconds.
+"""
+
+from ._client import Client, Owner
+from ._errors import (
+    EmptyListError,
+    NotOwnerError,
+    OffsetRejectedError,
+    RequestError,
+    RosterError,
+    ShardLostError,
+    SyncConflictError,
+)
+from ._router import Router, shard_for
+from ._shard import AsyncShard, BaseShard, Position, Shard
+from ._topics import SyncResult
+from ._warmup import IncomingShard
+from ._worker import Status, Worker
+
+# The API reference has this order.
 __all__ = [
+    "Worker",
+    "Status",
+    "BaseShard",
+    "Shard",
     "AsyncShard",
-    "Client",
-    "Error",
     "IncomingShard",
-    "NotOwner",
+    "Position",
+    "Client",
+    "SyncResult",
     "Owner",
     "Router",
-    "Shard",
-    "Status",
-    "Throwaway",
-    "Worker",
     "shard_for",
+    "RosterError",
+    "RequestError",
+    "ShardLostError",
+    "OffsetRejectedError",
+    "EmptyListError",
+    "SyncConflictError",
+    "NotOwnerError",
 ]

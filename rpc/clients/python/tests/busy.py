@@ -3,9 +3,12 @@
 import time
 
 import roster
+from roster.testing import Throwaway
 
-SHARDS, RUN_S = 64, 20
-starts, pauses = [], []
+SHARDS = 64
+RUN_S = 20
+starts = []
+pauses = []
 
 
 def work(shard):
@@ -18,7 +21,7 @@ def work(shard):
         pauses.append(shard.id)
 
 
-with roster.Throwaway() as node:
+with Throwaway() as node:
     node.client.create_shards("bots", [str(i) for i in range(SHARDS)])
     end = time.monotonic() + RUN_S
     with roster.Worker(node.client, "crew", ["bots"], work):

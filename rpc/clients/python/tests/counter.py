@@ -18,6 +18,7 @@ def step(shard):
 
 
 def hang(shard):
+    """Each shard falls silent in another way. Only some of these are stalls."""
     if shard.name == "erin":
         step(worker.shard(shard.id, shard.owner_epoch))
     elif shard.name != "carol" and shard.offset == 0:
@@ -75,13 +76,15 @@ def discard(shard):
 
 
 options = {
-    "drain": {"drain_ms": 300000},
-    "deadline": {"drain_ms": 500},
+    "drain": {"drain_timeout": 300},
+    "deadline": {"drain_timeout": 0.5},
     "pinned": {"capacity": 0},
-    "prepare": {"prepare": prepare, "discard": discard, "prepare_ms": 300000},
+    "prepare": {"prepare": prepare, "discard": discard, "prepare_timeout": 300},
 }.get(mode, {})
-client = roster.Client(nodes.split(","))
-worker = roster.Worker(client, group, [topic], work, session_ms=int(session_ms), **options)
+client = roster.Client(nodes)
+worker = roster.Worker(
+    client, group, [topic], work, session_timeout=int(session_ms) / 1000, **options
+)
 if mode == "probed":
     threading.Thread(target=serve_probes, daemon=True).start()
 worker.run()

@@ -33,6 +33,6 @@ def work(_shard):
 
 monkey.patch_all()
 roster = importlib.import_module("roster")
-roster.Worker(roster.Client([sys.argv[-1]]), "crew", ["bots"], work, session_ms=300000).run()
+roster.Worker(roster.Client([sys.argv[-1]]), "crew", ["bots"], work, session_timeout=300).run()
 for child in children:
     child.kill()

@@ -13,6 +13,7 @@ from multiprocessing.process import BaseProcess
 from pathlib import Path
 
 import roster
+from roster.testing import Throwaway
 
 
 def use_pools(shard):
@@ -92,7 +93,7 @@ class Processes(unittest.TestCase):
         return self.start_program(__file__, "work", work.__name__)
 
     def start_program(self, *arguments):
-        node = roster.Throwaway()
+        node = Throwaway()
         self.addCleanup(node.close)
         self.client = node.client
         self.client.create_shards("bots", ["alice"])
@@ -161,7 +162,7 @@ if __name__ == "__main__" and sys.argv[1:2] == ["work"]:
             "crew",
             ["bots"],
             globals()[sys.argv[2]],
-            session_ms=300000,
+            session_timeout=300,
         ).run()
 elif __name__ == "__main__":
     unittest.main()

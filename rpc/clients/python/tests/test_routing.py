@@ -4,8 +4,6 @@ import asyncio
 import collections
 import contextlib
 import csv
-import itertools
-import signal
 import threading
 import time
 import unittest
@@ -14,31 +12,33 @@ from concurrent import futures
 from pathlib import Path
 from unittest import mock
 
+from support import LONG_S, wait_until
+
 import roster
+from roster.testing import Throwaway
 
-GROUP, WORKERS, SHARDS, LOAD_S = "crew", 3, 12, 2
-LONG_S = 300  # Nothing happens because this time has passed.
-
-
-def wait_until(condition):
-    while not condition():
-        time.sleep(0.01)
+GROUP = "crew"
+WORKERS = 3
+SHARDS = 12
+LOAD_S = 2
 
 
 class Service:
     """Counts the calls of each shard in its offset. A shard's state takes LOAD_S to load."""
 
     def __init__(self, client, address):
-        self.lock, self.loaded, self.cold_starts = threading.Lock(), set(), []
+        self.lock = threading.Lock()
+        self.loaded = set()
+        self.cold_starts = []
         self.worker = roster.Worker(
             client,
             GROUP,
             ["users"],
             self.work,
             address=address,
-            session_ms=LONG_S * 1000,
-            drain_ms=LONG_S * 1000,
-            prepare_ms=LONG_S * 1000,
+            session_timeout=LONG_S,
+            drain_timeout=LONG_S,
+            prepare_timeout=LONG_S,
             prepare=self.prepare,
             discard=lambda shard: self.loaded.remove(shard.id),
         )
@@ -59,17 +59,19 @@ class Service:
         with self.lock:
             shard = self.worker.shard(shard_id, owner_epoch)
             if not shard or shard_id not in self.loaded:
-                raise roster.NotOwner
+                raise roster.NotOwnerError
             shard.save(shard.offset + 1)
             return shard.offset
 
 
 class Routing(unittest.TestCase):
     def setUp(self):
-        self.stack, self.services = contextlib.ExitStack(), {}
+        self.services = {}
+        self.stack = contextlib.ExitStack()
         self.addCleanup(self.stack.close)
-        node = self.stack.enter_context(roster.Throwaway())
-        self.client, self.admin = node.client, roster.Client([node.admin])
+        node = self.stack.enter_context(Throwaway())
+        self.client = node.client
+        self.admin = roster.Client(node.admin)
         self.admin.call("POST", "/v1/topics", {"topic": "users", "partitions": SHARDS})
         self.router = self.stack.enter_context(self.client.router(GROUP))
 
@@ -90,29 +92,31 @@ class Routing(unittest.TestCase):
             path = f"/v1/groups/{GROUP}/members/{uuid.uuid4()}"
             node.client.call("PUT", path, {**heartbeat, "address": address})
 
-        older = self.stack.enter_context(roster.Throwaway())
+        older = self.stack.enter_context(Throwaway())
         join(older, "to:80")
-        with roster.Throwaway() as newer:
+        with Throwaway() as newer:
             join(newer, "from:80")
             watch = roster.Client([newer.workers, older.workers]).watch(GROUP)
-            self.assertEqual(next(watch)["bots/alice"]["address"], "from:80")
-        self.assertEqual(next(watch)["bots/alice"]["address"], "to:80")
+            self.assertEqual(next(watch)["bots/alice"].address, "from:80")
+        self.assertEqual(next(watch)["bots/alice"].address, "to:80")
 
     def test_only_a_missing_or_wrong_owner_is_retried(self):
-        self.assertRaises(roster.NotOwner, self.router.call, "users/0", self.fail, timeout=0)
+        self.assertRaises(roster.NotOwnerError, self.router.call, "users/0", self.fail, timeout=0)
         with roster.Worker(
-            self.client, GROUP, ["users"], lambda shard: shard.sleep(3600), session_ms=LONG_S * 1000
+            self.client, GROUP, ["users"], lambda shard: shard.sleep(3600), session_timeout=LONG_S
         ) as worker:
-            send = mock.Mock(side_effect=[roster.NotOwner, OSError])
-            self.assertRaises(OSError, self.router.call, "users/0", send, LONG_S)
-            send = mock.AsyncMock(side_effect=[roster.NotOwner, "done"])
-            self.assertEqual(asyncio.run(self.router.call_async("users/0", send, LONG_S)), "done")
-            epoch = send.call_args.args[0]["owner_epoch"]
+            send = mock.Mock(side_effect=[roster.NotOwnerError, OSError])
+            self.assertRaises(OSError, self.router.call, "users/0", send, timeout=LONG_S)
+            send = mock.AsyncMock(side_effect=[roster.NotOwnerError, "done"])
+            self.assertEqual(
+                asyncio.run(self.router.call_async("users/0", send, timeout=LONG_S)), "done"
+            )
+            epoch = send.call_args.args[0].owner_epoch
             wait_until(lambda: worker.shard("users/0", epoch))
             self.assertIsNone(worker.shard("users/0", epoch - 1))
             self.router.close()
-            self.assertRaises(roster.NotOwner, self.router.call, "users/0", self.fail)
-            with self.assertRaises(roster.NotOwner):
+            self.assertRaises(roster.NotOwnerError, self.router.call, "users/0", self.fail)
+            with self.assertRaises(roster.NotOwnerError):
                 asyncio.run(self.router.call_async("users/0", self.fail))
             worker.stop()
             self.assertIsNone(worker.shard("users/0", epoch))
@@ -128,42 +132,41 @@ class Routing(unittest.TestCase):
     def call(self, shard):
         return self.router.call(
             shard,
-            lambda owner: self.services[owner["address"]].handle(shard, owner["owner_epoch"]),
-            LONG_S,
+            lambda owner: self.services[owner.address].handle(shard, owner.owner_epoch),
+            timeout=LONG_S,
         )
 
     def call_until(self, is_over):
         """Checks that each call takes effect exactly once. Returns the calls' durations."""
-        counts, durations = collections.Counter(), []
-        for key in itertools.takewhile(lambda _: not is_over.wait(0.002), itertools.count()):
-            shard, began = roster.shard_for("users", str(key), SHARDS), time.monotonic()
+        counts = collections.Counter()
+        durations = []
+        while not is_over.wait(0.002):
+            key = str(len(durations))
+            shard = roster.shard_for("users", key, SHARDS)
+            began = time.monotonic()
             counts[shard] += 1
             self.assertEqual(self.call(shard), counts[shard])
             durations.append(time.monotonic() - began)
         return durations
 
     def test_a_rolling_deploy_loses_no_call(self):
-        old, new, is_over = [self.start_service() for _ in range(WORKERS)], [], threading.Event()
+        old = [self.start_service() for _ in range(WORKERS)]
+        new = []
+        is_over = threading.Event()
         wait_until(
             lambda: all(len(s.loaded) == len(s.worker.shards()) == SHARDS // WORKERS for s in old)
         )
         self.admin.call("PUT", f"/v1/groups/{GROUP}/settings", {"rebalance_delay_ms": 30000})
-        calls = self.stack.enter_context(futures.ThreadPoolExecutor()).submit(
-            self.call_until, is_over
-        )
+        executor = self.stack.enter_context(futures.ThreadPoolExecutor())
+        calls = executor.submit(self.call_until, is_over)
         try:
             for service in old:
                 service.worker.stop()
                 new.append(self.start_service())
-                service.worker.__exit__()
+                service.worker.close()
             wait_until(lambda: sum(len(s.worker.shards()) for s in new) == SHARDS)
         finally:
             is_over.set()
         durations = calls.result()
         print(f"{len(durations)} calls, the slowest took {max(durations) * 1000:.0f} ms")
         self.assertEqual([s.cold_starts for s in new], [[]] * WORKERS)
-
-
-if __name__ == "__main__":
-    signal.alarm(LONG_S)
-    unittest.main()

@@ -16,6 +16,9 @@ if "--gevent" in sys.argv:
     importlib.import_module("gevent.monkey").patch_all()
 
 import roster
+from roster._health import MAX_FIELD_BYTES, bounded
+from roster._transport import Response
+from roster.testing import Throwaway
 
 
 def query(database):
@@ -32,7 +35,8 @@ def body_of(function):
 
 class Stalls(unittest.TestCase):
     def setUp(self):
-        self.database, self.heartbeats = threading.Event(), queue.Queue()
+        self.database = threading.Event()
+        self.heartbeats = queue.Queue()
 
     @contextlib.contextmanager
     def worker(self, work, count):
@@ -41,13 +45,13 @@ class Stalls(unittest.TestCase):
             self.heartbeats.put(heartbeat)
             body = json.dumps({**heartbeat, "wait_ms": 50})
             status, result = forward(method, path, body, *arguments, **options)
-            return status, {**result, "stall_ms": 200}
+            return Response(status, {**result, "stall_ms": 200})
 
-        with roster.Throwaway() as node:
+        with Throwaway() as node:
             node.client.create_shards("bots", map(str, range(count)))
             forward = node.client._transport.attempt
             with mock.patch.object(node.client._transport, "attempt", attempt):
-                with roster.Worker(node.client, "crew", ["bots"], work, session_ms=300000):
+                with roster.Worker(node.client, "crew", ["bots"], work, session_timeout=300):
                     try:
                         yield
                     finally:
@@ -56,7 +60,8 @@ class Stalls(unittest.TestCase):
     def await_locations(self, expected):
         for _ in range(1000):
             stalls = self.heartbeats.get().get("stalled", {})
-            if (locations := [stall.get("location") for stall in stalls.values()]) == expected:
+            locations = [stall.get("location") for stall in stalls.values()]
+            if locations == expected:
                 break
         self.assertEqual(locations, expected)
 
@@ -117,8 +122,8 @@ class Stalls(unittest.TestCase):
             self.await_locations([])
 
     def test_a_field_of_the_heartbeat_is_bounded(self):
-        field = roster.health.bounded((f"bots/{n:0200}", n) for n in range(5000))
-        self.assertAlmostEqual(len(json.dumps(field)), roster.health.MAX_FIELD_BYTES, delta=250)
+        field = bounded({f"bots/{n:0200}": n for n in range(5000)})
+        self.assertAlmostEqual(len(json.dumps(field)), MAX_FIELD_BYTES, delta=250)
 
 
 if __name__ == "__main__":

@@ -18,22 +18,18 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from pathlib import Path
 
-from . import children
-from .credentials import Credentials
-from .transport import Error, Json, Transport, log
+from . import _children
+from ._credentials import Credentials
+from ._errors import RequestError
+from ._runtime import log, now
+from ._transport import Json, Transport
 
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import main; main()"
 POLL_S = 0.1  # Timeouts stop during suspend, so the watchdog polls the clock.
 pipes: set[int] = set()  # the open write ends
-
-
-def now() -> float:
-    """All processes share this clock, and it runs during suspend."""
-    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
 
 def close_pipes() -> None:
@@ -50,7 +46,8 @@ class Watchdog(threading.Thread):
 
     def __init__(self, leave_path: str) -> None:
         super().__init__(name="roster-watchdog", daemon=True)
-        self.tag, self.is_closed = children.tag_descendants(), False
+        self.tag = _children.tag_descendants()
+        self.is_closed = False
         self.sent: Json = {}
         # Unlike a file object, a bare descriptor is not closed before the process has ended.
         reading, self.pipe = os.pipe()
@@ -60,11 +57,14 @@ class Watchdog(threading.Thread):
             stdin=reading,
             stdout=subprocess.PIPE,
             start_new_session=True,
+            # The member id is a secret, and other users can read the arguments of a process.
             env={**os.environ, "ROSTER_LEAVE_PATH": leave_path},
-        )  # Arguments are public.
+        )
         os.close(reading)
-        children.set_tag(self.process.pid, children.UNTAGGED)
-        if not (self.process.stdout and self.process.stdout.readline()):
+        _children.set_tag(self.process.pid, _children.UNTAGGED)
+        assert self.process.stdout is not None
+        greeting = self.process.stdout.readline()
+        if not greeting:
             raise RuntimeError(f"the watchdog did not start under {sys.executable}")
         self.start()
 
@@ -73,7 +73,7 @@ class Watchdog(threading.Thread):
         if not self.is_closed:
             try:
                 if os.getpid() != 1:  # Otherwise the kernel kills them.
-                    children.kill_tagged(self.tag)
+                    _children.kill_tagged(self.tag)
                 threading.Timer(0.02, os._exit, [1]).start()  # A log that nobody reads blocks.
                 log.error("the watchdog exited; stopping the worker")
             finally:
@@ -81,10 +81,13 @@ class Watchdog(threading.Thread):
 
     def update(self, **fields: object) -> None:
         changes = {name: value for name, value in fields.items() if self.sent.get(name) != value}
+        if not changes:
+            return
         self.sent.update(changes)
-        line = json.dumps(changes).encode() + b"\n" if changes else b""
+        line = json.dumps(changes).encode() + b"\n"
         while line:
-            line = line[os.write(self.pipe, line) :]
+            written = os.write(self.pipe, line)
+            line = line[written:]
 
     def close(self, wait_s: float) -> None:
         self.is_closed = True
@@ -96,13 +99,20 @@ class Watchdog(threading.Thread):
 
 def supervise(worker: int, tag: int, state: Json) -> str | None:
     """Reads the pipe into `state` until no work runs. Returns the cause, unless it is a leave."""
-    cause, unread = "crash", b""
+    pipe = sys.stdin.fileno()
+    cause = "crash"
+    unread = b""
     while "has_left" not in state:
         deadline = state.get("deadline", 0)
-        left = deadline - now()  # The clock comes before the pipe, where a later time may wait.
-        if select.select([0], [], [], max(0, min(left, POLL_S)) if deadline else None)[0]:
-            if not (data := os.read(0, 65536)):
-                children.kill_tagged(tag)
+        # The clock is read before the pipe. If this process stalls, it then sees any later
+        # deadline before it kills for an old one.
+        left = deadline - now()
+        timeout = max(0, min(left, POLL_S)) if deadline else None
+        readable, _, _ = select.select([pipe], [], [], timeout)
+        if readable:
+            data = os.read(pipe, 65536)
+            if not data:  # The worker has exited.
+                _children.kill_tagged(tag)
                 return cause
             *lines, unread = (unread + data).split(b"\n")
             for line in lines:
@@ -111,10 +121,10 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
             state["deadline"] = 0
             if worker == 1:
                 os._exit(0)  # Nobody in a container can kill its first process. It ends when we do.
-            if os.getppid() == worker:
+            if os.getppid() == worker:  # Otherwise it has exited, and its pid may be reused.
                 os.kill(worker, signal.SIGKILL)
                 cause = "watchdog"
-            children.kill_tagged(tag)
+            _children.kill_tagged(tag)
     return None
 
 
@@ -131,9 +141,16 @@ def main() -> None:
             worker,
             state["running"],
         )
+    if "nodes" in state:
+        delete_member(state, cause)
+
+
+def delete_member(state: Json, cause: str | None) -> None:
+    path = os.environ["ROSTER_LEAVE_PATH"]
+    if cause:
+        path += f"&cause={cause}"
+    transport = Transport(state["nodes"], Credentials(state["credentials"]))
     try:
-        if "nodes" in state:
-            path = os.environ["ROSTER_LEAVE_PATH"] + (f"&cause={cause}" if cause else "")
-            Transport(state["nodes"], Credentials(state["credentials"])).call("DELETE", path)
-    except Error as error:
+        transport.call("DELETE", path)
+    except RequestError as error:
         log.error("roster: could not leave, so shards move when the session expires: %s", error)

@@ -15,7 +15,6 @@ import secrets
 import signal
 import sys
 import time
-from collections.abc import Iterable
 from pathlib import Path
 
 RLIMIT_LOCKS = 10
@@ -50,10 +49,14 @@ def tag_descendants() -> int:
 
 def kill_tagged(tag: int) -> None:
     """Kills all other processes with the tag, and waits until they have exited."""
-    while found := [
-        pid for pid in list_pids() if pid != os.getpid() and get_tag(pid) == tag and is_alive(pid)
-    ]:
-        kill(found)
+    # A process may fork before it is killed, so search until none is left.
+    while pids := find_tagged(tag):
+        kill(pids)
+
+
+def find_tagged(tag: int) -> list[int]:
+    others = (pid for pid in list_pids() if pid != os.getpid())
+    return [pid for pid in others if get_tag(pid) == tag and is_alive(pid)]
 
 
 def kill(pids: list[int]) -> None:
@@ -65,18 +68,17 @@ def kill(pids: list[int]) -> None:
 
 
 def is_alive(pid: int) -> bool:
-    return read(f"/proc/{pid}/stat").rpartition(b") ")[2][:1] not in (b"", b"Z", b"X")
-
-
-def list_pids() -> Iterable[int]:
     try:
-        return map(int, filter(str.isdigit, os.listdir("/proc")))
+        stat = Path(f"/proc/{pid}/stat").read_bytes()
     except OSError:
-        return ()
+        return False
+    # The state follows the command, which is in parentheses. Z and X have exited: see proc(5).
+    state = stat.rpartition(b") ")[2][:1]
+    return state not in (b"", b"Z", b"X")
 
 
-def read(path: str) -> bytes:
+def list_pids() -> list[int]:
     try:
-        return Path(path).read_bytes()
+        return [int(name) for name in os.listdir("/proc") if name.isdigit()]
     except OSError:
-        return b""
+        return []

@@ -7,10 +7,10 @@ import dataclasses
 import inspect
 import queue
 from collections.abc import Callable, Collection
+from typing import Any
 
-from .execution import spawn
-from .transport import log
-from .warmup import IncomingShard
+from ._runtime import log, spawn
+from ._warmup import IncomingShard
 
 ShardsCallback = Callable[[list[str]], object]
 WarmupCallback = Callable[[IncomingShard], object]
@@ -26,13 +26,6 @@ class Events:
     prepare: WarmupCallback | None
     discard: WarmupCallback | None
     loop: asyncio.AbstractEventLoop | None = None  # for `async def` callbacks
-    last_error: BaseException | None = None
-    # For readiness. They outlast a membership, and are never reset.
-    has_joined: bool = False
-    has_failed: bool = False
-    has_succeeded: bool = False
-    # The last cluster on which the group had offsets. It outlasts a membership too.
-    former_cluster: str | None = None
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(
         default_factory=queue.SimpleQueue
     )
@@ -69,16 +62,27 @@ class Events:
         self.pending.put(None)
 
     def call(self, callback: Callable[..., object] | None, *arguments: object) -> None:
+        """Runs an optional callback, and logs its error."""
+        if callback is None:
+            return
         try:
-            if callback and inspect.iscoroutine(result := callback(*arguments)):
-                if self.loop:
-                    asyncio.run_coroutine_threadsafe(result, self.loop).result()
-                else:
-                    asyncio.run(result)
+            self.result_of(callback, *arguments)
         except BaseException:
             log.exception("the callback %r failed", callback)
 
+    def result_of(self, function: Callable[..., object], *arguments: object) -> Any:
+        """Calls a function of the application, and waits for it if it is an `async def`."""
+        result = function(*arguments)
+        if not inspect.iscoroutine(result):
+            return result
+        if self.loop:
+            return asyncio.run_coroutine_threadsafe(result, self.loop).result()
+        return asyncio.run(result)
+
 
 def summary(shards: Collection[str]) -> str:
-    more = len(shards) - MAX_LOGGED_SHARDS
-    return ", ".join(sorted(shards)[:MAX_LOGGED_SHARDS]) + (f" and {more} more" if more > 0 else "")
+    """Formats shard ids for the log."""
+    text = ", ".join(sorted(shards)[:MAX_LOGGED_SHARDS])
+    if len(shards) > MAX_LOGGED_SHARDS:
+        text += f" and {len(shards) - MAX_LOGGED_SHARDS} more"
+    return text

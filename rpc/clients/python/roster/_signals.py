@@ -38,8 +38,9 @@ def handled_by(stop: Callable[[], None]) -> Iterator[None]:
 
 def before_fork() -> None:
     """Blocks the signals, since one that reached the inherited handler would be lost."""
-    applies = is_in_work.get() or is_handling.is_set()
-    forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS) if applies else None
+    forking.mask = None
+    if is_in_work.get() or is_handling.is_set():
+        forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
 
 
 def restore_mask() -> None:

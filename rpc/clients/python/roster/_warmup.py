@@ -6,26 +6,42 @@ import threading
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-from .execution import spawn
-from .transport import Json
+from ._runtime import spawn
+from ._transport import Json
 
 if TYPE_CHECKING:
-    from .member import Member
+    from ._member import Member
 
 
 class IncomingShard:
     """A shard that is planned to move here. Another worker still owns it, so only read.
 
-    `offset` and `text` were committed when it was announced. The work may begin at a later offset.
+    It is the argument of `prepare` and `discard`. Their tests may create one.
     """
 
-    def __init__(self, shard_id: str, entry: Json) -> None:
+    id: str
+    """The topic and the name, as in `"bots/alice"`."""
+    topic: str
+    """The shard's topic."""
+    name: str
+    """The shard's name."""
+    offset: int
+    """The committed offset when the move was announced. The work may begin at a later one."""
+    text: str
+    """The text that was saved with that offset."""
+    owner_address: str | None
+    """The `address` of the current owner, from which state can be copied."""
+
+    def __init__(
+        self, shard_id: str, *, offset: int = 0, text: str = "", owner_address: str | None = None
+    ) -> None:
         self.id = shard_id
         self.topic, self.name = shard_id.split("/")
-        self.offset: int = entry.get("offset", 0)
-        self.text: str = entry.get("text", "")
-        self.owner_address: str | None = entry.get("address")
-        self._is_pending, self._is_ready = True, False
+        self.offset = offset
+        self.text = text
+        self.owner_address = owner_address
+        self._is_pending = True
+        self._is_ready = False  # `prepare` has returned.
         self._settled = threading.Event()  # Its work has started, or the move is cancelled.
 
     def is_pending(self) -> bool:
@@ -48,30 +64,43 @@ class Warmup:
                     shard._settled.set()
         for shard_id, entry in announced.items():
             if shard_id not in self.incoming and shard_id not in self.member.shards:
-                self.start(IncomingShard(shard_id, entry))
+                self.start(shard_id, entry)
 
     def ready(self) -> list[str]:
-        return [s.id for s in self.incoming.values() if s._is_ready and s._is_pending]
+        shards = self.incoming.values()
+        return [shard.id for shard in shards if shard._is_ready and shard._is_pending]
 
     def claim(self, shard_id: str) -> bool:
         """Passes what was prepared to the work. Returns False if the work must wait."""
-        if shard := self.incoming.get(shard_id):
-            if not shard._is_ready or shard._settled.is_set():
-                return False
-            self.incoming.pop(shard_id)._settled.set()
+        shard = self.incoming.get(shard_id)
+        if shard is None:
+            return True
+        is_being_discarded = shard._settled.is_set()
+        if not shard._is_ready or is_being_discarded:
+            return False
+        del self.incoming[shard_id]
+        shard._settled.set()
         return True
 
-    def start(self, shard: IncomingShard) -> None:
+    def start(self, shard_id: str, entry: Json) -> None:
+        shard = IncomingShard(
+            shard_id,
+            offset=entry.get("offset", 0),
+            text=entry.get("text", ""),
+            owner_address=entry.get("address"),
+        )
         self.incoming[shard.id] = shard
         spawn(f"prepare-{shard.id}", lambda: self.run(shard))
 
     def run(self, shard: IncomingShard) -> None:
-        member, events = self.member, self.member.events
+        member = self.member
+        events = member.events
         events.call(events.prepare, shard)
         shard._is_ready = True
         member.wakeup()
         shard._settled.wait()
-        if self.incoming.get(shard.id) is shard:
+        is_unclaimed = self.incoming.get(shard.id) is shard
+        if is_unclaimed:
             events.call(events.discard, shard)
             with member.changed:
                 del self.incoming[shard.id]

@@ -7,12 +7,13 @@ import errno
 import os
 import re
 import ssl
-import threading
 import time
 from collections.abc import Callable
 from concurrent import futures
 from pathlib import Path
 from typing import Union
+
+from ._runtime import spawn
 
 File = Union[str, "os.PathLike[str]", None]
 # An argument overrides the environment for its whole group, so that identities are never mixed.
@@ -29,12 +30,27 @@ class CredentialsError(Exception):
     """The credentials cannot be loaded."""
 
 
+class ProviderCall:
+    """One call of the token provider."""
+
+    def __init__(self) -> None:
+        self.started_at = time.monotonic()
+        self.outcome: futures.Future[None] = futures.Future()
+
+    def age_s(self) -> float:
+        return time.monotonic() - self.started_at
+
+    def is_pending(self) -> bool:
+        return not self.outcome.done() and self.age_s() <= PROVIDER_TIMEOUT_S
+
+
 class Credentials:
     """`settings` has the resolved values and the latest token. The watchdog gets a copy."""
 
     def __init__(self, settings: dict[str, str], provider: Callable[[], str] | None = None) -> None:
-        self.settings, self.provider = settings, provider
-        self.refresh: tuple[futures.Future[None], float] | None = None  # the latest, and its start
+        self.settings = settings
+        self.provider = provider
+        self.latest_call: ProviderCall | None = None
 
     @classmethod
     def resolve(cls, token: str | Callable[[], str] | None, **arguments: File) -> Credentials:
@@ -56,28 +72,32 @@ class Credentials:
         """Calls the provider, unless a call is running. Waits until that call is `wait_s` old."""
         if not self.provider:
             return
-        refresh, now = self.refresh, time.monotonic()
-        if not refresh or refresh[0].done() or now > refresh[1] + PROVIDER_TIMEOUT_S:
-            refresh = self.refresh = futures.Future(), now
-            threading.Thread(
-                target=self.call_provider,
-                args=(self.provider, refresh[0]),
-                name="roster-token",
-                daemon=True,
-            ).start()
-        call, started = refresh
-        has_token = "token" in self.settings
-        if futures.wait([call], started + (wait_s if has_token else PROVIDER_TIMEOUT_S) - now).done:
-            call.result()
+        call = self.latest_call
+        if call is None or not call.is_pending():
+            call = self.start_call(self.provider)
+
+        # Without a previous token, the request has to wait for this one.
+        limit_s = wait_s if "token" in self.settings else PROVIDER_TIMEOUT_S
+        futures.wait([call.outcome], limit_s - call.age_s())
+        if call.outcome.done():
+            call.outcome.result()  # raises the provider's error
         elif "token" not in self.settings:
             raise TimeoutError(f"the token provider timed out after {PROVIDER_TIMEOUT_S} s")
 
-    def call_provider(self, provider: Callable[[], str], call: futures.Future[None]) -> None:
-        try:
-            self.settings = {**self.settings, "token": provider().strip()}
-            call.set_result(None)
-        except BaseException as error:
-            call.set_exception(CredentialsError(f"the token provider raised {error!r}"))
+    def start_call(self, provider: Callable[[], str]) -> ProviderCall:
+        call = ProviderCall()
+
+        def run() -> None:
+            try:
+                # A new dictionary, so that the watchdog's copy is seen to differ.
+                self.settings = {**self.settings, "token": provider().strip()}
+                call.outcome.set_result(None)
+            except BaseException as error:
+                call.outcome.set_exception(CredentialsError(f"the token provider raised {error!r}"))
+
+        self.latest_call = call
+        spawn("token", run)
+        return call
 
     def headers(self) -> dict[str, str]:
         if self.settings.keys() & {"token", "token_file"}:
@@ -86,7 +106,8 @@ class Credentials:
                 raise CredentialsError("the token is empty, or is not printable ASCII")
             return {"Authorization": "Bearer " + token}
         if user := self.settings.get("user"):
-            pair = f"{user}:{self.first_line('password_file') or self.settings.get('password', '')}"
+            password = self.first_line("password_file") or self.settings.get("password", "")
+            pair = f"{user}:{password}"
             return {"Authorization": "Basic " + base64.b64encode(pair.encode()).decode()}
         return {}
 
@@ -111,5 +132,5 @@ class Credentials:
             return Path(self.settings[name]).read_text("utf-8-sig", "replace").partition("\n")[0]
         except OSError as error:
             if error.errno in (errno.EMFILE, errno.ENFILE):
-                raise
+                raise  # The credentials may be fine, so the request is retried.
             raise CredentialsError(str(error)) from error

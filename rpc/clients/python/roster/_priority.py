@@ -10,7 +10,7 @@ import os
 import threading
 import time
 
-from .watchdog import now
+from ._runtime import now
 
 ROUND_TRIP_S = 0.02
 
@@ -19,7 +19,8 @@ class Priority:
     def __init__(self) -> None:
         self.due_at = 0.0  # From then on, the heartbeat needs the GIL.
         self.sent = threading.Condition()
-        self.thread, self.pid = threading.local(), os.getpid()
+        self.thread = threading.local()
+        self.pid = os.getpid()
 
     def claim(self) -> None:
         self.due_at = 0
@@ -31,9 +32,15 @@ class Priority:
 
     def yield_to_heartbeat(self, threads: int, stop_at: float) -> None:
         cpu_s = time.thread_time()
-        used_s, self.thread.cpu_s = cpu_s - getattr(self.thread, "cpu_s", cpu_s), cpu_s
-        if now() >= self.due_at and os.getpid() == self.pid:  # A fork may inherit a held lock.
-            with self.sent:
-                if now() >= self.due_at:
-                    # Together, the threads leave the GIL free for about half of the time.
-                    self.sent.wait(min(2 * used_s * (threads - 1), stop_at - now()))
+        used_s = cpu_s - getattr(self.thread, "cpu_s", cpu_s)
+        self.thread.cpu_s = cpu_s
+        if now() < self.due_at:
+            return
+        if os.getpid() != self.pid:
+            return  # A fork may have inherited the lock while it was held.
+
+        # Together, the threads leave the GIL free for about half of the time.
+        pause_s = 2 * used_s * (threads - 1)
+        with self.sent:
+            if now() >= self.due_at:
+                self.sent.wait(min(pause_s, stop_at - now()))

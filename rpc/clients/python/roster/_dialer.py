@@ -1,0 +1,99 @@
+"""TCP connections to a host name, by the rule "connect" of docs/reference/workers.md."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import selectors
+import socket
+import time
+
+from ._runtime import spawn
+
+LOOKUP_WAIT_S = 0.2  # After this, the previous addresses are used.
+ATTEMPT_DELAY_S = 0.1
+MAX_ATTEMPTS = 10
+
+
+class Dialer:
+    """Threads may share a dialer."""
+
+    def __init__(self) -> None:
+        self.addresses: list[str] = []  # the preferred one first
+
+    def demote(self, address: str) -> None:
+        self.addresses = sorted(self.addresses, key=lambda other: other == address)
+
+    def resolve(self, host: str) -> None:
+        """Known addresses keep their order, since DNS servers shuffle them."""
+        entries = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        rank = {address: i for i, address in enumerate(self.addresses)}
+        found = [str(socket_address[0]) for *_, socket_address in entries]
+        self.addresses = sorted(found, key=lambda address: rank.get(address, -1))
+
+    def refresh(self, host: str) -> None:
+        with contextlib.suppress(OSError):
+            self.resolve(host)
+
+    def dial(self, host: str, port: int, timeout_s: float) -> socket.socket:
+        is_numeric = self.addresses == [host]
+        if not self.addresses:
+            self.resolve(host)
+        elif not is_numeric:
+            lookup = spawn("lookup", lambda: self.refresh(host))
+            lookup.join(LOOKUP_WAIT_S)
+
+        addresses = self.addresses
+        with contextlib.closing(Attempts(addresses, port)) as attempts:
+            sock, index = attempts.first_established(timeout_s)
+        for skipped in addresses[:index]:
+            self.demote(skipped)
+        return sock
+
+
+class Attempts:
+    """Starts a connection every ATTEMPT_DELAY_S, to each address in turn."""
+
+    def __init__(self, addresses: list[str], port: int) -> None:
+        self.addresses = addresses
+        self.port = port
+        self.started = 0
+        self.resources = contextlib.ExitStack()
+        self.pending = self.resources.enter_context(selectors.DefaultSelector())
+
+    def close(self) -> None:
+        self.resources.close()
+
+    def first_established(self, timeout_s: float) -> tuple[socket.socket, int]:
+        """Returns a socket that the caller owns, and the index of its address."""
+        deadline = time.monotonic() + timeout_s
+        while not self.started or time.monotonic() < deadline:
+            try:
+                if self.started < MAX_ATTEMPTS:
+                    self.start_next()
+                for key, _ in self.pending.select(ATTEMPT_DELAY_S):
+                    return self.finish(key)
+            except OSError:
+                has_tried_all = self.started >= min(len(self.addresses), MAX_ATTEMPTS)
+                if has_tried_all and not self.pending.get_map():
+                    raise
+        raise TimeoutError("the connection timed out")
+
+    def start_next(self) -> None:
+        index = self.started % len(self.addresses)
+        self.started += 1
+        address = self.addresses[index]
+        family = socket.AF_INET6 if ":" in address else socket.AF_INET
+        sock = self.resources.enter_context(socket.socket(family))
+        sock.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            sock.connect((address, self.port))
+        self.pending.register(sock, selectors.EVENT_WRITE, (sock, index))
+
+    def finish(self, key: selectors.SelectorKey) -> tuple[socket.socket, int]:
+        sock, index = key.data
+        self.pending.unregister(sock)
+        if code := sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            raise OSError(code, os.strerror(code))
+        # Detached, it stays open when the other attempts are closed.
+        return socket.socket(fileno=sock.detach()), index

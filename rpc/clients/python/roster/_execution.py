@@ -1,0 +1,144 @@
+"""One call of the work function, in a thread or in an asyncio task."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import os
+import re
+import sys
+import threading
+import traceback
+from types import FrameType
+from typing import TYPE_CHECKING, Any
+
+from . import _signals
+from ._owned_shard import OwnedShard
+from ._runtime import now, spawn
+
+if TYPE_CHECKING:
+    from ._member import Member
+
+Frames = list[tuple[FrameType, int]]
+STANDARD_LIBRARY = os.path.dirname(inspect.__file__) + os.sep
+THIS_LIBRARY = os.path.dirname(__file__) + os.sep
+
+
+class Execution:
+    """Starts the work, and calls member.work_ended() when it has ended."""
+
+    def __init__(self, member: Member, shard: OwnedShard) -> None:
+        self.member = member
+        self.shard = shard
+        self.started_at = now()
+
+        self.permitted_at = self.started_at  # when the monitor last saw that the work may run
+        self.is_overdue = False
+
+        # Of the latest stall.
+        self.stalled_since = 0.0
+        self.located_at = 0.0
+        self.location = ""
+
+        self.thread_id = 0
+        self.greenlet: object = None  # Under gevent, the thread is a greenlet.
+        self.task: asyncio.Task[None] | None = None
+        shard.reset_activity()
+        if member.loop:
+            member.loop.call_soon_threadsafe(self.start_task)
+        else:
+            spawn(shard.id, self.run_thread)
+
+    def run_thread(self) -> None:
+        _signals.is_in_work.set(True)
+        self.thread_id = threading.get_ident()
+        if getcurrent := getattr(sys.modules.get("gevent"), "getcurrent", None):
+            self.greenlet = getcurrent()
+        failure = None
+        try:
+            self.call_work()
+        except BaseException as error:
+            failure = error
+        self.member.work_ended(self.shard, failure)
+
+    def call_work(self) -> None:
+        # Wait until the member has started all threads, since busy work would delay that.
+        with self.member.changed:
+            pass
+        if not self.shard.may_run():
+            return
+        result = self.member.config.work(self.shard)
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError(
+                "the work function returned a coroutine; pass the `async def` "
+                "itself, or a functools.partial of it"
+            )
+
+    def start_task(self) -> None:
+        self.thread_id = threading.get_ident()
+        self.task = asyncio.create_task(self.run_task(), name=f"roster-{self.shard.id}")
+        self.task.add_done_callback(self.end_task)
+
+    def end_task(self, task: asyncio.Task[None]) -> None:
+        self.member.work_ended(self.shard, None if task.cancelled() else task.exception())
+
+    async def run_task(self) -> None:
+        _signals.is_in_work.set(True)
+        try:
+            if self.shard.may_run():
+                await self.member.config.work(self.shard)
+        except SystemExit as error:  # It would stop the event loop, with the work on all shards.
+            raise RuntimeError(f"the work called sys.exit({error.code!r})") from error
+
+    def frames(self, threads: dict[int, FrameType], is_loop_blocked: bool = False) -> Frames:
+        """Returns the stack of the work, outermost frame first. Any thread may call it."""
+        if self.task and not is_loop_blocked:
+            coroutine = self.task.get_coro()
+            # A suspended task is on no thread's stack.
+            if coroutine and not getattr(coroutine, "cr_running", False):
+                return awaited_frames(coroutine)
+        innermost = getattr(self.greenlet, "gr_frame", None) or threads.get(self.thread_id)
+        if innermost is None:
+            return []
+        return list(traceback.walk_stack(innermost))[::-1]
+
+    def stack(self) -> str:
+        frames = self.frames(sys._current_frames())
+        return "".join(traceback.StackSummary.extract(iter(frames)).format()).rstrip()
+
+    def locate(self, threads: dict[int, FrameType], is_loop_blocked: bool) -> str:
+        """Names the innermost frame that is in the work's package, or in no installed one."""
+        work = self.member.config.work
+        work = getattr(work, "func", work)  # of a functools.partial
+        work_package = package_of(getattr(work, "__module__", ""))
+        for frame, line in reversed(self.frames(threads, is_loop_blocked)):
+            path = frame.f_code.co_filename
+            is_in_work_package = package_of(frame.f_globals.get("__name__")) == work_package
+            if is_in_work_package or not is_library(path):
+                text = f"{os.path.basename(path)}:{line} in {frame.f_code.co_name}"
+                return text.encode(errors="replace").decode()  # A file name need not be UTF-8.
+        return ""
+
+
+def awaited_frames(coroutine: Any) -> Frames:
+    frames = []
+    while frame := getattr(coroutine, "cr_frame", None):
+        frames.append((frame, frame.f_lineno))
+        coroutine = coroutine.cr_await
+    return frames
+
+
+def package_of(module_name: object) -> str:
+    return str(module_name).partition(".")[0]
+
+
+def is_library(path: str) -> bool:
+    is_installed = re.search("(site|dist)-packages", path) is not None
+    return is_installed or path.startswith(("<frozen ", STANDARD_LIBRARY, THIS_LIBRARY))
+
+
+def is_async(function: Any) -> bool:
+    """Also recognizes a decorated `async def`, and an object whose __call__ is one."""
+    candidates = function, inspect.unwrap(function), type(function).__call__
+    return any(inspect.iscoroutinefunction(candidate) for candidate in candidates)

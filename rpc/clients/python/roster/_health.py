@@ -1,0 +1,101 @@
+"""Reports stalled work and lag in heartbeats."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import sys
+from typing import TYPE_CHECKING
+
+from ._owned_shard import OwnedShard
+from ._runtime import now
+from ._transport import Json
+
+if TYPE_CHECKING:
+    from ._member import Member
+
+DEFAULT_STALL_MS = 60000
+MAX_FIELD_BYTES = 128 * 1024
+LOCATE_INTERVAL_S = 1
+
+
+class Health:
+    """Callers hold the member's lock."""
+
+    def __init__(self, member: Member) -> None:
+        self.member = member
+        self.stall_ms = DEFAULT_STALL_MS  # 0 turns the reports of stalls off
+        self.probed_at = 0.0  # 0 once the event loop has run the probe
+
+    def report(self) -> Json:
+        """Returns fields for the next heartbeat."""
+        shards = self.member.shards.values()
+        lags = {shard.id: shard.lag for shard in shards if shard.lag is not None}
+        fields = {"stalled": bounded(self.stalls()), "lag": bounded(lags)}
+        return {name: field for name, field in fields.items() if field}
+
+    def stalls(self) -> Json:
+        blocked_ms = self.probe_loop()
+        is_loop_blocked = blocked_ms > self.stall_ms / 2
+        # Collecting the stacks is costly, so it happens at most once, and only for a stall.
+        current_frames = functools.cache(sys._current_frames)
+        stalls: Json = {}
+        new_stalls = []
+        for execution in self.member.running.values():
+            shard = execution.shard
+            called_at = shard.called_at
+            silent_ms = silence_ms(shard, blocked_ms)
+            if not 0 < self.stall_ms < silent_ms:
+                execution.stalled_since = 0
+                continue
+
+            is_new = execution.stalled_since != called_at
+            execution.stalled_since = called_at
+            if is_new or now() > execution.located_at + LOCATE_INTERVAL_S:
+                execution.located_at = now()
+                execution.location = execution.locate(current_frames(), is_loop_blocked)
+            if is_new:
+                new_stalls.append(f"{shard.id} ({execution.location or 'location unknown'})")
+
+            stalls[shard.id] = {"owner_epoch": shard.owner_epoch, "silent_ms": silent_ms}
+            if execution.location:
+                stalls[shard.id]["location"] = execution.location
+        self.member.events.stalled(new_stalls, self.stall_ms)
+        return stalls
+
+    def probe_loop(self) -> int:
+        """Returns for how many ms the event loop has been blocked, so that no sleep can end."""
+        if probed_at := self.probed_at:
+            return int((now() - probed_at) * 1000)
+        if self.member.loop and self.member.running:
+            self.probed_at = now()
+            with contextlib.suppress(RuntimeError):  # A closed loop counts as blocked.
+                self.member.loop.call_soon_threadsafe(self.end_probe)
+        return 0
+
+    def end_probe(self) -> None:
+        self.probed_at = 0
+
+
+def silence_ms(shard: OwnedShard, loop_blocked_ms: int) -> int:
+    """Returns for how long the work has been silent, or 0 if its silence means nothing."""
+    if not shard.called_at:
+        return 0
+    # The calls of a routed shard may all come from request handlers, unless one is sleep().
+    if shard.is_routed and not shard.has_slept:
+        return 0
+    if shard.waits:
+        return loop_blocked_ms
+    return int((now() - shard.called_at) * 1000)
+
+
+def bounded(field: Json) -> Json:
+    """Returns the first entries, up to about MAX_FIELD_BYTES of JSON."""
+    kept = {}
+    size = 0
+    for shard_id, value in field.items():
+        size += len(str((shard_id, value)))
+        if size > MAX_FIELD_BYTES:
+            break
+        kept[shard_id] = value
+    return kept

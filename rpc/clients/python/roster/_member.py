@@ -1,0 +1,455 @@
+"""One membership, which implements the client rules in docs/reference/workers.md.
+
+A lease counts from when its heartbeat was sent:
+
+    sent_at ---- work may run ----> stop_at ---- work must stop ----> lease_end: the watchdog kills
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import os
+import queue
+import socket
+import threading
+import time
+import traceback
+import uuid
+from collections.abc import Callable
+from concurrent.futures import Future
+from http import HTTPStatus
+from typing import Any
+from urllib.parse import quote
+
+from . import _heartbeat
+from ._errors import is_shard_lost
+from ._events import MAX_LOGGED_SHARDS, Events, summary
+from ._execution import Execution
+from ._health import DEFAULT_STALL_MS, Health
+from ._monitor import Monitor
+from ._owned_shard import OwnedShard, TaskShard, ThreadShard
+from ._priority import Priority
+from ._runtime import log, now, spawn
+from ._shard import DEFAULT_MAX_TEXT_BYTES
+from ._transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Json, Response, Transport
+from ._warmup import Warmup
+from ._watchdog import Watchdog
+
+BACKOFF_S = 1  # after an error, and before work that has ended by itself is called again
+MAX_BACKOFF_S = 10  # The back-off doubles with each consecutive failure of the work.
+RECOVERED_S = 60  # Work that has run this long no longer counts as failing.
+RESTART_MARGIN_S = 0.01  # A long poll ends this long after a back-off, and never before it.
+TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the previous token.
+
+DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
+TEMPORARY = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT, HTTPStatus.TOO_MANY_REQUESTS)
+ABANDONED = Response(HTTPStatus.SERVICE_UNAVAILABLE, {})  # ends the wait for a long poll
+
+
+@dataclasses.dataclass(frozen=True)
+class Config:
+    group: str
+    join_fields: Json
+    work: Callable[[Any], Any]
+    back_ms: int
+
+
+@dataclasses.dataclass
+class History:
+    """What a worker remembers from one membership to the next."""
+
+    has_joined: bool = False
+    has_failed: bool = False
+    has_succeeded: bool = False
+    last_error: BaseException | None = None
+    former_cluster: str | None = None  # the last one on which the group had offsets
+
+    def is_ready(self) -> bool:
+        has_only_failed = self.has_failed and not self.has_succeeded
+        return self.has_joined and not has_only_failed
+
+
+class Member:
+    def __init__(
+        self, transport: Transport, config: Config, events: Events, history: History
+    ) -> None:
+        self.transport = transport
+        self.config = config
+        self.events = events
+        self.history = history
+        self.priority = Priority()
+        self.has_ended = threading.Event()
+        self.changed = threading.Condition()  # guards all that follows, and the shards
+
+        # From the latest response.
+        self.version = 0
+        self.assignment: dict[str, Json] = {}
+        self.release: dict[str, int] = {}  # the owner epochs of the shards to give up
+        self.max_text_bytes = DEFAULT_MAX_TEXT_BYTES
+        self.valid_s = 0.0
+        self.stop_at = 0.0
+        self.lease_end = 0.0
+
+        # Heartbeats are numbered from 1.
+        self.sent_seq = 0
+        self.acked_seq = 0
+        self.batch: list[OwnedShard] = []  # whose offsets the latest heartbeat carried
+        self.next_ack: Future[None] = Future()
+        self.long_poll: queue.SimpleQueue[Response] | None = None  # gets its response
+        self.is_urgent = False  # The next heartbeat must not be a long poll.
+
+        self.shards: dict[str, OwnedShard] = {}
+        self.running: dict[str, Execution] = {}
+        self.is_leaving = False
+        self.drain_end = 0.0  # 0 unless it is draining
+        self.warmup = Warmup(self)
+        self.health = Health(self)
+
+    # ---- The session ----
+
+    def run_session(self, is_rejoin: bool, loop: asyncio.AbstractEventLoop | None) -> None:
+        """Returns when the membership and all its work have ended. Async work needs `loop`."""
+        self.path = f"/v1/groups/{quote(self.config.group, '')}/members/{uuid.uuid4()}"
+        self.process = f"{socket.gethostname()}:{os.getpid()}"
+        self.loop = loop
+        self.is_rejoin = is_rejoin
+        self.watchdog = Watchdog(f"{self.path}?back_ms={self.config.back_ms}")
+        try:
+            self.update_watchdog()
+            spawn("monitor", Monitor(self).run)
+            self.send_heartbeats()
+        finally:
+            self.end_session()
+
+    def send_heartbeats(self) -> None:
+        """Returns when the member has left or was removed. An exception ends the worker."""
+        while not self.is_done():
+            response = self.heartbeat()
+            if response.status == HTTPStatus.OK:
+                self.is_rejoin = True
+                continue
+            if response.status == HTTPStatus.SERVICE_UNAVAILABLE:
+                continue  # The transport has paused, and chosen another node.
+            if self.is_fatal(response):
+                raise response.error()
+            log.warning("a heartbeat was rejected: %s", response.error().message)
+            if response.status == HTTPStatus.GONE:
+                break
+            time.sleep(BACKOFF_S)
+
+    def is_fatal(self, rejection: Response) -> bool:
+        if rejection.status == HTTPStatus.GONE:
+            # Another worker has taken this one's name. A rejoin would remove that one in turn.
+            return rejection.error().code == "FENCED_INSTANCE_ID"
+        if rejection.status in DENIED:
+            # Credentials that have worked once are probably being rotated.
+            return not self.is_rejoin
+        return rejection.status not in TEMPORARY
+
+    def end_session(self) -> None:
+        """The work stops first, so that its offsets are final. Only then may the shards move."""
+        with self.changed:
+            self.stop_at = 0
+            self.leave()
+            self.wake_flushes()
+            self.changed.wait_for(lambda: not self.running)
+        self.has_ended.set()
+        try:
+            self.commit_last_offsets()
+        finally:
+            self.events.revoked(list(self.shards))
+            # The watchdog deletes the member, as it does after a crash.
+            self.watchdog.close(max(self.lease_end - now(), BACKOFF_S))
+        with self.changed:
+            self.changed.wait_for(lambda: not self.warmup.incoming)
+        if self.acked_seq:
+            log.info("left the group %s", self.config.group)
+
+    def commit_last_offsets(self) -> None:
+        """Retries for RETRY_S, within the lease."""
+        deadline = now() + RETRY_S
+        while not self.is_done() and now() < deadline:
+            status = self.heartbeat().status
+            if status == HTTPStatus.GONE:
+                # A node commits the offsets of a removed member too, but does not confirm them.
+                with self.changed:
+                    for shard in self.batch:
+                        shard.fail_commit(self.sent_seq)
+            if not self.uncommitted():
+                return
+            if status in DENIED + TEMPORARY:
+                time.sleep(BACKOFF_S)
+            elif status not in (HTTPStatus.OK, HTTPStatus.GONE, HTTPStatus.SERVICE_UNAVAILABLE):
+                break
+        if lost := self.uncommitted():
+            log.warning("could not commit the last offsets of %s", summary(lost))
+
+    def uncommitted(self) -> list[str]:
+        return [shard.id for shard in self.shards.values() if shard.is_uncommitted()]
+
+    def is_done(self) -> bool:
+        has_shards_to_release = bool(self.shards) and now() < self.lease_end
+        return self.is_leaving and not has_shards_to_release
+
+    def drain(self, timeout_ms: int) -> None:
+        """Keeps working until the shards have moved, or until the timeout. Then it leaves."""
+        with self.changed:
+            if timeout_ms > 0 and self.shards:
+                self.drain_end = now() + timeout_ms / 1000
+                self.wakeup()
+            else:
+                self.leave()
+
+    def leave(self) -> None:
+        with self.changed:
+            self.is_leaving = True
+            for shard in self.shards.values():
+                shard.revoke()
+            self.warmup.update(announced={}, assigned=())
+            self.wakeup()
+
+    # ---- Heartbeats ----
+
+    def wakeup(self) -> None:
+        """Abandons the current long poll, so that the next heartbeat is sent at once."""
+        with self.changed:
+            self.is_urgent = True
+            if self.long_poll:
+                self.priority.claim()
+                self.long_poll.put(ABANDONED)
+
+    def pending_ack(self, shard: OwnedShard, seq: int) -> Future[None] | None:
+        """Returns what to wait for, or None if the save at `seq` has a response or work pauses."""
+        with self.changed:
+            if shard.acked_seq < seq and now() < self.stop_at:
+                return self.next_ack
+            return None
+
+    def wake_flushes(self) -> None:
+        self.next_ack.set_result(None)
+        self.next_ack = Future()
+
+    def heartbeat(self) -> Response:
+        """Sends one heartbeat, and applies its response."""
+        responses: queue.SimpleQueue[Response] = queue.SimpleQueue()
+        with self.changed:
+            sent_at = now()
+            self.batch, deferred = _heartbeat.next_batch(self.shards.values())
+            wait_s, timeout_s = self.plan_wait(sent_at, self.is_urgent or bool(deferred))
+            self.is_urgent = bool(deferred)
+            self.long_poll = responses if wait_s else None
+            self.sent_seq += 1
+            body = _heartbeat.build(self, sent_at, wait_s, deferred)
+
+        # Another thread sends it, so that wakeup() can end the wait.
+        spawn("heartbeat", lambda: responses.put(self.send(body, wait_s, timeout_s)))
+        response = responses.get()
+        self.priority.claim()
+
+        with self.changed:
+            if response.status == HTTPStatus.OK:
+                self.apply_response(response.body, sent_at)
+            else:
+                self.wakeup()
+                self.update_watchdog()  # The token may have changed.
+        if response is not ABANDONED:
+            if response.status != HTTPStatus.OK:
+                self.history.last_error = response.error()
+            took_s = now() - sent_at
+            log.debug(
+                "heartbeat %d: status %d after %.3f s", self.sent_seq, response.status, took_s
+            )
+        return response
+
+    def plan_wait(self, sent_at: float, is_urgent: bool) -> tuple[float, float]:
+        """Returns the length of the long poll, and the timeout of the whole request.
+
+        Of the time until work must stop, the long poll takes half and the response a quarter.
+        That leaves a quarter for a retry at another node.
+        """
+        left_s = min(self.stop_at - sent_at, 2 * MAX_WAIT_S)
+        if left_s <= 0:
+            return 0, TIMEOUT_S
+        response_s = max(left_s / 4, 1)
+        if is_urgent:
+            return 0, response_s
+
+        wait_s = left_s / 2
+        # Only a response restarts failed work, so one must come when its back-off ends.
+        for shard in self.shards.values():
+            if shard.failures and self.awaits_work(shard):
+                backoff_s = max(shard.restart_at - sent_at, 0)
+                wait_s = min(wait_s, backoff_s + RESTART_MARGIN_S)
+        return wait_s, wait_s + response_s
+
+    def send(self, body: str, wait_s: float, timeout_s: float) -> Response:
+        return self.transport.attempt(
+            "PUT",
+            self.path,
+            body,
+            timeout_s,
+            on_sent=lambda: self.priority.release(wait_s),
+            required=("version", "valid_ms"),
+            token_wait_s=TOKEN_WAIT_S,
+        )
+
+    # ---- Responses. The caller holds the lock. ----
+
+    def apply_response(self, body: Json, sent_at: float) -> None:
+        """Renews the lease, stops work on revoked shards, and starts work on assigned ones."""
+        self.store_response(body, sent_at)
+        if self.drain_end and body.get("drained"):
+            self.leave()
+        # Commits come before revocations, since a shard stays until its last offset is sent.
+        self.acknowledge_offsets(body.get("refused", {}))
+        self.note_recoveries(sent_at)
+        revoked = self.revoke_shards()
+
+        assigned = []
+        if not self.is_leaving:
+            assigned = self.add_shards()
+            self.warmup.update(body.get("prepare", {}), self.assignment)
+        starting = self.claim_startable()
+
+        # The watchdog must have the new deadline before work starts, or a slow log delays us.
+        self.update_watchdog(*starting)
+        self.events.revoked(revoked)
+        self.events.assigned(assigned)
+        for shard_id in starting:
+            self.running[shard_id] = Execution(self, self.shards[shard_id])
+        self.wake_flushes()
+
+    def store_response(self, body: Json, sent_at: float) -> None:
+        if not self.acked_seq:
+            self.history.has_joined = True
+            name = self.config.join_fields.get("name", self.process)
+            log.info("joined the group %s as %s", self.config.group, name)
+        if body.get("has_offsets"):
+            self.history.former_cluster = body["cluster"]
+
+        self.valid_s = body["valid_ms"] / 1000
+        self.stop_at = sent_at + self.valid_s * 2 / 3
+        self.lease_end = sent_at + self.valid_s
+
+        self.acked_seq = self.sent_seq
+        self.version = body["version"]
+        self.release = body.get("release", {})
+        self.health.stall_ms = body.get("stall_ms", DEFAULT_STALL_MS)
+        # A response leaves these two out if the member knows them.
+        self.assignment = body.get("shards", self.assignment)
+        self.max_text_bytes = body.get("max_text_bytes", self.max_text_bytes)
+
+    def is_assigned(self, shard: OwnedShard) -> bool:
+        entry = self.assignment.get(shard.id)
+        return entry is not None and entry["owner_epoch"] == shard.owner_epoch
+
+    def acknowledge_offsets(self, rejections: dict[str, str]) -> None:
+        for shard in self.batch:
+            shard.acked_seq = self.sent_seq
+        for shard_id in rejections.keys() & self.shards.keys():
+            shard = self.shards[shard_id]
+            log.warning("the offset of %s was rejected: %s", shard_id, rejections[shard_id])
+            is_owned = self.is_assigned(shard) or self.release.get(shard_id) == shard.owner_epoch
+            shard.unconfirmed_seq = self.sent_seq
+            shard.rejection = rejections[shard_id] if is_owned else None
+            # "finished" is sent only after the work has returned. If it was, it is rejected too.
+            if shard_id not in self.running:
+                shard.is_finished = False
+
+    def note_recoveries(self, sent_at: float) -> None:
+        for execution in self.running.values():
+            if sent_at >= execution.started_at + RECOVERED_S:
+                self.history.has_succeeded = True
+                self.clear_failures(execution.shard)
+
+    def revoke_shards(self) -> list[str]:
+        """Stops the work on shards that must go. Forgets and returns those that are done."""
+        done = []
+        for shard in list(self.shards.values()):
+            if self.is_assigned(shard) and not self.is_leaving:
+                continue
+            shard.revoke()
+            if shard.id not in self.running and not shard.is_uncommitted():
+                del self.shards[shard.id]
+                done.append(shard.id)
+        return done
+
+    def add_shards(self) -> list[str]:
+        """Adds and returns the newly assigned shards."""
+        shard_class = TaskShard if self.loop else ThreadShard
+        added = list(self.assignment.keys() - self.shards.keys())
+        for shard_id in added:
+            self.shards[shard_id] = shard_class(self, shard_id, self.assignment[shard_id])
+        return added
+
+    # ---- The work ----
+
+    def awaits_work(self, shard: OwnedShard) -> bool:
+        return shard.id not in self.running and shard.may_run()
+
+    def claim_startable(self) -> list[str]:
+        """Returns the shards whose work starts now, and ends their warm-up."""
+        starting = []
+        for shard in self.shards.values():
+            if not self.awaits_work(shard) or now() < shard.restart_at:
+                continue
+            if self.warmup.claim(shard.id):
+                starting.append(shard.id)
+        return starting
+
+    def work_ended(self, shard: OwnedShard, error: BaseException | None) -> None:
+        # A lost shard is no fault of the work. It counts as a return after a request to stop.
+        is_lost = is_shard_lost(error)
+        if is_lost:
+            log.info("the work on %s has stopped: %s", shard.id, error)
+            error = None
+        elif error is not None:
+            log.error("the work on %s failed", shard.id, exc_info=error)
+            self.history.last_error = error
+
+        with self.changed:
+            execution = self.running.pop(shard.id)
+            # With more running shards the deadline stays, and the next response updates the names.
+            if len(self.running) <= MAX_LOGGED_SHARDS:
+                self.update_watchdog()
+
+            was_stopped = not shard.may_run() and not shard.is_finished
+            ended_by_itself = not was_stopped and not is_lost
+            if now() - execution.started_at >= RECOVERED_S:
+                self.history.has_succeeded = True
+            if error is None:
+                self.clear_failures(shard)
+                self.history.has_succeeded |= ended_by_itself
+            else:
+                self.add_failure(shard, error)
+                self.history.has_failed |= ended_by_itself
+
+            if not was_stopped:
+                backoff_s = BACKOFF_S * 2 ** max(shard.failures - 1, 0)
+                shard.restart_at = now() + min(backoff_s, MAX_BACKOFF_S)
+            # The cluster should learn of a failure, a release or a finish at once.
+            if error is not None or not shard.may_run():
+                self.wakeup()
+            self.changed.notify_all()
+
+    def add_failure(self, shard: OwnedShard, error: BaseException) -> None:
+        text = "".join(traceback.format_exception_only(type(error), error)).strip()
+        shard.last_failure = text.replace("\0", " ").encode(errors="replace")
+        shard.failures += 1
+
+    def clear_failures(self, shard: OwnedShard) -> None:
+        if shard.failures:
+            shard.failures = 0
+            shard.last_failure = b""
+            shard.recovered_seq = self.sent_seq + 1
+
+    def update_watchdog(self, *starting: str) -> None:
+        running = [*self.running, *starting]
+        may_kill = bool(running) and not self.events.on_lease_expired
+        self.watchdog.update(
+            deadline=self.lease_end if may_kill else 0,
+            running=summary(running),
+            nodes=self.transport.nodes,
+            credentials=self.transport.credentials.settings,
+        )

@@ -1,0 +1,88 @@
+"""Notices between responses: a lost leader, overdue work, the end of a lease or of a drain."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ._events import MAX_LOGGED_SHARDS
+from ._execution import Execution
+from ._runtime import log, now
+from ._watchdog import POLL_S
+
+if TYPE_CHECKING:
+    from ._member import Member
+
+MAX_STOP_S = 5  # With a long session, work is overdue this long after it was asked to stop.
+
+
+class Monitor:
+    def __init__(self, member: Member) -> None:
+        self.member = member
+        self.was_leader_lost = False
+        self.reported_lease_end = 0.0
+
+    def run(self) -> None:
+        """Runs until the membership has ended."""
+        while not self.member.has_ended.wait(POLL_S):
+            self.check_drain()
+            self.check_leader()
+            self.check_lease()
+            for execution in self.newly_overdue()[:MAX_LOGGED_SHARDS]:
+                self.warn_overdue(execution)
+
+    def check_drain(self) -> None:
+        has_timed_out = 0 < self.member.drain_end <= now()
+        if has_timed_out and not self.member.is_leaving:
+            self.member.leave()
+
+    def check_leader(self) -> None:
+        member = self.member
+        with member.changed:
+            is_in_session = member.stop_at > 0
+            is_paused = member.stop_at <= now()
+        have_all_nodes_failed = member.transport.failures > len(member.transport.nodes)
+        is_lost = is_in_session and (is_paused or have_all_nodes_failed)
+        if is_lost and not self.was_leader_lost:
+            member.events.leader_lost()
+        elif self.was_leader_lost and not is_lost:
+            log.info("reached a leader again")
+        self.was_leader_lost = is_lost
+
+    def check_lease(self) -> None:
+        member = self.member
+        if not member.events.on_lease_expired:
+            return  # The watchdog enforces the lease.
+        with member.changed:
+            has_newly_expired = self.reported_lease_end < member.lease_end <= now()
+            if not has_newly_expired or not member.running:
+                return
+            self.reported_lease_end = member.lease_end
+            running = list(member.running)
+        member.events.lease_expired(running)
+
+    def newly_overdue(self) -> list[Execution]:
+        # Work has a third of the lease to stop. The warning comes after half of that.
+        grace_s = min(self.member.valid_s / 6, MAX_STOP_S)
+        with self.member.changed:
+            time = now()
+            executions = list(self.member.running.values())
+        overdue = []
+        for execution in executions:
+            if execution.shard.may_run():
+                execution.permitted_at = time
+                execution.is_overdue = False
+            elif not execution.is_overdue and time > execution.permitted_at + grace_s:
+                execution.is_overdue = True
+                overdue.append(execution)
+        return overdue
+
+    def warn_overdue(self, execution: Execution) -> None:
+        has_callback = self.member.events.on_lease_expired is not None
+        log.warning(
+            "the work on %s was asked to stop %.1f s ago. If it outlasts the lease, "
+            "%s. Its stack:\n%s",
+            execution.shard.id,
+            now() - execution.permitted_at,
+            "on_lease_expired is called" if has_callback else "the process exits",
+            execution.stack(),
+        )

@@ -1,0 +1,162 @@
+"""What the work function sees of a shard. Real and fake shards both implement this."""
+
+from __future__ import annotations
+
+import abc
+import dataclasses
+import operator
+
+from ._runtime import to_ms
+
+DEFAULT_MAX_TEXT_BYTES = 4096
+TIME_FRAMING_BYTES = 4  # A time is stored with the text, as its digits and this many bytes.
+
+
+@dataclasses.dataclass(frozen=True)
+class Position:
+    """The arguments of one call of `BaseShard.save`."""
+
+    offset: int
+    text: str = ""
+    timestamp: float | None = None
+
+
+class BaseShard(abc.ABC):
+    """What `Shard` and `AsyncShard` have in common. Any thread may use it."""
+
+    id: str
+    """The topic and the name, as in `"bots/alice"`."""
+    topic: str
+    """The shard's topic."""
+    name: str
+    """The shard's name. In a numbered topic, it is the partition number."""
+    owner_epoch: int
+    """A fencing token for writes to external stores. Each new owner has a higher one."""
+
+    def __init__(self, shard_id: str, owner_epoch: int, position: Position) -> None:
+        self.id = shard_id
+        self.topic, self.name = shard_id.split("/")
+        self.owner_epoch = owner_epoch
+        self._position = position
+
+    def __repr__(self) -> str:
+        return f"<Shard {self.id} owner_epoch={self.owner_epoch} offset={self.offset}>"
+
+    @property
+    def offset(self) -> int:
+        """The offset that was saved last, here or by an earlier owner."""
+        return self._position.offset
+
+    @property
+    def text(self) -> str:
+        """The text that was saved with the offset."""
+        return self._position.text
+
+    @property
+    def timestamp(self) -> float | None:
+        """The timestamp that was saved with the offset, if any."""
+        return self._position.timestamp
+
+    @abc.abstractmethod
+    def is_mine(self) -> bool:
+        """Returns whether the work may go on.
+
+        Check it before each unit of work. If it is false, save and return.
+        """
+
+    @abc.abstractmethod
+    def save(self, offset: int, text: str = "", *, timestamp: float | None = None) -> None:
+        """Sets where to resume. It does not wait: a heartbeat commits it, before any handover.
+
+        Args:
+            offset: From 0 to 2**63 - 1. The cluster rejects one below the stored offset.
+            text: Any further state, such as a cursor. It may have no NUL, and at most the
+                cluster's `offset.metadata.max.bytes` of UTF-8: 4,096 by default.
+            timestamp: The time of the data at this offset, in seconds since the Unix epoch.
+                It is stored to the millisecond, and counts towards the size of the text.
+
+        Raises:
+            TypeError: A value has the wrong type. Nothing is saved.
+            ValueError: A value is out of bounds. Nothing is saved.
+        """
+
+    @abc.abstractmethod
+    def finish(self) -> None:
+        """Says that this sealed shard has been read to its end. Return afterwards."""
+
+    @abc.abstractmethod
+    def report_load(self, load: float) -> None:
+        """Reports the shard's load for balancing.
+
+        Args:
+            load: In any unit that the whole group uses, such as records per second.
+        """
+
+    @abc.abstractmethod
+    def report_lag(self, lag: int) -> None:
+        """Reports how far the work is behind. The value stands until the next call.
+
+        Args:
+            lag: In offsets. A negative lag counts as 0.
+        """
+
+
+class Shard(BaseShard):
+    """The argument of a work function that runs in a thread. See also `BaseShard`."""
+
+    @abc.abstractmethod
+    def sleep(self, seconds: float) -> bool:
+        """Sleeps, but wakes early when the work must stop. Sleeping work is not stalled.
+
+        Args:
+            seconds: The longest time to sleep.
+
+        Returns:
+            The result of `is_mine`.
+        """
+
+    @abc.abstractmethod
+    def flush(self) -> None:
+        """Waits until the saved offset is committed. It also works during a handover.
+
+        Raises:
+            ShardLostError: The shard or the lease was lost first.
+            OffsetRejectedError: The cluster has rejected the offset.
+        """
+
+
+class AsyncShard(BaseShard):
+    """The argument of an `async def` work function. See also `BaseShard`."""
+
+    @abc.abstractmethod
+    async def sleep(self, seconds: float) -> bool:
+        """Like `Shard.sleep`, without blocking the event loop."""
+
+    @abc.abstractmethod
+    async def flush(self) -> None:
+        """Like `Shard.flush`, without blocking the event loop."""
+
+
+def checked_integer(name: str, value: int) -> int:
+    """Also converts the integers of libraries such as NumPy, which JSON cannot encode."""
+    if not hasattr(value, "__index__"):
+        raise TypeError(f"{name} must be an int, not {type(value).__name__}")
+    if not 0 <= value < 2**63:
+        raise ValueError(f"{name} must be between 0 and 2**63 - 1, not {value}")
+    return int(operator.index(value))
+
+
+def checked_position(offset: int, text: str, timestamp: float | None, max_bytes: int) -> Position:
+    """Checks the arguments of save(). A bad one would otherwise fail the whole heartbeat."""
+    offset = checked_integer("offset", offset)
+    if timestamp is not None:
+        time_ms = checked_integer("timestamp, in milliseconds,", to_ms("timestamp", timestamp))
+        max_bytes -= len(str(time_ms)) + TIME_FRAMING_BYTES
+    if not isinstance(text, str):
+        raise TypeError(f"text must be a str, not {type(text).__name__}")
+    if len(text.encode()) > max_bytes or "\0" in text:
+        raise ValueError(
+            f"text must have no NUL, and at most {max_bytes} bytes of UTF-8 "
+            "(the cluster's offset.metadata.max.bytes, less any timestamp)"
+        )
+    return Position(offset, text, timestamp)

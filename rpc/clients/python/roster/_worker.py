@@ -1,0 +1,299 @@
+"""The worker: successive memberships in a group, from start to shutdown."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import random
+import threading
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from functools import partial
+from typing import Literal, Union
+
+from . import _signals
+from ._client import Client
+from ._events import Events, ShardsCallback, WarmupCallback
+from ._execution import is_async
+from ._member import BACKOFF_S, Config, History, Member
+from ._runtime import log, now, spawn, to_ms
+from ._shard import AsyncShard, BaseShard, Shard
+from ._topics import name_list
+from ._transport import Json
+
+State = Literal["joining", "active", "paused", "leaving", "stopped", "failed"]
+ListNames = Callable[[], Union[Iterable[str], Awaitable[Iterable[str]]]]
+SIGNAL_POLL_S = 0.5
+
+
+@dataclasses.dataclass(frozen=True)
+class Status:
+    """The result of `Worker.status`."""
+
+    healthy: bool
+    """The worker has a lease, with or without shards. An outage makes it false on all workers."""
+    ready: bool
+    """The worker has joined, and its work has never failed or has succeeded once."""
+    state: State
+    """It is `"paused"` while the lease is not renewed, and `"failed"` after a fatal error."""
+    last_error: BaseException | None
+    """The latest error of a heartbeat, a sync or the work. It is kept after recovery."""
+
+
+class Worker:
+    """Calls `work(shard)` for each shard that this process owns.
+
+    Start it once: with `run`, or in the background with `with`, `async with` or `start`.
+
+    `work` must return soon after `shard.is_mine()` has become false. If it still runs when the
+    lease ends, **the process is killed**. If it returns or raises while the shard stays here, it is
+    called again.
+
+    All durations are in seconds. Any function may be an `async def`. The `on_` callbacks are
+    notifications: neither the work nor a handover waits for them.
+
+    Args:
+        client: The cluster to join.
+        group: The workers of one group share the shards and their offsets.
+        topics: The topics whose shards to work on.
+        work: Runs in a thread with a `Shard`, or in a task with an `AsyncShard`.
+        name: Identifies the worker across restarts. A new worker with this name replaces it.
+        address: Where callers reach this worker. They get it as `Owner.address`.
+        rack: The worker's rack or zone.
+        capacity: Its share of the shards, relative to the other workers. With 0 it gets only
+            pinned shards.
+        start_from: Where the group starts in a topic that it has not read yet.
+        session_timeout: How long the worker may be silent before its shards move. The default is
+            10. Work has about a third of it to stop in an outage.
+        release_timeout: How long the work may take to stop in a handover, before the worker is
+            removed. The default is 60.
+        restart_timeout: After this worker has ended, how long its shards wait for the next worker
+            with the same `name`.
+        drain_timeout: After `stop`, how long it keeps working while the cluster moves its shards.
+        prepare: Loads a shard's state before it moves here. An error is logged, and counts as
+            ready. A shard without a live owner is assigned without this call.
+        discard: Follows `prepare` if the shard is not assigned after all. For one shard,
+            `prepare`, `discard` and `work` never overlap.
+        prepare_timeout: How long a move waits for `prepare`.
+        sync_shards: For each topic to keep equal to a list, the function that returns the names.
+            The worker calls `Client.sync_shards` with it at the start and then repeatedly.
+            Errors are logged. Every worker of the group may have this option.
+        sync_interval: The average time between two such calls.
+        on_assigned: Gets the ids of newly assigned shards.
+        on_revoked: Gets the ids of revoked shards, after their work has stopped.
+        on_leader_lost: Is called once per outage, when heartbeats reach no leader.
+        on_lease_expired: **Replaces the kill.** Gets the ids of the shards whose work still runs,
+            and may now also run on another worker. Use it only if all writes are fenced.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        group: str,
+        topics: Iterable[str],
+        work: Callable[[Shard], object] | Callable[[AsyncShard], Awaitable[object]],
+        *,
+        name: str | None = None,
+        address: str | None = None,
+        rack: str | None = None,
+        capacity: int | None = None,
+        start_from: Literal["earliest", "latest"] | None = None,
+        session_timeout: float | None = None,
+        release_timeout: float | None = None,
+        restart_timeout: float = 0,
+        drain_timeout: float = 0,
+        prepare: WarmupCallback | None = None,
+        discard: WarmupCallback | None = None,
+        prepare_timeout: float = 60,
+        sync_shards: Mapping[str, ListNames] | None = None,
+        sync_interval: float = 30,
+        on_assigned: ShardsCallback | None = None,
+        on_revoked: ShardsCallback | None = None,
+        on_leader_lost: Callable[[], object] | None = None,
+        on_lease_expired: ShardsCallback | None = None,
+    ) -> None:
+        options = {
+            "topics": name_list(topics),
+            "name": name,
+            "address": address,
+            "rack": rack,
+            "capacity": capacity,
+            "start": start_from,
+        }
+        join_fields: Json = {key: value for key, value in options.items() if value is not None}
+        if session_timeout is not None:
+            join_fields["session_ms"] = to_ms("session_timeout", session_timeout)
+        if release_timeout is not None:
+            join_fields["release_ms"] = to_ms("release_timeout", release_timeout)
+        if prepare is not None:
+            join_fields["prepare_ms"] = to_ms("prepare_timeout", prepare_timeout)
+
+        self._synced_topics = dict(sync_shards or {})
+        if not all(map(callable, self._synced_topics.values())):
+            raise TypeError("sync_shards must map each topic to a function that returns the names")
+        if to_ms("sync_interval", sync_interval) == 0:
+            raise ValueError("sync_interval must be positive")
+        self._sync_interval = sync_interval
+
+        self._client = client
+        self._config = Config(group, join_fields, work, to_ms("restart_timeout", restart_timeout))
+        self._drain_ms = to_ms("drain_timeout", drain_timeout)
+        self._events = Events(
+            on_assigned, on_revoked, on_leader_lost, on_lease_expired, prepare, discard
+        )
+        self._history = History()
+        self._member = self._new_member()
+        self._stopping = threading.Event()
+        self._error: Exception | None = None
+        self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
+
+    def run(self) -> None:
+        """Works until SIGTERM, SIGINT or `stop`, and hands over. It needs the main thread.
+
+        Raises:
+            RequestError: The cluster has rejected the worker, or another one has taken its name.
+        """
+        with _signals.handled_by(self.stop), self:
+            while self._thread.is_alive():
+                # A signal that another thread gets does not wake this one.
+                self._thread.join(SIGNAL_POLL_S)
+
+    def start(self) -> None:
+        """Works in the background until `close`. It installs no signal handler."""
+        self._thread.start()
+
+    def stop(self) -> None:
+        """Begins to hand all shards over and to leave. It does not wait."""
+        if not self._stopping.is_set():  # A signal handler may interrupt this method.
+            self._stopping.set()
+            self._member.drain(self._drain_ms)
+
+    def close(self) -> None:
+        """Stops, and waits until the worker has left. The work and callbacks must use `stop`.
+
+        Raises:
+            RequestError: The worker had ended with this error.
+        """
+        self.stop()
+        if self._thread.is_alive():
+            self._thread.join()
+        if self._error:
+            raise self._error
+
+    def shard(self, shard_id: str, owner_epoch: int) -> BaseShard | None:
+        """Checks that a routed call has reached the owner.
+
+        Args:
+            shard_id: The topic and the name, as in `"bots/alice"`.
+            owner_epoch: The caller's `Owner.owner_epoch`.
+
+        Returns:
+            The shard, if its work runs here under that epoch. With None, reject the call.
+        """
+        execution = self._member.running.get(shard_id)
+        if execution is None:
+            return None
+        shard = execution.shard
+        if shard.owner_epoch != owner_epoch or not shard.may_run():
+            return None
+        shard.is_routed = True
+        return shard
+
+    def shards(self) -> list[str]:
+        """Returns the sorted ids of the shards on which this process may work now."""
+        member = self._member
+        with member.changed:
+            return sorted(shard.id for shard in member.shards.values() if shard.may_run())
+
+    def status(self) -> Status:
+        """Returns the worker's status without blocking. `roster.probes` serves it over HTTP."""
+        state = self._state()
+        return Status(
+            healthy=state == "active",
+            ready=self._history.is_ready(),
+            state=state,
+            last_error=self._error or self._history.last_error,
+        )
+
+    def __enter__(self) -> Worker:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    async def __aenter__(self) -> Worker:
+        self._events.loop = asyncio.get_running_loop()
+        self.start()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.stop()  # The work may occupy all threads of the executor until it is stopped.
+        await asyncio.to_thread(self.close)
+
+    def _state(self) -> State:
+        member = self._member
+        if self._error:
+            return "failed"
+        if not self._thread.is_alive():
+            return "stopped"
+        if member.is_leaving:
+            return "leaving"
+        if not member.acked_seq:
+            return "joining"
+        return "active" if now() < member.stop_at else "paused"
+
+    def _new_member(self) -> Member:
+        return Member(self._client._transport, self._config, self._events, self._history)
+
+    def _run(self) -> None:
+        if is_async(self._config.work) and not self._events.loop:
+            asyncio.run(self._run_with_own_loop())
+        else:
+            self._run_sessions()
+
+    async def _run_with_own_loop(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._events.loop = loop
+        ended = asyncio.Event()
+
+        def run() -> None:
+            try:
+                self._run_sessions()
+            finally:
+                loop.call_soon_threadsafe(ended.set)
+
+        spawn("sessions", run)  # Unlike a thread of to_thread(), it does not block an exit.
+        await ended.wait()
+
+    def _run_sessions(self) -> None:
+        """Joins again whenever the member was removed, until stop() or a fatal error."""
+        callbacks = spawn("callbacks", self._events.dispatch)
+        work_loop = self._events.loop if is_async(self._config.work) else None
+        try:
+            # Nothing waits for these threads, so a hung database delays no handover.
+            for topic, list_names in self._synced_topics.items():
+                spawn(f"sync-{topic}", partial(self._keep_synced, topic, list_names))
+            is_rejoin = False
+            while not self._stopping.is_set():
+                self._member.run_session(is_rejoin, work_loop)
+                self._member = self._new_member()
+                is_rejoin = True
+                self._stopping.wait(BACKOFF_S)
+        except Exception as error:
+            log.error("the worker stopped: %s", error)
+            self._error = error
+            self._stopping.set()
+        self._events.close()
+        callbacks.join()
+
+    def _keep_synced(self, topic: str, list_names: ListNames) -> None:
+        while not self._stopping.is_set():
+            try:
+                self._client.sync_shards(topic, lambda: self._events.result_of(list_names))
+            except Exception as error:
+                if self._stopping.is_set():
+                    return  # The application may have closed its database or event loop.
+                log.exception("could not sync the shards of %s", topic)
+                self._history.last_error = error
+            # The jitter spreads the rounds of workers that have started together.
+            self._stopping.wait(self._sync_interval * random.uniform(0.9, 1.1))

@@ -1,0 +1,215 @@
+"""Fake shards for unit tests of a work function, and a real Roster for other tests.
+
+```python
+def test_work_counts():
+    shard = FakeShard("bots/alice", offset=7, revoke_after_saves=2)
+    work(shard)
+    assert [save.offset for save in shard.saves] == [8, 9]
+```
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import subprocess
+
+from ._client import Client
+from ._errors import OffsetRejectedError, ShardLostError
+from ._shard import (
+    DEFAULT_MAX_TEXT_BYTES,
+    AsyncShard,
+    BaseShard,
+    Position,
+    Shard,
+    checked_integer,
+    checked_position,
+)
+
+__all__ = ["BaseFakeShard", "FakeShard", "FakeAsyncShard", "Throwaway"]
+
+
+class BaseFakeShard(BaseShard):
+    """What `FakeShard` and `FakeAsyncShard` have in common.
+
+    A fake shard records what the work does, checks arguments like a real one, and never waits.
+
+    Args:
+        shard_id: The topic and the name.
+        offset: The offset that an earlier owner has saved.
+        text: The text that was saved with it.
+        timestamp: The timestamp that was saved with it.
+        owner_epoch: The fencing token.
+        revoke_after_saves: Revokes the shard after this many saves, to end the work's loop.
+        revoke_after_sleeps: Revokes the shard after this many sleeps.
+    """
+
+    saves: list[Position]
+    """All saves, in order."""
+    sleeps: list[float]
+    """The seconds of all sleeps, in order."""
+    committed: Position
+    """The position at the last successful flush, or at the start."""
+    is_finished: bool
+    """Whether the work has called `finish`."""
+    load: float | None
+    """The load that was reported last."""
+    lag: int | None
+    """The lag that was reported last."""
+
+    def __init__(
+        self,
+        shard_id: str = "topic/shard",
+        *,
+        offset: int = 0,
+        text: str = "",
+        timestamp: float | None = None,
+        owner_epoch: int = 1,
+        revoke_after_saves: int | None = None,
+        revoke_after_sleeps: int | None = None,
+    ) -> None:
+        if shard_id.count("/") != 1:
+            raise ValueError(f'shard_id must be like "topic/name", not {shard_id!r}')
+        super().__init__(shard_id, owner_epoch, Position(offset, text, timestamp))
+        self.saves = []
+        self.sleeps = []
+        self.committed = self._position
+        self.is_finished = False
+        self.load = None
+        self.lag = None
+        self._revoke_after_saves = revoke_after_saves
+        self._revoke_after_sleeps = revoke_after_sleeps
+        self._is_revoked = False
+        self._is_lost = False
+        self._revoke_if_due()
+
+    def revoke(self) -> None:
+        """Begins a handover: `is_mine` becomes false, but the last offset can still be flushed."""
+        self._is_revoked = True
+
+    def lose(self) -> None:
+        """Ends the lease: `is_mine` becomes false, and flushing a save raises `ShardLostError`."""
+        self._is_revoked = True
+        self._is_lost = True
+
+    def is_mine(self) -> bool:
+        """Returns true until the shard is revoked, lost or finished."""
+        return not self._is_revoked and not self.is_finished
+
+    def save(self, offset: int, text: str = "", *, timestamp: float | None = None) -> None:
+        """Sets the position, and adds it to `saves`."""
+        self._position = checked_position(offset, text, timestamp, DEFAULT_MAX_TEXT_BYTES)
+        self.saves.append(self._position)
+        self._revoke_if_due()
+
+    def finish(self) -> None:
+        """Sets `is_finished`."""
+        self.is_finished = True
+
+    def report_load(self, load: float) -> None:
+        """Sets `load`."""
+        self.load = float(load)
+
+    def report_lag(self, lag: int) -> None:
+        """Sets `lag`."""
+        self.lag = checked_integer("lag", max(lag, 0))
+
+    def _revoke_if_due(self) -> None:
+        has_saved_enough = len(self.saves) == self._revoke_after_saves
+        has_slept_enough = len(self.sleeps) == self._revoke_after_sleeps
+        if has_saved_enough or has_slept_enough:
+            self.revoke()
+
+    def _sleep(self, seconds: float) -> bool:
+        self.sleeps.append(seconds)
+        self._revoke_if_due()
+        return self.is_mine()
+
+    def _flush(self) -> None:
+        if self.committed is self._position:
+            return
+        if self._is_lost:
+            raise ShardLostError(f"{self.id} was lost before the offset was confirmed")
+        if self.offset < self.committed.offset:
+            raise OffsetRejectedError(f"the offset of {self.id} is below the stored one")
+        self.committed = self._position
+
+
+class FakeShard(BaseFakeShard, Shard):
+    """A `roster.Shard` without a server. `BaseFakeShard` has its arguments and attributes."""
+
+    def sleep(self, seconds: float) -> bool:
+        """Adds to `sleeps`, and returns `is_mine()` at once."""
+        return self._sleep(seconds)
+
+    def flush(self) -> None:
+        """Sets `committed`, or raises like a real shard."""
+        self._flush()
+
+
+class FakeAsyncShard(BaseFakeShard, AsyncShard):
+    """A `roster.AsyncShard` without a server. `BaseFakeShard` has its arguments and attributes."""
+
+    async def sleep(self, seconds: float) -> bool:
+        """Lets other tasks run, adds to `sleeps`, and returns `is_mine()`."""
+        await asyncio.sleep(0)
+        return self._sleep(seconds)
+
+    async def flush(self) -> None:
+        """Lets other tasks run. Then it sets `committed`, or raises like a real shard."""
+        await asyncio.sleep(0)
+        self._flush()
+
+
+class Throwaway:
+    """Starts `rosterd --throwaway`, which ends with `close`, a `with` block or this process.
+
+    Args:
+        rosterd: The program. The default is `$ROSTERD`, or else `rosterd` on the `PATH`.
+    """
+
+    client: Client
+    """A client of this node."""
+    workers: str
+    """The address of its port for workers."""
+    admin: str
+    """The address of its admin port."""
+    kafka: str
+    """The address of its port for Kafka clients."""
+
+    def __init__(self, rosterd: str | os.PathLike[str] | None = None) -> None:
+        program = rosterd or os.environ.get("ROSTERD") or "rosterd"
+        # The node exits when its standard input is closed, so it cannot outlive this process.
+        self._process = subprocess.Popen(
+            [program, "--throwaway"], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        )
+        assert self._process.stdout is not None
+        line = self._process.stdout.readline()
+        if not line:
+            self._process.communicate()
+            raise RuntimeError(f"{program} exited with status {self._process.returncode}")
+        addresses = json.loads(line)
+        self.workers = addresses["workers"]
+        self.admin = addresses["admin"]
+        self.kafka = addresses["kafka"]
+        self.client = Client(self.workers)
+
+    def expire(self, member: str) -> None:
+        """Ends a member's session now, without regard to its lease.
+
+        Args:
+            member: The value of `roster.Owner.member`.
+        """
+        self.client.call("POST", f"/v1/expire/{member}")
+
+    def close(self) -> None:
+        """Stops the node, and waits until it has exited."""
+        self._process.terminate()
+        self._process.communicate()
+
+    def __enter__(self) -> Throwaway:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

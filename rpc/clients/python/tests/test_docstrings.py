@@ -1,0 +1,23 @@
+"""The API reference is generated from the docstrings, so they must be complete."""
+
+import inspect
+
+import pytest
+
+import roster
+from roster import probes, testing
+
+
+@pytest.mark.parametrize("module", [roster, probes, testing])
+def test_all_that_is_public_has_a_docstring(module):
+    for name in module.__all__:
+        public = getattr(module, name)
+        assert public.__doc__, name
+        for method_name, method in inspect.getmembers(public, inspect.isfunction):
+            assert method_name.startswith("_") or method.__doc__, method
+
+
+@pytest.mark.parametrize("public", [roster.Worker, roster.Client, testing.BaseFakeShard])
+def test_each_option_is_described(public):
+    for option in inspect.signature(public).parameters:
+        assert f" {option}: " in public.__doc__

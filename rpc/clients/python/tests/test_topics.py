@@ -1,0 +1,107 @@
+"""Listing, deleting and syncing shards."""
+
+import threading
+from unittest import mock
+
+import pytest
+from support import LONG_S, new_worker, wait_until
+
+import roster
+from roster._topics import MAX_SYNC_ATTEMPTS, NAMES_PER_REQUEST
+
+
+def test_a_sync_creates_the_topic(client):
+    assert client.list_shards("new") == []
+    client.sync_shards("new", lambda: ["a"])
+    assert client.list_shards("new") == ["a"]
+
+
+def test_a_sync_of_several_batches_does_not_conflict_with_itself(client):
+    many = [f"n{i:04}" for i in range(NAMES_PER_REQUEST + 1)]
+    list_names = mock.Mock(return_value=["bob", *many])
+    assert client.sync_shards("bots", list_names) == roster.SyncResult(many, ["alice"], [])
+    assert client.list_shards("bots") == ["bob", *many]
+    list_names.assert_called_once()
+
+
+def test_a_stale_list_does_not_delete_a_new_shard(client):
+    tenants = ["alice"]
+
+    def list_tenants():
+        names = tenants.copy()
+        if "carol" not in tenants:
+            # A faster worker sees a new tenant, while this list is on its way.
+            tenants.append("carol")
+            client.create_shards("bots", ["carol"])
+        return names
+
+    spy = mock.Mock(wraps=list_tenants)
+    assert client.sync_shards("bots", spy).deleted == ["bob"]
+    assert client.list_shards("bots") == ["alice", "carol"]
+    assert spy.call_count == 2
+
+
+def test_a_sync_gives_up_after_repeated_conflicts(client):
+    def interfere():
+        client.create_shards("bots", [f"n{spy.call_count}"])
+        return ["alice"]
+
+    spy = mock.Mock(wraps=interfere)
+    with pytest.raises(roster.SyncConflictError):
+        client.sync_shards("bots", spy)
+    assert spy.call_count == MAX_SYNC_ATTEMPTS
+    assert "bob" in client.list_shards("bots")
+
+
+def test_an_error_or_an_empty_list_deletes_nothing(client):
+    def interrupted_query():
+        yield "alice"
+        raise ConnectionError
+
+    with pytest.raises(ConnectionError):
+        client.sync_shards("bots", interrupted_query)
+    with pytest.raises(TypeError):
+        client.sync_shards("bots", lambda: "bob")
+    with pytest.raises(roster.EmptyListError):
+        client.sync_shards("bots", lambda: [])
+    assert client.list_shards("bots") == ["alice", "bob"]
+
+
+def test_a_deleted_name_is_not_free_while_its_work_runs(node):
+    client = node.client
+    client.create_shards("bots", ["bob"])
+    has_started = threading.Event()
+    may_end = threading.Event()
+
+    def work(_shard):
+        has_started.set()
+        may_end.wait()
+
+    with new_worker(client, work):
+        has_started.wait()
+        try:
+            with pytest.raises(TimeoutError):
+                client.delete_shards("bots", ["bob"], timeout=0.2)
+            assert client.list_shards("bots") == []
+            result = client.sync_shards("bots", lambda: ["bob", "carol"])
+            assert (result.created, result.deferred) == (["carol"], ["bob"])
+        finally:
+            may_end.set()
+        client.delete_shards("bots", ["bob"], timeout=LONG_S)
+        assert client.sync_shards("bots", lambda: ["bob", "carol"]).created == ["bob"]
+
+
+@pytest.mark.parametrize("kind", [mock.Mock, mock.AsyncMock])
+def test_workers_follow_a_list_that_changes(client, kind):
+    list_tenants = kind(side_effect=ConnectionError)
+    options = {"topic": "tenants", "sync_shards": {"tenants": list_tenants}, "sync_interval": 0.05}
+    with new_worker(client, **options) as first, new_worker(client, **options) as second:
+        wait_until(lambda: isinstance(first.status().last_error, ConnectionError))
+
+        list_tenants.return_value = ["a", "b"]
+        list_tenants.side_effect = None
+        wait_until(lambda: len(first.shards() + second.shards()) == 2)
+
+        list_tenants.return_value = ["c"]
+        wait_until(lambda: first.shards() + second.shards() == ["tenants/c"])
+    wait_until(lambda: all(each.name != "roster-sync-tenants" for each in threading.enumerate()))
