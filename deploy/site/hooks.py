@@ -10,6 +10,7 @@ import re
 from pathlib import Path
 
 from mkdocs.structure.files import File, Files
+from mkdocs.structure.nav import Link, Section
 
 ROOT = Path(__file__).resolve().parents[2]
 CONTENTS = "docs/README.md"
@@ -63,6 +64,14 @@ def on_files(files, config):
         theme
         + [File(path, str(ROOT), config.site_dir, config.use_directory_urls) for path in paths]
     )
+
+
+def on_nav(nav, **_):
+    """Links the libraries' API references, which ./build generates after MkDocs has run."""
+    languages = sorted(path.name for path in (ROOT / "deploy/site/api").iterdir())
+    links = [Link(language.title(), f"api/{language}/index.html") for language in languages]
+    nav.items.append(Section("API reference", links))
+    return nav
 
 
 def on_page_markdown(markdown, page, **_):
