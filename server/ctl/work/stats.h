@@ -1,4 +1,4 @@
-/* A worker's readiness and Prometheus metrics (docs/guides/deploys.md). */
+/* A worker's readiness and Prometheus metrics (docs/reference/work.md). */
 #ifndef SERVER_CTL_WORK_STATS_H
 #define SERVER_CTL_WORK_STATS_H
 

@@ -1,4 +1,4 @@
-"""docs/guides/apply.md: rosterctl apply and export, and --if-not-exists."""
+"""docs/reference/manifest.md: rosterctl apply and export, and --if-not-exists."""
 
 import json
 import re
@@ -8,7 +8,8 @@ import unittest
 from tests.harness import acls, http_api, https_api, worker_api
 from tests.harness.programs import OK, REJECTED, ROOT, ROSTERCTL, UNKNOWN, USAGE
 
-GUIDE = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/guides/apply.md").read_text(), re.S)[1]
+PAGE = (ROOT / "docs/reference/manifest.md").read_text()
+EXAMPLE = re.search(r"```yaml\n(.*?)```", PAGE, re.S)[1]
 UNCHANGED = "no changes\n"
 TRANSACTIONAL_ID = 5
 AMBIGUOUS = """
@@ -96,10 +97,10 @@ class Apply(Commands, worker_api.Case):
         return http_api.send(self.cluster.admin_ports[1], method, "/v1/groups/g" + route, body)
 
     def test_a_dry_run_shows_the_changes_and_prune_keeps_what_is_not_named(self):
-        planned = self.apply(GUIDE, "--dry-run").splitlines()
+        planned = self.apply(EXAMPLE, "--dry-run").splitlines()
         self.assertIn("~ topic jobs partitions: 4 -> 10", planned)
-        self.assertEqual(self.apply(GUIDE).splitlines()[:-1], planned[:-1])
-        self.assertEqual(self.apply(GUIDE, "--prune"), UNCHANGED)
+        self.assertEqual(self.apply(EXAMPLE).splitlines()[:-1], planned[:-1])
+        self.assertEqual(self.apply(EXAMPLE, "--prune"), UNCHANGED)
         self.apply("groups: {other: {max_shards: 1}}\nacls: {other: [{role: monitor}]}")
         self.apply("quotas: [{user: other, request_percentage: 5}]")
         self.command("acl add crawler --allow read --topic jobs --host 10.0.0.1")
@@ -196,9 +197,9 @@ class Secured(Commands, https_api.Case):
         self.assertEqual(self.export()["topics"], {"a": {"partitions": 2}})
         self.assertIn(
             {"kind": "group", "name": "crew", "field": "max_shards", "from": None, "to": 4},
-            json.loads(self.apply(GUIDE, "--dry-run -o json"))["changes"],
+            json.loads(self.apply(EXAMPLE, "--dry-run -o json"))["changes"],
         )
         self.log_in("root")
-        self.apply(GUIDE)
+        self.apply(EXAMPLE)
         self.log_in("ci")  # any write would be denied
-        self.assertEqual(self.apply(GUIDE, "--prune"), UNCHANGED)
+        self.assertEqual(self.apply(EXAMPLE, "--prune"), UNCHANGED)

@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from tests.harness import pages
 from tests.integration.deploy import kube
 from tests.integration.deploy.commands import (
     ROOT,
@@ -29,7 +30,7 @@ from tests.integration.deploy.test_containers import configure_engine, docker
 pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 PAGE = (ROOT / "docs/guides/kubernetes.md").read_text()
-COMMANDS = re.findall(r"^    (.*)", PAGE.replace("\\\n", ""), re.M)
+STEPS = list(pages.steps(PAGE))
 REGISTRY = "localhost:5000"
 CTL = "kubectl exec -n roster roster-1 -- rosterctl --timeout 120s"
 UPGRADE = "helm upgrade roster deploy/chart -n roster --reuse-values --wait -f -"
@@ -43,7 +44,8 @@ FLEET = 40
 def prepare(build):
     kube.fetch()
     run(f"{ROOT}/deploy/need buildah curl docker-registry netavark skopeo; ln -s {ROOT}/deploy")
-    run(f"{ROOT}/" + COMMANDS[0].replace("--arch amd64", f"--build {build} --out .build/packages"))
+    package = STEPS[0].command.replace("--arch amd64", f"--build {build} --out .build/packages")
+    run(f"{ROOT}/{package}")
     configure_engine()
     # The workers' base image has no C library. The consumers' adds this machine's Python and curl.
     run(f"""container=$(buildah from scratch); top=$(buildah mount $container)
@@ -114,12 +116,14 @@ def status(host, options):
 
 def guide():
     """the guide's commands run, and its rolling deploy moves each shard once"""
-    assert len(COMMANDS) <= 10
-    for command in COMMANDS[1:]:
-        if "rollout restart" in command:
+    assert len(STEPS) <= 10
+    for step in STEPS[1:]:
+        if "rollout restart" in step.command:
             time.sleep(DELAY_S)  # members are settled at this age
-        docker(command.replace("amd64", run("dpkg --print-architecture")), ".")
-    await_rollout()
+        if "group members" in step.command:
+            await_rollout()
+        output = docker(step.command.replace("amd64", run("dpkg --print-architecture")), ".")
+        assert step.accepts(output), f"$ {step.command}\n{output}"
     assert sum(starts().values()) == SHARDS, starts()
 
 

@@ -206,6 +206,16 @@ class Testbed(contextlib.ExitStack):
                 f"Node {i} has ended with {status}.\n{self.roster.tails()}",
             )
 
+    def open_worker_ports(self):
+        """Restarts the nodes with a listener for workers."""
+        roster = self.roster
+        roster.workers_ports = {i: self.mark + FREE_PORTS + i for i in roster.ids}
+        roster.reconfigure({})
+        for i in roster.ids:
+            roster.kill(i)
+            roster.restart(i)
+        self.until(lambda: all(map(self.shows_kafka, roster.ids)), "the nodes are back")
+
     def log_progress(self, text):
         print(f"{self.scenario}: {text}\n", end="")
 
@@ -277,8 +287,11 @@ class Testbed(contextlib.ExitStack):
         )["Topics"][0]["Partitions"]
 
     def create_topic(self, what, partitions, replicas=1):
+        """Makes a topic with a unique name, and returns the name."""
+        return self.create_named_topic(self.name(what), partitions, replicas)
+
+    def create_named_topic(self, topic, partitions, replicas=1):
         """Makes a topic, waits until all brokers know its leaders, and returns its name."""
-        topic = self.name(what)
         (made,) = self.request(
             "CreateTopics",
             7,

@@ -1,4 +1,4 @@
-"""Runs the listings of guides/recipes.md as they are printed, with PostgreSQL and Redis from Debian
+"""Runs the `sh` listings of guides/recipes.md as printed, with PostgreSQL and Redis from Debian
 and SeaweedFS from conda-forge. Takes a minute or two, and needs micromamba.
 """
 
@@ -108,9 +108,6 @@ class Recipes(unittest.TestCase):
         new = int(self.wait("sed -n 2p terms | grep ."))
         self.assertGreater(new, old)
         return old, new
-
-    def test_single(self):
-        self.take_over(LISTINGS["Exactly one per fleet"][0], "mailer")
 
     def test_election(self):
         work, request = LISTINGS["Election with a term"]

@@ -10,7 +10,7 @@ import subprocess
 
 from tests.compatibility.clients import clients
 from tests.harness import brokers
-from tests.integration.gateway.testbed import CACHE, FREE_PORTS, ROOT, WAIT_S, expect
+from tests.integration.gateway.testbed import CACHE, ROOT, WAIT_S, expect
 
 NEEDS_ROSTER = True
 SETTINGS = {"gateway.groups": "", "gateway.offsets.mirror.interval.ms": 200}
@@ -197,13 +197,7 @@ def latest(app):
 
 
 def play(testbed):
-    roster = testbed.roster
-    roster.workers_ports = {i: testbed.mark + FREE_PORTS + i for i in roster.ids}
-    roster.reconfigure({})
-    for i in roster.ids:
-        roster.kill(i)
-        roster.restart(i)
-    testbed.until(lambda: all(map(testbed.shows_kafka, roster.ids)), "the nodes are back")
+    testbed.open_worker_ports()
     for language in COMMANDS:
         for case in moved_group, earliest, latest:
             case(Application(testbed, language, case.__name__))

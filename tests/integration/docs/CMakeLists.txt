@@ -1,0 +1,2 @@
+# The worked cases of the documentation.
+integration_tests(docs)
