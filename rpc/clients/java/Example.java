@@ -1,9 +1,11 @@
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
 import roster.Client;
+import roster.HealthHandler;
 import roster.Shard;
 import roster.Worker;
 
@@ -13,34 +15,32 @@ public class Example {
     while (shard.isMine()) {
       System.out.println(shard.name() + " is at " + shard.offset());
       shard.save(shard.offset() + 1);
-      shard.sleep(1000);
+      shard.sleep(Duration.ofSeconds(1));
     }
   }
 
-  static HttpServer serveProbes(int port, Worker worker) throws IOException {
-    var server = HttpServer.create(new InetSocketAddress(port), 0);
-    server.createContext(
-        "/",
-        exchange -> {
-          var statuses = Map.of("/livez", 200, "/readyz", worker.status().ready() ? 200 : 503);
-          var path = exchange.getRequestURI().getPath();
-          exchange.sendResponseHeaders(statuses.getOrDefault(path, 404), -1);
-          exchange.close();
-        });
+  /** Serves /readyz and /livez, if PROBE_PORT is set. */
+  static Optional<HttpServer> serveProbes(Worker worker) throws IOException {
+    var port = System.getenv().getOrDefault("PROBE_PORT", "");
+    if (port.isEmpty()) {
+      return Optional.empty();
+    }
+    var server = HttpServer.create(new InetSocketAddress(Integer.parseInt(port)), 0);
+    server.createContext("/", new HealthHandler(worker));
     server.start();
-    return server;
+    return Optional.of(server);
   }
 
-  public static void main(String[] nodes) throws Exception {
-    var client = new Client(nodes.length > 0 ? List.of(nodes) : List.of("127.0.0.1:9095"));
-    var worker = new Worker(client, "crew", List.of("bots"), Map.of(), Example::work);
-    var port = System.getenv().getOrDefault("PROBE_PORT", "");
-    var probes = port.isEmpty() ? null : serveProbes(Integer.parseInt(port), worker);
-    try {
+  public static void main(String[] args) throws IOException, InterruptedException {
+    var nodes = args.length > 0 ? args : new String[] {"127.0.0.1:9095"};
+    var client = Client.create(nodes);
+    var worker = Worker.builder(client, "crew").topics("bots").work(Example::work).build();
+    var probes = serveProbes(worker);
+    try (client) {
       client.createShards("bots", List.of("alice", "bob", "carol", "dave"));
       worker.run();
     } finally {
-      if (probes != null) probes.stop(0);
+      probes.ifPresent(server -> server.stop(0));
     }
   }
 }

@@ -1,5 +1,7 @@
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -11,6 +13,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import roster.Client;
 import roster.Shard;
+import roster.StartPosition;
 import roster.Worker;
 
 /**
@@ -39,9 +42,13 @@ public class KafkaExample {
     try {
       while (shard.isMine()) {
         var batch = buffer.batches().poll(POLL_MS, TimeUnit.MILLISECONDS);
-        if (batch == null) continue;
+        if (batch == null) {
+          continue;
+        }
         for (var record : batch.records()) {
-          if (!shard.isMine()) return;
+          if (!shard.isMine()) {
+            return;
+          }
           process(shard, record);
           shard.save(record.offset() + 1);
         }
@@ -57,46 +64,44 @@ public class KafkaExample {
     Map<TopicPartition, Buffer> assigned = Map.of();
     while (true) {
       var previous = assigned;
-      var buffers = assigned = Map.copyOf(wanted);
-      if (!buffers.keySet().equals(previous.keySet())) consumer.assign(buffers.keySet());
+      var buffers = Map.copyOf(wanted);
+      assigned = buffers;
+      if (!buffers.keySet().equals(previous.keySet())) {
+        consumer.assign(buffers.keySet());
+      }
       buffers.forEach(
           (partition, buffer) -> {
-            if (buffer != previous.get(partition)) consumer.seek(partition, buffer.start());
-            if (buffer.batches().size() < MAX_BUFFERED) consumer.resume(List.of(partition));
-            else consumer.pause(List.of(partition));
+            if (buffer != previous.get(partition)) {
+              consumer.seek(partition, buffer.start());
+            }
+            if (buffer.batches().size() < MAX_BUFFERED) {
+              consumer.resume(List.of(partition));
+            } else {
+              consumer.pause(List.of(partition));
+            }
           });
       if (buffers.isEmpty()) {
         Thread.sleep(POLL_MS);
         continue;
       }
       var records = consumer.poll(Duration.ofMillis(POLL_MS));
-      records
-          .nextOffsets()
-          .forEach(
-              (partition, next) ->
-                  buffers
-                      .get(partition)
-                      .batches()
-                      .add(new Batch(records.records(partition), next.offset())));
+      for (var next : records.nextOffsets().entrySet()) {
+        var partition = next.getKey();
+        var batch = new Batch(records.records(partition), next.getValue().offset());
+        buffers.get(partition).batches().add(batch);
+      }
     }
   }
 
-  public static void main(String[] args) throws Exception {
+  public static void main(String[] args) throws InterruptedException {
+    var config = new HashMap<String, Object>();
+    config.put("bootstrap.servers", args[1]);
+    config.put("enable.auto.commit", false);
+    config.put("auto.offset.reset", "earliest");
+    config.put("isolation.level", "read_committed");
+    config.put("fetch.max.wait.ms", 100);
     var consumer =
-        new KafkaConsumer<>(
-            Map.<String, Object>of(
-                "bootstrap.servers",
-                args[1],
-                "enable.auto.commit",
-                false,
-                "auto.offset.reset",
-                "earliest",
-                "isolation.level",
-                "read_committed",
-                "fetch.max.wait.ms",
-                100),
-            new ByteArrayDeserializer(),
-            new ByteArrayDeserializer());
+        new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     var fetcher =
         new Thread(
             () -> {
@@ -109,8 +114,14 @@ public class KafkaExample {
             });
     fetcher.setDaemon(true);
     fetcher.start();
-    var client = new Client(List.of(args[0].split(",")));
-    var options = Map.<String, Object>of("start", args.length > 4 ? args[4] : "earliest");
-    new Worker(client, args[2], List.of(args[3]), options, KafkaExample::work).run();
+    var start = args.length > 4 ? args[4] : "earliest";
+    try (var client = Client.create(args[0].split(","))) {
+      Worker.builder(client, args[2])
+          .topics(args[3])
+          .startPosition(StartPosition.valueOf(start.toUpperCase(Locale.ROOT)))
+          .work(KafkaExample::work)
+          .build()
+          .run();
+    }
   }
 }

@@ -100,31 +100,38 @@ class Go:
 
 
 class Java:
-    java = "java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp .:target/dependency/*"
-    example = [*java.split(), "Example"]
+    jvm = "java -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
+    java = f"{jvm} -cp .:target/dependency/*"
+    # The example has the library on the module path, and the other programs on the class path.
+    modules = "--module-path target/dependency --add-modules roster.client"
+    example = [*jvm.split(), *modules.split(), "-cp", ".", "Example"]
     counter = [*java.split(), "-Dsun.net.inetaddr.ttl=1", "Counter"]
 
-    def install(self):
+    @staticmethod
+    def maven(arguments):
+        shell(f'MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=1" mvn --batch-mode {arguments}')
+
+    @classmethod
+    def install_library(cls, directory):
         for program, package in ("javac", "default-jdk-headless"), ("mvn", "maven"):
             if not shutil.which(program):
                 need(package)
-        shell(
-            "mvn --batch-mode -f $LIBRARY_DIR install",
-            "cp $LIBRARY_DIR/{tests/*,Example.java} .",
-            "mvn --batch-mode dependency:copy-dependencies",
-            "javac -Xlint:all -Werror -cp 'target/dependency/*' *.java",
-        )
+        cls.maven(f"-f {directory} install -DskipTests")
+
+    def install(self):
+        self.install_library("$LIBRARY_DIR")
+        shell("cp $LIBRARY_DIR/{src/it/plain/*,Example.java} .")
+        self.maven("dependency:copy-dependencies")
+        shell(f"javac -Xlint:all -Werror {self.modules} *.java")
 
     def lint(self):
+        self.maven("-f $LIBRARY_DIR javadoc:jar")
         if IS_FULL:
-            shell("mvn --batch-mode -f $LIBRARY_DIR compile pmd:check")
+            self.maven("-f $LIBRARY_DIR compile pmd:check")
 
     def test(self):
-        shell(
-            f"{self.java} Library",
-            f"{self.java} -Djdk.net.hosts.file=hosts Operations",
-            f"ROSTER_TOKEN_FILE=/dev/null prlimit --nofile=64 {self.java} NoFiles",
-        )
+        self.maven("-f $LIBRARY_DIR test")
+        shell(f"ROSTER_TOKEN_FILE=/dev/null prlimit --nofile=64 {self.java} NoFiles")
         if IS_FULL:
             shell(f"{self.java} Exit")
 

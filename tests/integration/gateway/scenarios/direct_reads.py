@@ -27,7 +27,11 @@ COMMANDS = {
 def install(_):
     clients.install(clients.CONFLUENT)
     java = LIBRARIES / "java"
-    copy = ["dependency:copy-dependencies", f"-DoutputDirectory={CLASSES}"]
+    copy = [
+        "dependency:copy-dependencies",
+        "-DincludeScope=runtime",
+        f"-DoutputDirectory={CLASSES}",
+    ]
     subprocess.run(["mvn", "--batch-mode", "--quiet", "-f", java, *copy], check=True)
     javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", CLASSES]
     sources = [java / "KafkaExample.java", *java.glob("src/main/java/roster/*.java")]

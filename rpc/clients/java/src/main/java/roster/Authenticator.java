@@ -24,14 +24,29 @@ import javax.net.ssl.TrustManagerFactory;
 
 /** Turns credentials and the environment into an Authorization header and a TLS context. */
 final class Authenticator {
-  private static final List<String> NAMES =
-      List.of(
-          "TOKEN_FILE", "USER", "PASSWORD", "PASSWORD_FILE", "CA_FILE", "CERT_FILE", "KEY_FILE");
+  /** Each setting defaults to an environment variable. */
+  enum Setting {
+    TOKEN_FILE,
+    USER,
+    PASSWORD,
+    PASSWORD_FILE,
+    CA_FILE,
+    CERT_FILE,
+    KEY_FILE;
 
-  /** A variable is ignored if it would override, or not match, this argument. */
-  private static final Map<String, String> CONFLICTS =
-      Map.of("TOKEN_FILE", "USER", "PASSWORD_FILE", "PASSWORD", "KEY_FILE", "CERT_FILE");
+    String variable() {
+      return "ROSTER_" + name();
+    }
+  }
 
+  /** A key's variable is ignored if the value is given, which it would override or not match. */
+  private static final Map<Setting, Setting> CONFLICTS =
+      Map.of(
+          Setting.TOKEN_FILE, Setting.USER,
+          Setting.PASSWORD_FILE, Setting.PASSWORD,
+          Setting.KEY_FILE, Setting.CERT_FILE);
+
+  /** The effective settings as variables, for the watchdog. An empty value counts as absent. */
   final Map<String, String> environment = new HashMap<>();
 
   /** The provider's latest result. The watchdog has no provider, and is sent this. */
@@ -39,39 +54,52 @@ final class Authenticator {
 
   private final Callable<String> tokenProvider;
   private FutureTask<String> providerCall;
-  private long providerCalledAt;
-  private List<String> pems;
+  private long providerCalledAtMs;
+  private List<String> pems; // the contents from which sockets was built
   private SSLSocketFactory sockets;
 
-  Authenticator(Credentials given) {
-    tokenProvider = given.tokenProvider;
-    for (var name : NAMES) {
-      var fallback =
-          given.settings.containsKey(CONFLICTS.get(name))
-              ? ""
-              : System.getenv().getOrDefault("ROSTER_" + name, "");
-      environment.put("ROSTER_" + name, given.settings.getOrDefault(name, fallback));
+  /** The token provider may be null. */
+  Authenticator(Map<Setting, String> given, Callable<String> tokenProvider) {
+    this.tokenProvider = tokenProvider;
+    for (var setting : Setting.values()) {
+      environment.put(setting.variable(), effectiveValue(setting, given));
     }
   }
 
+  private static String effectiveValue(Setting setting, Map<Setting, String> given) {
+    if (given.containsKey(setting)) {
+      return given.get(setting);
+    }
+    var conflicting = CONFLICTS.get(setting);
+    if (conflicting != null && given.containsKey(conflicting)) {
+      return "";
+    }
+    return System.getenv().getOrDefault(setting.variable(), "");
+  }
+
   boolean hasCredentials() {
-    return tokenProvider != null
-        || has("CA_FILE")
-        || has("CERT_FILE")
-        || has("USER")
-        || has("TOKEN_FILE");
+    boolean hasToken = tokenProvider != null || has(Setting.TOKEN_FILE);
+    boolean hasTlsFiles = has(Setting.CA_FILE) || has(Setting.CERT_FILE);
+    return hasToken || hasTlsFiles || has(Setting.USER);
   }
 
   /** Returns the value of the header, or null. After waitMs the previous token is used. */
   String authorization(int waitMs) throws IOException, KeyException {
-    if (tokenProvider != null) refreshToken(waitMs);
-    if (!token.isEmpty()) return "Bearer " + token;
-    if (has("TOKEN_FILE")) {
-      return "Bearer " + file("TOKEN_FILE").lines().findFirst().orElse("").strip();
+    if (tokenProvider != null) {
+      refreshToken(waitMs);
     }
-    if (!has("USER")) return null;
-    var password = file("PASSWORD_FILE").lines().findFirst().orElse(setting("PASSWORD"));
-    var login = (setting("USER") + ":" + password).getBytes(StandardCharsets.UTF_8);
+    if (!token.isEmpty()) {
+      return "Bearer " + token;
+    }
+    if (has(Setting.TOKEN_FILE)) {
+      return "Bearer " + file(Setting.TOKEN_FILE).lines().findFirst().orElse("").strip();
+    }
+    if (!has(Setting.USER)) {
+      return null;
+    }
+    var password =
+        file(Setting.PASSWORD_FILE).lines().findFirst().orElse(setting(Setting.PASSWORD));
+    var login = (setting(Setting.USER) + ":" + password).getBytes(StandardCharsets.UTF_8);
     return "Basic " + Base64.getEncoder().encodeToString(login);
   }
 
@@ -79,32 +107,50 @@ final class Authenticator {
     FutureTask<String> call;
     long leftMs;
     synchronized (this) {
+      // Requests share a call, so that a hung provider does not pile up threads.
       if (providerCall == null || providerCall.isDone()) {
-        providerCall = new FutureTask<>(() -> token = tokenProvider.call().strip());
-        providerCalledAt = Watchdog.now();
-        Watchdog.spawn(providerCall);
+        providerCall = new FutureTask<>(this::callProvider);
+        providerCalledAtMs = Clock.nowMs();
+        Threads.spawn("token", providerCall);
       }
       call = providerCall;
-      leftMs = providerCalledAt + waitMs - Watchdog.now();
+      leftMs = providerCalledAtMs + waitMs - Clock.nowMs();
     }
+    // Without a previous token to fall back on, it is worth waiting longer.
+    long timeoutMs = token.isEmpty() ? Nodes.TIMEOUT_MS : leftMs;
     try {
-      call.get(token.isEmpty() ? Nodes.TIMEOUT_MS : leftMs, TimeUnit.MILLISECONDS);
+      call.get(timeoutMs, TimeUnit.MILLISECONDS);
     } catch (ExecutionException error) {
       throw new KeyException("the token provider failed: " + error.getCause(), error);
     } catch (TimeoutException | InterruptedException error) {
-      if (error instanceof InterruptedException) Thread.currentThread().interrupt();
-      if (token.isEmpty()) throw new IOException("the token provider timed out", error);
+      if (error instanceof InterruptedException) {
+        Thread.currentThread().interrupt();
+      }
+      if (token.isEmpty()) {
+        throw new IOException("the token provider timed out", error);
+      }
     }
   }
 
+  /** Stores the token itself, so that one that arrives late serves the next request. */
+  private String callProvider() throws Exception {
+    token = tokenProvider.call().strip();
+    return token;
+  }
+
+  /** Returns a factory for the files as they are now. KeyException says that they are unusable. */
   synchronized SSLSocketFactory sockets() throws IOException, KeyException {
-    String ca = file("CA_FILE"), cert = file("CERT_FILE"), key = file("KEY_FILE");
-    if (List.of(ca, cert, key).equals(pems)) return sockets;
+    var ca = file(Setting.CA_FILE);
+    var cert = file(Setting.CERT_FILE);
+    var key = file(Setting.KEY_FILE);
+    if (List.of(ca, cert, key).equals(pems)) {
+      return sockets;
+    }
     try {
-      sockets = context(ca, cert, has("KEY_FILE") ? key : cert).getSocketFactory();
+      sockets = context(ca, cert, has(Setting.KEY_FILE) ? key : cert).getSocketFactory();
     } catch (GeneralSecurityException error) {
       var paths =
-          Stream.of("CA_FILE", "CERT_FILE", "KEY_FILE")
+          Stream.of(Setting.CA_FILE, Setting.CERT_FILE, Setting.KEY_FILE)
               .filter(this::has)
               .map(this::setting)
               .toList();
@@ -117,21 +163,22 @@ final class Authenticator {
   private SSLContext context(String ca, String cert, String key)
       throws IOException, GeneralSecurityException {
     // PKCS#12 would take a watchdog seconds.
-    KeyStore trusted = KeyStore.getInstance("JKS"), keys = KeyStore.getInstance("JKS");
+    var trusted = KeyStore.getInstance("JKS");
+    var keys = KeyStore.getInstance("JKS");
     trusted.load(null);
     keys.load(null);
-    if (has("CA_FILE")) {
-      for (var one : Pem.certificates(ca)) {
-        trusted.setCertificateEntry(String.valueOf(trusted.size()), one);
+    if (has(Setting.CA_FILE)) {
+      for (var authority : Pem.certificates(ca)) {
+        trusted.setCertificateEntry(String.valueOf(trusted.size()), authority);
       }
     }
-    if (has("CERT_FILE")) {
+    if (has(Setting.CERT_FILE)) {
       var chain = Pem.certificates(cert);
       var privateKey = Pem.privateKey(key, chain[0].getPublicKey());
       keys.setKeyEntry("own", privateKey, new char[0], chain);
     }
     var trust = TrustManagerFactory.getInstance("PKIX");
-    trust.init(has("CA_FILE") ? trusted : null);
+    trust.init(has(Setting.CA_FILE) ? trusted : null);
     var identity = KeyManagerFactory.getInstance("SunX509");
     identity.init(keys, new char[0]);
     var context = SSLContext.getInstance("TLS");
@@ -139,18 +186,22 @@ final class Authenticator {
     return context;
   }
 
-  private String setting(String name) {
-    return environment.get("ROSTER_" + name);
+  private String setting(Setting name) {
+    return environment.get(name.variable());
   }
 
-  private boolean has(String name) {
+  private boolean has(Setting name) {
     return !setting(name).isEmpty();
   }
 
-  private String file(String name) throws IOException, KeyException {
-    if (!has(name)) return "";
+  private String file(Setting name) throws IOException, KeyException {
+    if (!has(name)) {
+      return "";
+    }
     var file = new File(setting(name));
-    if (!file.canRead() || file.isDirectory()) throw new KeyException(file.getPath());
+    if (!file.canRead() || file.isDirectory()) {
+      throw new KeyException(file.getPath());
+    }
     try (var content = new FileInputStream(file)) { // Other failures are retriable.
       return new String(content.readAllBytes(), StandardCharsets.UTF_8);
     }

@@ -1,125 +1,131 @@
 package roster;
 
+import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import java.util.function.Predicate;
+import roster.Authenticator.Setting;
 
-/** The nodes, with shard management and owner lookup. A worker needs none of these. */
-public final class Client extends Nodes {
-  /** The member that has a shard. Its name and its address may be null. */
-  public record Owner(long ownerEpoch, String member, String name, String address) {}
-
-  /** The names of the shards that syncShards() has created and deleted. */
-  public record Changes(List<String> created, List<String> deleted) {}
-
+/**
+ * A client of one Roster cluster. It manages shards and looks up their owners. Threads and
+ * {@linkplain Worker workers} may share it.
+ *
+ * <p>The client connects on demand, and follows the leader. A request that fails throws an {@link
+ * ApiException}. That is an {@link UnavailableException} if no leader responds for ten seconds. An
+ * interrupt ends the retries sooner, and remains set.
+ */
+public final class Client implements AutoCloseable {
   /** Bounds how long a watch stays at an unresponsive node. */
   private static final int WATCH_WAIT_MS = 5000;
 
-  /** This many names of the maximum length fit into a request. */
-  private static final int NAMES_PER_REQUEST = 4000;
+  final Nodes nodes;
 
-  public Client(List<String> nodes) {
-    super(nodes);
+  private Client(Builder builder) {
+    nodes = new Nodes(builder.nodes, new Authenticator(builder.settings, builder.tokenProvider));
   }
 
-  public Client(List<String> nodes, Credentials credentials) {
-    super(nodes, credentials);
+  /**
+   * Returns a client of these {@linkplain Builder#nodes(Collection) nodes}, with any credentials
+   * that the environment has.
+   */
+  public static Client create(String... nodes) {
+    return builder().nodes(nodes).build();
+  }
+
+  /** Returns a builder, for a client with explicit credentials. */
+  public static Builder builder() {
+    return new Builder();
   }
 
   /** Creates the shards, and the topic, unless they exist. */
-  public void createShards(String topic, Collection<String> names) throws RosterException {
-    changeShards(topic, "create", List.copyOf(names));
+  public void createShards(String topic, Collection<String> names) {
+    new TopicShards(nodes, topic).change("create", names);
   }
 
-  /** Deletes the shards and their offsets, once their owners have released them. */
-  public void deleteShards(String topic, Collection<String> names) throws RosterException {
-    changeShards(topic, "delete", List.copyOf(names));
+  /** Deletes the shards and their offsets. It does not wait for their owners to release them. */
+  public void deleteShards(String topic, Collection<String> names) {
+    new TopicShards(nodes, topic).change("delete", names);
   }
 
-  /** Deletes the shards, and returns whether all were released within the given time. */
-  public boolean deleteShards(String topic, Collection<String> names, Duration wait)
-      throws RosterException {
+  /** Deletes the shards, and returns whether all were released within the timeout. */
+  public boolean deleteShards(String topic, Collection<String> names, Duration timeout) {
     deleteShards(topic, names);
-    long deadline = Watchdog.now() + wait.toMillis();
-    var pending = new ArrayDeque<>(names);
-    while (!pending.isEmpty()) {
-      int leftMs = (int) Math.min(Math.max(deadline - Watchdog.now(), 0), MAX_WAIT_MS);
-      var path = shardsPath(topic) + "/" + quote(pending.peek()) + "?wait_ms=" + leftMs;
-      var response = request("DELETE", path, null, leftMs);
-      if (response.status() >= 300) throw new RosterException(response);
-      if (response.status() == 204) pending.remove();
-      else if (leftMs == 0) return false;
+    var shards = new TopicShards(nodes, topic);
+    long deadlineMs = Clock.nowMs() + Clock.toMs(timeout);
+    for (var name : names) {
+      if (!shards.awaitDeletion(name, deadlineMs)) {
+        return false;
+      }
     }
     return true;
   }
 
-  /** The sorted names of the topic's shards, without those that are being deleted. */
-  public List<String> listShards(String topic) throws RosterException {
-    var names = new TreeSet<String>();
-    for (var query = ""; ; ) {
-      var response = request("GET", shardsPath(topic) + query, null, 0);
-      var error = response.result().get("error");
-      if ("UNKNOWN_TOPIC_OR_PARTITION".equals(error)) return List.of();
-      var page = resultOf(response);
-      for (var item : (List<?>) page.get("shards")) {
-        var shard = Json.object(item);
-        if ("live".equals(shard.getOrDefault("phase", "live"))) {
-          names.add(shard.getOrDefault("name", shard.get("partition")).toString());
-        }
-      }
-      if (page.get("next") == null) return List.copyOf(names);
-      query = "?after=" + quote(page.get("next").toString());
-    }
+  /**
+   * Returns the sorted names of the topic's shards, without those that are being deleted. A missing
+   * topic has none.
+   */
+  public List<String> listShards(String topic) {
+    return List.copyOf(new TopicShards(nodes, topic).list().names());
   }
 
-  /** Creates and deletes shards so that the topic has exactly these. This is not atomic. */
-  public Changes syncShards(String topic, Collection<String> names, boolean allowEmpty)
-      throws RosterException {
-    if (names.isEmpty() && !allowEmpty) {
-      throw new IllegalArgumentException(
-          "an empty list deletes all shards of " + topic + ": pass allowEmpty");
-    }
-    Set<String> wanted = new TreeSet<>(names), existing = new TreeSet<>(listShards(topic));
-    var created = wanted.stream().filter(name -> !existing.contains(name)).toList();
-    var deleted = existing.stream().filter(name -> !wanted.contains(name)).toList();
-    createShards(topic, created);
-    deleteShards(topic, deleted);
-    return new Changes(created, deleted);
+  /**
+   * Creates and deletes shards, so that the topic has exactly those that the source names.
+   *
+   * <p>Any number of processes may do this at once. If the shards change after the source was
+   * called, the cluster rejects the outdated list, and the source is called again. The changes are
+   * applied in batches, so others can see a part of them. A name whose old shard is still being
+   * deleted is left to a later call.
+   *
+   * @throws E if the source throws it, in which case nothing is deleted
+   * @throws EmptyListException if the source returns no names, which deletes nothing either
+   * @throws VersionConflictException if the list was outdated five times in a row
+   * @see Worker.Builder#syncShards
+   */
+  public <E extends Exception> SyncResult syncShards(String topic, ShardSource<E> source) throws E {
+    return new ShardSync(new TopicShards(nodes, topic)).run(source);
   }
 
-  /** Looks up the owner of "topic/name". */
-  public Optional<Owner> owner(String group, String shard) throws RosterException {
-    var path = "/v1/groups/" + quote(group) + "/owners/" + quote(shard).replace("%2F", "/");
-    return Optional.ofNullable(
-        ownerOf(Json.object(call("GET", path, null).get("owners")).get(shard)));
+  /** Returns the owner of the shard with the id {@code topic/name}, if it has one. */
+  public Optional<Owner> owner(String group, String shardId) {
+    var path = ownersPath(group) + "/" + Nodes.quote(shardId).replace("%2F", "/");
+    var owners = Json.object(call("GET", path, null).get("owners"));
+    return Optional.ofNullable(owners.get(shardId)).map(Owner::fromJson);
   }
 
-  /** Shows all owners, now and after each change, while goesOn says so. Retries on outages. */
-  public void watch(String group, Predicate<Map<String, Owner>> goesOn)
-      throws RosterException, InterruptedException {
-    var path = "/v1/groups/" + quote(group) + "/owners?wait_ms=" + WATCH_WAIT_MS;
+  /**
+   * Passes all owners by shard id to the listener, now and after each change. It blocks until the
+   * listener returns false, and retries through outages.
+   *
+   * @throws InterruptedException within a few seconds after the thread is interrupted
+   */
+  public void watch(String group, Predicate<Map<String, Owner>> listener)
+      throws InterruptedException {
+    var path = ownersPath(group) + "?wait_ms=" + WATCH_WAIT_MS;
+    int timeoutMs = WATCH_WAIT_MS + Nodes.TIMEOUT_MS;
     var owners = new HashMap<String, Owner>();
-    var known = ""; // the query for the last version, which has a meaning only in its cluster
+    var knownVersion = "";
     while (!Thread.interrupted()) {
-      var response = attempt("GET", path + known, null, WATCH_WAIT_MS + TIMEOUT_MS, "version");
-      if (response.status() == 503) continue;
-      var result = resultOf(response);
-      var latest =
-          "&cluster=%s&version=%s"
-              .formatted(quote(String.valueOf(result.get("cluster"))), result.get("version"));
-      if (latest.equals(known)) continue;
-      known = latest;
-      if (!result.containsKey("since")) owners.clear();
-      Json.object(result.get("owners"))
-          .forEach((shard, owner) -> owners.compute(shard, (id, old) -> ownerOf(owner)));
-      if (!goesOn.test(Map.copyOf(owners))) return;
+      var response = nodes.attempt("GET", path + knownVersion, null, timeoutMs, "version");
+      if (response.status() == Response.UNAVAILABLE) {
+        continue;
+      }
+      var update = response.bodyOrThrow();
+      var version = versionQuery(update);
+      if (version.equals(knownVersion)) {
+        continue;
+      }
+      knownVersion = version;
+      applyUpdate(owners, update);
+      if (!listener.test(Map.copyOf(owners))) {
+        return;
+      }
     }
     throw new InterruptedException();
   }
@@ -129,37 +135,141 @@ public final class Client extends Nodes {
     return new Router(this, group);
   }
 
-  /** Sends a request, with failover. The body may be null. An interrupt ends it. */
-  public Map<String, Object> call(String method, String path, Map<String, ?> body)
-      throws RosterException {
-    return resultOf(request(method, path, body, 0));
+  /**
+   * Sends a request of the worker protocol for which this class has no method.
+   *
+   * @param body the JSON object to send, or null
+   * @return the JSON object of the response, in which integers are of the type {@link Long}
+   */
+  public Map<String, Object> call(String method, String path, Map<String, ?> body) {
+    return nodes.request(method, path, body, 0).bodyOrThrow();
   }
 
-  private void changeShards(String topic, String change, List<String> names)
-      throws RosterException {
-    for (int i = 0; i < names.size(); i += NAMES_PER_REQUEST) {
-      var batch = names.subList(i, Math.min(i + NAMES_PER_REQUEST, names.size()));
-      call("POST", shardsPath(topic), Map.of(change, batch));
+  /** Closes the connections. Close the client's workers and routers first, or they reconnect. */
+  @Override
+  public void close() {
+    nodes.disconnect();
+  }
+
+  private static String ownersPath(String group) {
+    return "/v1/groups/" + Nodes.quote(group) + "/owners";
+  }
+
+  /** A version has a meaning only in its cluster, so the query names both. */
+  private static String versionQuery(Map<String, Object> update) {
+    var cluster = Nodes.quote(String.valueOf(update.get("cluster")));
+    return "&cluster=" + cluster + "&version=" + update.get("version");
+  }
+
+  private static void applyUpdate(Map<String, Owner> owners, Map<String, Object> update) {
+    boolean isDelta = update.containsKey("since");
+    if (!isDelta) {
+      owners.clear();
+    }
+    for (var entry : Json.object(update.get("owners")).entrySet()) {
+      if (entry.getValue() == null) {
+        owners.remove(entry.getKey());
+      } else {
+        owners.put(entry.getKey(), Owner.fromJson(entry.getValue()));
+      }
     }
   }
 
-  private static String shardsPath(String topic) {
-    return "/v1/topics/" + quote(topic) + "/shards";
-  }
+  /**
+   * Configures a {@link Client}. Only the nodes are required.
+   *
+   * <p>Credentials imply https. They default to the environment variables {@code
+   * ROSTER_TOKEN_FILE}, {@code ROSTER_USER}, {@code ROSTER_PASSWORD}, {@code ROSTER_PASSWORD_FILE},
+   * {@code ROSTER_CA_FILE}, {@code ROSTER_CERT_FILE} and {@code ROSTER_KEY_FILE}. Files are read
+   * for each use, so they can be renewed.
+   */
+  public static final class Builder {
+    private final Map<Setting, String> settings = new EnumMap<>(Setting.class);
+    private List<String> nodes = List.of();
+    private Callable<String> tokenProvider;
 
-  private static Map<String, Object> resultOf(Response response) throws RosterException {
-    if (response.status() >= 300) throw new RosterException(response);
-    return response.result();
-  }
+    private Builder() {}
 
-  private static Owner ownerOf(Object result) {
-    var it = Json.object(result);
-    return result == null
-        ? null
-        : new Owner(
-            (Long) it.get("owner_epoch"),
-            (String) it.get("member"),
-            (String) it.get("name"),
-            (String) it.get("address"));
+    /** Sets the nodes. See {@link #nodes(Collection)}. */
+    public Builder nodes(String... nodes) {
+      return nodes(List.of(nodes));
+    }
+
+    /**
+     * Sets the nodes, each as {@code [https://]host[:port]}. The default port is 9095. One DNS name
+     * with an address for each node is enough.
+     */
+    public Builder nodes(Collection<String> nodes) {
+      this.nodes = List.copyOf(nodes);
+      return this;
+    }
+
+    /** Sets a fixed bearer token. */
+    public Builder token(String token) {
+      Objects.requireNonNull(token);
+      return tokenProvider(() -> token);
+    }
+
+    /**
+     * Sets a provider of bearer tokens. It is called for each request, on another thread, and
+     * should cache. While a call is overdue no other is made, and requests carry the previous
+     * token.
+     */
+    public Builder tokenProvider(Callable<String> provider) {
+      tokenProvider = Objects.requireNonNull(provider);
+      return this;
+    }
+
+    /** Sets a file whose first line is a bearer token. */
+    public Builder tokenFile(Path path) {
+      return set(Setting.TOKEN_FILE, path);
+    }
+
+    /** Sets the user for authentication with a password. */
+    public Builder user(String user) {
+      return set(Setting.USER, user);
+    }
+
+    /** Sets the user's password. */
+    public Builder password(String password) {
+      return set(Setting.PASSWORD, password);
+    }
+
+    /** Sets a file whose first line is the user's password. */
+    public Builder passwordFile(Path path) {
+      return set(Setting.PASSWORD_FILE, path);
+    }
+
+    /** Sets the authorities to trust, in PEM. The default is the JDK's trust store. */
+    public Builder caFile(Path path) {
+      return set(Setting.CA_FILE, path);
+    }
+
+    /** Sets the client's certificate and its chain, in PEM. The file may also contain the key. */
+    public Builder certFile(Path path) {
+      return set(Setting.CERT_FILE, path);
+    }
+
+    /** Sets the certificate's key: unencrypted PKCS#8, PKCS#1 or SEC1, in PEM. */
+    public Builder keyFile(Path path) {
+      return set(Setting.KEY_FILE, path);
+    }
+
+    /**
+     * Returns a client, which has not connected yet.
+     *
+     * @throws IllegalStateException if there is no node
+     */
+    public Client build() {
+      if (nodes.isEmpty()) {
+        throw new IllegalStateException("at least one node is required");
+      }
+      return new Client(this);
+    }
+
+    private Builder set(Setting setting, Object value) {
+      settings.put(setting, value.toString());
+      return this;
+    }
   }
 }

@@ -19,10 +19,12 @@ import java.util.concurrent.FutureTask;
 /** Connects to a host name, by the rule "connect" of docs/reference/workers.md. */
 final class Dialer {
   private static final int LOOKUP_WAIT_MS = 200; // After this, the previous addresses are used.
-  private static final int ATTEMPT_DELAY_MS = 100, MAX_ATTEMPTS = 10;
+  private static final int ATTEMPT_DELAY_MS = 100;
+  private static final int MAX_ATTEMPTS = 10;
 
   private volatile List<InetAddress> addresses = List.of(); // the preferred one first
 
+  /** Tries the preferred address last from now on, because a request to it has failed. */
   void demoteFirst() {
     demote(addresses.stream().limit(1).toList());
   }
@@ -38,44 +40,59 @@ final class Dialer {
   }
 
   private List<InetAddress> resolve(String host) throws IOException, InterruptedException {
-    if (addresses.isEmpty()) return update(InetAddress.getAllByName(host));
+    if (addresses.isEmpty()) {
+      return update(InetAddress.getAllByName(host));
+    }
+    // A lookup cannot be given a timeout. If it is slow or fails, the known addresses serve.
     var lookup = new FutureTask<>(() -> update(InetAddress.getAllByName(host)));
-    Watchdog.spawn(lookup).join(LOOKUP_WAIT_MS);
+    Threads.spawn("lookup", lookup).join(LOOKUP_WAIT_MS);
     return addresses;
   }
 
+  /** Starts staggered attempts, and returns the first connection that is established. */
   Socket dial(String host, int port, int timeoutMs) throws IOException, InterruptedException {
     var targets = resolve(host);
     var sockets = new ArrayList<Socket>();
-    var results = new ExecutorCompletionService<Integer>(Watchdog::spawn);
+    var results = new ExecutorCompletionService<Integer>(task -> Threads.spawn("connect", task));
+    long deadlineMs = Clock.nowMs() + timeoutMs;
+    int failed = 0;
     try {
-      for (long failed = 0, end = Watchdog.now() + timeoutMs; Watchdog.now() < end; ) {
-        int i = sockets.size();
-        if (i < MAX_ATTEMPTS) {
+      while (Clock.nowMs() < deadlineMs) {
+        int attempt = sockets.size();
+        if (attempt < MAX_ATTEMPTS) {
+          // Addresses repeat, since a virtual one may lead to another machine each time.
+          var target = new InetSocketAddress(targets.get(attempt % targets.size()), port);
           var socket = new Socket(Proxy.NO_PROXY);
           sockets.add(socket);
           results.submit(
               () -> {
-                socket.connect(new InetSocketAddress(targets.get(i % targets.size()), port));
-                return i;
+                socket.connect(target);
+                return attempt;
               });
         }
         var result = results.poll(ATTEMPT_DELAY_MS, MILLISECONDS);
-        if (result == null) continue;
+        if (result == null) {
+          continue;
+        }
         try {
           int winner = result.get();
           demote(targets.subList(0, winner % targets.size()));
           return sockets.remove(winner);
         } catch (ExecutionException error) {
           failed++;
-          if (failed == sockets.size() && failed >= Math.min(targets.size(), MAX_ATTEMPTS)) {
+          boolean isAnyPending = failed < sockets.size();
+          boolean hasTriedAll = failed >= Math.min(targets.size(), MAX_ATTEMPTS);
+          if (hasTriedAll && !isAnyPending) {
             throw new IOException(error.getCause().getMessage(), error);
           }
         }
       }
       throw new SocketTimeoutException("the connection timed out");
     } finally {
-      for (var socket : sockets) socket.close();
+      // This also ends the attempts that are still pending.
+      for (var socket : sockets) {
+        socket.close();
+      }
     }
   }
 }

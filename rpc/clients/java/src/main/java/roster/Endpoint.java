@@ -7,6 +7,7 @@ import java.security.KeyException;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 import org.apache.hc.core5.http.HttpException;
 import org.apache.hc.core5.http.HttpHost;
 import org.apache.hc.core5.http.config.Http1Config;
@@ -25,12 +26,13 @@ final class Endpoint {
 
   private static final int MAX_IDLE_CONNECTIONS = 4;
 
-  private final String url;
+  final String url;
+
   private final Authenticator authenticator;
   private final Dialer dialer;
   private final Queue<DefaultBHttpClientConnection> idle =
       new ArrayBlockingQueue<>(MAX_IDLE_CONNECTIONS);
-  private volatile boolean hasFailed;
+  private volatile boolean isClosed;
 
   Endpoint(String url, Authenticator authenticator, Dialer dialer) {
     this.url = url;
@@ -40,12 +42,20 @@ final class Endpoint {
 
   /** Returns the endpoint to use after this one has failed. */
   Endpoint next() {
-    hasFailed = true;
-    for (var one = idle.poll(); one != null; one = idle.poll()) one.close(CloseMode.IMMEDIATE);
+    close();
     dialer.demoteFirst();
     return new Endpoint(url, authenticator, dialer);
   }
 
+  /** Closes the idle connections, and keeps no further ones. */
+  void close() {
+    isClosed = true;
+    for (var connection = idle.poll(); connection != null; connection = idle.poll()) {
+      connection.close(CloseMode.IMMEDIATE);
+    }
+  }
+
+  /** Sends one request. The body and the authorization may be null. */
   RawResponse send(String method, String path, Object body, String authorization, int timeoutMs)
       throws IOException, HttpException, KeyException, URISyntaxException, InterruptedException {
     var host = HttpHost.create(url);
@@ -53,8 +63,11 @@ final class Endpoint {
     request.setHeader("Host", host.toHostString());
     request.setHeader("Content-Type", "application/json");
     request.setHeader("User-Agent", "roster-java");
-    if (authorization != null) request.setHeader("Authorization", authorization);
-    var content = (body == null ? "" : Json.write(body)).getBytes(StandardCharsets.UTF_8);
+    if (authorization != null) {
+      request.setHeader("Authorization", authorization);
+    }
+    var json = body == null ? "" : Json.write(body);
+    var content = json.getBytes(StandardCharsets.UTF_8);
     request.setHeader("Content-Length", content.length);
     request.setEntity(new ByteArrayEntity(content, null));
 
@@ -68,24 +81,33 @@ final class Endpoint {
       var entity = response.getEntity();
       var text = entity == null ? "" : EntityUtils.toString(entity, StandardCharsets.UTF_8);
       var location = response.getFirstHeader("Location");
-      isKept =
-          executor.keepAlive(request, response, connection, context)
-              && !hasFailed
-              && idle.offer(connection);
+      boolean isReusable = executor.keepAlive(request, response, connection, context);
+      if (isReusable && !isClosed) {
+        isKept = idle.offer(connection);
+      }
       return new RawResponse(response.getCode(), location == null ? "" : location.getValue(), text);
     } finally {
-      if (!isKept) connection.close(CloseMode.IMMEDIATE);
+      if (!isKept) {
+        connection.close(CloseMode.IMMEDIATE);
+      }
     }
   }
 
   private DefaultBHttpClientConnection connect(HttpHost host, int timeoutMs)
       throws IOException, KeyException, InterruptedException {
-    for (var one = idle.poll(); one != null; one = idle.poll()) {
-      if (!one.isStale()) return one;
-      one.close(CloseMode.IMMEDIATE);
+    for (var pooled = idle.poll(); pooled != null; pooled = idle.poll()) {
+      if (!pooled.isStale()) {
+        return pooled;
+      }
+      pooled.close(CloseMode.IMMEDIATE);
     }
-    var tls = url.startsWith("http:") ? null : authenticator.sockets();
-    int port = host.getPort() >= 0 ? host.getPort() : tls == null ? 80 : 443;
+    SSLSocketFactory tls = null;
+    if (!url.startsWith("http:")) {
+      tls = authenticator.sockets();
+    }
+    // Only the URL of a redirect can lack a port.
+    int defaultPort = tls == null ? 80 : 443;
+    int port = host.getPort() >= 0 ? host.getPort() : defaultPort;
     var connection = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
     var socket = dialer.dial(host.getHostName(), port, timeoutMs);
     try {

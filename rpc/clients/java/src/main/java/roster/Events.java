@@ -9,25 +9,43 @@ import java.util.function.Consumer;
 
 /** What a worker tells the application: logs, callbacks and the last error. */
 final class Events {
-  static final int MAX_LOGGED_SHARDS = 10;
+  static final System.Logger LOGGER = System.getLogger("roster");
 
-  volatile Consumer<List<String>> onAssigned, onRevoked, onLeaseExpired;
-  volatile Runnable onLeaderLost;
+  private static final int MAX_LOGGED_SHARDS = 10;
+
   volatile Throwable lastError;
-  private final System.Logger logger = System.getLogger("roster");
+
   private final String prefix;
+  private final ApplicationThreads threads;
   private volatile CompletableFuture<Void> lastCallback = CompletableFuture.completedFuture(null);
 
-  Events(String group) {
-    prefix = "group " + group + ": ";
+  // Each callback may be null.
+  private final Consumer<List<String>> onAssigned;
+  private final Consumer<List<String>> onRevoked;
+  private final Consumer<List<String>> onLeaseExpired;
+  private final Runnable onLeaderLost;
+  private final Consumer<RosterException> onFailure;
+
+  Events(Worker.Builder builder, ApplicationThreads threads) {
+    this.threads = threads;
+    prefix = "group " + builder.group + ": ";
+    onAssigned = builder.onAssigned;
+    onRevoked = builder.onRevoked;
+    onLeaseExpired = builder.onLeaseExpired;
+    onLeaderLost = builder.onLeaderLost;
+    onFailure = builder.onFailure;
   }
 
   void info(String message) {
-    logger.log(Level.INFO, prefix + message);
+    LOGGER.log(Level.INFO, prefix + message);
+  }
+
+  void warn(String message) {
+    LOGGER.log(Level.WARNING, prefix + message);
   }
 
   void warn(String message, Throwable cause) {
-    logger.log(Level.WARNING, prefix + message, cause);
+    LOGGER.log(Level.WARNING, prefix + message, cause);
   }
 
   void assigned(Collection<String> ids) {
@@ -38,27 +56,37 @@ final class Events {
     announce("revoked ", sorted(ids), onRevoked);
   }
 
-  void leaderLost(Nodes.Response response) {
-    warn("lost the leader: " + response, null);
-    if (onLeaderLost != null) enqueue(onLeaderLost);
+  void leaderLost(Response response) {
+    warn("lost the leader: " + response);
+    if (onLeaderLost != null) {
+      enqueue(onLeaderLost);
+    }
+  }
+
+  void failed(RosterException error) {
+    LOGGER.log(Level.ERROR, prefix + "the worker has failed", error);
+    if (onFailure != null) {
+      enqueue(() -> onFailure.accept(error));
+    }
   }
 
   void overdue(Map<String, Thread> running) {
-    running.keySet().stream()
-        .limit(MAX_LOGGED_SHARDS)
-        .forEach(
-            id -> {
-              var stack = new Throwable("the stack of the work");
-              stack.setStackTrace(running.get(id).getStackTrace());
-              warn("the work on " + id + " has not stopped, and must not outlast the lease", stack);
-            });
+    for (var id : firstFew(running.keySet())) {
+      var stack = new Throwable("the stack of the work");
+      stack.setStackTrace(running.get(id).getStackTrace());
+      warn("the work on " + id + " has not stopped, and must not outlast the lease", stack);
+    }
   }
 
-  /** This callback must not wait for the others. */
+  boolean handlesLeaseExpiry() {
+    return onLeaseExpired != null;
+  }
+
+  /** This callback replaces the kill, so it must not wait for the others. */
   void leaseExpired(Collection<String> running) {
     var ids = sorted(running);
-    if (onLeaseExpired != null && !ids.isEmpty()) {
-      Watchdog.spawn(() -> onLeaseExpired.accept(ids));
+    if (handlesLeaseExpiry() && !ids.isEmpty()) {
+      threads.spawn("callback", () -> onLeaseExpired.accept(ids));
     }
   }
 
@@ -66,26 +94,38 @@ final class Events {
     lastCallback.join();
   }
 
+  /** Lists the first few ids, and counts the rest. */
+  static String summarize(Collection<String> ids) {
+    var summary = String.join(", ", firstFew(ids));
+    if (ids.size() <= MAX_LOGGED_SHARDS) {
+      return summary;
+    }
+    return summary + " and " + (ids.size() - MAX_LOGGED_SHARDS) + " more";
+  }
+
+  private static List<String> firstFew(Collection<String> ids) {
+    return ids.stream().limit(MAX_LOGGED_SHARDS).toList();
+  }
+
   private static List<String> sorted(Collection<String> ids) {
     return ids.stream().sorted().toList();
   }
 
-  static String summarize(Collection<String> ids) {
-    int rest = ids.size() - MAX_LOGGED_SHARDS;
-    return String.join(", ", ids.stream().limit(MAX_LOGGED_SHARDS).toList())
-        + (rest > 0 ? " and " + rest + " more" : "");
-  }
-
   private void announce(String event, List<String> ids, Consumer<List<String>> callback) {
-    if (ids.isEmpty()) return;
+    if (ids.isEmpty()) {
+      return;
+    }
     info(event + summarize(ids));
-    if (callback != null) enqueue(() -> callback.accept(ids));
+    if (callback != null) {
+      enqueue(() -> callback.accept(ids));
+    }
   }
 
+  /** Runs the callback after all earlier ones, in another thread, so that no heartbeat waits. */
   private synchronized void enqueue(Runnable callback) {
     lastCallback =
         lastCallback
-            .thenRunAsync(callback, Watchdog::spawn)
+            .thenRunAsync(callback, task -> threads.spawn("callback", task))
             .exceptionally(
                 error -> {
                   warn("a callback failed", error.getCause());

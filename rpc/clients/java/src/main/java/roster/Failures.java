@@ -6,39 +6,46 @@ import java.util.Map;
 final class Failures {
   private static final long MAX_BACKOFF_MS = 10_000;
   private static final long RECOVERY_MS = 60_000; // Work that runs this long counts as a success.
+  private static final int MAX_DOUBLINGS = 16; // More could overflow.
   private static final int MAX_ERROR_LENGTH = 512;
 
   boolean mustReport; // until the cluster has acknowledged a count of 0
   private int count;
   private String lastError;
-  private long startedAt = Long.MAX_VALUE;
+  private long startedAtMs = Clock.NEVER;
   private long resetSeq; // the last heartbeat that carried a count of 0
 
   void started() {
-    startedAt = Watchdog.now();
+    startedAtMs = Clock.nowMs();
   }
 
   boolean hasRunLong() {
-    return Watchdog.now() - startedAt >= RECOVERY_MS;
+    return Clock.nowMs() - startedAtMs >= RECOVERY_MS;
   }
 
   /** The error is null after a success. Returns the back-off in milliseconds. */
   long ended(Throwable error) {
-    if (error == null || hasRunLong()) count = 0;
-    startedAt = Long.MAX_VALUE;
-    if (error == null) return Member.BACKOFF_MS;
+    if (error == null || hasRunLong()) {
+      count = 0;
+    }
+    startedAtMs = Clock.NEVER;
+    if (error == null) {
+      return Member.BACKOFF_MS;
+    }
     lastError = describe(error);
     mustReport = true;
-    return Math.min(Member.BACKOFF_MS << Math.min(count++, 16), MAX_BACKOFF_MS);
+    long backoffMs = Member.BACKOFF_MS << Math.min(count, MAX_DOUBLINGS);
+    count++;
+    return Math.min(backoffMs, MAX_BACKOFF_MS);
   }
 
   /** The error and its causes. The length limit also ends a cycle of causes. */
   private static String describe(Throwable error) {
     var text = new StringBuilder(error.toString());
-    for (var cause = error.getCause();
-        cause != null && text.length() < MAX_ERROR_LENGTH;
-        cause = cause.getCause()) {
+    var cause = error.getCause();
+    while (cause != null && text.length() < MAX_ERROR_LENGTH) {
       text.append("; caused by ").append(cause);
+      cause = cause.getCause();
     }
     return text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)).replace('\0', '?');
   }
@@ -54,6 +61,8 @@ final class Failures {
   }
 
   void acknowledged(long seq) {
-    if (count == 0 && resetSeq == seq) mustReport = false;
+    if (count == 0 && resetSeq == seq) {
+      mustReport = false;
+    }
   }
 }

@@ -1,6 +1,7 @@
 package roster;
 
 import java.util.Map;
+import java.util.Optional;
 
 /** A shard that is planned to move here. Another worker still owns it, so only read. */
 public final class IncomingShard {
@@ -13,34 +14,37 @@ public final class IncomingShard {
     this.entry = Json.object(entry);
   }
 
-  /** "topic/name" */
+  /** Returns the id, which has the form {@code topic/name}. */
   public String id() {
     return id;
   }
 
+  /** Returns the name of the shard's topic. */
   public String topic() {
     return id.split("/")[0];
   }
 
+  /** Returns the shard's name within its topic, or its partition number. */
   public String name() {
     return id.split("/")[1];
   }
 
-  /** As committed when the shard was announced. The work may begin at a later offset. */
+  /** Returns the offset when the move was announced. The work may begin at a later one. */
   public long offset() {
     return (Long) entry.getOrDefault("offset", 0L);
   }
 
+  /** Returns the text that was saved with the offset, or an empty string. */
   public String text() {
     return (String) entry.getOrDefault("text", "");
   }
 
-  /** Null if the owner has no address. */
-  public String ownerAddress() {
-    return (String) entry.get("address");
+  /** Returns the address of the current owner, if it has one. */
+  public Optional<String> ownerAddress() {
+    return Optional.ofNullable((String) entry.get("address"));
   }
 
-  /** Whether the move still waits for the preparation. If it is false, return soon. */
+  /** Returns whether the move still waits for the preparation. If it is false, return soon. */
   public boolean isPending() {
     return isAnnounced;
   }

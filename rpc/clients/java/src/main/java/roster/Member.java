@@ -1,376 +1,510 @@
 package roster;
 
-import static roster.Nodes.MAX_WAIT_MS;
-import static roster.Nodes.TIMEOUT_MS;
-import static roster.Watchdog.now;
-import static roster.Watchdog.spawn;
-
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import roster.Nodes.Response;
 
-/** A member implements the client rules in docs/reference/workers.md. */
+/**
+ * One membership of a worker, from its join to its leave. It implements the rules of a client in
+ * docs/reference/workers.md.
+ *
+ * <p>The worker's thread sends one heartbeat after the other. Each shard's work has a thread, and
+ * another one monitors the deadlines. This object's lock guards all state that they share.
+ */
 final class Member {
   static final int BACKOFF_MS = 1000;
-  private static final int MAX_FAILURES = 100; // per heartbeat, to bound its size
-  private static final int MAX_OFFSETS_BYTES = 512 * 1024; // likewise
+
   private static final int FINAL_COMMIT_MS = 10_000;
-  private static final int MAX_GRACE_MS = 5000, MONITOR_INTERVAL_MS = 50;
+  private static final int MONITOR_INTERVAL_MS = 50;
+  private static final int MIN_RESPONSE_TIMEOUT_MS = 1000;
 
   /** The outcome of a long poll that wakeup() has ended. */
-  private static final Response ABANDONED = new Response(503, Map.of());
+  private static final Response ABANDONED = new Response(Response.UNAVAILABLE, Map.of());
 
   private static final String PROCESS = hostName() + ":" + ProcessHandle.current().pid();
 
-  final Worker worker;
+  /** What the response to a heartbeat means for the membership. */
+  private enum Outcome {
+    ACCEPTED,
+    /** No leader has responded. Try again at once. */
+    UNANSWERED,
+    /** The cause may pass. Try again after a backoff. */
+    REJECTED,
+    /** The membership is over, but offsets can be committed while the lease lasts. */
+    REMOVED,
+    FATAL
+  }
+
+  final WorkerContext context;
+
   private final Events events;
   private final String path;
   private final Watchdog watchdog;
-  private final Warmup warmup = new Warmup(this);
-  private final Health health = new Health(this);
-  private long drainEnd; // 0 unless it is draining
-  final Map<String, Shard> shards = new HashMap<>();
-  private final Map<String, Thread> running = new HashMap<>();
-  private Map<String, Object> lastResponse = Map.of(), assignment = Map.of();
-  private boolean isLeaving, isUrgent, hasLeader, hasJoined;
-  private CompletableFuture<Response> longPoll;
-  long sentSeq, ackedSeq;
-  volatile long stopAt, leaseEnd;
-  private long graceMs; // Work is overdue this long after it was asked to stop.
+  private final Warmup warmup;
+  private final Stalls stalls;
 
-  Member(Worker worker) throws Exception {
-    this.worker = worker;
-    events = worker.events;
-    path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(worker.group), UUID.randomUUID());
-    watchdog = new Watchdog(path + "?back_ms=" + worker.backMs(), worker.nodes);
+  /** A shard stays here until it is unassigned, its work has ended, and its offset is sent. */
+  private final Map<String, OwnedShard> shards = new HashMap<>();
+
+  private final Map<String, Thread> running = new HashMap<>();
+  private volatile Lease lease = Lease.NONE;
+  private Map<String, Object> lastResponse = Map.of();
+  private Map<String, Object> assignment = Map.of();
+  private CompletableFuture<Response> longPoll; // null unless the last heartbeat was one
+  private long sentSeq; // the sequence number of the last heartbeat
+  private long drainEndMs = Clock.NEVER;
+  private boolean isLeaving;
+  private boolean isUrgent; // The next heartbeat must not be a long poll.
+  private boolean hasLeader;
+  private boolean hasJoined; // as this or an earlier member
+
+  /** Starts the watchdog, which must know the member before the cluster does. */
+  Member(WorkerContext context, boolean isRejoin) throws IOException {
+    this.context = context;
+    events = context.events;
+    hasJoined = isRejoin;
+    warmup = new Warmup(this);
+    stalls = new Stalls(context);
+    path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(context.group), UUID.randomUUID());
+    watchdog = new Watchdog(path + "?back_ms=" + context.restartTimeoutMs, context.nodes);
   }
 
-  /** Returns when the membership and all its work have ended. */
-  void runSession(CompletableFuture<?> stop, boolean wasMember) throws Exception {
-    hasJoined = wasMember;
-    stop.whenComplete((result, error) -> drain());
-    var monitor = spawn(this::monitorLease);
+  /** Returns when the membership and all its work have ended. Throws if the worker must end too. */
+  void run() throws InterruptedException {
+    var monitor = Threads.spawn("monitor", this::monitorDeadlines);
     try {
       updateWatchdog();
-      while (!isDone()) {
-        var response = heartbeat();
-        int status = response.status();
-        hasJoined |= status == 200;
-        if (status == 200 || status == 503) continue;
-        var error = new RosterException(response);
-        boolean isRetriable =
-            Set.of(404, 409, 410, 429).contains(status)
-                || Set.of(401, 403).contains(status) && hasJoined;
-        if (!isRetriable || "FENCED_INSTANCE_ID".equals(error.error)) throw error;
-        events.lastError = error;
-        events.warn("a heartbeat was rejected: " + response, null);
-        if (status == 410) break;
-        Thread.sleep(BACKOFF_MS);
-      }
+      sendHeartbeats();
     } finally {
-      synchronized (this) {
-        stopAt = Math.min(stopAt, now());
-        leave();
-        while (!running.isEmpty()) wait();
-      }
+      // Closing the watchdog frees the shards, so the work and its commits must end before that.
+      stopAllWork();
       try {
         commitFinalOffsets();
       } finally {
         monitor.interrupt();
-        synchronized (this) {
-          events.revoked(shards.keySet());
-          shards.clear();
-        }
-        watchdog.close(Math.max(leaseEnd - now(), BACKOFF_MS));
-        synchronized (this) {
-          warmup.close();
-        }
-        events.info("left");
+        close();
       }
     }
   }
 
-  /** Offsets are committed even after 410, while the lease lasts. */
-  private void commitFinalOffsets() throws Exception {
-    for (long deadline = now() + FINAL_COMMIT_MS; !isDone() && now() < deadline; ) {
-      int status = heartbeat().status();
-      boolean isRejected = Set.of(401, 403, 404, 409, 429).contains(status);
-      if (!isRejected && !Set.of(200, 410, 503).contains(status)) return;
-      synchronized (this) {
-        for (var shard : shards.values()) {
-          if (status != 410 || shard.sentSeq != sentSeq) continue;
-          shard.ackedSeq = shard.rejectedSeq = sentSeq; // Delivered, but unconfirmed.
-        }
-        if (shards.values().stream().noneMatch(Shard::hasPendingOffset)) return;
-      }
-      if (isRejected) Thread.sleep(BACKOFF_MS);
-    }
+  Lease lease() {
+    return lease;
+  }
+
+  synchronized long nextSeq() {
+    return sentSeq + 1;
+  }
+
+  /** Returns null if the member does not hold the shard. */
+  synchronized OwnedShard heldShard(String id) {
+    return shards.get(id);
   }
 
   synchronized List<String> shardIds() {
-    return shards.values().stream().filter(Shard::mayRun).map(Shard::id).sorted().toList();
+    return shards.values().stream().filter(OwnedShard::mayRun).map(Shard::id).sorted().toList();
   }
 
-  synchronized Shard routeTo(String id, long ownerEpoch) {
-    var shard = running.containsKey(id) ? shards.get(id) : null;
-    if (shard == null || shard.ownerEpoch() != ownerEpoch || !shard.mayRun()) return null;
-    shard.isRouted = true;
-    return shard;
+  synchronized Optional<Shard> routeTo(String id, long ownerEpoch) {
+    if (!running.containsKey(id)) {
+      return Optional.empty();
+    }
+    var shard = shards.get(id);
+    if (shard.ownerEpoch() != ownerEpoch || !shard.mayRun()) {
+      return Optional.empty();
+    }
+    shard.activity.routed();
+    return Optional.of(shard);
   }
 
   synchronized Status.State state() {
-    if (isLeaving) return Status.State.LEAVING;
-    if (ackedSeq == 0) return Status.State.JOINING;
-    return now() < stopAt ? Status.State.ACTIVE : Status.State.PAUSED;
-  }
-
-  /** Reports work that is slow to stop or outlasts the lease, and ends a drain in time. */
-  private void monitorLease() {
-    for (long reportedEnd = 0; !Thread.interrupted(); Watchdog.park(MONITOR_INTERVAL_MS)) {
-      synchronized (this) {
-        long time = now();
-        reportOverdue(time);
-        if (0 < drainEnd && drainEnd <= time && !isLeaving) leave();
-        if (reportedEnd < leaseEnd && leaseEnd <= time) {
-          reportedEnd = leaseEnd;
-          events.leaseExpired(running.keySet());
-        }
-      }
+    if (isLeaving) {
+      return Status.State.LEAVING;
     }
+    if (lastResponse.isEmpty()) {
+      return Status.State.JOINING;
+    }
+    return lease.permitsWork() ? Status.State.ACTIVE : Status.State.PAUSED;
   }
 
-  private void reportOverdue(long time) {
-    var overdue = new HashMap<String, Thread>();
-    running.forEach(
-        (id, thread) -> {
-          var shard = shards.get(id);
-          boolean isOverdue = time - graceMs >= Math.min(shard.droppedAt, stopAt);
-          if (isOverdue && !shard.isOverdue) overdue.put(id, thread);
-          shard.isOverdue = isOverdue;
-        });
-    events.overdue(overdue);
-  }
-
-  private synchronized boolean isDone() {
-    return isLeaving && (shards.isEmpty() || now() >= leaseEnd);
-  }
-
-  /** Keeps working until the shards have moved, or for drain_ms. Then it leaves. */
-  private synchronized void drain() {
-    if (worker.drainMs() > 0 && !shards.isEmpty()) {
-      drainEnd = now() + Math.min(worker.drainMs(), Long.MAX_VALUE / 2); // no overflow
+  /** Leaves once the shards have moved or the drain has timed out. Further calls do nothing. */
+  synchronized void shutdown() {
+    if (isLeaving || isDraining()) {
+      return;
+    }
+    if (context.drainTimeoutMs > 0 && !shards.isEmpty()) {
+      drainEndMs = Clock.nowMs() + context.drainTimeoutMs;
       wakeup();
     } else {
       leave();
     }
   }
 
+  /** Abandons the current long poll, so that the next heartbeat is sent at once. */
+  synchronized void wakeup() {
+    isUrgent = true;
+    if (longPoll != null) {
+      longPoll.complete(ABANDONED);
+    }
+  }
+
+  private void sendHeartbeats() throws InterruptedException {
+    while (!isDone()) {
+      var response = heartbeat();
+      var outcome = outcomeOf(response);
+      if (outcome == Outcome.ACCEPTED || outcome == Outcome.UNANSWERED) {
+        continue;
+      }
+      // A fenced worker does not rejoin, since its replacement has the name now.
+      if (outcome == Outcome.FATAL || response.isFenced()) {
+        throw response.toException();
+      }
+      events.lastError = response.toException();
+      events.warn("a heartbeat was rejected: " + response);
+      if (outcome == Outcome.REMOVED) {
+        return;
+      }
+      Thread.sleep(BACKOFF_MS);
+    }
+  }
+
+  private Outcome outcomeOf(Response response) {
+    return switch (response.status()) {
+      case Response.OK -> Outcome.ACCEPTED;
+      case Response.UNAVAILABLE -> Outcome.UNANSWERED;
+      case Response.GONE -> Outcome.REMOVED;
+      case Response.NOT_FOUND, Response.CONFLICT, Response.TOO_MANY_REQUESTS -> Outcome.REJECTED;
+      // Credentials that have worked once may be in the middle of a rotation.
+      case Response.UNAUTHORIZED, Response.FORBIDDEN ->
+          hasJoined ? Outcome.REJECTED : Outcome.FATAL;
+      default -> Outcome.FATAL;
+    };
+  }
+
+  private boolean isDraining() {
+    return drainEndMs != Clock.NEVER;
+  }
+
+  private synchronized boolean isDone() {
+    return isLeaving && (shards.isEmpty() || lease.hasEnded());
+  }
+
   private synchronized void leave() {
     isLeaving = true;
-    for (var shard : shards.values()) shard.drop();
+    shards.values().forEach(OwnedShard::drop);
     wakeup();
     notifyAll();
   }
 
-  /** Abandons the current long poll, so that the next heartbeat is sent at once. */
-  synchronized void wakeup() {
-    isUrgent = true;
-    if (longPoll != null) longPoll.complete(ABANDONED);
+  private synchronized void stopAllWork() throws InterruptedException {
+    // No heartbeat is sent during this wait, so a flush() must not wait for one.
+    lease = lease.stopped();
+    leave();
+    while (!running.isEmpty()) {
+      wait();
+    }
   }
 
-  private Response heartbeat() throws Exception {
-    long sent = now();
-    var response = send(sent).get();
-    if (response.status() == 200) applyResponse(response, sent);
-    else wakeup();
-    if (response.status() == 503 && !ABANDONED.equals(response)) {
-      events.lastError = new RosterException(response);
-      if (hasLeader) events.leaderLost(response);
+  private void commitFinalOffsets() throws InterruptedException {
+    long deadlineMs = Clock.nowMs() + FINAL_COMMIT_MS;
+    while (!isDone() && Clock.nowMs() < deadlineMs) {
+      var outcome = outcomeOf(heartbeat());
+      if (outcome == Outcome.FATAL) {
+        return;
+      }
+      synchronized (this) {
+        if (outcome == Outcome.REMOVED) {
+          shards.values().forEach(shard -> shard.deliveredUnconfirmed(sentSeq));
+        }
+        if (shards.values().stream().noneMatch(OwnedShard::hasPendingOffset)) {
+          return;
+        }
+      }
+      if (outcome == Outcome.REJECTED) {
+        Thread.sleep(BACKOFF_MS);
+      }
+    }
+  }
+
+  private void close() throws InterruptedException {
+    synchronized (this) {
+      events.revoked(shards.keySet());
+      shards.clear();
+    }
+    // After the lease the shards are freed anyway, so a longer wait would gain nothing.
+    watchdog.close(Math.max(lease.endMs() - Clock.nowMs(), BACKOFF_MS));
+    synchronized (this) {
+      warmup.close();
+    }
+    events.info("left");
+  }
+
+  /** Reports work that is slow to stop or outlasts the lease, and ends a drain in time. */
+  private void monitorDeadlines() {
+    long reportedEndMs = 0;
+    while (!Threads.isInterrupted()) {
+      synchronized (this) {
+        long nowMs = Clock.nowMs();
+        reportOverdueWork(nowMs);
+        if (nowMs >= drainEndMs && !isLeaving) {
+          leave();
+        }
+        if (nowMs >= lease.endMs() && lease.endMs() > reportedEndMs) {
+          reportedEndMs = lease.endMs();
+          events.leaseExpired(running.keySet());
+        }
+      }
+      Threads.pause(MONITOR_INTERVAL_MS);
+    }
+  }
+
+  private void reportOverdueWork(long nowMs) {
+    var newlyOverdue = new HashMap<String, Thread>();
+    for (var entry : running.entrySet()) {
+      var shard = shards.get(entry.getKey());
+      long askedToStopAtMs = Math.min(shard.droppedAtMs, lease.stopAtMs());
+      boolean isOverdue = nowMs - askedToStopAtMs >= lease.graceMs();
+      if (isOverdue && !shard.isOverdue) {
+        newlyOverdue.put(shard.id(), entry.getValue());
+      }
+      shard.isOverdue = isOverdue;
+    }
+    events.overdue(newlyOverdue);
+  }
+
+  private Response heartbeat() {
+    long sentAtMs = Clock.nowMs();
+    var response = send(sentAtMs).join();
+    if (response.status() == Response.OK) {
+      applyResponse(response.body(), sentAtMs);
+      return response;
+    }
+    // The lease was not renewed, so the next heartbeat has no time for a long poll.
+    wakeup();
+    if (response.status() == Response.UNAVAILABLE && !ABANDONED.equals(response)) {
+      events.lastError = response.toException();
+      if (hasLeader) {
+        events.leaderLost(response);
+      }
       hasLeader = false;
     }
     return response;
   }
 
-  /** Fills offsets, the least recently committed first. Returns the ids that did not fit. */
-  private List<String> selectOffsets(Map<String, Object> offsets) {
-    var pending =
-        shards.values().stream()
-            .filter(Shard::hasPendingOffset)
-            .sorted(Comparator.comparingLong(shard -> shard.ackedSeq))
-            .toList();
-    int bytes = 0;
-    for (var shard : pending) {
-      var entry = Json.write(Map.of(shard.id(), shard.saved));
-      bytes += entry.getBytes(StandardCharsets.UTF_8).length;
-      if (bytes > MAX_OFFSETS_BYTES) break;
-      offsets.put(shard.id(), shard.saved);
-      shard.sentSeq = sentSeq + 1;
-    }
-    return pending.stream().skip(offsets.size()).map(Shard::id).toList();
-  }
-
-  private synchronized CompletableFuture<Response> send(long sent) {
-    var offsets = new HashMap<String, Object>();
-    var deferred = selectOffsets(offsets);
-    long leftMs = Math.min(Math.max(stopAt - sent, 0), 2 * MAX_WAIT_MS);
-    long waitMs = isUrgent || !deferred.isEmpty() ? 0 : leftMs / 2;
-    long timeoutMs = leftMs > 0 ? waitMs + Math.max(leftMs / 4, 1000) : TIMEOUT_MS;
-
-    Map<String, Object> finished = new HashMap<>(),
-        load = new HashMap<>(),
-        failures = new HashMap<>(),
-        heartbeat = new HashMap<>(worker.options),
-        released = new HashMap<>(Json.object(lastResponse.get("release")));
-    shards.forEach(
-        (id, shard) -> {
-          if (shard.isFinished && !running.containsKey(id)) finished.put(id, shard.ownerEpoch());
-          if (shard.load != null) load.put(id, shard.load);
-          if (shard.failures.mustReport && failures.size() < MAX_FAILURES) {
-            failures.put(id, shard.failures.report(shard.ownerEpoch(), sentSeq + 1));
-          }
-        });
-    released.keySet().removeAll(running.keySet());
-    deferred.forEach(released::remove);
-    deferred.forEach(finished::remove);
-    heartbeat.remove("back_ms");
-    heartbeat.remove("drain_ms");
-    if (drainEnd > 0) heartbeat.put("draining", true);
+  /** Sends a heartbeat from another thread, so that wakeup() can end the wait for its response. */
+  private synchronized CompletableFuture<Response> send(long nowMs) {
+    sentSeq++;
+    var heartbeat = membershipFields(nowMs);
+    var report = new ShardReport(shards.values(), running.keySet(), sentSeq);
+    report.addTo(heartbeat, Json.object(lastResponse.get("release")));
     warmup.report(heartbeat);
-    health.reportLag(heartbeat);
-    health.reportStalls(
-        heartbeat, running, (Long) lastResponse.getOrDefault("stall_ms", Health.DEFAULT_STALL_MS));
-    heartbeat.put("rejoin", hasJoined);
-    if (worker.formerCluster != null) heartbeat.put("former_cluster", worker.formerCluster);
-    heartbeat.putAll(
-        Map.of(
-            "topics",
-            worker.topics,
-            "wait_ms",
-            waitMs,
-            "version",
-            sent < leaseEnd ? lastResponse.get("version") : 0,
-            "leaving",
-            isLeaving && worker.backMs() == 0,
-            "process",
-            PROCESS,
-            "failures",
-            failures,
-            "offsets",
-            offsets,
-            "released",
-            released,
-            "finished",
-            finished,
-            "load",
-            load));
+    long thresholdMs = (Long) lastResponse.getOrDefault("stall_ms", Stalls.DEFAULT_THRESHOLD_MS);
+    var stalled = stalls.report(shards, running, thresholdMs);
+    if (!stalled.isEmpty()) {
+      heartbeat.put("stalled", stalled);
+    }
+
+    // Of the time until the work must stop, the long poll takes half and its response a quarter.
+    // That leaves a quarter for trying another node.
+    int leftMs = (int) Math.min(Math.max(lease.stopAtMs() - nowMs, 0), 2 * Nodes.MAX_WAIT_MS);
+    boolean mayWait = !isUrgent && !report.hasDeferredOffsets();
+    int waitMs = mayWait ? leftMs / 2 : 0;
+    int timeoutMs = waitMs + responseTimeoutMs(leftMs);
+    heartbeat.put("wait_ms", waitMs);
 
     var response =
         CompletableFuture.supplyAsync(
-            () -> worker.nodes.heartbeat(path, heartbeat, (int) timeoutMs), Watchdog::spawn);
+            () -> context.nodes.heartbeat(path, heartbeat, timeoutMs),
+            task -> Threads.spawn("heartbeat", task));
     longPoll = waitMs > 0 ? response : null;
-    isUrgent = !deferred.isEmpty();
-    sentSeq++;
+    isUrgent = report.hasDeferredOffsets();
     return response;
   }
 
-  private synchronized void applyResponse(Response response, long sent) {
-    lastResponse = response.result();
-    leaseEnd = sent + (Long) lastResponse.get("valid_ms");
-    stopAt = leaseEnd - (leaseEnd - sent) / 3;
-    graceMs = Math.min((leaseEnd - stopAt) / 2, MAX_GRACE_MS);
-    if (lastResponse.get("max_text_bytes") instanceof Long limit) worker.maxTextBytes = limit;
-    if (Boolean.TRUE.equals(lastResponse.get("has_offsets"))) {
-      worker.formerCluster = (String) lastResponse.get("cluster");
+  private static int responseTimeoutMs(int leftMs) {
+    if (leftMs == 0) {
+      return Nodes.TIMEOUT_MS;
     }
+    return Math.max(leftMs / 4, MIN_RESPONSE_TIMEOUT_MS);
+  }
+
+  private Map<String, Object> membershipFields(long nowMs) {
+    var fields = new HashMap<>(context.joinFields);
+    fields.put("process", PROCESS);
+    fields.put("rejoin", hasJoined);
+    if (context.formerCluster != null) {
+      fields.put("former_cluster", context.formerCluster);
+    }
+    // Without a lease the assignment may be outdated. Version 0 asks for all of it.
+    boolean hasLease = nowMs < lease.endMs();
+    fields.put("version", hasLease ? lastResponse.get("version") : 0);
+    // "leaving" would move the shards that are to be reserved for a restart.
+    fields.put("leaving", isLeaving && context.restartTimeoutMs == 0);
+    if (isDraining()) {
+      fields.put("draining", true);
+    }
+    return fields;
+  }
+
+  private synchronized void applyResponse(Map<String, Object> response, long sentAtMs) {
+    lease = Lease.granted(sentAtMs, (Long) response.get("valid_ms"));
     updateWatchdog();
-    if (!hasLeader) events.info(ackedSeq == 0 ? "joined" : "reached a leader again");
-    hasLeader = worker.hasJoined = true;
-    ackedSeq = sentSeq;
-    if (drainEnd > 0 && Boolean.TRUE.equals(lastResponse.get("drained"))) leave();
-    assignment =
-        isLeaving ? Map.of() : Json.object(lastResponse.getOrDefault("shards", assignment));
-    var previous = Map.copyOf(shards);
-    previous.forEach(this::stopIfLost);
-    events.revoked(notHeld(previous.keySet()));
-    events.assigned(notHeld(assignment.keySet()));
-    warmup.update(
-        isLeaving ? Map.of() : Json.object(lastResponse.get("prepare")), assignment.keySet());
-    assignment.forEach(this::startIfIdle);
+    context.heartbeatAccepted(response);
+    if (!hasLeader) {
+      events.info(lastResponse.isEmpty() ? "joined" : "reached a leader again");
+    }
+    hasLeader = true;
+    hasJoined = true;
+    lastResponse = response;
+    if (response.containsKey("shards")) {
+      assignment = Json.object(response.get("shards"));
+    }
+    if (isDraining() && Boolean.TRUE.equals(response.get("drained"))) {
+      leave();
+    }
+
+    shards.values().forEach(this::acknowledge);
+    if (isLeaving) {
+      reconcile(Map.of(), Map.of());
+    } else {
+      reconcile(assignment, Json.object(response.get("prepare")));
+    }
     notifyAll();
   }
 
-  private List<String> notHeld(Set<String> ids) {
-    return ids.stream().filter(id -> !shards.containsKey(id)).toList();
-  }
-
-  private void stopIfLost(String id, Shard shard) {
-    if (shard.sentSeq == ackedSeq) shard.ackedSeq = ackedSeq;
-    shard.failures.acknowledged(ackedSeq);
-    if (shard.failures.hasRunLong()) worker.hasSucceeded = true;
-    if (Json.object(lastResponse.get("refused")).get(id) instanceof String why) {
-      events.warn("the offset of %s was rejected: %s".formatted(id, why), null);
-      shard.rejectedSeq = sentSeq;
-      if (!running.containsKey(id)) shard.isFinished = false; // It is sent only then.
+  /** Records what became of the shard's part of the last heartbeat. */
+  private void acknowledge(OwnedShard shard) {
+    shard.acknowledged(sentSeq);
+    if (shard.failures.hasRunLong()) {
+      context.hasSucceeded = true;
     }
-    if (Objects.equals(Json.object(assignment.get(id)).get("owner_epoch"), shard.ownerEpoch()))
+    var reason = (String) Json.object(lastResponse.get("refused")).get(shard.id());
+    if (reason == null) {
       return;
-    shard.drop();
-    if (!running.containsKey(id) && !shard.hasPendingOffset()) shards.remove(id);
-  }
-
-  private void startIfIdle(String id, Object start) {
-    shards.putIfAbsent(id, new Shard(this, id, start));
-    var shard = shards.get(id);
-    if (!running.containsKey(id)
-        && shard.mayRun()
-        && now() >= shard.restartAt
-        && warmup.claim(id)) {
-      shard.failures.started();
-      shard.resetActivity();
-      running.put(id, spawn(() -> run(shard)));
+    }
+    events.warn("the offset of %s was rejected: %s".formatted(shard.id(), reason));
+    var epochToRelease = Json.object(lastResponse.get("release")).get(shard.id());
+    boolean isOwner =
+        isListed(shard, assignment) || Objects.equals(epochToRelease, shard.ownerEpoch());
+    if (isOwner) {
+      shard.commitRejected(sentSeq, reason);
+    } else {
+      shard.commitLost(sentSeq);
+    }
+    // A finish is sent only after the work has ended, so only then can it have been rejected.
+    if (!running.containsKey(shard.id())) {
+      shard.isFinished = false;
     }
   }
 
-  private void run(Shard shard) {
-    Thread.currentThread().setName("roster " + shard.id());
-    Throwable failure = null;
-    try {
-      updateWatchdog();
-      if (shard.mayRun()) worker.work.on(shard);
-    } catch (Throwable error) {
-      failure = error;
-      events.lastError = error;
-      events.warn("the work on %s failed".formatted(shard.id()), error);
-    } finally {
-      synchronized (this) {
-        running.remove(shard.id());
-        updateWatchdog();
-        boolean wasStopped = !shard.mayRun() && !shard.isFinished;
-        if (shard.failures.hasRunLong() || failure == null && !wasStopped) {
-          worker.hasSucceeded = true;
-        }
-        if (failure != null && !wasStopped) worker.hasFailed = true;
-        long backoffMs = shard.failures.ended(failure);
-        if (!wasStopped) shard.restartAt = now() + backoffMs;
-        if (!shard.mayRun() || failure != null) wakeup();
-        notifyAll();
+  private static boolean isListed(Shard shard, Map<String, Object> entries) {
+    var entry = Json.object(entries.get(shard.id()));
+    return Objects.equals(entry.get("owner_epoch"), shard.ownerEpoch());
+  }
+
+  /** Stops work before it starts any, since a shard can return under a new owner epoch. */
+  private void reconcile(Map<String, Object> assigned, Map<String, Object> announced) {
+    var revoked = new ArrayList<String>();
+    for (var shard : shards.values()) {
+      if (isListed(shard, assigned)) {
+        continue;
+      }
+      shard.drop();
+      if (!running.containsKey(shard.id()) && !shard.hasPendingOffset()) {
+        revoked.add(shard.id());
       }
     }
+    revoked.forEach(shards::remove);
+    events.revoked(revoked);
+
+    var added = assigned.keySet().stream().filter(id -> !shards.containsKey(id)).toList();
+    events.assigned(added);
+    warmup.update(announced, assigned.keySet());
+    for (var id : added) {
+      shards.put(id, new OwnedShard(this, id, Json.object(assigned.get(id))));
+    }
+    for (var id : assigned.keySet()) {
+      startIfIdle(shards.get(id));
+    }
+  }
+
+  private void startIfIdle(OwnedShard shard) {
+    if (running.containsKey(shard.id()) || !shard.mayRun()) {
+      return;
+    }
+    if (Clock.nowMs() < shard.restartAtMs) {
+      return;
+    }
+    if (!warmup.claim(shard.id())) {
+      return;
+    }
+    shard.failures.started();
+    shard.activity.reset();
+    var thread = context.threads.spawn(shard.id(), () -> runWork(shard));
+    running.put(shard.id(), thread);
+  }
+
+  private void runWork(OwnedShard shard) {
+    Throwable failure = null;
+    boolean isLost = false;
+    try {
+      // Arm the watchdog first, and then check the lease: this thread may have started late.
+      updateWatchdog();
+      if (shard.mayRun()) {
+        context.work.run(shard);
+      }
+    } catch (Throwable error) {
+      isLost = ShardLostException.isCauseOf(error);
+      if (!isLost) {
+        failure = error;
+        events.lastError = error;
+        events.warn("the work on %s failed".formatted(shard.id()), error);
+      }
+    } finally {
+      workEnded(shard, failure, isLost);
+    }
+  }
+
+  /** The failure is null if the work has returned, or has lost its shard. */
+  private synchronized void workEnded(OwnedShard shard, Throwable failure, boolean isLost) {
+    running.remove(shard.id());
+    updateWatchdog();
+
+    // How work ends after it was told to stop says nothing about the worker's readiness.
+    boolean wasStopped = !shard.mayRun() && !shard.isFinished;
+    if (!wasStopped && !isLost) {
+      if (failure == null) {
+        context.hasSucceeded = true;
+      } else {
+        context.hasFailed = true;
+      }
+    }
+    if (shard.failures.hasRunLong()) {
+      context.hasSucceeded = true;
+    }
+
+    long backoffMs = shard.failures.ended(failure);
+    if (!wasStopped) {
+      shard.restartAtMs = Clock.nowMs() + backoffMs;
+    }
+    // The cluster should learn of a release, a finish or a failure at once.
+    if (!shard.mayRun() || failure != null) {
+      wakeup();
+    }
+    notifyAll();
   }
 
   private synchronized void updateWatchdog() {
-    boolean mustKill = !running.isEmpty() && events.onLeaseExpired == null;
-    watchdog.update(mustKill ? leaseEnd : Long.MAX_VALUE, Events.summarize(running.keySet()));
+    boolean mustKill = !running.isEmpty() && !events.handlesLeaseExpiry();
+    long killAtMs = mustKill ? lease.endMs() : Clock.NEVER;
+    watchdog.update(killAtMs, Events.summarize(running.keySet()));
   }
 
   /** InetAddress.getLocalHost() would depend on DNS. */

@@ -1,129 +1,178 @@
 package roster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.gson.JsonParseException;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.security.KeyException;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 
-/** HTTP client for the worker port. Threads may share it. */
-public class Nodes {
-  record Response(int status, Map<String, Object> result) {
-    @Override
-    public String toString() {
-      return status + ": " + result.get("message");
-    }
-  }
+/**
+ * Sends requests to the worker ports of a cluster, and follows its leader. It is thread-safe. A
+ * failure is returned as a response, with the status 503 if no leader was reached.
+ */
+final class Nodes {
+  static final int TIMEOUT_MS = 3000;
+  static final int MAX_WAIT_MS = 25_000; // of a long poll
 
-  static final int TIMEOUT_MS = 3000, MAX_WAIT_MS = 25_000;
+  private static final int DEFAULT_PORT = 9095;
+  private static final int RETRY_PERIOD_MS = 10_000;
   private static final int HEARTBEAT_TOKEN_WAIT_MS = 100;
+  private static final long BACKOFF_STEP_MS = 20;
+  private static final long MAX_BACKOFF_MS = 250;
+  private static final int FIRST_LOGGED_FAILURE = 10; // An ordinary election causes fewer.
+  private static final int FAILURES_PER_LOG = 100;
 
-  volatile List<String> urls;
-  private volatile int failures;
   final Authenticator authenticator;
+  volatile List<String> urls; // the presumed leader first
+
+  private final AtomicInteger consecutiveFailures = new AtomicInteger();
   private final Map<String, Endpoint> endpoints = new ConcurrentHashMap<>();
 
-  /** Each is "[https://]host[:9095]". Credentials come from the environment. */
-  public Nodes(List<String> nodes) {
-    this(nodes, new Credentials());
+  Nodes(List<String> nodes, Authenticator authenticator) {
+    this.authenticator = authenticator;
+    urls = nodes.stream().map(this::toUrl).toList();
   }
 
-  public Nodes(List<String> nodes, Credentials credentials) {
-    if (nodes.isEmpty()) throw new IllegalArgumentException("at least one node is required");
-    authenticator = new Authenticator(credentials);
-    var scheme = authenticator.hasCredentials() ? "https://" : "http://";
-    urls =
-        nodes.stream()
-            .map(node -> (node.contains("://") ? "" : scheme) + node.replaceAll("/+$", ""))
-            .map(url -> url.matches(".*:\\d+") ? url : url + ":9095")
-            .toList();
+  /** Escapes a segment of a path, or a value of a query. */
+  static String quote(String part) {
+    return URLEncoder.encode(part, UTF_8).replace("+", "%20");
   }
 
   /** Tries the nodes for ten seconds, in addition to a long poll of waitMs. */
   Response request(String method, String path, Object body, int waitMs) {
-    for (long deadline = Watchdog.now() + waitMs + 10_000; ; ) {
+    long deadlineMs = Clock.nowMs() + waitMs + RETRY_PERIOD_MS;
+    while (true) {
       var response = attempt(method, path, body, waitMs + TIMEOUT_MS);
-      if (response.status != 503
-          || Watchdog.now() > deadline
-          || Thread.currentThread().isInterrupted()) return response;
+      boolean mayRetry = Clock.nowMs() <= deadlineMs && !Threads.isInterrupted();
+      if (response.status() != Response.UNAVAILABLE || !mayRetry) {
+        return response;
+      }
     }
   }
 
+  /** Like attempt(), but a slow token provider cannot use up the lease. */
   Response heartbeat(String path, Object body, int timeoutMs) {
     return exchange("PUT", path, body, timeoutMs, HEARTBEAT_TOKEN_WAIT_MS, "version", "valid_ms");
   }
 
   /**
-   * Asks the first node. If that fails, the status is 503, and another node comes first. A success
-   * without the required integer fields is not from Roster, and counts as a failure.
+   * Asks the first node. If that fails, another node comes first. A success without the required
+   * integer fields is not from Roster, and counts as a failure.
    */
   Response attempt(String method, String path, Object body, int timeoutMs, String... required) {
     return exchange(method, path, body, timeoutMs, TIMEOUT_MS, required);
   }
 
+  /** Closes the idle connections now, and the others when their requests end. */
+  void disconnect() {
+    for (var url : endpoints.keySet()) {
+      var endpoint = endpoints.remove(url);
+      if (endpoint != null) {
+        endpoint.close();
+      }
+    }
+  }
+
+  private String toUrl(String node) {
+    var url = node.replaceAll("/+$", "");
+    if (!url.contains("://")) {
+      var scheme = authenticator.hasCredentials() ? "https://" : "http://";
+      url = scheme + url;
+    }
+    boolean hasPort = url.matches(".*:\\d+");
+    return hasPort ? url : url + ":" + DEFAULT_PORT;
+  }
+
   private Response exchange(
       String method, String path, Object body, int timeoutMs, int tokenWaitMs, String... required) {
-    var node = urls.get(0);
-    var next = new LinkedHashSet<String>();
     var endpoint =
-        endpoints.computeIfAbsent(node, it -> new Endpoint(it, authenticator, new Dialer()));
-    Object failure;
+        endpoints.computeIfAbsent(
+            urls.get(0), url -> new Endpoint(url, authenticator, new Dialer()));
     try {
       var authorization = authenticator.authorization(tokenWaitMs);
       var raw = endpoint.send(method, path, body, authorization, timeoutMs);
-      int status = raw.status();
-      var result = parse(raw, required);
-      if (status != 307 && status < 500) {
-        failures = 0;
-        return new Response(status, result);
+      var response = parse(raw, required);
+      if (response.status() == Response.REDIRECT) {
+        return failOver(endpoint, redirectTarget(endpoint.url, raw.location(), response), response);
       }
-      failure = new Response(status, result);
-      // A port with TLS redirects plain requests to https.
-      // Credentials go only where a node sends them, and never from https to http.
-      if (status == 307 && result.containsKey("code")) {
-        var to = raw.location().split("/v1/")[0];
-        if (to.startsWith("https:") || node.startsWith("http:")) next.add(to);
+      if (response.status() >= Response.SERVER_ERROR) {
+        return failOver(endpoint, Optional.empty(), response);
       }
+      consecutiveFailures.set(0);
+      return response;
     } catch (KeyException error) {
-      return new Response(401, Map.of("message", "unreadable credentials: " + error.getMessage()));
+      return Response.failure(
+          Response.UNAUTHORIZED, "unreadable credentials: " + error.getMessage());
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+      return failOver(endpoint, Optional.empty(), error);
     } catch (Exception error) {
-      if (error instanceof InterruptedException) Thread.currentThread().interrupt();
-      failure = error;
+      return failOver(endpoint, Optional.empty(), error);
     }
-    endpoints.compute(node, (it, current) -> endpoint.equals(current) ? current.next() : current);
-    next.addAll(urls);
-    next.remove(node);
-    next.add(node);
-    urls = List.copyOf(next);
-    Watchdog.park(Math.min(20L * failures++, 250));
-    var message = "no leader at %s: %s".formatted(node, failure);
-    if (failures % 100 == 10) System.getLogger("roster").log(Level.WARNING, message);
-    return new Response(503, Map.of("message", message));
   }
 
-  static String quote(String part) {
-    return URLEncoder.encode(part, StandardCharsets.UTF_8).replace("+", "%20");
+  /**
+   * A follower redirects to the leader, and a port with TLS redirects plain requests to https.
+   * Credentials go only where a node sends them, and never from https to http.
+   */
+  private static Optional<String> redirectTarget(String from, String location, Response response) {
+    var target = location.split("/v1/")[0];
+    boolean isFromRoster = response.body().containsKey("code");
+    boolean keepsSecurity = target.startsWith("https:") || from.startsWith("http:");
+    if (isFromRoster && keepsSecurity) {
+      return Optional.of(target);
+    }
+    return Optional.empty();
+  }
+
+  /** Puts the leader first if it is known, and the failed node last. Then it backs off. */
+  private Response failOver(Endpoint failed, Optional<String> leader, Object cause) {
+    // Concurrent requests fail together, but only one of them may advance to the next address.
+    endpoints.computeIfPresent(
+        failed.url,
+        (url, current) -> {
+          if (failed.equals(current)) {
+            return current.next();
+          }
+          return current;
+        });
+    var order = new LinkedHashSet<String>();
+    leader.ifPresent(order::add);
+    order.addAll(urls);
+    order.remove(failed.url);
+    order.add(failed.url);
+    urls = List.copyOf(order);
+
+    int failures = consecutiveFailures.incrementAndGet();
+    Threads.pause(Math.min(BACKOFF_STEP_MS * (failures - 1), MAX_BACKOFF_MS));
+    var message = "no leader at %s: %s".formatted(failed.url, cause);
+    if (failures % FAILURES_PER_LOG == FIRST_LOGGED_FAILURE) {
+      Events.LOGGER.log(Level.WARNING, message);
+    }
+    return Response.failure(Response.UNAVAILABLE, message);
   }
 
   /** A proxy's error page is not JSON, and counts as a failure of that node. */
-  private static Map<String, Object> parse(Endpoint.RawResponse raw, String... required)
-      throws IOException {
-    if (raw.status() == 200 && raw.text().isBlank()) {
+  private static Response parse(Endpoint.RawResponse raw, String... required) throws IOException {
+    if (raw.status() == Response.OK && raw.text().isBlank()) {
       throw new IOException("status 200 without a body");
     }
     try {
-      var result = Json.parse(raw.text());
+      var response = new Response(raw.status(), Json.parse(raw.text()));
       for (var field : required) {
-        if (raw.status() < 300 && !(result.get(field) instanceof Long)) {
+        if (response.isSuccess() && !(response.body().get(field) instanceof Long)) {
           throw new IOException("status " + raw.status() + " without " + field);
         }
       }
-      return result;
+      return response;
     } catch (JsonParseException error) {
       throw new IOException("status " + raw.status() + " without a JSON body", error);
     }

@@ -17,14 +17,21 @@ import java.util.stream.Stream;
 
 /** Reads certificates and unencrypted private keys from PEM text (RFC 7468). */
 final class Pem {
-  private static final int INTEGER = 0x02, OCTET_STRING = 0x04, SEQUENCE = 0x30;
+  private static final int INTEGER = 0x02;
+  private static final int OCTET_STRING = 0x04;
+  private static final int SEQUENCE = 0x30;
+
+  /** With this bit, the first byte of a DER length counts the bytes that hold the length. */
+  private static final int LONG_FORM = 0x80;
 
   private Pem() {}
 
   static X509Certificate[] certificates(String pem) throws GeneralSecurityException {
     var all = new ByteArrayOutputStream();
     blocks(pem, "CERTIFICATE").forEach(all::writeBytes);
-    if (all.size() == 0) throw new KeyException("BEGIN CERTIFICATE is missing");
+    if (all.size() == 0) {
+      throw new KeyException("BEGIN CERTIFICATE is missing");
+    }
     return CertificateFactory.getInstance("X.509")
         .generateCertificates(new ByteArrayInputStream(all.toByteArray()))
         .toArray(X509Certificate[]::new);
@@ -35,17 +42,16 @@ final class Pem {
     if (pem.contains("BEGIN ENCRYPTED") || pem.contains("4,ENCRYPTED")) {
       throw new KeyException("the key is encrypted; decrypt it with openssl pkey");
     }
-    var pkcs8 =
-        blocks(pem, "PRIVATE KEY")
-            .findFirst()
-            .or(
-                () ->
-                    blocks(pem, "(?:RSA|EC) PRIVATE KEY")
-                        .findFirst()
-                        .map(key -> toPkcs8(key, publicKey.getEncoded())))
-            .orElseThrow(() -> new KeyException("BEGIN PRIVATE KEY is missing"));
+    var pkcs8 = blocks(pem, "PRIVATE KEY").findFirst();
+    if (pkcs8.isEmpty()) {
+      var traditional = blocks(pem, "(?:RSA|EC) PRIVATE KEY").findFirst();
+      pkcs8 = traditional.map(key -> toPkcs8(key, publicKey.getEncoded()));
+    }
+    if (pkcs8.isEmpty()) {
+      throw new KeyException("BEGIN PRIVATE KEY is missing");
+    }
     return KeyFactory.getInstance(publicKey.getAlgorithm())
-        .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
+        .generatePrivate(new PKCS8EncodedKeySpec(pkcs8.get()));
   }
 
   /**
@@ -53,19 +59,33 @@ final class Pem {
    * AlgorithmIdentifier. That is also the first element of the public key, and below 128 bytes.
    */
   private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
-    int start = 2 + (publicKey[1] < 0 ? publicKey[1] & 0x7f : 0);
-    var algorithm = Arrays.copyOfRange(publicKey, start, start + 2 + publicKey[start + 1]);
-    return der(SEQUENCE, der(INTEGER, new byte[1]), algorithm, der(OCTET_STRING, key));
+    // Skip the tag and the length of the outer sequence.
+    int start = 2;
+    int lengthByte = Byte.toUnsignedInt(publicKey[1]);
+    if (lengthByte >= LONG_FORM) {
+      start += lengthByte - LONG_FORM;
+    }
+    int end = start + 2 + publicKey[start + 1];
+    var algorithm = Arrays.copyOfRange(publicKey, start, end);
+    var version = der(INTEGER, new byte[] {0});
+    return der(SEQUENCE, version, algorithm, der(OCTET_STRING, key));
   }
 
+  /** Encodes an element of less than 64 KiB. */
   private static byte[] der(int tag, byte[]... parts) {
     int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
     var out = new ByteArrayOutputStream();
     out.write(tag);
-    if (length > 0x7f) out.write(length > 0xff ? 0x82 : 0x81);
-    if (length > 0xff) out.write(length >> 8);
+    if (length > 0xff) {
+      out.write(LONG_FORM | 2);
+      out.write(length >> 8);
+    } else if (length >= LONG_FORM) {
+      out.write(LONG_FORM | 1);
+    }
     out.write(length);
-    for (var part : parts) out.writeBytes(part);
+    for (var part : parts) {
+      out.writeBytes(part);
+    }
     return out.toByteArray();
   }
 

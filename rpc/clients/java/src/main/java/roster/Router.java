@@ -1,21 +1,33 @@
 package roster;
 
+import java.lang.System.Logger.Level;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
-import roster.Client.Owner;
 
 /** Routes calls to the owners of shards, which it caches with a watch. Threads may share it. */
 public final class Router implements AutoCloseable {
-  /** Sends a call. It throws NotOwnerException if the callee has rejected it as no owner. */
-  public interface Send<T, E extends Exception> {
-    T to(Owner owner) throws E, InterruptedException;
+  /**
+   * Sends a call with the application's own protocol.
+   *
+   * @param <T> the result of the call
+   * @param <E> the checked exception that the call can throw, if any
+   */
+  @FunctionalInterface
+  public interface Sender<T, E extends Exception> {
+    /**
+     * Sends the call, with the owner epoch, to the owner's address.
+     *
+     * @throws NotOwnerException if the callee has rejected the call because it is not the owner
+     */
+    T send(Owner owner) throws E, InterruptedException;
   }
 
   private static final int RETRY_INTERVAL_MS = 20;
-  private static final int MURMUR_SEED = 0x9747b28c, MURMUR_FACTOR = 0x5bd1e995;
+  private static final int MURMUR_SEED = 0x9747b28c;
+  private static final int MURMUR_FACTOR = 0x5bd1e995;
 
   private final Thread watcher;
   private volatile Map<String, Owner> owners = Map.of();
@@ -23,32 +35,40 @@ public final class Router implements AutoCloseable {
   private volatile boolean isClosed;
 
   Router(Client client, String group) {
-    watcher = Watchdog.spawn(() -> watch(client, group));
+    watcher = Threads.spawn("router", () -> watch(client, group));
   }
 
   /**
-   * Returns the result of send. Retries while there is no owner, or send throws NotOwnerException.
-   * The timeout does not interrupt send.
+   * Calls the shard's owner, and returns the result. It retries while there is no owner, or the
+   * sender throws {@link NotOwnerException}. The timeout does not interrupt the sender.
    *
-   * @throws NotOwnerException after the timeout, or after close()
+   * @throws NotOwnerException after the timeout, or after {@link #close}
+   * @throws E if the sender throws it. That is not retried, since the call may have taken effect
    */
-  public <T, E extends Exception> T call(String shard, Duration timeout, Send<T, E> send)
+  public <T, E extends Exception> T call(String shardId, Duration timeout, Sender<T, E> sender)
       throws E, InterruptedException {
-    for (long began = System.nanoTime(); ; Thread.sleep(RETRY_INTERVAL_MS)) {
-      var owner = owners.get(shard);
-      Exception cause = watchError;
+    long deadlineMs = Clock.nowMs() + Clock.toMs(timeout);
+    while (true) {
+      var owner = owners.get(shardId);
+      var cause = watchError;
       try {
-        if (owner != null && !isClosed) return send.to(owner);
+        if (owner != null && !isClosed) {
+          return sender.send(owner);
+        }
       } catch (NotOwnerException rejection) {
-        if (cause == null) cause = rejection;
+        // A failing watch explains an outdated owner, so it is the more useful cause.
+        if (cause == null) {
+          cause = rejection;
+        }
       }
-      if (isClosed || timeout.minusNanos(System.nanoTime() - began).isNegative()) {
-        var message = "no owner of " + shard + " accepted the call";
-        throw new NotOwnerException(message, cause);
+      if (isClosed || Clock.nowMs() >= deadlineMs) {
+        throw new NotOwnerException("no owner of " + shardId + " accepted the call", cause);
       }
+      Thread.sleep(RETRY_INTERVAL_MS);
     }
   }
 
+  /** Ends the watch. Calls that are waiting for an owner fail. */
   @Override
   public void close() {
     isClosed = true;
@@ -57,10 +77,13 @@ public final class Router implements AutoCloseable {
 
   /** Returns "topic/N", where N is the partition that Kafka's producer chooses for the key. */
   public static String shardFor(String topic, byte[] key, int count) {
-    if (count < 1) throw new IllegalArgumentException("count must be positive");
+    if (count < 1) {
+      throw new IllegalArgumentException("count must be positive");
+    }
     return topic + "/" + (murmur2(key) & Integer.MAX_VALUE) % count;
   }
 
+  /** Like {@link #shardFor(String, byte[], int)}, for the key in UTF-8. */
   public static String shardFor(String topic, String key, int count) {
     return shardFor(topic, key.getBytes(StandardCharsets.UTF_8), count);
   }
@@ -70,14 +93,18 @@ public final class Router implements AutoCloseable {
     int state = MURMUR_SEED ^ key.length;
     while (data.remaining() >= Integer.BYTES) {
       int word = data.getInt() * MURMUR_FACTOR;
-      state = state * MURMUR_FACTOR ^ (word ^ word >>> 24) * MURMUR_FACTOR;
+      word ^= word >>> 24;
+      state *= MURMUR_FACTOR;
+      state ^= word * MURMUR_FACTOR;
     }
     if (data.hasRemaining()) {
       int tail = ByteBuffer.allocate(Integer.BYTES).order(data.order()).put(data).getInt(0);
       state = (state ^ tail) * MURMUR_FACTOR;
     }
-    state = (state ^ state >>> 13) * MURMUR_FACTOR;
-    return state ^ state >>> 15;
+    state ^= state >>> 13;
+    state *= MURMUR_FACTOR;
+    state ^= state >>> 15;
+    return state;
   }
 
   private void watch(Client client, String group) {
@@ -91,9 +118,10 @@ public final class Router implements AutoCloseable {
               return !isClosed;
             });
       } catch (RosterException error) {
-        new Events(group).warn("the watch was rejected: " + error.getMessage(), null);
+        Events.LOGGER.log(
+            Level.WARNING, "group " + group + ": the watch was rejected: " + error.getMessage());
         watchError = error;
-        Watchdog.park(Member.BACKOFF_MS);
+        Threads.pause(Member.BACKOFF_MS);
       } catch (InterruptedException closed) {
         return;
       }

@@ -10,14 +10,16 @@ import java.util.concurrent.CompletableFuture;
  * and work never overlap. Callers hold the member's lock.
  */
 final class Warmup {
-  private static final int DEFAULT_PREPARE_MS = 60_000;
 
   private final Member member;
   private final Map<String, Move> moves = new HashMap<>();
 
   private static final class Move {
     final IncomingShard shard;
+
+    /** Becomes true if the work takes over what was prepared, or false if it is to be discarded. */
     final CompletableFuture<Boolean> isClaimed = new CompletableFuture<>();
+
     volatile boolean isReady;
 
     Move(IncomingShard shard) {
@@ -29,52 +31,75 @@ final class Warmup {
     this.member = member;
   }
 
+  /** Cancels the moves that are no longer planned, and begins to prepare the new ones. */
   void update(Map<String, Object> announced, Set<String> assigned) {
-    moves.forEach(
-        (id, move) -> {
-          if (announced.containsKey(id)) return;
-          move.shard.isAnnounced = false;
-          if (!assigned.contains(id)) move.isClaimed.complete(false);
-        });
-    announced.forEach(
-        (id, entry) -> {
-          if (moves.containsKey(id) || member.shards.containsKey(id)) return;
-          var move = new Move(new IncomingShard(id, entry));
-          moves.put(id, move);
-          Watchdog.spawn(() -> run(move));
-        });
+    for (var move : moves.values()) {
+      var id = move.shard.id();
+      if (announced.containsKey(id)) {
+        continue;
+      }
+      move.shard.isAnnounced = false;
+      if (!assigned.contains(id)) {
+        move.isClaimed.complete(false);
+      }
+    }
+    for (var entry : announced.entrySet()) {
+      var id = entry.getKey();
+      // An earlier move or ownership must end first. The next response announces the shard again.
+      if (moves.containsKey(id) || member.heldShard(id) != null) {
+        continue;
+      }
+      var move = new Move(new IncomingShard(id, entry.getValue()));
+      moves.put(id, move);
+      member.context.threads.spawn("prepare " + id, () -> run(move));
+    }
   }
 
+  /** Lists the prepared shards in a heartbeat. */
   void report(Map<String, Object> heartbeat) {
-    if (member.worker.onPrepare == null) heartbeat.remove("prepare_ms");
-    else heartbeat.putIfAbsent("prepare_ms", DEFAULT_PREPARE_MS);
     var ready =
         moves.values().stream()
             .filter(move -> move.isReady && move.shard.isPending())
             .map(move -> move.shard.id())
             .toList();
-    if (!ready.isEmpty()) heartbeat.put("ready", ready);
+    if (!ready.isEmpty()) {
+      heartbeat.put("ready", ready);
+    }
   }
 
   /** Passes what was prepared to the work. Returns false if the work must wait. */
   boolean claim(String id) {
     var move = moves.get(id);
-    if (move != null && !(move.isReady && move.isClaimed.complete(true))) return false;
-    moves.remove(id);
-    return true;
+    if (move == null) {
+      return true;
+    }
+    if (!move.isReady) {
+      return false;
+    }
+    // This fails if the move was cancelled before, and its discard is still running.
+    boolean isClaimed = move.isClaimed.complete(true);
+    if (isClaimed) {
+      moves.remove(id);
+    }
+    return isClaimed;
   }
 
+  /** Cancels all moves, and waits until they are discarded. */
   void close() throws InterruptedException {
     update(Map.of(), Set.of());
-    while (!moves.isEmpty()) member.wait();
+    while (!moves.isEmpty()) {
+      member.wait();
+    }
   }
 
   private void run(Move move) {
-    call("prepare", member.worker.onPrepare, move.shard);
+    call("prepare", member.context.prepare, move.shard);
     move.isReady = true;
     member.wakeup();
-    if (move.isClaimed.join()) return;
-    call("discard", member.worker.onDiscard, move.shard);
+    if (move.isClaimed.join()) {
+      return;
+    }
+    call("discard", member.context.discard, move.shard);
     synchronized (member) {
       moves.remove(move.shard.id());
       member.wakeup();
@@ -84,9 +109,11 @@ final class Warmup {
 
   private void call(String name, Worker.WarmupStep step, IncomingShard shard) {
     try {
-      if (step != null) step.on(shard);
+      if (step != null) {
+        step.run(shard);
+      }
     } catch (Throwable error) {
-      member.worker.events.warn("could not %s %s".formatted(name, shard.id()), error);
+      member.context.events.warn("could not %s %s".formatted(name, shard.id()), error);
     }
   }
 }

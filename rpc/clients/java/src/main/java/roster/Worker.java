@@ -1,196 +1,471 @@
 package roster;
 
-import java.util.Arrays;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** Runs a group member. docs/reference/workers.md explains the options. */
-public final class Worker {
-  /**
-   * Runs in a thread for each shard that this process owns. It must return soon after isMine() has
-   * become false. If it runs past the lease, THE PROCESS IS KILLED. If it ends while the shard
-   * stays here, it is called again.
-   */
+/**
+ * A member of a group, which runs your work for each shard that it owns.
+ *
+ * <pre>{@code
+ * Worker worker = Worker.builder(client, "crew")
+ *     .topics("bots")
+ *     .work(shard -> {
+ *       while (shard.sleep(Duration.ofSeconds(1))) {
+ *         shard.save(shard.offset() + 1);
+ *       }
+ *     })
+ *     .build();
+ * worker.run();
+ * }</pre>
+ *
+ * <p>Call {@link #run} if the worker is the whole program. Otherwise call {@link #start} and {@link
+ * #close}, as Spring does for a {@code @Bean(initMethod = "start")}. A worker starts only once. All
+ * methods are thread-safe.
+ */
+public final class Worker implements AutoCloseable {
+  /** The application's work on one shard. */
+  @FunctionalInterface
   public interface Work {
-    void on(Shard shard) throws Exception;
+    /**
+     * Runs in a thread of its own, and must return soon after {@link Shard#isMine} has become
+     * false. <strong>If it runs past the lease, the process is killed.</strong> If it ends while
+     * the shard stays here, it is called again after a backoff.
+     *
+     * @throws Exception any failure, which is logged and reported to the cluster
+     */
+    void run(Shard shard) throws Exception;
   }
 
-  /** Runs in a thread of its own, and never overlaps with the shard's work. */
+  /** Loads or discards the state of a shard that is planned to move here. */
+  @FunctionalInterface
   public interface WarmupStep {
-    void on(IncomingShard shard) throws Exception;
+    /**
+     * Runs in a thread of its own, and never overlaps with this worker's work on the shard.
+     *
+     * @throws Exception any failure, which is logged and does not prevent the move
+     */
+    void run(IncomingShard shard) throws Exception;
   }
 
-  private static final Map<String, Class<?>> OPTIONS =
-      Map.of(
-          "address",
-          String.class,
-          "name",
-          String.class,
-          "rack",
-          String.class,
-          "start",
-          String.class,
-          "session_ms",
-          Number.class,
-          "back_ms",
-          Number.class,
-          "release_ms",
-          Number.class,
-          "capacity",
-          Number.class,
-          "drain_ms",
-          Number.class,
-          "prepare_ms",
-          Number.class);
+  private static final long EXIT_CHECK_INTERVAL_MS = 100;
 
-  final Nodes nodes;
-  final String group;
-  final List<String> topics;
-  final Map<String, Object> options;
-  final Work work;
-  final Events events;
-  volatile WarmupStep onPrepare, onDiscard;
-  volatile long maxTextBytes = 4096; // until the cluster has stated its limit
-  volatile boolean hasJoined, hasFailed, hasSucceeded; // for readiness; never reset
-  volatile String formerCluster; // the last one on which the group had offsets; null: none
-  private volatile Member member;
-  private volatile Status.State stateWithoutMember = Status.State.JOINING;
+  private final WorkerContext context;
+  private final List<PeriodicSync> syncs;
+  private final CountDownLatch shutdownRequested = new CountDownLatch(1);
+  private final CountDownLatch terminated = new CountDownLatch(1);
+  private final Object lifecycleLock = new Object();
+  private final List<Thread> syncThreads = new ArrayList<>(); // guarded by lifecycleLock
+  private volatile Status.State stateWithoutMember = Status.State.CREATED;
+  private volatile Member member; // null between memberships
+  private volatile RosterException failure;
 
-  public Worker(
-      Nodes nodes, String group, List<String> topics, Map<String, Object> options, Work work) {
-    options.forEach(
-        (name, value) -> {
-          if (!OPTIONS.getOrDefault(name, Void.class).isInstance(value)) {
-            throw new IllegalArgumentException(name + "=" + value + " matches none of " + OPTIONS);
-          }
-        });
-    this.nodes = nodes;
-    this.group = group;
-    this.topics = List.copyOf(topics);
-    this.options = Map.copyOf(options);
-    this.work = work;
-    events = new Events(group);
+  private Worker(Builder builder) {
+    context = new WorkerContext(builder);
+    syncs = List.copyOf(builder.syncs.values());
+  }
+
+  /** Returns a builder for a member of the group. The first member creates the group. */
+  public static Builder builder(Client client, String group) {
+    return new Builder(client, group);
   }
 
   /**
-   * Loads a shard's state before it moves here. The move waits up to prepare_ms (60,000) for it. An
-   * error is logged, and counts as ready. A shard without a live owner is assigned without it.
-   */
-  public Worker prepare(WarmupStep step) {
-    onPrepare = step;
-    return this;
-  }
-
-  /** Follows prepare if the shard is not assigned after all. */
-  public Worker discard(WarmupStep step) {
-    onDiscard = step;
-    return this;
-  }
-
-  /** Gets the ids of new shards. Callbacks run in order, concurrently with the work. */
-  public Worker onAssigned(Consumer<List<String>> callback) {
-    events.onAssigned = callback;
-    return this;
-  }
-
-  /** Gets the ids of shards that were given up, after their work has stopped. */
-  public Worker onRevoked(Consumer<List<String>> callback) {
-    events.onRevoked = callback;
-    return this;
-  }
-
-  /** Runs once per outage, when a heartbeat reaches no leader. */
-  public Worker onLeaderLost(Runnable callback) {
-    events.onLeaderLost = callback;
-    return this;
-  }
-
-  /**
-   * Replaces the kill, and gets the shards whose work has outlived the lease. Another worker may
-   * then work on them AT THE SAME TIME, so all writes must be fenced with the owner epoch.
-   */
-  public Worker onLeaseExpired(Consumer<List<String>> callback) {
-    events.onLeaseExpired = callback;
-    return this;
-  }
-
-  /** The sorted ids of the shards on which this process may work now. */
-  public List<String> shards() {
-    var current = member;
-    return current == null ? List.of() : current.shardIds();
-  }
-
-  /** The shard, if its work runs here under that epoch. Otherwise reject the call. */
-  public Optional<Shard> shard(String id, long ownerEpoch) {
-    return Optional.ofNullable(member).map(current -> current.routeTo(id, ownerEpoch));
-  }
-
-  public Status status() {
-    var current = member;
-    return new Status(
-        current == null ? stateWithoutMember : current.state(),
-        hasJoined && (!hasFailed || hasSucceeded),
-        events.lastError);
-  }
-
-  /**
-   * Works until stop is done, and then hands all shards over. Work continues for up to drain_ms
-   * while the cluster moves them.
+   * Joins the group in the background, and returns at once. The worker retries through outages, and
+   * keeps the JVM alive until it ends. If it fails, that is logged, and reported by {@link
+   * #status}, {@link #awaitTermination()} and {@link Builder#onFailure}.
    *
-   * @throws RosterException if the settings are rejected, or another worker takes the name
+   * @throws IllegalStateException if the worker was started or closed before
    */
-  public void runUntil(CompletableFuture<?> stop) throws Exception {
-    stateWithoutMember = Status.State.JOINING;
+  public void start() {
+    synchronized (lifecycleLock) {
+      if (stateWithoutMember != Status.State.CREATED) {
+        throw new IllegalStateException("the worker was started or closed before");
+      }
+      stateWithoutMember = Status.State.JOINING;
+      var thread = new Thread(this::runToTermination, "roster worker " + context.group);
+      thread.setDaemon(false);
+      thread.start();
+      for (var sync : syncs) {
+        syncThreads.add(context.threads.spawn("sync", () -> sync.run(context, this::isShutdown)));
+      }
+    }
+  }
+
+  /**
+   * Starts the worker, and blocks until it has ended. A signal such as SIGTERM closes it.
+   *
+   * @throws RosterException if the worker has failed; see {@link #awaitTermination()}
+   * @throws InterruptedException if the thread was interrupted, which closes the worker first
+   * @throws IllegalStateException if the worker was started or closed before
+   */
+  public void run() throws InterruptedException {
+    var hook = new Thread(this::close, "roster shutdown");
+    Runtime.getRuntime().addShutdownHook(hook);
     try {
-      for (boolean wasMember = false; !stop.isDone(); wasMember = true) {
-        member = new Member(this);
-        member.runSession(stop, wasMember);
-        member = null;
-        if (!stop.isDone()) Thread.sleep(Member.BACKOFF_MS);
+      start();
+      awaitTermination();
+    } catch (InterruptedException interrupted) {
+      close();
+      throw interrupted;
+    } finally {
+      removeShutdownHook(hook);
+    }
+  }
+
+  /**
+   * Begins to hand all shards over and to leave the group, and returns at once. The work continues
+   * for up to the {@linkplain Builder#drainTimeout drain timeout}. Further calls do nothing.
+   */
+  public void shutdown() {
+    synchronized (lifecycleLock) {
+      shutdownRequested.countDown();
+      syncThreads.forEach(Thread::interrupt);
+      if (stateWithoutMember == Status.State.CREATED) {
+        stateWithoutMember = Status.State.STOPPED;
+        terminated.countDown();
+      }
+    }
+    var current = member;
+    if (current != null) {
+      current.shutdown();
+    }
+  }
+
+  /**
+   * Waits until the worker, its work and its callbacks have ended. Do not call it from those.
+   *
+   * @throws FencedException if another worker has taken this one's name
+   * @throws ApiException if the cluster has rejected the settings or the first credentials
+   * @throws RosterException if the worker has failed otherwise, as when its watchdog cannot start
+   * @throws InterruptedException if the thread is interrupted, which does not affect the worker
+   */
+  public void awaitTermination() throws InterruptedException {
+    awaitTermination(ChronoUnit.FOREVER.getDuration());
+  }
+
+  /** Like {@link #awaitTermination()}, but returns false if the timeout passes first. */
+  public boolean awaitTermination(Duration timeout) throws InterruptedException {
+    if (!terminated.await(Clock.toMs(timeout), TimeUnit.MILLISECONDS)) {
+      return false;
+    }
+    if (failure != null) {
+      throw failure;
+    }
+    return true;
+  }
+
+  /**
+   * Calls {@link #shutdown}, and waits until the worker has ended. It does not throw the worker's
+   * failure. An interrupt does not end the wait, and remains set.
+   *
+   * <p>It does not wait where that could deadlock: in this worker's work or callbacks, or once any
+   * thread has called {@link System#exit}.
+   */
+  @Override
+  public void close() {
+    shutdown();
+    if (context.threads.containsCurrent()) {
+      return;
+    }
+    boolean wasInterrupted = false;
+    do {
+      try {
+        terminated.await(EXIT_CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS);
+      } catch (InterruptedException interrupted) {
+        wasInterrupted = true;
+      }
+    } while (terminated.getCount() > 0 && !Threads.isExitCalled());
+    if (wasInterrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Returns the sorted ids of the shards on which this process may work now. */
+  public List<String> shards() {
+    return Optional.ofNullable(member).map(Member::shardIds).orElse(List.of());
+  }
+
+  /**
+   * Returns the shard, if its work runs here under that owner epoch. Otherwise the handler of a
+   * {@linkplain Router routed} call must reject it.
+   */
+  public Optional<Shard> shard(String id, long ownerEpoch) {
+    return Optional.ofNullable(member).flatMap(current -> current.routeTo(id, ownerEpoch));
+  }
+
+  /** Returns the worker's current status. {@link HealthHandler} serves it over HTTP. */
+  public Status status() {
+    var state = Optional.ofNullable(member).map(Member::state).orElse(stateWithoutMember);
+    return new Status(state, context.isReady(), Optional.ofNullable(context.events.lastError));
+  }
+
+  private boolean isShutdown() {
+    return shutdownRequested.getCount() == 0;
+  }
+
+  private void runToTermination() {
+    try {
+      boolean isRejoin = false;
+      while (!isShutdown()) {
+        runMembership(isRejoin);
+        isRejoin = true;
+        shutdownRequested.await(Member.BACKOFF_MS, TimeUnit.MILLISECONDS);
       }
       stateWithoutMember = Status.State.STOPPED;
-    } catch (Exception error) {
-      events.lastError = error;
-      stateWithoutMember = Status.State.FAILED;
-      throw error;
+    } catch (RosterException error) {
+      fail(error);
+    } catch (Throwable error) {
+      fail(new RosterException("the worker cannot run: " + error, error));
+    } finally {
+      shutdown(); // After a failure, the syncs are still running.
+      context.events.awaitCallbacks();
+      terminated.countDown();
+    }
+  }
+
+  private void runMembership(boolean isRejoin) throws IOException, InterruptedException {
+    member = new Member(context, isRejoin);
+    try {
+      // A shutdown() during the start of the watchdog has not seen this member.
+      if (isShutdown()) {
+        member.shutdown();
+      }
+      member.run();
     } finally {
       member = null;
-      events.awaitCallbacks();
     }
   }
 
-  /** Works until a signal such as SIGTERM. */
-  public void run() throws Exception {
-    CompletableFuture<Void> stop = new CompletableFuture<>(), ended = new CompletableFuture<>();
-    Runtime.getRuntime()
-        .addShutdownHook(
-            new Thread(
-                () -> {
-                  stop.complete(null);
-                  do Watchdog.park(100); // The handover comes first.
-                  while (!ended.isDone() && !isExitCalled());
-                }));
+  private void fail(RosterException error) {
+    failure = error;
+    context.events.lastError = error;
+    stateWithoutMember = Status.State.FAILED;
+    context.events.failed(error);
+  }
+
+  private static void removeShutdownHook(Thread hook) {
     try {
-      runUntil(stop);
-    } finally {
-      ended.complete(null);
+      Runtime.getRuntime().removeShutdownHook(hook);
+    } catch (IllegalStateException ignored) {
+      // The JVM is shutting down, and has started the hook.
     }
   }
 
-  long drainMs() {
-    return ((Number) options.getOrDefault("drain_ms", 0)).longValue();
-  }
+  /**
+   * Configures a {@link Worker}. The topics and the work are required.
+   *
+   * <p>A negative value is an {@link IllegalArgumentException}. The cluster checks its own limits
+   * when the worker joins. Callbacks run one at a time and in order, concurrently with the work.
+   */
+  public static final class Builder {
+    final Client client;
+    final String group;
+    final Map<String, Object> joinFields = new HashMap<>();
+    final Map<String, PeriodicSync> syncs = new HashMap<>();
+    long drainTimeoutMs;
+    long restartTimeoutMs;
+    long prepareTimeoutMs = 60_000;
+    Work work;
+    WarmupStep prepare;
+    WarmupStep discard;
+    Consumer<List<String>> onAssigned;
+    Consumer<List<String>> onRevoked;
+    Consumer<List<String>> onLeaseExpired;
+    Runnable onLeaderLost;
+    Consumer<RosterException> onFailure;
 
-  long backMs() {
-    return ((Number) options.getOrDefault("back_ms", 0)).longValue();
-  }
+    private Builder(Client client, String group) {
+      this.client = Objects.requireNonNull(client, "client");
+      this.group = Objects.requireNonNull(group, "group");
+    }
 
-  /** System.exit() must not wait for the work, which may be its caller. */
-  private static boolean isExitCalled() {
-    return Thread.getAllStackTraces().values().stream()
-        .anyMatch(calls -> Arrays.toString(calls).contains("java.lang.Runtime.exit("));
+    /** Sets the topics whose shards the group divides among its members. */
+    public Builder topics(String... topics) {
+      return topics(List.of(topics));
+    }
+
+    /** Sets the topics whose shards the group divides among its members. */
+    public Builder topics(Collection<String> topics) {
+      if (topics.isEmpty()) {
+        throw new IllegalArgumentException("at least one topic is required");
+      }
+      return joinField("topics", List.copyOf(topics));
+    }
+
+    /** Sets what runs for each shard that the worker owns. */
+    public Builder work(Work work) {
+      this.work = Objects.requireNonNull(work);
+      return this;
+    }
+
+    /** Sets an identity that outlasts restarts. A new worker fences the old one of its name. */
+    public Builder name(String name) {
+      return joinField("name", name);
+    }
+
+    /** Sets the address that others get when they look up the owner of a shard. */
+    public Builder address(String address) {
+      return joinField("address", address);
+    }
+
+    /** Sets the rack or zone in which the worker runs. */
+    public Builder rack(String rack) {
+      return joinField("rack", rack);
+    }
+
+    /** Sets the relative capacity for load. The default is 1; with 0 it gets only pinned shards. */
+    public Builder capacity(int capacity) {
+      if (capacity < 0) {
+        throw new IllegalArgumentException("capacity must not be negative");
+      }
+      return joinField("capacity", capacity);
+    }
+
+    /**
+     * Sets where the group starts in a topic to which this worker is the first to subscribe. The
+     * default is {@link StartPosition#EARLIEST}.
+     */
+    public Builder startPosition(StartPosition position) {
+      return joinField("start", position.name().toLowerCase(Locale.ROOT));
+    }
+
+    /**
+     * Sets how long a silent worker keeps its shards. The default is 10 seconds. In an outage, the
+     * work has a little under a third of it to stop.
+     */
+    public Builder sessionTimeout(Duration timeout) {
+      return joinField("session_ms", toMs("sessionTimeout", timeout));
+    }
+
+    /** Sets how long the work may take to stop in a handover. The default is 60 seconds. */
+    public Builder releaseTimeout(Duration timeout) {
+      return joinField("release_ms", toMs("releaseTimeout", timeout));
+    }
+
+    /**
+     * Sets how long the work may continue after a shutdown, while the cluster moves the shards. By
+     * default it stops at once.
+     */
+    public Builder drainTimeout(Duration timeout) {
+      drainTimeoutMs = toMs("drainTimeout", timeout);
+      return this;
+    }
+
+    /**
+     * Sets how long the shards are reserved for the next worker of the same {@link #name}, so that
+     * a restart moves nothing. By default they move at once.
+     */
+    public Builder restartTimeout(Duration timeout) {
+      restartTimeoutMs = toMs("restartTimeout", timeout);
+      return this;
+    }
+
+    /**
+     * Sets what loads a shard's state before it moves here. A shard without a live owner is
+     * assigned without this step.
+     */
+    public Builder prepare(WarmupStep step) {
+      prepare = Objects.requireNonNull(step);
+      return this;
+    }
+
+    /** Sets how long a move waits for {@link #prepare}. The default is 60 seconds. */
+    public Builder prepareTimeout(Duration timeout) {
+      prepareTimeoutMs = toMs("prepareTimeout", timeout);
+      return this;
+    }
+
+    /** Sets what follows {@link #prepare} if the shard is not assigned after all. */
+    public Builder discard(WarmupStep step) {
+      discard = Objects.requireNonNull(step);
+      return this;
+    }
+
+    /**
+     * Keeps a topic's shards equal to a list that changes. The worker calls {@link
+     * Client#syncShards} at its start, and again after each interval. All members may do so. A
+     * failure is logged, and a shutdown interrupts the source. Call this method once for each such
+     * topic.
+     */
+    public Builder syncShards(String topic, Duration interval, ShardSource<?> source) {
+      Objects.requireNonNull(topic, "topic");
+      Objects.requireNonNull(source, "source");
+      long intervalMs = Clock.toMs(interval);
+      if (intervalMs == 0) {
+        throw new IllegalArgumentException("interval must be at least a millisecond");
+      }
+      syncs.put(topic, new PeriodicSync(topic, intervalMs, source));
+      return this;
+    }
+
+    /** Sets a callback for the ids of new shards. */
+    public Builder onAssigned(Consumer<List<String>> callback) {
+      onAssigned = Objects.requireNonNull(callback);
+      return this;
+    }
+
+    /** Sets a callback for the ids of shards that were given up, after their work has stopped. */
+    public Builder onRevoked(Consumer<List<String>> callback) {
+      onRevoked = Objects.requireNonNull(callback);
+      return this;
+    }
+
+    /** Sets a callback that runs once per outage, when a heartbeat reaches no leader. */
+    public Builder onLeaderLost(Runnable callback) {
+      onLeaderLost = Objects.requireNonNull(callback);
+      return this;
+    }
+
+    /** Sets a callback for the error that ends the worker. Failing work does not end it. */
+    public Builder onFailure(Consumer<RosterException> callback) {
+      onFailure = Objects.requireNonNull(callback);
+      return this;
+    }
+
+    /**
+     * Replaces the kill of the process with a callback for the shards whose work has outlived the
+     * lease. It does not wait for other callbacks. <strong>Another worker may then work on those
+     * shards at the same time</strong>, so all writes must be fenced with {@link Shard#ownerEpoch}.
+     */
+    public Builder onLeaseExpired(Consumer<List<String>> callback) {
+      onLeaseExpired = Objects.requireNonNull(callback);
+      return this;
+    }
+
+    /**
+     * Returns a worker that is not started yet. Later changes to the builder do not affect it.
+     *
+     * @throws IllegalStateException if the topics or the work are missing
+     */
+    public Worker build() {
+      if (!joinFields.containsKey("topics") || work == null) {
+        throw new IllegalStateException("a worker needs topics() and work()");
+      }
+      return new Worker(this);
+    }
+
+    private Builder joinField(String field, Object value) {
+      joinFields.put(field, Objects.requireNonNull(value, field));
+      return this;
+    }
+
+    private static long toMs(String option, Duration duration) {
+      if (duration.isNegative()) {
+        throw new IllegalArgumentException(option + " must not be negative");
+      }
+      return Clock.toMs(duration);
+    }
   }
 }

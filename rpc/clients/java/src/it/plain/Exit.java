@@ -1,22 +1,22 @@
+import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import roster.Throwaway;
 import roster.Worker;
+import roster.testing.Throwaway;
 
 /** System.exit() in the work ends the process, although run() has a shutdown hook. */
 public class Exit {
-  public static void main(String[] args) throws Exception {
-    var node = new Throwaway();
+  public static void main(String[] args) throws InterruptedException {
+    var node = Throwaway.start();
     node.client().createShards("bots", List.of("alice"));
-    new Worker(
-            node.client(),
-            "crew",
-            List.of("bots"),
-            Map.of("session_ms", 300000),
+    Worker.builder(node.client(), "crew")
+        .topics("bots")
+        .sessionTimeout(Duration.ofMinutes(5))
+        .work(
             shard -> {
               node.close();
               System.exit(0);
             })
+        .build()
         .run();
   }
 }

@@ -1,18 +1,17 @@
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.List;
+import roster.ApiException;
 import roster.Client;
-import roster.RosterException;
 
 /** A lack of open files passes. This needs ROSTER_TOKEN_FILE=/dev/null, and a low limit. */
 public class NoFiles {
-  static RosterException failure() {
+  static ApiException failure() {
     Thread.currentThread().interrupt(); // So there is only one attempt.
     try {
-      new Client(List.of("http://127.0.0.1:1")).call("GET", "/leaderz", null);
+      Client.create("http://127.0.0.1:1").call("GET", "/leaderz", null);
       throw new AssertionError("somebody has responded");
-    } catch (RosterException error) {
+    } catch (ApiException error) {
       return error;
     }
   }
@@ -21,11 +20,17 @@ public class NoFiles {
     failure(); // The classes are loaded now.
     var files = new ArrayList<FileInputStream>();
     try {
-      while (true) files.add(new FileInputStream("/dev/null"));
+      while (true) {
+        files.add(new FileInputStream("/dev/null"));
+      }
     } catch (IOException noneIsLeft) {
       var error = failure();
-      if (error.status != 503 || !error.getMessage().contains("/dev/null")) throw error;
+      if (error.status() != 503 || !error.getMessage().contains("/dev/null")) {
+        throw error;
+      }
     }
-    for (var file : files) file.close();
+    for (var file : files) {
+      file.close();
+    }
   }
 }

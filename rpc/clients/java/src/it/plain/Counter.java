@@ -1,0 +1,126 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.ForkJoinPool;
+import roster.Client;
+import roster.IncomingShard;
+import roster.Shard;
+import roster.Worker;
+
+/** The program that the conformance suite tests. Arguments: NODES GROUP TOPIC SESSION_MS MODE */
+public class Counter {
+  static Worker worker;
+
+  static void step(Shard shard) throws InterruptedException {
+    System.out.print(shard.id() + " " + shard.ownerEpoch() + " " + (shard.offset() + 1) + "\n");
+    shard.save(shard.offset() + 1);
+    Thread.sleep(10);
+  }
+
+  static void hang(Shard shard) throws Exception {
+    if (shard.name().equals("erin")) {
+      step(worker.shard(shard.id(), shard.ownerEpoch()).orElseThrow());
+    } else if (!shard.name().equals("carol") && shard.offset() == 0) {
+      step(shard);
+      if (shard.name().equals("dave")) {
+        throw new Exception("it fails");
+      }
+      if (shard.name().equals("bob")) {
+        shard.sleep(Duration.ofHours(1));
+      }
+      shard.reportLag(7);
+    }
+    while (!Files.exists(Path.of(System.getenv("SCENARIO"), "resume"))) {
+      worker.shards(); // as a health check does
+      Thread.sleep(10);
+    }
+  }
+
+  static void prepare(IncomingShard shard) throws Exception {
+    var marker = Path.of(System.getenv("SCENARIO"), shard.name() + ".preparing");
+    Files.writeString(marker, shard.offset() + " " + shard.ownerAddress().orElse(null));
+    while (Files.exists(marker)) {
+      Thread.sleep(10);
+    }
+    if (shard.name().equals("erin")) {
+      throw new Exception("this warm-up fails");
+    }
+  }
+
+  static void discard(IncomingShard shard) throws Exception {
+    Files.writeString(Path.of(System.getenv("SCENARIO"), shard.name() + ".discarded"), "");
+  }
+
+  static Void serveProbes() throws Exception {
+    for (var probe = Path.of(System.getenv("SCENARIO"), "probe"); ; Thread.sleep(10)) {
+      if (!Files.exists(probe)) {
+        continue;
+      }
+      Files.move(probe, probe.resolveSibling(worker.status().ready() ? "ready" : "unready"));
+    }
+  }
+
+  /** The shard's name says how its work ends, which decides the worker's readiness. */
+  static void endAsNamed(Shard shard) throws Exception {
+    shard.save(shard.offset());
+    if (shard.name().matches("idle|aborted")) {
+      shard.sleep(Duration.ofHours(1));
+    }
+    if (shard.name().matches("broken|aborted")) {
+      throw new Exception("it fails");
+    }
+  }
+
+  static void work(Shard shard, String mode) throws Exception {
+    if (mode.equals("probed") && !shard.name().equals("alice")) {
+      endAsNamed(shard);
+      return;
+    }
+    if (mode.equals("hanging")) {
+      hang(shard);
+    }
+    while (shard.isMine() || mode.equals("stubborn")) {
+      step(shard);
+      if (mode.equals("failing") && shard.offset() < 3) {
+        throw new Exception("it fails");
+      }
+      if (mode.equals("failing") && shard.offset() == 3) {
+        return;
+      }
+      if (mode.equals("finish") && shard.name().equals("0")) {
+        shard.finish();
+      }
+    }
+    if (mode.equals("slow")) {
+      for (int i = 0; i < 20; i++) {
+        step(shard);
+      }
+    }
+  }
+
+  public static void main(String[] args) throws InterruptedException {
+    var client = Client.create(args[0].split(","));
+    var mode = args[4];
+    var builder =
+        Worker.builder(client, args[1])
+            .topics(args[2])
+            .sessionTimeout(Duration.ofMillis(Long.parseLong(args[3])))
+            .work(shard -> work(shard, mode));
+    switch (mode) {
+      case "drain" -> builder.drainTimeout(Duration.ofMinutes(5));
+      case "deadline" -> builder.drainTimeout(Duration.ofMillis(500));
+      case "pinned" -> builder.capacity(0);
+      case "prepare" ->
+          builder
+              .prepare(Counter::prepare)
+              .discard(Counter::discard)
+              .prepareTimeout(Duration.ofMinutes(5));
+      default -> {}
+    }
+    worker = builder.build();
+    if (mode.equals("probed")) {
+      ForkJoinPool.commonPool().submit(Counter::serveProbes);
+    }
+    worker.run();
+  }
+}

@@ -1,0 +1,27 @@
+package roster;
+
+import java.util.Optional;
+
+/** A request to the cluster has failed. The causes that callers often handle have subclasses. */
+public class ApiException extends RosterException {
+  private static final long serialVersionUID = 1;
+
+  private final int status;
+  private final String errorCode;
+
+  ApiException(Response response) {
+    super(response.toString(), null);
+    status = response.status();
+    errorCode = response.errorCode();
+  }
+
+  /** Returns the HTTP status. */
+  public int status() {
+    return status;
+  }
+
+  /** Returns Roster's name for the error, such as {@code INVALID_REQUEST}, if it has sent one. */
+  public Optional<String> errorCode() {
+    return Optional.ofNullable(errorCode);
+  }
+}

@@ -1,0 +1,10 @@
+package roster;
+
+/** The user lacks a permission that the request needs. */
+public final class AuthorizationException extends ApiException {
+  private static final long serialVersionUID = 1;
+
+  AuthorizationException(Response response) {
+    super(response);
+  }
+}

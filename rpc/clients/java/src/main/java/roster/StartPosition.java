@@ -1,0 +1,9 @@
+package roster;
+
+/** Where a group starts in a topic for which it has no offsets. */
+public enum StartPosition {
+  /** At offset 0. */
+  EARLIEST,
+  /** At the reported end of each shard. */
+  LATEST
+}

@@ -1,0 +1,40 @@
+package roster;
+
+import java.util.Arrays;
+
+/** Starts and pauses the library's daemon threads. */
+final class Threads {
+  private Threads() {}
+
+  static Thread spawn(String purpose, Runnable task) {
+    // The first use of "+" on strings would delay the start of the watchdog's interpreted JVM.
+    var thread = new Thread(task, "roster ".concat(purpose));
+    thread.setDaemon(true);
+    thread.start();
+    return thread;
+  }
+
+  /** Sleeps. An interrupt ends the sleep, and remains set for the caller's loop to see. */
+  static void pause(long ms) {
+    try {
+      Thread.sleep(ms);
+    } catch (InterruptedException interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  static boolean isInterrupted() {
+    return Thread.currentThread().isInterrupted();
+  }
+
+  /** Whether any thread is inside System.exit(), from which it will never return. */
+  static boolean isExitCalled() {
+    return Thread.getAllStackTraces().values().stream()
+        .flatMap(Arrays::stream)
+        .anyMatch(Threads::isExit);
+  }
+
+  private static boolean isExit(StackTraceElement frame) {
+    return "java.lang.Runtime".equals(frame.getClassName()) && "exit".equals(frame.getMethodName());
+  }
+}

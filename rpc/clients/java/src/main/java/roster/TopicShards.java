@@ -1,0 +1,100 @@
+package roster;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** The requests that list and change the shards of one topic. They throw ApiException. */
+record TopicShards(Nodes nodes, String topic) {
+  /**
+   * A topic's shards.
+   *
+   * @param version the topic's version when the listing began
+   * @param names the sorted names of the live shards
+   * @param ending the deleted shards that their owners have not released yet
+   */
+  record Listing(long version, Set<String> names, Set<String> ending) {}
+
+  /** This many names of the maximum length fit into a request. */
+  static final int NAMES_PER_REQUEST = 4000;
+
+  static List<List<String>> batches(Collection<String> names) {
+    var all = List.copyOf(names);
+    var batches = new ArrayList<List<String>>();
+    for (int start = 0; start < all.size(); start += NAMES_PER_REQUEST) {
+      batches.add(all.subList(start, Math.min(start + NAMES_PER_REQUEST, all.size())));
+    }
+    return batches;
+  }
+
+  /** A missing topic has version 0 and no shards. */
+  Listing list() {
+    var names = new TreeSet<String>();
+    var ending = new TreeSet<String>();
+    Long firstVersion = null;
+    var query = "";
+    while (true) {
+      var response = nodes.request("GET", path() + query, null, 0);
+      if ("UNKNOWN_TOPIC_OR_PARTITION".equals(response.errorCode())) {
+        return new Listing(0, Set.of(), Set.of());
+      }
+      var page = response.bodyOrThrow();
+      if (firstVersion == null) {
+        firstVersion = (Long) page.get("version");
+      }
+      for (var item : (List<?>) page.get("shards")) {
+        var shard = Json.object(item);
+        var name = shard.getOrDefault("name", shard.get("partition")).toString();
+        var phase = shard.getOrDefault("phase", "live");
+        if ("live".equals(phase)) {
+          names.add(name);
+        } else if ("ending".equals(phase)) {
+          ending.add(name);
+        }
+      }
+      if (page.get("next") == null) {
+        return new Listing(firstVersion, names, ending);
+      }
+      query = "?after=" + Nodes.quote(page.get("next").toString());
+    }
+  }
+
+  /** The operation is "create" or "delete". */
+  void change(String operation, Collection<String> names) {
+    for (var batch : batches(names)) {
+      nodes.request("POST", path(), Map.of(operation, batch), 0).bodyOrThrow();
+    }
+  }
+
+  /** Applies one batch, and returns the new version. Throws VersionConflictException. */
+  long changeIfVersion(String operation, List<String> batch, long version) {
+    var response =
+        nodes.request("POST", path(), Map.of(operation, batch, "if_version", version), 0);
+    return (Long) response.bodyOrThrow().get("version");
+  }
+
+  /** Returns whether the owners have released a deleted shard by the deadline. */
+  boolean awaitDeletion(String name, long deadlineMs) {
+    while (true) {
+      int waitMs = (int) Math.min(Math.max(deadlineMs - Clock.nowMs(), 0), Nodes.MAX_WAIT_MS);
+      var target = path() + "/" + Nodes.quote(name) + "?wait_ms=" + waitMs;
+      var response = nodes.request("DELETE", target, null, waitMs);
+      if (!response.isSuccess()) {
+        throw response.toException();
+      }
+      if (response.status() == Response.NO_CONTENT) {
+        return true;
+      }
+      if (waitMs == 0 || Threads.isInterrupted()) {
+        return false;
+      }
+    }
+  }
+
+  private String path() {
+    return "/v1/topics/" + Nodes.quote(topic) + "/shards";
+  }
+}

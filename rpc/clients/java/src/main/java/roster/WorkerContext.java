@@ -1,0 +1,56 @@
+package roster;
+
+import java.util.HashMap;
+import java.util.Map;
+
+/** A worker's settings, and the state that outlasts each of its memberships. */
+final class WorkerContext {
+  final Nodes nodes;
+  final String group;
+  final Map<String, Object> joinFields; // as in a heartbeat
+  final long drainTimeoutMs;
+  final long restartTimeoutMs;
+  final Worker.Work work;
+  final Worker.WarmupStep prepare; // may be null
+  final Worker.WarmupStep discard; // may be null
+  final ApplicationThreads threads = new ApplicationThreads();
+  final Events events;
+
+  volatile long maxMetadataBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
+  volatile String formerCluster; // the last one on which the group had offsets, or null
+
+  // These decide the readiness, and are never reset.
+  volatile boolean hasFailed;
+  volatile boolean hasSucceeded;
+  private volatile boolean hasJoined;
+
+  WorkerContext(Worker.Builder builder) {
+    nodes = builder.client.nodes;
+    group = builder.group;
+    joinFields = new HashMap<>(builder.joinFields);
+    if (builder.prepare != null) {
+      joinFields.put("prepare_ms", builder.prepareTimeoutMs);
+    }
+    drainTimeoutMs = builder.drainTimeoutMs;
+    restartTimeoutMs = builder.restartTimeoutMs;
+    work = builder.work;
+    prepare = builder.prepare;
+    discard = builder.discard;
+    events = new Events(builder, threads);
+  }
+
+  void heartbeatAccepted(Map<String, Object> response) {
+    hasJoined = true;
+    if (response.get("max_text_bytes") instanceof Long limit) {
+      maxMetadataBytes = limit;
+    }
+    if (Boolean.TRUE.equals(response.get("has_offsets"))) {
+      formerCluster = (String) response.get("cluster");
+    }
+  }
+
+  boolean isReady() {
+    boolean hasOnlyFailed = hasFailed && !hasSucceeded;
+    return hasJoined && !hasOnlyFailed;
+  }
+}

@@ -1,0 +1,205 @@
+package roster.testing;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.OptionalLong;
+import roster.Checkpoint;
+import roster.OffsetRejectedException;
+import roster.Shard;
+import roster.ShardLostException;
+
+/**
+ * A shard for a unit test of your work. It needs no server, records what the work does, and does
+ * not really sleep. It is thread-safe.
+ *
+ * <pre>{@code
+ * FakeShard shard = new FakeShard("bots/alice").startAt(40).revokeAfterSaves(2);
+ * work(shard);
+ * assertEquals(List.of(Checkpoint.of(41), Checkpoint.of(42)), shard.saves());
+ * }</pre>
+ */
+public final class FakeShard implements Shard {
+  private final String id;
+  private final List<Checkpoint> saves = new ArrayList<>();
+  private final List<Duration> sleeps = new ArrayList<>();
+  private long ownerEpoch = 1;
+  private Checkpoint saved = Checkpoint.of(0);
+  private Checkpoint flushed = saved;
+  private int maxSaves = Integer.MAX_VALUE;
+  private int maxSleeps = Integer.MAX_VALUE;
+  private boolean isRevoked;
+  private boolean isLost;
+  private boolean isFinished;
+  private OptionalDouble load = OptionalDouble.empty();
+  private OptionalLong lag = OptionalLong.empty();
+
+  /**
+   * Creates a shard at offset 0, with the owner epoch 1.
+   *
+   * @throws IllegalArgumentException unless the id has the form {@code topic/name}
+   */
+  public FakeShard(String id) {
+    if (!id.matches("[^/]+/[^/]+")) {
+      throw new IllegalArgumentException("the id must have the form topic/name: " + id);
+    }
+    this.id = id;
+  }
+
+  /** Sets the offset that the previous owner has left, and returns this shard. */
+  public FakeShard startAt(long offset) {
+    return startAt(Checkpoint.of(offset));
+  }
+
+  /** Sets the position that the previous owner has left, and returns this shard. */
+  public synchronized FakeShard startAt(Checkpoint checkpoint) {
+    saved = checkpoint;
+    flushed = checkpoint;
+    return this;
+  }
+
+  /** Revokes the shard once the work has saved this many times, and returns this shard. */
+  public synchronized FakeShard revokeAfterSaves(int count) {
+    maxSaves = count;
+    return this;
+  }
+
+  /** Revokes the shard once the work has slept this many times, and returns this shard. */
+  public synchronized FakeShard revokeAfterSleeps(int count) {
+    maxSleeps = count;
+    return this;
+  }
+
+  /** Asks the work to stop, as in a handover. It can still save and flush. */
+  public synchronized void revoke() {
+    isRevoked = true;
+  }
+
+  /** Asks the work to stop, as when the lease is lost. A flush of a new position then throws. */
+  public synchronized void lose() {
+    isRevoked = true;
+    isLost = true;
+  }
+
+  /** Returns all saves, in order. */
+  public synchronized List<Checkpoint> saves() {
+    return List.copyOf(saves);
+  }
+
+  /** Returns the position at the last successful flush, or else the one at the start. */
+  public synchronized Checkpoint flushed() {
+    return flushed;
+  }
+
+  /** Returns the durations of all sleeps, in order. */
+  public synchronized List<Duration> sleeps() {
+    return List.copyOf(sleeps);
+  }
+
+  /** Returns whether the work has called {@link #finish}. */
+  public synchronized boolean isFinished() {
+    return isFinished;
+  }
+
+  /** Returns the last reported load, if any. */
+  public synchronized OptionalDouble load() {
+    return load;
+  }
+
+  /** Returns the last reported lag, if any. */
+  public synchronized OptionalLong lag() {
+    return lag;
+  }
+
+  /** Sets the owner epoch, and returns this shard. */
+  public synchronized FakeShard ownerEpoch(long epoch) {
+    ownerEpoch = epoch;
+    return this;
+  }
+
+  @Override
+  public synchronized long ownerEpoch() {
+    return ownerEpoch;
+  }
+
+  @Override
+  public String id() {
+    return id;
+  }
+
+  @Override
+  public synchronized long offset() {
+    return saved.offset();
+  }
+
+  @Override
+  public synchronized String text() {
+    return saved.text();
+  }
+
+  @Override
+  public synchronized Optional<Instant> time() {
+    return saved.time();
+  }
+
+  @Override
+  public synchronized boolean isMine() {
+    boolean isWithinLimits = saves.size() < maxSaves && sleeps.size() < maxSleeps;
+    return isWithinLimits && !isRevoked && !isFinished;
+  }
+
+  /** Records the duration, and returns {@link #isMine} at once. */
+  @Override
+  public synchronized boolean sleep(Duration duration) throws InterruptedException {
+    // This lets a test's timeout end work that is never revoked.
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    sleeps.add(duration);
+    return isMine();
+  }
+
+  @Override
+  public synchronized void save(Checkpoint checkpoint) {
+    int maxBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
+    if (checkpoint.metadataBytes() > maxBytes) {
+      throw new IllegalArgumentException("text and time must fit into " + maxBytes + " bytes");
+    }
+    saved = checkpoint;
+    saves.add(checkpoint);
+  }
+
+  @Override
+  public synchronized void flush() {
+    if (isLost && !saved.equals(flushed)) {
+      throw new ShardLostException(id);
+    }
+    if (saved.offset() < flushed.offset()) {
+      throw new OffsetRejectedException(id, "it is below the stored offset");
+    }
+    flushed = saved;
+  }
+
+  @Override
+  public synchronized void finish() {
+    isFinished = true;
+  }
+
+  @Override
+  public synchronized void reportLoad(double load) {
+    this.load = Double.isFinite(load) ? OptionalDouble.of(load) : OptionalDouble.empty();
+  }
+
+  @Override
+  public synchronized void reportLag(long lag) {
+    this.lag = OptionalLong.of(Math.max(lag, 0));
+  }
+
+  @Override
+  public String toString() {
+    return id;
+  }
+}

@@ -1,0 +1,79 @@
+package roster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+/** Routing calls to the owners of shards. */
+class RouterTest extends ServerFixture {
+  @AutoClose private final Router router = client.router(GROUP);
+
+  @Test
+  void keysAreHashedAsByKafka() throws IOException {
+    var lines = Files.readAllLines(Path.of("../conformance/shard_for.csv"));
+    for (var line : lines.subList(1, lines.size())) {
+      var columns = line.split(",", -1);
+      int count = Integer.parseInt(columns[0]);
+      var partition = columns[1];
+      var key = columns[2];
+      assertEquals("t/" + partition, Router.shardFor("t", key, count));
+    }
+  }
+
+  @Test
+  void callWithoutAnOwnerTimesOut() {
+    var error =
+        assertThrows(
+            NotOwnerException.class, () -> router.call(ALICE, Duration.ZERO, owner -> owner));
+
+    assertTrue(error.getMessage().contains(ALICE));
+  }
+
+  @Test
+  void onlyAWrongOwnerIsRetried() {
+    joinByHand(client, "here:80");
+    var calls = new AtomicInteger();
+    Router.Sender<Void, IOException> sender =
+        owner -> {
+          if (calls.incrementAndGet() == 1) {
+            throw new NotOwnerException();
+          }
+          throw new IOException("the response was lost");
+        };
+
+    assertThrows(IOException.class, () -> router.call(ALICE, FOREVER, sender));
+    assertEquals(2, calls.get());
+  }
+
+  @Test
+  void workerAcceptsOnlyItsCurrentEpoch() throws Exception {
+    var worker = start(worker(ServerFixture::idle));
+    var shard =
+        router.call(
+            ALICE,
+            FOREVER,
+            owner -> worker.shard(ALICE, owner.ownerEpoch()).orElseThrow(NotOwnerException::new));
+
+    assertEquals(Optional.empty(), worker.shard(ALICE, shard.ownerEpoch() - 1));
+    worker.shutdown();
+    assertEquals(Optional.empty(), worker.shard(ALICE, shard.ownerEpoch()));
+  }
+
+  @Test
+  void closedRouterSendsNothing() throws Exception {
+    joinByHand(client, "here:80");
+    router.call(ALICE, FOREVER, owner -> owner);
+    router.close();
+
+    assertThrows(NotOwnerException.class, () -> router.call(ALICE, FOREVER, owner -> owner));
+  }
+}

@@ -1,0 +1,122 @@
+package roster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+/** Keeping a topic equal to a list. */
+class SyncShardsTest extends ServerFixture {
+  @Test
+  void createsAndDeletesTheDifference() {
+    client.createShards("bots", List.of("bob"));
+
+    var result = client.syncShards("bots", () -> List.of("bob", "carol"));
+    assertEquals(new SyncResult(List.of("carol"), List.of("alice")), result);
+    assertEquals(List.of("bob", "carol"), client.listShards("bots"));
+  }
+
+  @Test
+  void createsAMissingTopicInBatchesWithoutAConflict() {
+    var names = names(TopicShards.NAMES_PER_REQUEST + 1);
+    var calls = new AtomicInteger();
+
+    client.syncShards(
+        "new",
+        () -> {
+          calls.incrementAndGet();
+          return names;
+        });
+    assertEquals(names, client.listShards("new"));
+    assertEquals(1, calls.get());
+  }
+
+  @Test
+  void outdatedListIsReadAgainAndDeletesNothing() {
+    var calls = new AtomicInteger();
+    ShardSource<RuntimeException> overtakenOnce =
+        () -> {
+          if (calls.incrementAndGet() > 1) {
+            return List.of("alice", "bob", "carol");
+          }
+          // Another member has read a newer list, and applies it first.
+          client.createShards("bots", List.of("carol"));
+          return List.of("alice", "bob");
+        };
+
+    var result = client.syncShards("bots", overtakenOnce);
+    assertEquals(new SyncResult(List.of("bob"), List.of()), result);
+    assertEquals(2, calls.get());
+  }
+
+  @Test
+  void nameThatIsStillBeingDeletedIsLeftToALaterRound() {
+    joinByHand(client, "never-releases:80");
+    client.deleteShards("bots", List.of("alice"));
+
+    var result = client.syncShards("bots", () -> List.of("alice", "bob"));
+    assertEquals(new SyncResult(List.of("bob"), List.of()), result);
+  }
+
+  @Test
+  void givesUpAfterRepeatedConflicts() {
+    var calls = new AtomicInteger();
+    ShardSource<RuntimeException> alwaysOvertaken =
+        () -> {
+          client.createShards("bots", List.of("other" + calls.incrementAndGet()));
+          return List.of("bob");
+        };
+
+    assertThrows(VersionConflictException.class, () -> client.syncShards("bots", alwaysOvertaken));
+    assertEquals(ShardSync.MAX_ATTEMPTS, calls.get());
+    assertTrue(client.listShards("bots").contains("alice"));
+  }
+
+  @Test
+  void errorOrEmptyListOrInvalidNameDeletesNothing() {
+    ShardSource<IOException> failing =
+        () -> {
+          throw new IOException("the database is down");
+        };
+
+    assertThrows(IOException.class, () -> client.syncShards("bots", failing));
+    assertThrows(EmptyListException.class, () -> client.syncShards("bots", List::of));
+    assertThrows(ApiException.class, () -> client.syncShards("bots", () -> List.of("no name")));
+    assertEquals(List.of("alice"), client.listShards("bots"));
+  }
+
+  @Test
+  void workerRepeatsTheSyncDespiteErrorsUntilItIsClosed() throws Exception {
+    var tenants = new ConcurrentLinkedQueue<String>();
+    var syncThread = new CompletableFuture<Thread>();
+    ShardSource<IOException> failsOnce =
+        () -> {
+          boolean isFirstCall = syncThread.complete(Thread.currentThread());
+          if (isFirstCall) {
+            throw new IOException("the database is down");
+          }
+          return List.copyOf(tenants);
+        };
+    tenants.add("a");
+    var worker =
+        start(
+            worker(ServerFixture::idle)
+                .topics("tenants")
+                .syncShards("tenants", Duration.ofMillis(50), failsOnce));
+    await(() -> worker.shards().equals(List.of("tenants/a")));
+
+    tenants.add("b");
+    tenants.remove("a");
+    await(() -> worker.shards().equals(List.of("tenants/b")));
+
+    worker.close();
+    syncThread.get().join();
+  }
+}
