@@ -385,11 +385,19 @@ static void put_names(struct random_log *h,
     if (kind < 2) {
         int32_t weight = (int32_t)random_log_random(h, 4) - 1;
         struct record_shards_named record = {
-            SPAN_LITERAL("named"), {{1}}, 7, 1 + (int32_t)kind, weight, names, 2};
+            .topic = SPAN_LITERAL("named"),
+            .uuid = {{1}},
+            .creator = 7,
+            .growth = 1 + (int32_t)kind,
+            .weight = weight,
+            .names = names,
+            .names_count = 2,
+        };
         record_append(out, RECORD_SHARDS_NAMED, &record);
     } else if (kind == 2) {
-        record_append(out, RECORD_SHARDS_DELETED,
-                      &(struct record_shards_deleted){topic->id, names, 2});
+        record_append(
+            out, RECORD_SHARDS_DELETED,
+            &(struct record_shards_deleted){.topic = topic->id, .names = names, .names_count = 2});
     } else if (kind < 5) {
         record_append(out, RECORD_SHARDS_CLEARED,
                       &(struct record_shards_cleared){group->id, topic->id, partitions, 4});
