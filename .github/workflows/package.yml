@@ -24,6 +24,13 @@ jobs:
       - run: deploy/package
       - run: deploy/need python3-{pytest,pytest-xdist,prometheus-client}
       - run: pytest -m slow tests/compatibility/test_architectures.py
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
       - run: deploy/site/build
       - uses: actions/upload-artifact@v4
         with:

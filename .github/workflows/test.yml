@@ -23,6 +23,13 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/run
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
       - run: deploy/site/build
       - uses: actions/upload-artifact@v4
         if: failure()
