@@ -43,7 +43,7 @@ TIMEOUT_S = 300
 def project(request):
     with tempfile.TemporaryDirectory() as scratch:
         # Installers leave files beside the sources.
-        copy = shutil.copytree(ROOT / "rpc/clients", f"{scratch}/clients")
+        copy = shutil.copytree(ROOT / "rpc/clients", f"{scratch}/clients", symlinks=True)
         os.symlink("clients/conformance", f"{scratch}/conformance")  # for shard_for.csv
         os.mkdir(f"{scratch}/project")
         variables = {
