@@ -289,7 +289,7 @@ class Lab(Cluster):
                     self.spawn(i)
 
     def rejoin(self, i):
-        """Follows operating.md: all other nodes are up, the rest of the directory is removed,
+        """Follows failures.md: all other nodes are up, the rest of the directory is removed,
         and the node is started. It has a vote again when it says so. Raises if this does not
         happen."""
         self._wait(

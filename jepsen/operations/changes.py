@@ -1,4 +1,4 @@
-"""Membership changes and leadership transfers, as docs/operations/operating.md describes them.
+"""Membership changes and leadership transfers, as docs/operations/nodes.md describes them.
 
 At least three of the lab's nodes are members. The others run as learners, with their old data or
 emptied. A change is repeated until it succeeds, since a fault may interrupt it or be a reason to

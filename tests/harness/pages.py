@@ -4,7 +4,8 @@ The page's `console` blocks run in order, in one bash, in an empty directory:
 
 - A command begins with `$ `. It continues after a backslash, and through a here-document.
 - The lines after it are its standard output and standard error. `…` stands for any text within a
-  line, and on a line of its own for any lines. Spacing, PROGRESS and VARYING are not compared.
+  line, and on a line of its own for any lines. Spacing, PROGRESS, NOTICES and VARYING are not
+  compared.
 - It must exit with status 0, unless it ends with the comment `# exits with status N`.
 - A command that only reads (QUERY) is repeated until its output is right, as a reader would look
   again. Any other command runs once, so let a query show the state that it depends on.
@@ -51,6 +52,10 @@ VARYING = {
 }
 # Whether rosterctl has to wait depends on the machine's speed.
 PROGRESS = re.compile(r"^rosterctl: waiting .*", re.M)
+# What the doctor adds on a busy machine, such as disk_slow. None of it changes the verdict.
+NOTICES = re.compile(
+    r"^((node \d+|cluster): info: .*|Repeated in the nodes' logs .*)\n(  .*\n)*", re.M
+)
 
 BLOCK = re.compile(
     r"(?:Save\sthis\sas\s`(?P<file>[^`]+)`:\n\n)?^```(?P<language>\w*)\n(?P<text>.*?)^```$",
@@ -92,7 +97,7 @@ class Step:
 
 def normalized(output):
     """The lines that are not empty, with single spaces, and with names for varying values."""
-    output = PROGRESS.sub("", output)
+    output = NOTICES.sub("", PROGRESS.sub("", output))
     for name, pattern in VARYING.items():
         output = re.sub(pattern, name, output)
     return [" ".join(line.split()) + "\n" for line in output.splitlines() if line.strip()]

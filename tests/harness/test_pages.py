@@ -28,6 +28,7 @@ def follow(tmp_path, monkeypatch):
         "$ seq 10 14\n10\n…\n1…",
         "$ echo 12ms 64198656000031\n1m3s 64198656000099",
         "$ echo rosterctl: waiting for 2 shards",
+        "$ printf 'node 1: info: disk_slow\\n  Slow\\nCluster: healthy.'\nCluster: healthy.",
         "$ false  # exits with status 1",
         "$ (sleep 0.3; echo noise; echo late >file) &\n$ cat file\nlate",
     ],

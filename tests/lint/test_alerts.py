@@ -5,7 +5,7 @@ import re
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES = {"nodes": "docs/operations/runbook.md", "health": "docs/operations/health.md"}
+REFERENCE = ROOT / "docs/reference/health.md"
 
 
 def codes_of(folder):
@@ -40,6 +40,6 @@ class Alerts(unittest.TestCase):
             self.assertEqual(faulty_alerts(f"- alert: A\n  {line}\n"), ["A"], line)
 
     def test_each_finding_is_documented(self):
-        for folder, page in PAGES.items():
-            documented = set(re.findall(r"`(\w+)`", (ROOT / page).read_text()))
-            self.assertEqual(codes_of(folder) - documented, set(), page)
+        documented = set(re.findall(r"`(\w+)`", REFERENCE.read_text()))
+        for folder in "nodes", "health":
+            self.assertEqual(codes_of(folder) - documented, set(), folder)

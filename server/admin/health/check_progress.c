@@ -1,4 +1,4 @@
-/* Checks whether a shard's work advances, and keeps up (docs/operations/health.md).
+/* Checks whether a shard's work advances, and keeps up (docs/reference/health.md).
  *
  * A worker reports a hang itself. All else is inferred by comparing two numbers with those of the
  * previous check, a few seconds ago: the *position*, which is the next offset to process, and the

@@ -60,12 +60,12 @@ class Alone(http_api.SingleNodeTest):
         self.assertEqual(page.read_text(), text, "BLESS=1 writes the page anew")
         names = re.findall(r"^# TYPE (\w+)", scraped.text, re.M)
         self.assertEqual(len(names), len(set(names)))
-        operating = ROOT / "docs/operations/operating.md"
-        for path in page, operating, *MONITORING.iterdir():
+        limits = ROOT / "docs/reference/limits.md"
+        for path in page, limits, *MONITORING.iterdir():
             used = set(re.findall(r"\b(?:roster|process)_\w+", path.read_text()))
             self.assertEqual(used - {*names, *scraped.series}, set(), path)
         for counter in scraped.by("roster_limit_hits_total", "limit"):
-            self.assertTrue(f"`{counter}`" in operating.read_text(), counter)
+            self.assertTrue(f"`{counter}`" in limits.read_text(), counter)
 
     def test_four_scrapes_at_once(self):
         def statuses(count):

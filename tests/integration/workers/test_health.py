@@ -1,4 +1,4 @@
-"""Each finding of docs/operations/health.md appears with its cause, and ends with it."""
+"""Each finding of docs/reference/health.md appears with its cause, and ends with it."""
 
 import itertools
 import json

@@ -1,0 +1,31 @@
+"""Runs the worked cases of docs/operations as printed. harness/pages.py describes their form."""
+
+import re
+
+import pytest
+
+from tests.harness import pages, timing
+from tests.harness.programs import ROOT
+
+FOLDER = ROOT / "docs/operations"
+# These start no practice cluster. They need machines, containers, Kubernetes or Kafka: see
+# tests/integration/deploy, readme/walkthrough.py and gateway/test_check.py.
+ELSEWHERE = {"install.md", "containers.md", "kubernetes.md", "security.md", "security/gateway.md"}
+OWN_CLUSTER = {"operating.md", "load-balancers.md"}
+PAGES = {str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.md")} - ELSEWHERE - OWN_CLUSTER
+
+# The pages count on their leader, also on a busy machine.
+ENVIRONMENT = {"ROSTER_RAFT_ELECTION_TIMEOUT_MS": str(timing.ELECTION_MS)}
+QUERY = re.compile(pages.QUERY.pattern + r"|rosterctl --user .* topic list")
+
+
+@pytest.mark.parametrize("page", sorted(PAGES))
+def test_page_on_the_practice_cluster(page, tmp_path):
+    with pages.Shell(tmp_path, ENVIRONMENT) as shell:
+        shell.follow("docs/operations/operating.md")
+        shell.follow(f"docs/operations/{page}", query=QUERY)
+
+
+def test_load_balancer(tmp_path):
+    with pages.Shell(tmp_path, ENVIRONMENT) as shell:
+        shell.follow("docs/operations/load-balancers.md")
