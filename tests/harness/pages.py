@@ -54,7 +54,7 @@ VARYING = {
 PROGRESS = re.compile(r"^rosterctl: waiting .*", re.M)
 # What the doctor adds on a busy machine, such as disk_slow. None of it changes the verdict.
 NOTICES = re.compile(
-    r"^((node \d+|cluster): info: .*|Repeated in the nodes' logs .*)\n(  .*\n)*", re.M
+    r"^((node|cluster) .*: info: .*|Repeated in the nodes' logs .*)\n(  .*\n)*", re.M
 )
 
 BLOCK = re.compile(
