@@ -176,7 +176,10 @@ static void print_deletion(const struct ctl *ctl, const char *group, json_t *und
         ctl_print_json(json);
         json_decref(json);
     } else if (ctl->executes) {
-        terminal_print("%sTo undo this, run:\n", is_certain ? "The offsets are deleted.\n" : "");
+        if (is_certain) {
+            terminal_print("The offsets are deleted.\n");
+        }
+        terminal_print("To undo this, run:\n");
         seek_report_print_import(ctl, group, undo);
     } else {
         terminal_print("Offsets that this would delete, with any mirror in Kafka: %zu.\n",

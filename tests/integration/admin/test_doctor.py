@@ -204,6 +204,7 @@ class Groups(Case):
             export = "group", "export", "-o", "json", "--", name
             before = json.loads(self.ctl(*export).stdout)
             done = self.ctl("group", "delete-offsets", "--execute", "--", name, "jobs")
+            self.assertIn("The offsets are deleted.\nTo undo", done.stdout)
             self.assertEqual(client.fetch(name), (0, {}))
             script = 'rosterctl() { "$0" "$@"; }' + done.stdout.split("To undo this, run:")[1]
             subprocess.run(["bash", "-c", script, ROSTERCTL], check=True)
