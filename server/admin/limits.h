@@ -16,6 +16,9 @@ enum {
     ADMIN_OVERVIEW_CELLS = 2500,
     /* Members that an overview names. The shards of all others are listed together. */
     ADMIN_OVERVIEW_MEMBERS = 1000,
+    /* Topics whose permissions are checked for a group's total lag, without yielding. With more,
+     * the user needs a rule about all topics. */
+    ADMIN_LAG_TOPICS = 256,
     /* Scrapes that wait or are being made. A further one gets status 503, because each of them
      * keeps other long reads waiting. */
     ADMIN_SCRAPES = 4,

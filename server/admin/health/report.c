@@ -38,6 +38,28 @@ struct shard_id health_report_shard(const struct exchange *exchange, struct rang
     return id;
 }
 
+bool health_report_may_describe_topic(const struct exchange *exchange, uint64_t id)
+{
+    const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
+    return authz_may_describe(exchange, ACL_TOPIC, topic == NULL ? ACL_WILDCARD : topic->name);
+}
+
+bool health_report_may_show_lag(const struct exchange *exchange, uint64_t group)
+{
+    uint64_t id = 0;
+    int32_t checked_count = 0;
+    while ((id = health_next_topic(health_of(exchange), group, id)) != 0) {
+        if (checked_count == ADMIN_LAG_TOPICS) {
+            return authz_may_describe(exchange, ACL_TOPIC, ACL_WILDCARD);
+        }
+        if (!health_report_may_describe_topic(exchange, id)) {
+            return false;
+        }
+        checked_count++;
+    }
+    return true;
+}
+
 /* The detail is about the first shard, or names a missing topic. The user must be allowed to
  * describe that. */
 static bool may_show_detail(const struct exchange *exchange, const struct finding *finding)
@@ -302,7 +324,8 @@ void health_report_set(struct exchange *exchange, const struct group *group)
     bool may_describe = authz_may_describe(exchange, ACL_GROUP, group->name);
     group_summary_set_coordinator(exchange, group->name);
     json_writer_set_string(out, "health", health_verdict(health));
-    bool shows_lag = health != NULL && may_describe;
+    bool shows_lag =
+        health != NULL && may_describe && health_report_may_show_lag(exchange, group->id);
     json_writer_set_optional(out, "lag", shows_lag ? health->lag : -1);
     json_writer_set_optional(out, "lag_ms", shows_lag ? health->lag_ms : -1);
 

@@ -12,6 +12,10 @@ const struct health *health_of(const struct exchange *exchange);
 /* Resolves an example of a finding. The topic is NULL if the shard is gone, or if the user may not
  * describe it. */
 struct shard_id health_report_shard(const struct exchange *exchange, struct range shard);
+/* Only a rule about all topics covers a deleted one, whose name is no longer known. */
+bool health_report_may_describe_topic(const struct exchange *exchange, uint64_t id);
+/* Whether the user may describe all topics that the lag of the group or its members includes. */
+bool health_report_may_show_lag(const struct exchange *exchange, uint64_t group);
 /* Writes the verdict, the lag and the findings. A user who may list the group but not describe it
  * gets only their kinds and counts. */
 void health_report_set(struct exchange *exchange, const struct group *group);

@@ -31,9 +31,7 @@ static int64_t permitted_since_ms(struct exchange *exchange, uint64_t group)
     const struct health *health = health_of(exchange);
     uint64_t id = 0;
     while ((id = health_next_topic(health, group, id)) != 0) {
-        /* Only a rule about all topics covers one whose name is no longer known. */
-        const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
-        if (!authz_may_describe(exchange, ACL_TOPIC, topic == NULL ? ACL_WILDCARD : topic->name)) {
+        if (!health_report_may_describe_topic(exchange, id)) {
             return INT64_MAX;
         }
         yield_steps(exchange->yield, 1);

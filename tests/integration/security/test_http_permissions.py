@@ -231,6 +231,28 @@ class Visibility(https_api.Case):
         self.assertEqual(self.wait(lambda: lags("ann"), 10, "no history"), {10})
         self.assertIn(510, lags("root"))
 
+    def test_a_total_lag_needs_all_topics_that_it_includes(self):
+        def lags(group, who):
+            health = self.send("GET", f"/v1/groups/{group}/health", who=bearer(who)).json
+            described = self.send("GET", f"/v1/groups/{group}", who=bearer(who)).json
+            return {health["lag"], described["lag"], described["members"][0]["lag"]}
+
+        self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann"])
+        topics = [f"open-{i}" for i in range(257)]
+        for topic in *topics, "secret":
+            self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
+        self.as_root("POST", "/v1/topics/open-0/shards/end", {"shards": [{"name": "a", "end": 11}]})
+        self.grant(("ann", "describe", "group", "*"))
+        self.as_root("POST", "/v1/acls", {"user": "ann", "allow": ["describe"], "topics": topics})
+        for group, subscribed, lag in (
+            ("mixed", ["open-0", "secret"], None),
+            ("at-limit", topics[:256], 10),
+            ("beyond", topics, None),
+        ):
+            self.join(group, subscribed)
+            self.wait(lambda: lags(group, "root") == {10}, 10, "no lag")
+            self.assertEqual(lags(group, "ann"), {lag}, group)
+
     def test_what_is_hidden(self):
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])
         many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a task checks so many
