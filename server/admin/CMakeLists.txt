@@ -11,6 +11,7 @@ add_library(admin STATIC
     web.c
     health/backlog.c
     health/check_confined.c
+    health/check_departure.c
     health/check_ejected.c
     health/check_foreign_changes.c
     health/check_group.c

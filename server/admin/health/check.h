@@ -68,6 +68,11 @@ struct group_track {
     bool has_result;
     struct group_health result;
 
+    /* For check_departure(). */
+    int64_t empty_ms;          /* when it last had no members */
+    int64_t waited_ms;         /* the longest progress timer of a shard at the last check */
+    bool was_poll_timeout_due; /* at the last check that found members */
+
     struct lag_history history;
     uint32_t seeks;           /* group_slot.seeks when the previous check began */
     int64_t topic_dropped_ms; /* checked_ms when a topic was last dropped; 0: never */
@@ -90,10 +95,12 @@ struct check {
     const struct group_slot *slot; /* an empty group, if it was deleted during a yield */
     struct group_track *track;
     struct finding findings[FINDING_CODES];
-    struct group_health result;
+    struct group_health result; /* its members are in the arena */
 
     /* From check_members(). */
     bool is_settled; /* the members have been the same for longer than a step of a deploy */
+    /* From check_departure(). */
+    bool were_consumers_closed; /* the group has no offsets, and is empty on purpose */
     /* From check_shards(). */
     int64_t progress;       /* offsets committed since the previous check; -1: unknown */
     int32_t shards_count;   /* that need an owner */
@@ -168,6 +175,7 @@ const struct shard_track *check_track_of(const struct health *health,
 
 /* The stages, in this order. Each may yield. */
 void check_members(struct check *check);
+void check_departure(struct check *check);
 void check_shards(struct check *check);
 void check_group(struct check *check);
 void check_ejected(struct check *check);

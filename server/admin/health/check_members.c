@@ -1,6 +1,5 @@
 /* Checks a group's members, and finds the topics that they subscribe to. */
 
-#include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/admin/health/check.h"
@@ -271,7 +270,7 @@ static void list_members(struct check *check)
     }
     list->count = group->members_count;
     size_t bytes = (size_t)list->count * sizeof *list->at;
-    list->at = memory_alloc(bytes);
+    list->at = arena_alloc_raw(&check->health->arena, bytes);
     for (int32_t i = 0; i < list->count; i++) {
         list->at[i] = (struct member_health){.id = group->members[i]->id, .lag = -1};
     }
@@ -306,7 +305,7 @@ void check_members(struct check *check)
         remaining = min(remaining - 1, check->slot->committed->members_count);
     }
 
-    list_members(check);
+    list_members(check); /* after read_topics(), which resets the arena */
     read_patterns(check);
     check_missing(check);
     check_settled(check, members_sum);

@@ -90,7 +90,7 @@ static bool was_blocked(const struct check *check, const struct sample *sample)
  * show that work is waiting. check_shards.c reports it once the last subscriber has left. */
 static bool is_abandoned(const struct check *check, const struct sample *sample)
 {
-    if (sample->owner != NULL || sample->track->position < 0) {
+    if (sample->owner != NULL || sample->track->position < 0 || check->were_consumers_closed) {
         return false;
     }
     return sample->track->is_abandoned || was_blocked(check, sample);
@@ -267,6 +267,8 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
     int64_t stalled_ms = check_elapsed_ms(check, track->excused_ms);
     track->is_stalled = stalled_ms >= sample->stall_ms && !check->is_disabled[FINDING_STALLED];
     check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
+    int64_t waited_ms = check_elapsed_ms(check, track->progress_ms);
+    check->track->waited_ms = max(check->track->waited_ms, waited_ms);
 
     /* Keep the group and the topic now. Once the owner has left, both would be forgotten. */
     if (track->is_abandoned || was_blocked(check, sample)) {

@@ -18,6 +18,7 @@ struct known_member {
     uint64_t last_entry; /* the id of the newest such rebalance */
     int32_t holders;     /* present members with this identity */
     bool is_present;
+    bool has_left; /* by its own request */
 };
 
 struct known_members {
@@ -64,8 +65,9 @@ static void add_trigger(struct known_members *known, const struct rebalance *ent
         i++;
     }
     if (i == known->count) {
-        known->at[known->count++] =
-            (struct known_member){.member_id = member_id, .last_entry = entry->id};
+        known->at[known->count++] = (struct known_member){.member_id = member_id,
+                                                          .last_entry = entry->id,
+                                                          .has_left = entry->cause == CAUSE_LEAVE};
     }
     /* The oldest entry decides, because a replaced worker has lost its name when it leaves. */
     known->at[i].identity =
@@ -118,7 +120,9 @@ static int32_t count_restarts(const struct known_members *known, const struct me
         /* Of several members on one host, those that ran beside it are not its successors. Members
          * and rebalances take their ids from one counter: R7 (interned ids). */
         bool has_joined_later = member->id > former->last_entry;
-        if (former->holders == 1 || has_joined_later) {
+        /* A successor joins first if it takes over a name, or if a crash is noticed late. */
+        bool may_have_joined_first = member->instance_id.len > 0 || !former->has_left;
+        if (has_joined_later || (former->holders == 1 && may_have_joined_first)) {
             count++;
         }
     }

@@ -430,6 +430,7 @@ void check_shards(struct check *check)
     /* check_members() has already tracked the subscribed topics. */
     track_committed_topics(check);
     track_topics_with_strikes(check);
+    check->track->waited_ms = 0;
 
     uint64_t at = 0;
     struct topic_track *track;

@@ -301,6 +301,10 @@ static void publish(struct check *check)
     free(result->findings);
     free(result->members.at);
     *result = check->result;
+    if (result->members.count > 0) {
+        size_t bytes = (size_t)result->members.count * sizeof *result->members.at;
+        result->members.at = memory_copy(result->members.at, bytes);
+    }
     check->track->has_result = true;
 
     /* The findings are compacted in place, so check->findings is no longer indexed by code. */
@@ -327,6 +331,14 @@ static void record_history(struct check *check, uint32_t seeks)
     track->seeks = seeks;
 }
 
+/* Without --group, kafka-console-consumer makes up such a name, and turns its commits off. */
+static bool is_console_consumer(const struct group *group)
+{
+    struct span prefix = SPAN_LITERAL("console-consumer-");
+    struct span start = span_of(group->name.data, min(group->name.len, prefix.len));
+    return span_equal(start, prefix) && group->offsets.count == 0;
+}
+
 static void run_check(struct health *health, const struct group_slot *slot, struct yield *yield)
 {
     int64_t now_ms = driver_now_ms(&health->server->driver);
@@ -351,6 +363,10 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check.findings[code].remedy = finding_kinds[code].remedy;
         check.is_disabled[code] = group_policy_disables(slot->committed, finding_kinds[code].code);
     }
+    if (is_console_consumer(slot->committed)) {
+        check.is_disabled[FINDING_STALLED] = true;
+        check.is_disabled[FINDING_LAGGING] = true;
+    }
 
     if (check.track == NULL) {
         check.track = memory_new(sizeof *check.track);
@@ -367,6 +383,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
     if (has_work(check.state, slot->committed)) {
         uint32_t seeks = slot->seeks;
         check_members(&check);
+        check_departure(&check);
         check_shards(&check);
         record_history(&check, seeks);
         check_group(&check);

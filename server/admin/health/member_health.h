@@ -12,7 +12,7 @@ struct member_health {
 };
 
 struct member_health_list {
-    struct member_health *at; /* owned */
+    struct member_health *at;
     int32_t count;
 };
 

@@ -12,6 +12,8 @@ from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERCTL, rosterctl
 
 JOBS = [("jobs", partition) for partition in range(4)]
+# With this max.poll.interval.ms, any leave in the first minute may be a poll timeout.
+SHORT_POLL_MS = 30_000
 
 
 class Case(worker_api.Case):
@@ -64,8 +66,8 @@ class Case(worker_api.Case):
             http_api.post(self.cluster, 1, "/v1/topics/jobs/shards/end", body).status, 200
         )
 
-    def classic(self, group="g", name="m", partitions=JOBS):
-        member = self.member(self.cluster, group, name, session_ms=600_000, rebalance_ms=600_000)
+    def classic(self, group="g", name="m", partitions=JOBS, poll_ms=600_000):
+        member = self.member(self.cluster, group, name, session_ms=600_000, rebalance_ms=poll_ms)
         groups.rebalance([member], partitions)
         return member
 
@@ -150,7 +152,7 @@ class Consumers(Case):
 
     def test_a_blocked_consumer_leaves_before_its_first_commit(self):
         self.watch()
-        member, ends = self.classic(), itertools.count(1000)
+        member, ends = self.classic(poll_ms=SHORT_POLL_MS), itertools.count(1000)
         self.until("stalled", step=lambda: self.report_ends(next(ends)))
         member.leave()
         self.until("no_subscriber", step=lambda: self.assertTrue(self.findings()))
@@ -162,7 +164,7 @@ class Consumers(Case):
     def test_a_blocked_consumer_leaves_a_backlog_that_does_not_grow(self):
         self.watch(settings={"offsets.retention.check.interval.ms": 100})
         self.report_ends(1000)
-        member = self.classic()
+        member = self.classic(poll_ms=SHORT_POLL_MS)
         self.until("lag_uncertain")
         member.leave()
         self.wait(lambda: "nothing is being read" in str(self.findings()), 10, "no finding")
@@ -171,6 +173,23 @@ class Consumers(Case):
         self.until("lag_uncertain")
         self.report_ends(1005)
         self.until("no_subscriber")
+
+    def test_a_closed_consumer_without_commits_leaves_nothing_behind(self):
+        self.watch(settings={"offsets.retention.check.interval.ms": 100})
+        member, ends = self.classic(), itertools.count(1000)
+        self.until("stalled", step=lambda: self.report_ends(next(ends)))
+        member.leave()
+        self.wait(lambda: not self.get("/v1/groups")["groups"], 10, "the group stays")
+
+    def test_a_console_consumer_is_not_expected_to_commit(self):
+        self.watch(settings={"offsets.retention.check.interval.ms": 100})
+        console = self.classic("console-consumer-4711", poll_ms=SHORT_POLL_MS)
+        self.classic()
+        ends = itertools.count(1000)
+        self.until("stalled", step=lambda: self.report_ends(next(ends)))
+        self.assertEqual(self.findings("console-consumer-4711"), {})
+        console.leave()
+        self.wait(lambda: len(self.get("/v1/groups")["groups"]) == 1, 10, "the group stays")
 
     def test_a_topic_without_commits_is_no_stall_if_the_group_commits_in_another(self):
         def produce():
@@ -450,6 +469,15 @@ class Members(Case):
         worker_api.Member(self.cluster, process="host:4").send_heartbeat()
         worker_api.Member(self.cluster, name="w").send_heartbeat()
         self.shows("RESTARTS", {"host:1": "0", "host:4": "2", "w": "2"})
+
+    def test_stopping_a_neighbor_is_no_restart(self):
+        self.watch(12_000, shards=2)
+        steady, other = (worker_api.Member(self.cluster, process=f"host:{pid}") for pid in (1, 2))
+        self.settle([steady, other], [1, 1])
+        other.leave()
+        self.settle([steady], [2])
+        worker_api.Member(self.cluster, name="later").send_heartbeat()
+        self.shows("RESTARTS", {"host:1": "0", "later": "0"})
 
     def test_two_workers_with_one_name(self):
         def replace():

@@ -141,6 +141,27 @@ Test(health, new_shards_that_move_no_others_are_not_constant_rebalancing)
     }
 }
 
+/* Whether a leave would count as a poll timeout, so long after the join and the first records. */
+static bool is_poll_timeout(int64_t joined_ms, int64_t waited_ms)
+{
+    track.poll_ms = 5 * MINUTE_MS;
+    track.empty_ms = track.now_ms - joined_ms;
+    track.members_ms = track.empty_ms;
+    track.waited_ms = waited_ms;
+    check_departure(&check);
+    return track.was_poll_timeout_due;
+}
+
+Test(health, a_blocked_consumer_leaves_at_the_end_of_its_poll_interval)
+{
+    cr_assert_not(is_poll_timeout(269999, 0));
+    cr_assert(is_poll_timeout(270000, 0));
+    cr_assert(is_poll_timeout(330000, 0));
+    cr_assert_not(is_poll_timeout(330001, 0));
+    cr_assert(is_poll_timeout(900000, 300000));
+    cr_assert_not(is_poll_timeout(900000, 800000));
+}
+
 Test(health, a_single_failure_counts_if_it_is_never_withdrawn)
 {
     struct failure_view failure = {.is_failing = true, .count = 1, .failed_ms = NOW_MS};
