@@ -21,10 +21,6 @@ static bool is_poll_timeout_due(const struct check *check)
 {
     const struct group_track *track = check->track;
     int64_t occupied_ms = check_elapsed_ms(check, track->empty_ms);
-    bool has_unknown_start = check->is_inherited && track->empty_ms == CHECK_FIRST_MS;
-    if (has_unknown_start && occupied_ms < track->poll_ms) {
-        return true;
-    }
 
     /* The batch came with the first assignment, with the latest one, or with the first records. */
     if (is_near_poll_timeout(check, occupied_ms) ||
