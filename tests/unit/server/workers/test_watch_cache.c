@@ -89,7 +89,7 @@ static void expect_numbers(struct watch_cache_cursor *cursor, int32_t first, int
 Test(cache, a_range_of_numbers_is_one_change)
 {
     change("t", 7, WORKERS_CHANGES);
-    cr_assert_lt(all.changes_bytes, 20);
+    cr_assert_lt((size_t)all.changes_bytes.used, 20);
     struct watch_cache_cursor cursor = {cache->first_offset, 0};
     expect_numbers(&cursor, 7, WORKERS_CHANGES);
     cr_assert_eq(cursor.change, watch_cache_end(cache));
@@ -139,7 +139,7 @@ static size_t add_long_names(void)
                                                              .names = names,
                                                              .names_count = LONG_NAMES});
     change("l", 0, 1);
-    return all.changes_bytes;
+    return (size_t)all.changes_bytes.used;
 }
 
 Test(cache, copies_only_so_much_of_one_entry)
@@ -153,7 +153,7 @@ Test(cache, copies_only_so_much_of_one_entry)
     struct range one_more = {state_topic(state, SPAN_LITERAL("l"))->id, max, 1};
     observer.changed(observer.ctx, state_group(state, SPAN_LITERAL("g"))->committed, &one_more, 1);
     cr_assert_eq(cache->floor, version);
-    cr_assert_eq(all.changes_bytes, 0);
+    cr_assert_eq((size_t)all.changes_bytes.used, 0);
 }
 
 Test(cache, remembers_fewer_changes_of_long_names)
@@ -161,7 +161,7 @@ Test(cache, remembers_fewer_changes_of_long_names)
     size_t bytes = add_long_names();
     for (int i = 0; i < 2 * WORKERS_CHANGES / 1000; i++) {
         change("l", 0, 1000);
-        cr_assert_lt(all.changes_bytes, 2 * (WORKERS_GROUP_BYTES + bytes));
+        cr_assert_lt((size_t)all.changes_bytes.used, 2 * (WORKERS_GROUP_BYTES + bytes));
     }
-    cr_assert_geq(all.changes_bytes, WORKERS_GROUP_BYTES);
+    cr_assert_geq((size_t)all.changes_bytes.used, WORKERS_GROUP_BYTES);
 }
