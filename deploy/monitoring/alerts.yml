@@ -147,7 +147,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostercertificateexpiring
-          finding: certificate_renewal_due
+          finding: certificate_expiring
           summary: >-
             A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}.

@@ -33,9 +33,11 @@ static void note_rejection(const struct access_denial *denial)
         return;
     }
 
+    bool is_denied_by_kafka = denial->is_upstream && denial->rule == NULL;
     struct log_text name;
-    char reason[sizeof name + 80];
-    snprintf(reason, sizeof reason, "Permission denied: the user needs \"%s\" on the %s \"%s\".",
+    char reason[sizeof name + 100];
+    snprintf(reason, sizeof reason, "Permission denied%s: the user needs \"%s\" on the %s \"%s\".",
+             is_denied_by_kafka ? " by Kafka's ACLs" : "",
              acl_value_name(ACL_FIELD_OPERATION, (int)denial->operation),
              acl_value_name(ACL_FIELD_RESOURCE, (int)denial->resource),
              log_text(&name, denial->name));

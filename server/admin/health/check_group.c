@@ -39,7 +39,7 @@ static void check_empty(struct check *check)
     }
 }
 
-/* Rejected joins leave no trace, and a pattern may be wrong or wait for its first topic. */
+/* The members may never have joined, and a pattern may be wrong or wait for its first topic. */
 static void check_no_topics(struct check *check)
 {
     const struct group *group = check->slot->committed;

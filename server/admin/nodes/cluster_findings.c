@@ -134,6 +134,7 @@ static void check_readiness(const struct subject *node)
         return;
     }
     const struct node_report *report = &reporter->report;
+    /* A node that is stopping reports nothing else. */
     bool is_stopping =
         report->findings_count > 0 && report->findings[0].code == CLUSTER_NODE_STOPPING;
     if (!is_stopping) {

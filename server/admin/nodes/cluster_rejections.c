@@ -15,6 +15,7 @@
 enum {
     ONGOING_MIN_MS = 10000, /* longer than a client's back-off and the age of a report */
     REPEATED_MS = 3000,
+    REPEATED_COUNT = 3,
     SHOWN_USER_BYTES = 64,
 };
 
@@ -31,6 +32,7 @@ const struct rejection *cluster_rejections_find(const struct collector *collecto
     int64_t since_ms =
         clock_monotonic_ms() - max(server->config->health_threshold_ms, ONGOING_MIN_MS);
     const struct rejection *found = NULL;
+    uint64_t count = 0;
     int64_t first_ms = INT64_MAX;
     int64_t last_ms = since_ms;
     for (const struct reporter *reporter = TAILQ_FIRST(&collector->reporters); reporter != NULL;
@@ -41,6 +43,7 @@ const struct rejection *cluster_rejections_find(const struct collector *collecto
             if (!matches || rejection->last_ms < since_ms || is_from_operator(rejection)) {
                 continue;
             }
+            count += rejection->count;
             first_ms = min(first_ms, rejection->first_ms);
             last_ms = max(last_ms, rejection->last_ms);
             if (found == NULL || rejection->count > found->count) {
@@ -49,7 +52,7 @@ const struct rejection *cluster_rejections_find(const struct collector *collecto
         }
     }
     /* A tool soon gives up, and a worker may start just before its topic is created. */
-    bool has_lasted = found != NULL && last_ms - first_ms >= REPEATED_MS;
+    bool has_lasted = count >= REPEATED_COUNT && last_ms - first_ms >= REPEATED_MS;
     return has_lasted ? found : NULL;
 }
 

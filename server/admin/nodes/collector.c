@@ -67,7 +67,7 @@ static bool on_received(void *ctx, struct span message)
     reporter->bytes.len = 0;
     buf_append(&reporter->bytes, message.data, message.len);
     if (!node_report_decode(&reporter->report, buf_span(&reporter->bytes))) {
-        return false;
+        return false; /* on_closed() then discards what was decoded */
     }
     reporter->is_waiting = false;
     reporter->reported_ms = reporter->requested_ms;

@@ -13,9 +13,9 @@
 
 enum {
     MINUTE_MS = 60000,
+    HOUR_S = 3600,
     DAY_S = 86400,
-    EXPIRING_DAYS = 3,
-    RENEWAL_DAYS = 14,
+    EXPIRING_DAYS = 14,
     SLOW_WRITE_US = 100000,
     SLOW_WRITES_MIN = 10, /* an idle node has too few writes for a percentile */
     BUSY_PERCENT = 70,
@@ -93,40 +93,45 @@ static void check_limit_hits(struct buf *out,
     }
 }
 
-static void check_counters(struct buf *out, const struct admin *admin)
+void self_check_compare(struct buf *out,
+                        const struct self_sample *before,
+                        const struct self_sample *now)
 {
-    const struct self_check *check = &admin->self_check;
-    bool has_wrapped = check->samples_count > SELF_CHECK_MINUTES;
-    size_t oldest = has_wrapped ? check->samples_count % SELF_CHECK_MINUTES : 0;
-    const struct self_sample *before = &check->samples[oldest];
-    struct self_sample now;
-    take_sample(&now, admin);
-
-    unsigned long long writes = now.writes - before->writes;
-    unsigned long long slow_writes = now.slow_writes - before->slow_writes;
+    unsigned long long writes = now->writes - before->writes;
+    unsigned long long slow_writes = now->slow_writes - before->slow_writes;
     if (slow_writes >= SLOW_WRITES_MIN && slow_writes > writes / 100) {
         node_report_put_finding(out, CLUSTER_DISK_SLOW,
                                 "%llu of %llu writes in the last ten minutes took over %d ms",
                                 slow_writes, writes, SLOW_WRITE_US / 1000);
     }
     /* Loading the state keeps a node busy for a short time after its start. */
-    int64_t period_us = 1000 * max(now.at_ms - before->at_ms, MINUTE_MS);
-    long long busy_percent = 100 * (now.busy_us - before->busy_us) / period_us;
+    int64_t period_us = 1000 * max(now->at_ms - before->at_ms, MINUTE_MS);
+    long long busy_percent = 100 * (now->busy_us - before->busy_us) / period_us;
     if (busy_percent > BUSY_PERCENT) {
         node_report_put_finding(out, CLUSTER_NODE_BUSY, "The event loop is %lld %% busy",
                                 busy_percent);
     }
-    unsigned long long changes = now.leader_changes - before->leader_changes;
+    unsigned long long changes = now->leader_changes - before->leader_changes;
     if (changes > LEADER_CHANGES_MAX) {
         node_report_put_finding(out, CLUSTER_LEADER_CHANGES,
                                 "The leader has changed %llu times in the last ten minutes",
                                 changes);
     }
-    if (now.audit_lines_lost > before->audit_lines_lost) {
+    if (now->audit_lines_lost > before->audit_lines_lost) {
         node_report_put_finding(out, CLUSTER_AUDIT_LINES_LOST,
                                 "The audit log has lost lines in the last ten minutes");
     }
-    check_limit_hits(out, before, &now);
+    check_limit_hits(out, before, now);
+}
+
+static void check_counters(struct buf *out, const struct admin *admin)
+{
+    const struct self_check *check = &admin->self_check;
+    bool has_wrapped = check->samples_count > SELF_CHECK_MINUTES;
+    size_t oldest = has_wrapped ? check->samples_count % SELF_CHECK_MINUTES : 0;
+    struct self_sample now;
+    take_sample(&now, admin);
+    self_check_compare(out, &check->samples[oldest], &now);
 }
 
 /* ---- The present state ---- */
@@ -160,11 +165,10 @@ static void check_expiry(struct buf *out, const char *what, const char *listener
         node_report_put_finding(out, CLUSTER_CERTIFICATE_EXPIRED,
                                 "%s of the listener %s has expired", what, listener);
     } else if (days < EXPIRING_DAYS) {
+        long long hours = left_s % DAY_S / HOUR_S;
         node_report_put_finding(out, CLUSTER_CERTIFICATE_EXPIRING,
-                                "%s of the listener %s expires within three days", what, listener);
-    } else if (days < RENEWAL_DAYS) {
-        node_report_put_finding(out, CLUSTER_CERTIFICATE_RENEWAL_DUE,
-                                "%s of the listener %s expires in %lld days", what, listener, days);
+                                "%s of the listener %s expires in %lldd %lldh", what, listener,
+                                days, hours);
     }
 }
 
@@ -196,6 +200,7 @@ static void check_disk(struct buf *out,
     if (stats->free_bytes < 0 || stats->is_disk_low) {
         return;
     }
+    /* The rule of RosterDiskFilling. The division keeps a huge minimum from overflowing. */
     int64_t state_bytes = (int64_t)state_size_total(state_totals(driver_state(&server->driver)));
     int64_t beside_snapshots_bytes = stats->free_bytes - 2 * state_bytes;
     if (beside_snapshots_bytes / 4 < server->config->disk_free_min_bytes) {
@@ -238,7 +243,9 @@ static bool reaches_served_brokers(const struct server *server)
     for (int32_t i = 0; map != NULL && i < map->brokers_count; i++) {
         const struct broker_map_broker *broker = &map->brokers[i];
         bool is_served = broker->is_listed && !gateway_status_is_unserved(server, broker);
-        if (is_served && !kafka_client_status(server->to_kafka->kafka, broker->id).is_reachable) {
+        /* A broker that rejects this node's login counts as reachable, but is of no use to it. */
+        enum upstream_error error = kafka_client_status(server->to_kafka->kafka, broker->id).error;
+        if (is_served && error != UPSTREAM_ERROR_NONE) {
             return false;
         }
     }
@@ -269,7 +276,7 @@ void self_check_write(void *ctx, struct buf *out)
     if (now_ms - admin->self_check.brokers_reached_ms > MINUTE_MS &&
         !reaches_served_brokers(server)) {
         node_report_put_finding(out, CLUSTER_BROKER_UNREACHABLE,
-                                "The node cannot reach one of Kafka's brokers, which others serve");
+                                "The node cannot connect or log in to one of Kafka's brokers");
     }
     check_disk(out, server, &stats);
     static const struct group_scan without_peaks;

@@ -37,5 +37,9 @@ void self_check_init(struct admin *admin);
 void self_check_tick(struct admin *admin);
 /* Appends this node's report. [ctx] is the struct admin. */
 void self_check_write(void *ctx, struct buf *out);
+/* Appends the findings that follow from the growth of the counters between two samples. */
+void self_check_compare(struct buf *out,
+                        const struct self_sample *before,
+                        const struct self_sample *now);
 
 #endif

@@ -3,6 +3,7 @@ work."""
 
 import itertools
 import json
+import re
 import select
 import shlex
 import signal
@@ -11,8 +12,10 @@ import socketserver
 import subprocess
 import threading
 
+import pytest
+
 from tests.harness import base, fake_kafka, groups, http_api, https_api, worker_api
-from tests.harness.programs import OK, REJECTED, ROSTERCTL, rosterctl
+from tests.harness.programs import OK, REJECTED, ROSTERCTL, ROSTERD, rosterctl
 
 HEALTH_UNKNOWN = 5
 NO_LEADER = ("no_leader", "roster-test")
@@ -90,6 +93,17 @@ class Nodes(Case):
         self.cluster.spawn(2)
         self.until(("node_not_voting", "2"), *expected[1:])
 
+    def test_a_removed_node_is_only_information(self):
+        def is_reported():
+            return "node 3: info: node_not_member" in self.ctl("doctor").stdout
+
+        self.begin(3)
+        self.until()
+        done = self.ctl("cluster", "remove", "3", "--force")
+        self.assertEqual(done.returncode, OK, done)
+        self.wait(is_reported, 20, "no finding")
+        self.until()
+
     def test_full_disks(self):
         self.begin(3)
         full = []
@@ -133,6 +147,27 @@ class Nodes(Case):
 
         self.wait(is_diagnosed, 5, "the partitioned node's view is shown")
 
+    @pytest.mark.slow
+    def test_a_follower_cannot_log_in_to_kafka(self):
+        kafka = self.enterContext(
+            fake_kafka.FakeKafka(2, self.ports.base + 60, users={"root": "x"})
+        )
+        settings = {
+            "gateway.security.protocol": "SASL_PLAINTEXT",
+            "gateway.sasl.username": "root",
+            "gateway.sasl.password": "x",
+            "sasl.enabled.mechanisms": "PLAIN",
+        }
+        gateway = fake_kafka.GatewayCluster(
+            kafka, 3, ROSTERD, self.ports.base, settings, "SASL_PLAINTEXT"
+        )
+        self.cluster = self.enterContext(gateway)
+        self.until()
+        victim = json.loads(self.ctl("cluster", "status", "-o", "json").stdout)["leader"] % 3 + 1
+        self.restart_with(victim, {"gateway.sasl.password": "outdated"})
+        expected = "broker_unreachable", str(victim)
+        self.wait(lambda: expected in self.findings(node=victim % 3 + 1), 90, expected)
+
     def test_kafka_fails(self):
         kafka = self.enterContext(fake_kafka.FakeKafka(2, self.ports.base + 60))
         self.cluster = self.start(
@@ -166,7 +201,7 @@ class Groups(Case):
         done = self.ctl("doctor")
         self.assertEqual(done.returncode, HEALTH_UNKNOWN, done)
         self.assertIn("group g0 and 29 more: unknown: not_observed", done.stdout)
-        self.assertLess(len(done.stdout.splitlines()), 10)
+        self.assertEqual(re.findall(r"\bg\d+\b", done.stdout), ["g0"])
         self.assertEqual(self.ctl("cluster", "health").returncode, OK)
 
     def test_disabled_findings_are_named(self):
@@ -243,5 +278,5 @@ class Secured(https_api.Case):
         self.cluster.reconfigure(self.ca.node(days=2).settings())
         self.node = self.cluster.start()
         token = self.file("token", https_api.token("root"))
-        text = self.ctl("doctor", "--ca-file", self.ca.cert, "--token-file", token, status=REJECTED)
-        self.assertIn("node 1: warning: certificate_expiring", text)
+        text = self.ctl("doctor", "--ca-file", self.ca.cert, "--token-file", token, status=OK)
+        self.assertIn("node 1: info: certificate_expiring", text)

@@ -1,11 +1,16 @@
 """What any node knows reaches the doctor: its own faults, repeated warnings, and rejections."""
 
+import shutil
 import time
 
 from tests.harness import certificates, groups, worker_api
 from tests.harness.https_api import basic, bearer
 from tests.integration.admin import peer_faults, reports
 from tests.integration.admin.reports import alarms
+
+
+def findings(report):
+    return [(finding["code"], finding["name"]) for finding in report["findings"]]
 
 
 class Readiness(reports.Case):
@@ -28,7 +33,7 @@ class Readiness(reports.Case):
         self.configure_node(victim, settings)
         self.cluster.spawn(victim)
         expiring = "certificate_expiring", str(victim)
-        self.until(lambda report: set(alarms(report)) == {expiring})
+        self.until(lambda report: expiring in findings(report) and not alarms(report))
 
         certificates.write(certificate.pem, "damaged")
         self.until(lambda report: ("certificate_rejected", str(victim)) in alarms(report))
@@ -36,6 +41,8 @@ class Readiness(reports.Case):
     def test_early_warnings_and_past_events_are_healthy(self):
         shares = {"coordinator.max.percent.per.ip": 100, "coordinator.max.percent.per.user": 100}
         self.prepare(1, {"coordinator.max.topics": 5, **shares})
+        free_bytes = shutil.disk_usage(self.cluster.directory).free
+        self.cluster.reconfigure({"disk.free.min.bytes": free_bytes // 2})
         self.cluster.reconfigure(self.ca.node(days=10).settings())
         self.node = self.cluster.start()
         for i in range(6):
@@ -43,7 +50,19 @@ class Readiness(reports.Case):
         report = self.until_alarms()
         self.assertEqual(report["health"], "healthy")
         codes = {finding["code"] for finding in report["findings"]}
-        self.assertLessEqual({"certificate_renewal_due", "limit_near", "limit_reached"}, codes)
+        expected = {"certificate_expiring", "disk_filling", "limit_near", "limit_reached"}
+        self.assertLessEqual(expected, codes)
+
+    def test_backups_fail(self):
+        self.prepare()
+        obstacle = self.cluster.directory / "backups"
+        obstacle.touch()
+        self.cluster.reconfigure({"backup.dir": obstacle, "backup.interval.ms": 1000})
+        self.node = self.cluster.start()
+        self.until_alarms(("backup_old", "1"))
+        obstacle.unlink()
+        obstacle.mkdir()
+        self.until_alarms()
 
 
 class Warnings(reports.Case):
@@ -137,6 +156,15 @@ class Rejections(reports.Case):
             ("rejected", "g"), meanwhile=lambda: client.find_coordinator("g")
         )
         self.assertIn('needs "describe" on the group', report["findings"][0]["message"])
+
+    def test_a_tool_that_is_denied_twice_is_only_listed(self):
+        self.begin()
+        client = self.enterContext(groups.connect(self.cluster, 1))
+        client.find_coordinator("g")
+        time.sleep(3.1)  # for as long as the rejections of an application must last
+        client.find_coordinator("g")
+        report = self.until(lambda report: report["rejections"])
+        self.assertNotIn(("rejected", "g"), alarms(report))
 
     def test_a_kafka_consumer_cannot_join_or_commit(self):
         self.begin()

@@ -138,6 +138,12 @@ class Case(unittest.TestCase):
 
 
 class Decisions(Case):
+    def test_the_doctor_learns_that_kafka_has_denied(self):
+        self.assertEqual(self.heartbeat("pruned"), GROUP_DENIED)
+        rejections = json.loads(self.http("cluster"))["rejections"]
+        (rejection,) = [one for one in rejections if one["group"] == "pruned"]
+        self.assertIn("denied by Kafka's ACLs", rejection["reason"])
+
     def test_commits_by_name_and_by_id(self):
         for version in (8, 10):
             self.client = self.log_in()

@@ -242,6 +242,38 @@ class Consumers(Case):
         self.watch(2400)
         self.wait(lambda: "max.poll.interval.ms" in str(block()), 60, "no finding")
 
+    def test_rejections_matter_only_once_work_is_waiting(self):
+        def is_rejected_for_long():
+            for group in "g", "new":
+                client.join(group, session_ms=1)
+            return self.get("/v1/cluster")["rejected_groups"]
+
+        self.watch()
+        member = self.classic()
+        self.report_ends(5, range(4))
+        member.commit(dict.fromkeys(JOBS, 5))
+        member.leave()
+        client = self.enterContext(groups.connect(self.cluster, 1))
+        self.wait(is_rejected_for_long, 20, "no rejection")
+        time.sleep(0.2)  # several checks of the group
+        self.until("at_end", step=is_rejected_for_long)
+        self.report_ends(900, range(4))
+        self.until("rejected", "no_subscriber", step=is_rejected_for_long)
+
+    def test_a_rejection_is_over_once_the_member_has_worked(self):
+        def is_rejected_for_long():
+            client.join("g", session_ms=1)
+            return self.get("/v1/cluster")["rejected_groups"]
+
+        self.watch(12_000)
+        client = self.enterContext(groups.connect(self.cluster, 1))
+        self.wait(is_rejected_for_long, 20, "no rejection")
+        member = self.classic()
+        member.commit(dict.fromkeys(JOBS, 5))
+        member.leave()
+        time.sleep(2.5)  # several checks of the group
+        self.assertNotEqual(list(self.findings()), ["rejected"])
+
     def test_an_empty_group_with_and_without_a_lag(self):
         self.watch()
         member = self.classic()
@@ -250,12 +282,12 @@ class Consumers(Case):
         member.leave()
         self.until("at_end")
         output = self.doctor("g")
-        self.assertEqual(
-            (output.returncode, output.stdout.split("\n")[0]), (0, "group g: info: at_end")
-        )
-        self.assertEqual(
-            self.doctor().stdout, "Cluster: healthy. Groups: 1 healthy, 0 unhealthy, 0 unknown.\n"
-        )
+        self.assertEqual(output.returncode, 0)
+        self.assertIn("group g: info: at_end\n", output.stdout)
+        # On a busy machine, early warnings about the node precede the summary.
+        summary = self.doctor().stdout
+        self.assertNotIn("at_end", summary)
+        self.assertIn("Cluster: healthy. Groups: 1 healthy, 0 unhealthy, 0 unknown.\n", summary)
         self.assertIn('Group "other" not found', self.doctor("other").stderr)
         self.assertEqual(self.get("/v1/groups?health=unhealthy")["groups"], [])
         self.report_ends(6)
