@@ -149,9 +149,9 @@ class Rejections(reports.Case):
         self.until(lambda report: "bob at 127.0.0.1" in str(report["findings"]), meanwhile=work)
         self.assertNotIn("bob", str(self.until_alarms(("no_members", "g"), user="ann")))
 
-    def test_a_kafka_consumer_is_denied_at_a_follower(self):
-        self.begin(3)
-        client = self.enterContext(groups.connect(self.cluster, self.followers()[0]))
+    def test_a_kafka_consumer_is_denied_its_coordinator(self):
+        self.begin()
+        client = self.enterContext(groups.connect(self.cluster, 1))
         report = self.until_alarms(
             ("rejected", "g"), meanwhile=lambda: client.find_coordinator("g")
         )
