@@ -111,7 +111,9 @@ class Nodes(Case):
             self.restart_with(node, {"disk.free.min.bytes": 2**62})
             full.append(("disk_full", str(node)))
             self.until(*full, *([NO_LEADER] if node == 3 else []))
-        self.assertNotRegex(self.ctl("cluster", "health").stdout, "majority|network")
+        # The list of repeated warnings rightly shows the restarts above.
+        report = json.loads(self.ctl("cluster", "health", "-o", "json").stdout)
+        self.assertNotRegex(str(report["findings"]), "majority|network")
 
     def test_a_partition_from_both_sides(self):
         """Node 3 knows the others' admin ports from its snapshot."""
