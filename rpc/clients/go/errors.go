@@ -1,9 +1,11 @@
 package roster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 )
 
 // These errors may be wrapped, so test for them with [errors.Is].
@@ -43,6 +45,25 @@ var (
 	// ErrPermissionDenied means that the credentials do not permit the request.
 	ErrPermissionDenied = errors.New("roster: permission denied")
 )
+
+// isInterruption reports whether the work's error only says that it had to stop. Unlike errors.Is,
+// it requires that of each joined error, so that a lost shard does not hide another failure.
+func isInterruption(ctx context.Context, err error) bool {
+	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
+		if reflect.TypeOf(cause) != joinType {
+			continue
+		}
+		for _, part := range cause.(interface{ Unwrap() []error }).Unwrap() {
+			if !isInterruption(ctx, part) {
+				return false
+			}
+		}
+	}
+	return errors.Is(err, ErrShardLost) || errors.Is(err, ctx.Err())
+}
+
+// joinType tells errors.Join from fmt.Errorf("%w: %w", kind, cause), which is a single error.
+var joinType = reflect.TypeOf(errors.Join(ErrShardLost, ErrShardLost))
 
 // Error describes a request that has failed. Get it with [errors.As].
 type Error struct {

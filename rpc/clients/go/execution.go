@@ -4,7 +4,6 @@ package roster
 
 import (
 	"context"
-	"errors"
 	"runtime/pprof"
 )
 
@@ -77,12 +76,15 @@ func (m *member) run(s *ownedShard) {
 
 func (m *member) onWorkDone(s *ownedShard, err error) {
 	failure := err
-	if errors.Is(err, ErrShardLost) || errors.Is(err, s.ctx.Err()) {
+	if isInterruption(s.ctx, err) {
 		failure = nil
 	}
 	if failure != nil {
 		m.setLastError(failure)
 		m.log.Error("the work failed", "shard", s.id, "error", failure)
+	} else if err != nil && s.IsMine() {
+		// It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
+		m.log.Warn("the work reports a lost shard, but still owns its own", "shard", s.id, "error", err)
 	}
 
 	m.Lock()

@@ -21,7 +21,7 @@ const (
 // Status describes a worker for health checks.
 type Status struct {
 	Healthy   bool // The state is StateActive.
-	Ready     bool // The worker has joined, and its work has not failed or has succeeded once.
+	Ready     bool // The worker has joined and not failed, and its work has not only ever failed.
 	State     State
 	LastError error // of a heartbeat, a sync or the work; it is kept after recovery
 }
@@ -49,7 +49,7 @@ func (w *Worker) Status() Status {
 		status.LastError = *err
 	}
 	status.Healthy = status.State == StateActive
-	status.Ready = w.readiness.isReady()
+	status.Ready = w.readiness.isReady() && status.State != StateFailed
 	return status
 }
 

@@ -54,10 +54,19 @@ func TestWorkIsCalledAgainAfterABackOff(t *testing.T) {
 func TestAWrappedErrShardLostIsNoFailure(t *testing.T) {
 	proxy, worker := startProxied(t)
 	runTwice(t, worker, func(roster.Shard) error {
-		return fmt.Errorf("storing a page: %w", roster.ErrShardLost)
+		return fmt.Errorf("%w: %w", errors.New("storing a page"), roster.ErrShardLost)
 	})
-	expect(t, matches(proxy, "storing a page"), false)
+	expect(t, matches(proxy, `"error":"storing a page|the work failed`), false)
+	expectMatch(t, proxy, "still owns.*storing a page")
 	expect(t, worker.Status().Ready, true)
+}
+
+func TestErrShardLostDoesNotHideAJoinedFailure(t *testing.T) {
+	proxy, worker := startProxied(t)
+	runTwice(t, worker, func(roster.Shard) error {
+		return fmt.Errorf("storing a page: %w", errors.Join(roster.ErrShardLost, errors.New("no disk")))
+	})
+	expectMatch(t, proxy, `"error":"storing a page.*no disk`)
 }
 
 func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {
@@ -155,6 +164,7 @@ func TestAWorkerWhoseNameIsTakenEnds(t *testing.T) {
 	expectError(t, <-ended, roster.ErrNameTaken)
 	stop()
 	expect(t, first.Status().State, roster.StateFailed)
+	expect(t, probe(first, "/readyz"), 503)
 	expect(t, second.Status().State, roster.StateStopped)
 }
 

@@ -22,6 +22,10 @@ class OffsetRejectedError extends Error {
   name = 'OffsetRejectedError';
 }
 
+class EmptyListError extends Error {
+  name = 'EmptyListError';
+}
+
 class NotOwnerError extends Error {
   name = 'NotOwnerError';
 }
@@ -46,6 +50,7 @@ function toError(thrown) {
 }
 
 module.exports = {
+  EmptyListError,
   NotOwnerError,
   OffsetRejectedError,
   RosterError,

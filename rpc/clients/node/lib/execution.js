@@ -78,6 +78,9 @@ class Execution {
     const failure = isInterruption(error, shard.stopper.signal) ? undefined : error;
     if (failure) {
       events.warn(`the work on ${shard.id} failed: ${inspect(failure)}`, failure);
+    } else if (error && shard.mayRun()) {
+      // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.
+      events.warn(`the work reports a lost shard, but still owns ${shard.id}: ${inspect(error)}`);
     }
     if (shard.failures.hasRunLong()) {
       events.hasSucceeded = true;

@@ -74,7 +74,9 @@ class FakeShard {
 
   async flush({ signal } = {}) {
     await nextTurn();
-    signal?.throwIfAborted();
+    if (signal !== this.signal) {
+      signal?.throwIfAborted();
+    }
     if (this.#isLost) {
       throw new ShardLostError(`${this.id} is lost`);
     }

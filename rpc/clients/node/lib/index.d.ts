@@ -26,6 +26,9 @@ export class ShardLostError extends Error {}
 /** The cluster has rejected a saved offset, for example because it is below the committed one. */
 export class OffsetRejectedError extends Error {}
 
+/** A sync has changed nothing, since its list was empty and would have deleted all offsets. */
+export class EmptyListError extends Error {}
+
 /** A call has not reached the shard's owner, and has had no effect. */
 export class NotOwnerError extends Error {}
 
@@ -129,7 +132,7 @@ export class Client implements AsyncDisposable {
    *
    * Any number of processes may call it at once. If the shards change while `list` runs, it begins
    * again, and rejects with the code "INVALID_UPDATE_VERSION" after five attempts. Nothing is
-   * deleted if `list` throws, or if it returns no names, which is a RangeError.
+   * deleted if `list` throws, or if it returns no names, which is an `EmptyListError`.
    */
   syncShards(topic: string, list: ListShards, options?: Abortable): Promise<SyncResult>;
   /** The owner of the shard "topic/name", if it has one. */
@@ -181,7 +184,8 @@ export interface Shard {
    */
   save(offset: number, metadata?: OffsetMetadata): void;
   /**
-   * Waits until the saved offset is committed, even during a handover.
+   * Waits until the saved offset is committed, even during a handover. The shard's own signal
+   * therefore does not end the wait.
    *
    * @throws `ShardLostError` if the shard or the lease is lost first. The offset may or may
    * not be committed.
@@ -267,7 +271,7 @@ export interface WorkerOptions {
 export interface Status {
   /** The state is "active": the worker is a member, and its lease permits work. */
   healthy: boolean;
-  /** The worker has joined, and its work has not failed or has succeeded once. */
+  /** The worker has joined and not failed, and its work has not only ever failed. */
   ready: boolean;
   state: 'joining' | 'active' | 'paused' | 'leaving' | 'stopped' | 'failed';
   /** The latest error of a heartbeat, a sync or the work. It is kept after recovery. */

@@ -53,7 +53,9 @@ class Shard {
   async flush({ signal } = {}) {
     const { activity } = this.#owned;
     activity.called(Shard.prototype.flush);
-    await activity.waitFor(this.#owned.flush(signal));
+    // Failing at each handover would make work that flushes before it acts skip a record.
+    const otherSignal = signal === this.signal ? undefined : signal;
+    await activity.waitFor(this.#owned.flush(otherSignal));
   }
 
   finish() {

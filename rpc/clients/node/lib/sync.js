@@ -1,7 +1,7 @@
 'use strict';
 // Keeps a topic's shards equal to a list.
 
-const { toError } = require('./errors');
+const { EmptyListError, toError } = require('./errors');
 const { abortable, sleep } = require('./time');
 const { batches, toNames } = require('./topic');
 
@@ -34,7 +34,7 @@ async function trySync(topic, list, result) {
   const names = await abortable(list({ signal: topic.signal }), topic.signal);
   const wanted = new Set(toNames(names));
   if (wanted.size === 0) {
-    throw new RangeError(`the list of shards for ${topic.name} is empty`);
+    throw new EmptyListError(`the list of shards for ${topic.name} is empty`);
   }
 
   const absent = [...wanted].filter((name) => !listing.live.has(name));

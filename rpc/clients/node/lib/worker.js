@@ -71,7 +71,7 @@ class Worker {
     const state = this.#endState ?? this.#member.state();
     return {
       healthy: state === 'active',
-      ready: this.#events.isReady(),
+      ready: this.#events.isReady() && state !== 'failed',
       state,
       lastError: this.#events.lastError,
     };

@@ -108,6 +108,25 @@ test('a rejected offset does not undo a finish', async (t) => {
   });
 });
 
+test("flush outlasts a handover, even with the shard's signal", async (t) => {
+  const { client } = await start(t);
+  let flushed;
+  const worker = newWorker(client, {
+    work(shard) {
+      worker.stop();
+      shard.save(1);
+      flushed = shard.flush({ signal: shard.signal });
+      return flushed;
+    },
+  });
+  await worker.run();
+  await flushed;
+
+  const fake = new FakeShard();
+  fake.revoke();
+  await fake.flush({ signal: fake.signal });
+});
+
 test('flush ends with its signal or the lease', async (t) => {
   let response;
   await runScripted(t, { respond: () => response }, async (shard, worker) => {

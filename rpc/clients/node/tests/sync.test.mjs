@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EmptyListError } from 'roster-client';
 import { joinByHand, newWorker, start, until, whileRunning } from './helpers.mjs';
 
 test('sync creates a topic in batches', async (t) => {
@@ -41,7 +42,7 @@ test('sync deletes nothing for a bad list', async (t) => {
     client.syncShards('bots', () => assert.fail('no database')),
     /no database/,
   );
-  await assert.rejects(syncTo([]), /is empty/);
+  await assert.rejects(syncTo([]), EmptyListError);
   await assert.rejects(syncTo(['in/valid']), { status: 400 });
   for (const names of [undefined, 'bob', [1]]) {
     await assert.rejects(syncTo(names), TypeError);

@@ -50,6 +50,7 @@ test('a wrapped ShardLostError is no failure', async (t) => {
   });
   assert.deepEqual(failureReports(proxy), []);
   assert.doesNotMatch(proxy.log.join(), /failed/);
+  assert.match(proxy.log.join(), /still owns.*storing a page/);
 });
 
 test('a signal or disposal hands the shards over', async (t) => {
@@ -172,6 +173,7 @@ test('a worker whose name is taken ends', async (t) => {
   await until(() => first.status().healthy);
   await whileRunning(second, () => ousted);
   assert.equal(first.status().state, 'failed');
+  assert.equal(first.status().ready, false);
   assert.equal(second.status().state, 'stopped');
 });
 

@@ -37,7 +37,7 @@ class ShardLostError(RosterError):
     """The shard or the lease was lost before an offset was confirmed. It may still be stored.
 
     Let it end the work function. It is not reported as failing work, even if another exception
-    wraps it.
+    wraps it with `raise ... from`.
     """
 
 
@@ -69,4 +69,5 @@ def is_shard_lost(error: BaseException | None, depth: int = 0) -> bool:
         if isinstance(error, BaseExceptionGroup):
             # Another task's real failure must not be hidden.
             return all(is_shard_lost(each, depth + 1) for each in error.exceptions)
-    return is_shard_lost(error.__cause__ or error.__context__, depth + 1)
+    # __context__ is no wrapping: a cleanup that fails in a `finally` has it too.
+    return is_shard_lost(error.__cause__, depth + 1)

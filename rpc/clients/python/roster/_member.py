@@ -402,7 +402,7 @@ class Member:
         # A lost shard is no fault of the work. It counts as a return after a request to stop.
         is_lost = is_shard_lost(error)
         if is_lost:
-            log.info("the work on %s has stopped: %s", shard.id, error)
+            self.log_loss(shard, error)
             error = None
         elif error is not None:
             log.error("the work on %s failed", shard.id, exc_info=error)
@@ -432,6 +432,15 @@ class Member:
             if error is not None or not shard.may_run():
                 self.wakeup()
             self.changed.notify_all()
+
+    def log_loss(self, shard: OwnedShard, error: BaseException | None) -> None:
+        if shard.may_run():
+            # It may use a shard of an earlier epoch, and would otherwise restart in silence.
+            log.warning(
+                "the work reports a lost shard, but still owns %s", shard.id, exc_info=error
+            )
+        else:
+            log.info("the work on %s has stopped: %s", shard.id, error)
 
     def add_failure(self, shard: OwnedShard, error: BaseException) -> None:
         text = "".join(traceback.format_exception_only(type(error), error)).strip()

@@ -32,7 +32,7 @@ class Status:
     healthy: bool
     """The worker has a lease, with or without shards. An outage makes it false on all workers."""
     ready: bool
-    """The worker has joined, and its work has never failed or has succeeded once."""
+    """The worker has joined and not failed, and its work has not only ever failed."""
     state: State
     """It is `"paused"` while the lease is not renewed, and `"failed"` after a fatal error."""
     last_error: BaseException | None
@@ -209,7 +209,7 @@ class Worker:
         state = self._state()
         return Status(
             healthy=state == "active",
-            ready=self._history.is_ready(),
+            ready=self._history.is_ready() and state != "failed",
             state=state,
             last_error=self._error or self._history.last_error,
         )

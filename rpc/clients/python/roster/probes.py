@@ -102,11 +102,10 @@ class _Server(ThreadingHTTPServer):
 
 def _check(worker: Worker, path: str) -> tuple[HTTPStatus, bytes]:
     status = worker.status()
-    is_live = status.state != "failed"
     if path.endswith("/livez"):
-        is_ok = is_live
+        is_ok = status.state != "failed"
     elif path.endswith("/readyz"):
-        is_ok = is_live and status.ready
+        is_ok = status.ready
     else:
         return HTTPStatus.NOT_FOUND, b"not found\n"
     code = HTTPStatus.OK if is_ok else HTTPStatus.SERVICE_UNAVAILABLE

@@ -95,17 +95,14 @@ def test_work_that_fails_or_finishes_an_open_shard_is_called_again(client, caplo
 
 
 @pytest.mark.parametrize("is_wrapped", [False, True])
-def test_a_lost_shard_is_not_failing_work(client, is_wrapped):
-    has_started = threading.Event()
-
+def test_a_lost_shard_is_not_failing_work(client, is_wrapped, caplog):
     def work(_shard):
-        has_started.set()
         if is_wrapped:
             raise RuntimeError("could not save the batch") from roster.ShardLostError()
         raise roster.ShardLostError()
 
     with spy_on_requests(client) as requests, new_worker(client, work) as worker:
-        has_started.wait()
+        wait_until(lambda: "but still owns" in caplog.text)
     assert worker.status().ready
     assert worker.status().last_error is None
     assert not any(heartbeat["failures"] for heartbeat in heartbeats(requests))
@@ -116,6 +113,15 @@ def test_a_lost_shard_does_not_hide_the_failure_of_another_task():
     lost = roster.ShardLostError()
     assert is_shard_lost(builtins.ExceptionGroup("tasks", [lost, lost]))
     assert not is_shard_lost(builtins.ExceptionGroup("tasks", [lost, OSError()]))
+
+
+def test_a_lost_shard_does_not_hide_a_failed_cleanup():
+    with pytest.raises(OSError) as raised:
+        try:
+            raise roster.ShardLostError()
+        finally:
+            raise OSError("the disk is full")
+    assert not is_shard_lost(raised.value)
 
 
 def test_a_worker_leaves_although_a_fork_still_runs(client, request):

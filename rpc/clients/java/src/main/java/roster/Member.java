@@ -466,6 +466,11 @@ final class Member {
         failure = error;
         events.lastError = error;
         events.warn("the work on %s failed".formatted(shard.id()), error);
+      } else if (shard.mayRun()) {
+        // It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
+        events.warn("the work reports a lost shard, but still owns " + shard.id(), error);
+      } else if (error.getSuppressed().length > 0) {
+        events.warn("the work on %s has stopped with further errors".formatted(shard.id()), error);
       }
     } finally {
       workEnded(shard, failure, isLost);

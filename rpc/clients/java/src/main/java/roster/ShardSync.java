@@ -24,8 +24,7 @@ final class ShardSync {
   <E extends Exception> SyncResult run(ShardSource<E> source) throws E {
     for (int attempt = 1; ; attempt++) {
       try {
-        attempt(source);
-        return new SyncResult(List.copyOf(created), List.copyOf(deleted));
+        return attempt(source);
       } catch (VersionConflictException conflict) {
         if (attempt == MAX_ATTEMPTS || Threads.isInterrupted()) {
           throw conflict;
@@ -36,7 +35,7 @@ final class ShardSync {
     }
   }
 
-  private <E extends Exception> void attempt(ShardSource<E> source) throws E {
+  private <E extends Exception> SyncResult attempt(ShardSource<E> source) throws E {
     // The version must be older than the list. If somebody creates a shard that the list lacks,
     // the server then rejects this attempt, which would delete that shard with its offsets.
     var existing = shards.list();
@@ -47,6 +46,7 @@ final class ShardSync {
     }
 
     // A name cannot be reused until its old shard is released. A later round creates it.
+    var deferred = wanted.stream().filter(existing.ending()::contains).toList();
     wanted.removeAll(existing.ending());
 
     // Creating comes first, so that a list with an invalid name deletes nothing.
@@ -59,6 +59,7 @@ final class ShardSync {
       version = shards.changeIfVersion("delete", batch, version);
       deleted.addAll(batch);
     }
+    return new SyncResult(List.copyOf(created), List.copyOf(deleted), deferred);
   }
 
   private static List<String> difference(Set<String> names, Set<String> without) {

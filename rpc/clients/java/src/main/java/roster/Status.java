@@ -6,8 +6,8 @@ import java.util.Optional;
  * Describes a worker for health checks.
  *
  * @param state where the worker is in its life cycle
- * @param ready for a readiness probe: the worker has joined, and its work has not failed or has
- *     succeeded once
+ * @param ready for a readiness probe: the worker has joined and not failed, and its work has not
+ *     only ever failed
  * @param lastError the latest error of a heartbeat, a sync or the work; it is kept after a recovery
  */
 public record Status(State state, boolean ready, Optional<Throwable> lastError) {

@@ -7,5 +7,6 @@ import java.util.List;
  *
  * @param created the sorted names of the new shards
  * @param deleted the sorted names of the deleted shards
+ * @param deferred the sorted names that a later sync creates, since they are still being deleted
  */
-public record SyncResult(List<String> created, List<String> deleted) {}
+public record SyncResult(List<String> created, List<String> deleted, List<String> deferred) {}

@@ -208,7 +208,8 @@ public final class Worker implements AutoCloseable {
   /** Returns the worker's current status. {@link HealthHandler} serves it over HTTP. */
   public Status status() {
     var state = Optional.ofNullable(member).map(Member::state).orElse(stateWithoutMember);
-    return new Status(state, context.isReady(), Optional.ofNullable(context.events.lastError));
+    boolean isReady = context.isReady() && state != Status.State.FAILED;
+    return new Status(state, isReady, Optional.ofNullable(context.events.lastError));
   }
 
   private boolean isShutdown() {

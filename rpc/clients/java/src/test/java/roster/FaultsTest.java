@@ -56,7 +56,8 @@ class FaultsTest extends ServerFixture {
     await(() -> calls.get() >= 2);
 
     assertTrue(worker.status().ready());
-    assertFalse(transcript.contains("ShardLostException"));
+    assertFalse(transcript.contains("\"count\":|bots/alice failed"));
+    assertTrue(transcript.contains("still owns bots/alice.*ShardLostException"));
   }
 
   @Test

@@ -19,7 +19,7 @@ class SyncShardsTest extends ServerFixture {
     client.createShards("bots", List.of("bob"));
 
     var result = client.syncShards("bots", () -> List.of("bob", "carol"));
-    assertEquals(new SyncResult(List.of("carol"), List.of("alice")), result);
+    assertEquals(new SyncResult(List.of("carol"), List.of("alice"), List.of()), result);
     assertEquals(List.of("bob", "carol"), client.listShards("bots"));
   }
 
@@ -52,7 +52,7 @@ class SyncShardsTest extends ServerFixture {
         };
 
     var result = client.syncShards("bots", overtakenOnce);
-    assertEquals(new SyncResult(List.of("bob"), List.of()), result);
+    assertEquals(new SyncResult(List.of("bob"), List.of(), List.of()), result);
     assertEquals(2, calls.get());
   }
 
@@ -62,7 +62,7 @@ class SyncShardsTest extends ServerFixture {
     client.deleteShards("bots", List.of("alice"));
 
     var result = client.syncShards("bots", () -> List.of("alice", "bob"));
-    assertEquals(new SyncResult(List.of("bob"), List.of()), result);
+    assertEquals(new SyncResult(List.of("bob"), List.of(), List.of("alice")), result);
   }
 
   @Test

@@ -112,6 +112,7 @@ class WorkerTest extends ServerFixture {
     assertThrows(FencedException.class, first::awaitTermination);
     assertEquals(Status.State.FAILED, first.status().state());
     assertEquals(503, new HealthHandler(first).statusCode("/livez"));
+    assertEquals(503, new HealthHandler(first).statusCode("/readyz"));
   }
 
   @Test
