@@ -1,9 +1,10 @@
-"""Runs the worked cases of the Go and Node libraries' READMEs, each in an empty project."""
+"""Runs the worked cases of the Go, Node and Java libraries' READMEs."""
 
 import contextlib
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 
@@ -24,6 +25,30 @@ def address():
         yield json.loads(node.stdout.readline())["workers"]
 
 
+def run_first_commands(page, directory):
+    """Runs them until they have printed the lines that the page shows, in any order."""
+    commands, shown = re.search(r"\n\n((?:    [^\n]+\n)+)\n```text\n(.*?)```", page, re.S).groups()
+
+    missing = set(shown.splitlines())
+    with subprocess.Popen(
+        ["timeout", str(TIMEOUT_S), "bash", "-ec", commands],
+        cwd=directory,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    ) as program:
+        try:
+            while missing:
+                line = program.stdout.readline()
+                assert line, f"the program has ended without printing {missing}"
+                # Even a quiet Maven resets the colours, without ending the line.
+                missing.discard(line.replace("\x1b[0m", "").strip())
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(program.pid, signal.SIGINT)
+            program.communicate(timeout=TIMEOUT_S)
+
+
 @pytest.mark.parametrize(
     "language, unit_test",
     [("go", "go test main.go main_test.go"), ("node", "node count.test.mjs")],
@@ -36,23 +61,11 @@ def test_worked_case(language, unit_test, address, tmp_path):
         (tmp_path / name).write_text(code)
     if language == "node":
         (tmp_path / "package.json").write_text("{}")  # Otherwise npm looks in the parent folders.
-    commands, shown = re.search(r"\n\n((?:    [^\n]+\n)+)\n```text\n(.*?)```", page, re.S).groups()
-
-    missing = set(shown.splitlines())
-    with subprocess.Popen(
-        ["timeout", str(TIMEOUT_S), "bash", "-ec", commands],
-        cwd=tmp_path,
-        stdout=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as program:
-        try:
-            while missing:
-                line = program.stdout.readline()
-                assert line, f"the program has ended without printing {missing}"
-                missing.discard(line.strip())
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(program.pid, signal.SIGINT)
-            program.communicate(timeout=TIMEOUT_S)
+    run_first_commands(page, tmp_path)
     subprocess.run(unit_test.split(), cwd=tmp_path, check=True, timeout=TIMEOUT_S)
+
+
+def test_worked_case_of_java(address, tmp_path):
+    library = shutil.copytree(ROOT / "rpc/clients/java", tmp_path / "java")
+    page = (library / "README.md").read_text()
+    run_first_commands(page.replace("127.0.0.1:9095", address), library)
