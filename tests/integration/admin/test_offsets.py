@@ -93,7 +93,7 @@ class Offsets(http_api.AdminTest):
         )
         self.assertEqual(rows(self.seek(6, "bots:a:b"))[1], ["g", "bots", "a:b", "5", "6"])
         self.assertIn(
-            "shard bots/1 not found; rosterctl shard list bots lists",
+            "shard bots/1 not found; see rosterctl shard list bots",
             self.seek(5, "bots/1", status=REJECTED),
         )
         self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REJECTED))
