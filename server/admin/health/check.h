@@ -103,6 +103,7 @@ struct check {
     bool were_consumers_closed; /* the group has no offsets, and is empty on purpose */
     /* From check_shards(). */
     int64_t progress;       /* offsets committed since the previous check; -1: unknown */
+    int64_t backlog_ms;     /* the age of the oldest unprocessed record; INT64_MAX: unknown */
     int32_t shards_count;   /* that need an owner */
     int32_t finished_count; /* without a lag, or consumed */
     int32_t waiting_count;  /* the others that are not paused */
@@ -134,6 +135,13 @@ struct sample {
 static inline int64_t check_elapsed_ms(const struct check *check, int64_t since_ms)
 {
     return check->track->now_ms - since_ms;
+}
+
+/* Whether the records that had arrived by [wall_ms] are known to be processed, in every shard.
+ * Call it after check_shards(). */
+static inline bool check_has_processed(const struct check *check, int64_t wall_ms)
+{
+    return check->result.lag >= 0 && check->backlog_ms < check->wall_ms - wall_ms;
 }
 
 /* Reports `not_observed`: the finding [code] cannot be ruled out yet, so the group is not known to

@@ -77,6 +77,11 @@ static bool is_dropout(struct check *check,
         return is_failure(entry->cause);
     }
 
+    /* A periodic job leaves after each run. It interrupts nobody, and its work gets done. */
+    if (entry->members_before == 1 && check_has_processed(check, entry->began_ms)) {
+        return false;
+    }
+
     /* A consumer that exceeds max.poll.interval.ms leaves and joins again. So does one that is
      * restarted, but less often. */
     uint64_t client = client_of(entry->client_id, entry->client_host);

@@ -106,11 +106,15 @@ static struct trigger find_main_trigger(struct check *check)
 static void report_series(struct check *check, const struct rebalance_series *series)
 {
     struct trigger trigger = find_main_trigger(check);
-    struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
-    finding->count = (int32_t)min(series->count, INT32_MAX);
-
     bool joins_or_leaves = trigger.cause == CAUSE_JOIN || trigger.cause == CAUSE_LEAVE;
     bool is_one_name = trigger.is_static && joins_or_leaves && trigger.count > 1;
+    bool is_periodic_job = joins_or_leaves && !is_one_name && series->members_max <= 1;
+    if (is_periodic_job && check_has_processed(check, series->last_ms - check->brief_ms)) {
+        return;
+    }
+
+    struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
+    finding->count = (int32_t)min(series->count, INT32_MAX);
     finding->remedy = is_one_name ? REMEDY_REUSED_NAME : REMEDY_CONSTANT_REBALANCES;
 
     long long duration_s = (series->last_ms - series->first_ms) / 1000;

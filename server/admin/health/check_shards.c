@@ -300,6 +300,14 @@ static void add_to_totals(struct check *check, const struct sample *sample)
         check->waiting_count++;
     }
 
+    const struct backlog *backlog = sample->track->backlog;
+    bool is_unread = sample->row == NULL && lag_has_records(&sample->raw);
+    if (sample->lag < 0 || is_unread) {
+        check->backlog_ms = INT64_MAX;
+    } else if (backlog != NULL) {
+        check->backlog_ms = max(check->backlog_ms, backlog_age_ms(backlog, sample->position));
+    }
+
     struct group_health *result = &check->result;
     result->lag = lag_sum(result->lag, sample->raw.offsets);
     result->lag_ms = max(result->lag_ms, sample->raw.time_ms);

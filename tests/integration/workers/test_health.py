@@ -424,6 +424,27 @@ class Consumers(Case):
         self.assertNotIn("max.poll", found["advice"])
         self.until()
 
+    def test_a_periodic_job_is_healthy_while_it_keeps_up(self):
+        def run_job(partitions):
+            end = next(ends)
+            self.report_ends(end, range(len(JOBS)))
+            member = self.classic(name="job")
+            member.commit(dict.fromkeys(partitions, end))
+            time.sleep(0.1)
+            member.leave()
+            member.close()
+
+        def is_reported_after_run(partitions):
+            run_job(partitions)
+            return "frequent_rebalances" in self.findings()
+
+        self.watch(1200)
+        ends = itertools.count(10, 10)
+        for _ in range(20):
+            run_job(JOBS)
+        self.wait(lambda: not is_reported_after_run(JOBS), 5, "a healthy job is reported")
+        self.wait(lambda: is_reported_after_run(JOBS[1:]), 10, "a blocked shard is overlooked")
+
     def test_the_limit_of_monitored_shards(self):
         self.watch(settings={"health.max.shards": 4})
         first = self.classic(partitions=[])
