@@ -204,7 +204,7 @@ groups:
       - alert: RosterLimitReached
         expr: |-
           sum by (job, namespace, limit) (increase(roster_limit_hits_total{
-            limit!~"admin_.*|.*_(idle|unauthenticated_ms|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
+            limit!~"admin_.*|.*_(idle|time|unauthenticated_ms|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterlimitreached

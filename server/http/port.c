@@ -228,8 +228,7 @@ void port_open(struct port *port, struct port_env env, const struct port_options
     ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
     alarm_init(&port->alarm, env.loop, on_alarm, port);
 
-    struct listener_protocol protocol = {on_accept, port,
-                                         &env.conns->counters.file_descriptors_exhausted,
+    struct listener_protocol protocol = {on_accept, port, &env.conns->counters.limit_open_files,
                                          &env.conns->counters.accept_failed};
     listener_start(&port->listener, env.loop, protocol);
     listener_log_open(options->listener, options->at, options->advertised);

@@ -73,7 +73,7 @@ struct conns_limits {
     X(limit_unauthenticated, "max.connections.unauthenticated: connections evicted")      \
     X(limit_unauthenticated_ms, "connections.max.unauthenticated.ms: connections closed") \
     X(limit_descriptors, "open files: connections rejected because few are left")         \
-    X(file_descriptors_exhausted, "times that file descriptors ran out")                  \
+    X(limit_open_files, "times that file descriptors ran out")                            \
     X(limit_request_bytes, "socket.request.max.bytes: connections closed")                \
     X(limit_idle, "connections.max.idle.ms: connections closed")                          \
     X(limit_pipeline, "connection.max.pipelined.requests: times reading stopped")         \

@@ -230,8 +230,7 @@ bool conns_listen(struct conns *conns,
         listener_log_open(spec.config, spec.at, &config->advertised[i].at);
     }
 
-    struct listener_protocol protocol = {on_accept, conns,
-                                         &conns->counters.file_descriptors_exhausted,
+    struct listener_protocol protocol = {on_accept, conns, &conns->counters.limit_open_files,
                                          &conns->counters.accept_failed};
     listener_start(&conns->listener, conns->loop, protocol);
     return true;

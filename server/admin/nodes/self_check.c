@@ -74,7 +74,8 @@ static bool is_routine_limit(const char *prefix, const char *name)
             return true;
         }
     }
-    return strcmp(prefix, "admin_") == 0;
+    /* The request timeout of an HTTP port also closes unused keep-alive connections. */
+    return strcmp(name, "limit_time") == 0 || strcmp(prefix, "admin_") == 0;
 }
 
 static void check_limit_hits(struct buf *out,

@@ -1,10 +1,13 @@
 """What any node knows reaches the doctor: its own faults, repeated warnings, and rejections."""
 
+import resource
 import shutil
+import socket
 import time
 
-from tests.harness import certificates, groups, worker_api
+from tests.harness import certificates, groups, timing, worker_api
 from tests.harness.https_api import basic, bearer
+from tests.harness.programs import rosterctl
 from tests.integration.admin import peer_faults, reports
 from tests.integration.admin.reports import alarms
 
@@ -63,6 +66,35 @@ class Readiness(reports.Case):
         obstacle.unlink()
         obstacle.mkdir()
         self.until_alarms()
+
+
+class Limits(worker_api.Case):
+    def findings(self):
+        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "doctor").stdout
+
+    def wait_until_closed(self, port):
+        with socket.create_connection(("127.0.0.1", port), timing.RESPONSE_S) as connection:
+            self.assertEqual(connection.recv(1), b"")
+
+    def test_an_unused_connection_is_no_finding(self):
+        self.begin(1, {"workers.request.timeout.ms": 1000})
+        self.wait_until_closed(self.cluster.workers_ports[1])
+        text = self.findings()
+        self.assertIn("Cluster: ", text)
+        self.assertNotIn("limit_reached", text)
+
+    def test_file_descriptors_run_out(self):
+        self.begin(1)
+        pid = self.cluster.pid(1)
+        limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (100, limits[1]))
+        for _ in range(100):
+            connection = socket.create_connection(("127.0.0.1", self.cluster.ports[1]))
+            self.addCleanup(connection.close)
+        log = self.cluster.log(1)
+        self.wait(lambda: "file_descriptors_exhausted" in log.read_text(), 10, "some are left")
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+        self.wait(lambda: "Hits of conn_limit_open_files" in self.findings(), 5, "no finding")
 
 
 class Warnings(reports.Case):
