@@ -129,6 +129,7 @@ export class Client implements AsyncDisposable {
   listShards(topic: string, options?: Abortable): Promise<string[]>;
   /**
    * Creates and deletes shards so that the topic has those that `list` returns.
+   * The shards that descend from a listed one by splits and merges are kept.
    *
    * Any number of processes may call it at once. If the shards change while `list` runs, it begins
    * again, and rejects with the code "INVALID_UPDATE_VERSION" after five attempts. Nothing is
@@ -223,8 +224,8 @@ export interface WorkerOptions {
    */
   work: (shard: Shard) => unknown;
   /**
-   * Keeps the shards of topics equal to lists. Every worker of a group may do so. Errors are logged,
-   * and do not end the worker.
+   * Keeps the shards of topics equal to lists. Every worker of a group may do so. A failure is
+   * logged, and retried after a back-off.
    */
   syncShards?: readonly ShardSync[];
   /** The address that owner lookups return. */
@@ -299,9 +300,13 @@ export class Worker implements AsyncDisposable {
    * another worker takes its name.
    */
   run(options?: { signal?: AbortSignal }): Promise<void>;
-  /** Begins to hand all shards over and to leave. It does not wait, so the work may call it. */
-  stop(): void;
-  /** Stops the worker, and waits until it has left. */
+  /**
+   * Hands all shards over, and resolves when the worker has stopped. An error of the worker rejects
+   * only {@link run}. Within `work`, `prepare` and `discard` it resolves at once, because the worker
+   * waits for these.
+   */
+  stop(): Promise<void>;
+  /** The same as {@link stop}. */
   [Symbol.asyncDispose](): Promise<void>;
   /** The sorted ids of the shards on which this process may work now. */
   shards(): string[];

@@ -2,6 +2,7 @@
 // The public worker. It runs a member, and joins as a new one when the cluster has removed that.
 
 const { setMaxListeners } = require('node:events');
+const { AwaitedCalls } = require('./awaited-calls');
 const { transports } = require('./client');
 const { Events } = require('./events');
 const { BACKOFF_MS } = require('./failures');
@@ -16,11 +17,15 @@ class Worker {
   #events;
   #member;
   #stopper = new AbortController();
+  #awaitedCalls = new AwaitedCalls();
   #running;
   #endState;
 
   constructor(options) {
     this.#options = workerOptions(options);
+    for (const name of ['work', 'prepare', 'discard']) {
+      this.#options[name] &&= this.#awaitedCalls.wrap(this.#options[name]);
+    }
     const transport = transports.get(options.client);
     this.#events = new Events(transport.logger, this.#options);
     this.#member = new Member(transport, this.#options, this.#events);
@@ -44,14 +49,16 @@ class Worker {
     }
   }
 
-  stop() {
+  async stop() {
     this.#stopper.abort();
     this.#member.drain();
+    if (!this.#awaitedCalls.includesCaller()) {
+      await Promise.allSettled([this.#running]); // An error goes to the caller of run().
+    }
   }
 
-  async [Symbol.asyncDispose]() {
-    this.stop();
-    await Promise.allSettled([this.#running]); // An error goes to the caller of run().
+  [Symbol.asyncDispose]() {
+    return this.stop();
   }
 
   shard(id, ownerEpoch) {
@@ -98,6 +105,7 @@ class Worker {
       throw error;
     } finally {
       this.#stopper.abort();
+      this.#awaitedCalls.close();
       await Promise.all(syncs);
     }
   }

@@ -220,3 +220,32 @@ test('a worker is live until a mistake ends it', async (t) => {
   await assert.rejects(worker.run(), { status: 400, message: /session/ });
   assert.equal(await probe('/livez'), 503);
 });
+
+test('stop() resolves when the worker has stopped', async (t) => {
+  const { client } = await start(t);
+  const worker = newWorker(client);
+  await whileRunning(worker, async () => {
+    await until(() => worker.shards().length > 0);
+    await worker.stop();
+    assert.equal(worker.status().state, 'stopped');
+  });
+});
+
+test('the work can await stop()', async (t) => {
+  await runScripted(t, {}, async (shard, worker) => {
+    await shard.flush();
+    await worker.stop();
+    assert.equal(worker.status().state, 'leaving');
+  });
+});
+
+test('prepare and discard can await stop()', async (t) => {
+  const url = await serve(t, (request, response) => {
+    const body = { version: 1, valid_ms: 300000, prepare: { 'bots/alice': {} } };
+    response.writeHead(request.method === 'DELETE' ? 204 : 200).end(JSON.stringify(body));
+  });
+  const stop = t.mock.fn(() => worker.stop());
+  const worker = newWorker(new Client({ nodes: [url] }), { prepare: stop, discard: stop });
+  await worker.run();
+  assert.equal(stop.mock.callCount(), 2);
+});
