@@ -14,6 +14,10 @@ const (
 	maxSyncAttempts     = 5
 	syncRetryDelay      = 100 * time.Millisecond
 	defaultSyncInterval = 30 * time.Second
+
+	// After a failed round, a worker waits for a back-off that doubles.
+	minSyncBackoff = time.Second
+	maxSyncBackoff = 10 * time.Second
 )
 
 // ShardSpec describes a shard that should exist.
@@ -44,7 +48,7 @@ type SyncResult struct {
 }
 
 // ShardSync makes a [Worker] call [Client.SyncShards] when it starts, and then at an interval.
-// Errors are logged, and do not end the worker.
+// A failure is logged, and retried after a back-off.
 type ShardSync struct {
 	Topic    string
 	List     ListFunc
@@ -52,6 +56,7 @@ type ShardSync struct {
 }
 
 // SyncShards creates and deletes shards so that the topic has those that list returns.
+// The shards that descend from a listed one by splits and merges are kept.
 //
 // Any number of processes may call it at once. If the shards change while list runs, it begins
 // again, and fails with [ErrSyncConflict] after five attempts. Nothing is deleted if list fails, or
@@ -95,6 +100,11 @@ func (c *Client) trySync(ctx context.Context, topic string, list ListFunc,
 		}
 		result.Created = append(result.Created, change.Create...)
 		result.Deleted = append(result.Deleted, change.Delete...)
+		if len(change.Create) > 0 {
+			c.log.Info("created shards", "topic", topic, "shards", summarize(change.Create))
+		} else {
+			c.log.Info("deleted shards", "topic", topic, "shards", summarize(change.Delete))
+		}
 	}
 	return nil
 }
@@ -105,16 +115,21 @@ func planSync(listing topicListing, specs []ShardSpec) (changes []shardChange, d
 		wanted[spec.Name] = true
 	}
 
+	present := presentNames(listing.partitions)
+	kept := withDescendants(listing.partitions, wanted)
 	var missing, surplus []string
 	for _, name := range sortedKeys(wanted) {
+		if present[name] {
+			continue
+		}
 		if listing.ending[name] {
 			deferred = append(deferred, name)
-		} else if !listing.live[name] {
+		} else {
 			missing = append(missing, name)
 		}
 	}
 	for _, name := range sortedKeys(listing.live) {
-		if !wanted[name] {
+		if !kept[name] {
 			surplus = append(surplus, name)
 		}
 	}
@@ -133,16 +148,23 @@ func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
 	if config.Interval == 0 {
 		config.Interval = defaultSyncInterval
 	}
+	retryDelay := minSyncBackoff
 	for ctx.Err() == nil {
 		err := catchPanic(func() error {
 			_, err := w.Client.SyncShards(ctx, config.Topic, config.List)
 			return err
 		})
-		if err != nil && ctx.Err() == nil {
+		delay := config.Interval
+		if err == nil {
+			retryDelay = minSyncBackoff
+		} else if ctx.Err() == nil {
 			w.setLastError(err)
 			w.Client.log.Warn("the shards were not synced", "topic", config.Topic, "error", err)
+			// The worker cannot join until a sync has created its topic.
+			delay = min(retryDelay, config.Interval)
+			retryDelay = min(2*retryDelay, maxSyncBackoff)
 		}
-		sleep(ctx.Done(), jitter(config.Interval))
+		sleep(ctx.Done(), jitter(delay))
 	}
 }
 

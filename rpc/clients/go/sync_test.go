@@ -98,6 +98,42 @@ func TestSyncDefersAShardThatIsBeingDeleted(t *testing.T) {
 	})
 }
 
+func TestSyncKeepsTheDescendantsOfListedShards(t *testing.T) {
+	node, _ := start(t)
+	admin := newClient(t, roster.Config{}, node.Admin)
+	change := func(operation string, parents []int, children ...string) {
+		var shards []any
+		for _, parent := range parents {
+			shards = append(shards, map[string]int{"partition": parent, "end": 5})
+		}
+		body := map[string]any{"shards": shards, "children": children}
+		expect(t, admin.Call(background, "POST", "/v1/topics/bots/shards/"+operation, body, nil), nil)
+	}
+	syncTo := func(name string) roster.SyncResult {
+		result, err := node.Client.SyncShards(background, "bots", listOf(name))
+		expect(t, err, nil)
+		return result
+	}
+
+	change("merge", []int{0, 1}, "both")
+	change("split", []int{2}, "left", "right")
+	expect(t, syncTo("bob").Deleted, []string{"alice"})
+
+	expect(t, node.Client.DeleteShardsAndWait(background, "bots", "bob", "both"), nil)
+	expect(t, syncTo("bob"), roster.SyncResult{})
+
+	expect(t, syncTo("eve").Deleted, []string{"left", "right"})
+	expect(t, syncTo("bob").Created, []string{"bob"})
+}
+
+func TestSyncLogsItsChanges(t *testing.T) {
+	log, worker := startProxied(t)
+	_, err := worker.Client.SyncShards(background, "bots", listOf("bob", "eve"))
+	expect(t, err, nil)
+	expectMatch(t, log, `"created shards" topic=bots shards=eve`)
+	expectMatch(t, log, `"deleted shards" topic=bots shards=alice`)
+}
+
 func TestAWorkerSyncsRepeatedlyDespiteAPanic(t *testing.T) {
 	_, worker := start(t)
 	calls := 0
@@ -110,6 +146,22 @@ func TestAWorkerSyncsRepeatedlyDespiteAPanic(t *testing.T) {
 	}
 	worker.Topics = []string{"new"}
 	worker.SyncShards = []roster.ShardSync{{Topic: "new", List: list, Interval: time.Second}}
+	run(t, worker)
+	until(func() bool { return slices.Equal(worker.Shards(), []string{"new/eve"}) })
+}
+
+func TestAFailedSyncIsRetriedBeforeTheInterval(t *testing.T) {
+	_, worker := start(t)
+	calls := 0
+	list := func(context.Context) ([]roster.ShardSpec, error) {
+		calls++
+		if calls == 1 {
+			return nil, io.ErrUnexpectedEOF
+		}
+		return roster.ShardSpecs("eve"), nil
+	}
+	worker.Topics = []string{"new"}
+	worker.SyncShards = []roster.ShardSync{{Topic: "new", List: list, Interval: 24 * time.Hour}}
 	run(t, worker)
 	until(func() bool { return slices.Equal(worker.Shards(), []string{"new/eve"}) })
 }

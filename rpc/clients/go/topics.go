@@ -30,6 +30,8 @@ type shardPage struct {
 	Shards []struct {
 		Name, Phase string
 		Partition   int
+		Parents     []int
+		FormerName  string `json:"former_name"`
 	}
 	Version int64
 	Next    string
@@ -41,6 +43,7 @@ func (p *shardPage) isFromRoster() bool { return p.Shards != nil }
 type topicListing struct {
 	version      int64 // of the first page; 0 if the topic does not exist
 	live, ending map[string]bool
+	partitions   []partition
 }
 
 // CreateShards creates the shards, and the topic, unless they exist.
@@ -113,14 +116,22 @@ func (c *Client) readTopic(ctx context.Context, topic string) (topicListing, err
 			listing.version = page.Version
 		}
 		for _, shard := range page.Shards {
+			p := partition{number: shard.Partition, name: shard.Name, parents: shard.Parents}
 			switch shard.Phase {
 			case "live":
-				listing.live[shard.Name] = true
+				p.isLive = true
 			case "ending":
-				listing.ending[shard.Name] = true
+				listing.ending[p.name] = true
+			case "vacant":
+				p.name = shard.FormerName
 			case "": // Numbered shards have neither a phase nor a name.
-				listing.live[strconv.Itoa(shard.Partition)] = true
+				p.name = strconv.Itoa(p.number)
+				p.isLive = true
 			}
+			if p.isLive {
+				listing.live[p.name] = true
+			}
+			listing.partitions = append(listing.partitions, p)
 		}
 		if page.Next == "" {
 			return listing, nil

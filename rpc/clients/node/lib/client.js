@@ -46,7 +46,7 @@ class Client {
   }
 
   async syncShards(topicName, list, { signal } = {}) {
-    return syncShards(new Topic(this.#transport, topicName, signal), list);
+    return syncShards(new Topic(this.#transport, topicName, signal), list, this.#transport.logger);
   }
 
   async owner(group, shardId, { signal } = {}) {

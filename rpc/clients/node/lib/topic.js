@@ -16,20 +16,21 @@ class Topic {
     this.signal = signal;
   }
 
-  // Resolves to the version, and the sets of names that are `live` and `ending`.
+  // Resolves to the version, all `partitions`, and the sets of names that are `live` and `ending`.
   async read() {
-    const listing = { version: undefined, live: new Set(), ending: new Set() };
+    const listing = { version: undefined, partitions: [], live: new Set(), ending: new Set() };
     let after;
     do {
       const page = await this.#readPage(after);
       // A later page's version would hide a change to the pages before it.
       listing.version ??= page.version;
-      // Numbered shards have neither a phase nor a name.
-      for (const { name, partition, phase = 'live' } of page.shards) {
-        if (phase === 'live') {
-          listing.live.add(name ?? String(partition));
-        } else if (phase === 'ending') {
-          listing.ending.add(name);
+      for (const shard of page.shards) {
+        const partition = toPartition(shard);
+        listing.partitions.push(partition);
+        if (partition.isLive) {
+          listing.live.add(partition.name);
+        } else if (shard.phase === 'ending') {
+          listing.ending.add(partition.name);
         }
       }
       after = page.next;
@@ -74,6 +75,14 @@ class Topic {
       throw error;
     }
   }
+}
+
+function toPartition({ partition: number, name, former_name: formerName, phase, parents }) {
+  if (phase === undefined) {
+    // The topic's shards are numbered.
+    return { number, name: String(number), isLive: true, parents };
+  }
+  return { number, name: name ?? formerName, isLive: phase === 'live', parents };
 }
 
 // Returns an iterable of names as an array. A string is iterable too, but is always a mistake.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EmptyListError } from 'roster-client';
-import { joinByHand, newWorker, start, until, whileRunning } from './helpers.mjs';
+import { Client, EmptyListError } from 'roster-client';
+import { joinByHand, newWorker, start, startProxy, until, whileRunning } from './helpers.mjs';
 
 test('sync creates a topic in batches', async (t) => {
   const { client } = await start(t);
@@ -68,4 +68,40 @@ test('a worker syncs again after an error, and stops although its list hangs', a
   await whileRunning(worker, () =>
     until(() => worker.shards().includes('new/eve') && lists.length === 0),
   );
+});
+
+test('sync keeps the descendants of listed shards', async (t) => {
+  const { client, admin } = await start(t);
+  const change = (operation, parents, children) => {
+    const body = { shards: parents.map((partition) => ({ partition, end: 5 })), children };
+    const path = `/v1/topics/bots/shards/${operation}`;
+    return new Client({ nodes: [admin] }).call('POST', path, { body });
+  };
+  const syncTo = (name) => client.syncShards('bots', () => [name]);
+
+  await change('merge', [0, 1], ['both']);
+  await change('split', [2], ['left', 'right']);
+  assert.deepEqual((await syncTo('bob')).deleted, ['alice']);
+
+  await client.deleteShards('bots', ['bob', 'both'], { wait: true });
+  assert.deepEqual(await syncTo('bob'), { created: [], deleted: [], deferred: [] });
+
+  assert.deepEqual((await syncTo('eve')).deleted, ['left', 'right']);
+  assert.deepEqual((await syncTo('bob')).created, ['bob']);
+});
+
+test('sync logs its changes', async (t) => {
+  const { client, log } = await startProxy(t);
+  await client.syncShards('bots', () => ['bob', 'eve']);
+  assert.deepEqual(log, ['created shards of bots: eve', 'deleted shards of bots: alice']);
+});
+
+test('a failed sync is retried before the interval', async (t) => {
+  const { client } = await start(t);
+  const lists = [[], ['eve']];
+  const worker = newWorker(client, {
+    topics: ['new'],
+    syncShards: [{ topic: 'new', list: () => lists.shift(), intervalMs: 86400000 }],
+  });
+  await whileRunning(worker, () => until(() => worker.shards().includes('new/eve')));
 });

@@ -131,6 +131,8 @@ class Client:
         shard. A name that is still being deleted is left for a later call. To repeat the call at
         an interval, use the option `sync_shards` of `Worker`.
 
+        The shards that descend from a listed one by splits and merges are kept.
+
         Args:
             topic: The topic, which is created if needed.
             list_names: Returns all names. It must read them anew, and not from a cache. It is

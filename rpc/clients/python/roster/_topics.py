@@ -10,6 +10,9 @@ from http import HTTPStatus
 from urllib.parse import quote
 
 from ._errors import EmptyListError, RequestError, SyncConflictError
+from ._events import summary
+from ._lineage import Partition, present_names, with_descendants
+from ._runtime import log
 from ._transport import MAX_WAIT_S, Transport
 
 NAMES_PER_REQUEST = 4000  # This many names of the maximum length fit into a request of 1 MiB.
@@ -34,6 +37,7 @@ class Listing:
     version: int = 0  # 0: the topic does not exist
     live: set[str] = dataclasses.field(default_factory=set)
     ending: set[str] = dataclasses.field(default_factory=set)
+    partitions: list[Partition] = dataclasses.field(default_factory=list)
 
 
 class Topic:
@@ -56,9 +60,15 @@ class Topic:
         listing = Listing(page["version"])
         while True:
             for shard in page["shards"]:
-                # The shards of a numbered topic have neither field.
-                name = shard.get("name", str(shard["partition"]))
-                phase = shard.get("phase", "live")
+                number = shard["partition"]
+                if "phase" in shard:
+                    phase = shard["phase"]
+                    name = shard.get("name") or shard.get("former_name", "")
+                else:  # The topic's shards are numbered.
+                    phase = "live"
+                    name = str(number)
+                partition = Partition(number, name, phase == "live", shard["parents"])
+                listing.partitions.append(partition)
                 if phase == "live":
                     listing.live.add(name)
                 elif phase == "ending":
@@ -111,14 +121,19 @@ class Topic:
         if not wanted:
             raise EmptyListError(f"the list of shards for {self.name} is empty")
 
+        absent = wanted - present_names(listing.partitions)
+        surplus = listing.live - with_descendants(listing.partitions, wanted)
+        result.deferred[:] = sorted(absent & listing.ending)
+
         version = listing.version
-        result.deferred[:] = sorted(wanted & listing.ending)
-        for batch in batches(sorted(wanted - listing.live - listing.ending)):
+        for batch in batches(sorted(absent - listing.ending)):
             version = self.change_if(version, "create", batch)
             result.created.extend(batch)
-        for batch in batches(sorted(listing.live - wanted)):
+            log.info("created shards of %s: %s", self.name, summary(batch))
+        for batch in batches(sorted(surplus)):
             version = self.change_if(version, "delete", batch)
             result.deleted.extend(batch)
+            log.info("deleted shards of %s: %s", self.name, summary(batch))
 
 
 def batches(names: list[str]) -> Iterator[list[str]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import os
 import random
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -14,7 +15,7 @@ from . import _signals
 from ._client import Client
 from ._events import Events, ShardsCallback, WarmupCallback
 from ._execution import is_async
-from ._member import BACKOFF_S, Config, History, Member
+from ._member import BACKOFF_S, MAX_BACKOFF_S, Config, History, Member
 from ._runtime import log, now, spawn, to_ms
 from ._shard import AsyncShard, BaseShard, Shard
 from ._topics import name_list
@@ -43,6 +44,7 @@ class Worker:
     """Calls `work(shard)` for each shard that this process owns.
 
     Start it once: with `run`, or in the background with `with`, `async with` or `start`.
+    It runs only in the process that starts it. In a fork it counts as stopped, and logs a warning.
 
     `work` must return soon after `shard.is_mine()` has become false. If it still runs when the
     lease ends, **the process is killed**. If it returns or raises while the shard stays here, it is
@@ -76,7 +78,7 @@ class Worker:
         prepare_timeout: How long a move waits for `prepare`.
         sync_shards: For each topic to keep equal to a list, the function that returns the names.
             The worker calls `Client.sync_shards` with it at the start and then repeatedly.
-            Errors are logged. Every worker of the group may have this option.
+            A failure is logged, and retried after a back-off. Every worker may have this option.
         sync_interval: The average time between two such calls.
         on_assigned: Gets the ids of newly assigned shards.
         on_revoked: Gets the ids of revoked shards, after their work has stopped.
@@ -144,7 +146,9 @@ class Worker:
         self._member = self._new_member()
         self._stopping = threading.Event()
         self._error: Exception | None = None
-        self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
+        self._thread: threading.Thread | None = None
+        self._started_pid: int | None = None
+        self._warned_pid: int | None = None
 
     def run(self) -> None:
         """Works until SIGTERM, SIGINT or `stop`, and hands over. It needs the main thread.
@@ -153,16 +157,23 @@ class Worker:
             RequestError: The cluster has rejected the worker, or another one has taken its name.
         """
         with _signals.handled_by(self.stop), self:
-            while self._thread.is_alive():
+            while self._thread and self._thread.is_alive():
                 # A signal that another thread gets does not wake this one.
                 self._thread.join(SIGNAL_POLL_S)
 
     def start(self) -> None:
         """Works in the background until `close`. It installs no signal handler."""
+        if self._thread:
+            raise RuntimeError("a worker runs only once")
+        self._started_pid = os.getpid()
+        # A thread object from before a fork would count as ended, even once it is started.
+        self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
         self._thread.start()
 
     def stop(self) -> None:
         """Begins to hand all shards over and to leave. It does not wait."""
+        if self._warn_if_forked():
+            return
         if not self._stopping.is_set():  # A signal handler may interrupt this method.
             self._stopping.set()
             self._member.drain(self._drain_ms)
@@ -173,8 +184,10 @@ class Worker:
         Raises:
             RequestError: The worker had ended with this error.
         """
+        if self._warn_if_forked():
+            return
         self.stop()
-        if self._thread.is_alive():
+        if self._thread and self._thread.is_alive():
             self._thread.join()
         if self._error:
             raise self._error
@@ -189,6 +202,8 @@ class Worker:
         Returns:
             The shard, if its work runs here under that epoch. With None, reject the call.
         """
+        if self._warn_if_forked():
+            return None
         execution = self._member.running.get(shard_id)
         if execution is None:
             return None
@@ -200,12 +215,16 @@ class Worker:
 
     def shards(self) -> list[str]:
         """Returns the sorted ids of the shards on which this process may work now."""
+        if self._warn_if_forked():
+            return []
         member = self._member
         with member.changed:
             return sorted(shard.id for shard in member.shards.values() if shard.may_run())
 
     def status(self) -> Status:
         """Returns the worker's status without blocking. `roster.probes` serves it over HTTP."""
+        if self._warn_if_forked():
+            return Status(healthy=False, ready=False, state="stopped", last_error=None)
         state = self._state()
         return Status(
             healthy=state == "active",
@@ -230,11 +249,27 @@ class Worker:
         self.stop()  # The work may occupy all threads of the executor until it is stopped.
         await asyncio.to_thread(self.close)
 
+    def _warn_if_forked(self) -> bool:
+        """Returns whether this is a fork's copy, which is stale and whose locks may be held."""
+        pid = os.getpid()
+        if self._started_pid in (None, pid):
+            return False
+        if self._warned_pid != pid:
+            self._warned_pid = pid
+            log.warning(
+                "the worker was started in process %d and works there, so the forked process %d"
+                " can neither check nor stop it. Create and start it after the fork;"
+                " with Gunicorn, remove --preload or use the hook post_worker_init",
+                self._started_pid,
+                pid,
+            )
+        return True
+
     def _state(self) -> State:
         member = self._member
         if self._error:
             return "failed"
-        if not self._thread.is_alive():
+        if not self._thread or not self._thread.is_alive():
             return "stopped"
         if member.is_leaving:
             return "leaving"
@@ -287,6 +322,7 @@ class Worker:
         callbacks.join()
 
     def _keep_synced(self, topic: str, list_names: ListNames) -> None:
+        backoff_s = BACKOFF_S
         while not self._stopping.is_set():
             try:
                 self._client.sync_shards(topic, lambda: self._events.result_of(list_names))
@@ -295,5 +331,11 @@ class Worker:
                     return  # The application may have closed its database or event loop.
                 log.exception("could not sync the shards of %s", topic)
                 self._history.last_error = error
+                # The worker cannot join until a sync has created its topic.
+                delay_s = min(backoff_s, self._sync_interval)
+                backoff_s = min(2 * backoff_s, MAX_BACKOFF_S)
+            else:
+                delay_s = self._sync_interval
+                backoff_s = BACKOFF_S
             # The jitter spreads the rounds of workers that have started together.
-            self._stopping.wait(self._sync_interval * random.uniform(0.9, 1.1))
+            self._stopping.wait(delay_s * random.uniform(0.9, 1.1))

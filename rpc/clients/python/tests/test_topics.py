@@ -105,3 +105,32 @@ def test_workers_follow_a_list_that_changes(client, kind):
         list_tenants.return_value = ["c"]
         wait_until(lambda: first.shards() + second.shards() == ["tenants/c"])
     wait_until(lambda: all(each.name != "roster-sync-tenants" for each in threading.enumerate()))
+
+
+def test_a_sync_keeps_the_descendants_of_listed_shards(node, client):
+    def change(operation, parents, children):
+        body = {"shards": [{"partition": each, "end": 5} for each in parents], "children": children}
+        roster.Client(node.admin).call("POST", f"/v1/topics/bots/shards/{operation}", body)
+
+    change("merge", [0, 1], ["both"])
+    change("split", [2], ["left", "right"])
+    assert client.sync_shards("bots", lambda: ["bob"]).deleted == ["alice"]
+
+    client.delete_shards("bots", ["bob", "both"], timeout=LONG_S)
+    assert client.sync_shards("bots", lambda: ["bob"]) == roster.SyncResult([], [], [])
+
+    assert client.sync_shards("bots", lambda: ["eve"]).deleted == ["left", "right"]
+    assert client.sync_shards("bots", lambda: ["bob"]).created == ["bob"]
+
+
+def test_a_sync_logs_its_changes(client, caplog):
+    caplog.set_level("INFO", "roster")
+    client.sync_shards("bots", lambda: ["bob", "eve"])
+    assert "created shards of bots: eve" in caplog.messages
+    assert "deleted shards of bots: alice" in caplog.messages
+
+
+def test_a_failed_sync_is_retried_before_the_interval(client):
+    lists = {"new": mock.Mock(side_effect=[ConnectionError, ["eve"]])}
+    with new_worker(client, topic="new", sync_shards=lists, sync_interval=86400) as worker:
+        wait_until(lambda: worker.shards() == ["new/eve"])

@@ -76,7 +76,8 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Creates and deletes shards, so that the topic has exactly those that the source names.
+   * Creates and deletes shards, so that the topic has those that the source names. The shards that
+   * descend from a listed one by splits and merges are kept.
    *
    * <p>Any number of processes may do this at once. If the shards change after the source was
    * called, the cluster rejects the outdated list, and the source is called again. The changes are

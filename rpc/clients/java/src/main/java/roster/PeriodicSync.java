@@ -1,36 +1,36 @@
 package roster;
 
-import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /** A worker's task of syncing the shards of one topic at an interval. */
 record PeriodicSync(String topic, long intervalMs, ShardSource<?> source) {
+  private static final long MIN_BACKOFF_MS = 1000;
+  private static final long MAX_BACKOFF_MS = 10_000;
+
   /** Runs until the worker shuts down, which also interrupts the thread. */
   void run(WorkerContext context, BooleanSupplier isShutdown) {
+    long backoffMs = MIN_BACKOFF_MS;
     // The interrupt alone would not do, since the source may swallow it.
     while (!isShutdown.getAsBoolean()) {
+      long delayMs = intervalMs;
       try {
-        var result = new ShardSync(new TopicShards(context.nodes, topic)).run(source);
-        log(context.events, "created", result.created());
-        log(context.events, "deleted", result.deleted());
+        new ShardSync(new TopicShards(context.nodes, topic)).run(source);
+        backoffMs = MIN_BACKOFF_MS;
       } catch (Throwable error) {
         if (isShutdown.getAsBoolean()) {
           return;
         }
         context.events.lastError = error;
         context.events.warn("could not sync the shards of " + topic, error);
+        // The worker cannot join until a sync has created its topic.
+        delayMs = Math.min(backoffMs, intervalMs);
+        backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
       }
       try {
-        Thread.sleep(intervalMs);
+        Thread.sleep(delayMs);
       } catch (InterruptedException ignored) {
         // The loop checks whether this was a shutdown.
       }
-    }
-  }
-
-  private void log(Events events, String change, List<String> names) {
-    if (!names.isEmpty()) {
-      events.info("%s shards of %s: %s".formatted(change, topic, Events.summarize(names)));
     }
   }
 }

@@ -1,5 +1,7 @@
 package roster;
 
+import java.lang.System.Logger.Level;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -45,24 +47,33 @@ final class ShardSync {
       throw new EmptyListException(shards.topic());
     }
 
+    var absent = difference(wanted, existing.lineage().presentNames());
+    var surplus = difference(existing.names(), existing.lineage().withDescendants(wanted));
+
     // A name cannot be reused until its old shard is released. A later round creates it.
-    var deferred = wanted.stream().filter(existing.ending()::contains).toList();
-    wanted.removeAll(existing.ending());
+    var deferred = absent.stream().filter(existing.ending()::contains).toList();
 
     // Creating comes first, so that a list with an invalid name deletes nothing.
     long version = existing.version();
-    for (var batch : TopicShards.batches(difference(wanted, existing.names()))) {
+    for (var batch : TopicShards.batches(difference(absent, existing.ending()))) {
       version = shards.changeIfVersion("create", batch, version);
       created.addAll(batch);
+      log("created", batch);
     }
-    for (var batch : TopicShards.batches(difference(existing.names(), wanted))) {
+    for (var batch : TopicShards.batches(surplus)) {
       version = shards.changeIfVersion("delete", batch, version);
       deleted.addAll(batch);
+      log("deleted", batch);
     }
     return new SyncResult(List.copyOf(created), List.copyOf(deleted), deferred);
   }
 
-  private static List<String> difference(Set<String> names, Set<String> without) {
+  private void log(String change, List<String> names) {
+    var message = "%s shards of %s: %s".formatted(change, shards.topic(), Events.summarize(names));
+    Events.LOGGER.log(Level.INFO, message);
+  }
+
+  private static List<String> difference(Collection<String> names, Set<String> without) {
     return names.stream().filter(name -> !without.contains(name)).toList();
   }
 }

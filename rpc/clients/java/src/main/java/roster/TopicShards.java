@@ -15,8 +15,9 @@ record TopicShards(Nodes nodes, String topic) {
    * @param version the topic's version when the listing began
    * @param names the sorted names of the live shards
    * @param ending the deleted shards that their owners have not released yet
+   * @param lineage all partitions, with their parents
    */
-  record Listing(long version, Set<String> names, Set<String> ending) {}
+  record Listing(long version, Set<String> names, Set<String> ending, Lineage lineage) {}
 
   /** This many names of the maximum length fit into a request. */
   static final int NAMES_PER_REQUEST = 4000;
@@ -34,12 +35,13 @@ record TopicShards(Nodes nodes, String topic) {
   Listing list() {
     var names = new TreeSet<String>();
     var ending = new TreeSet<String>();
+    var partitions = new ArrayList<Lineage.Partition>();
     Long firstVersion = null;
     var query = "";
     while (true) {
       var response = nodes.request("GET", path() + query, null, 0);
       if ("UNKNOWN_TOPIC_OR_PARTITION".equals(response.errorCode())) {
-        return new Listing(0, Set.of(), Set.of());
+        return new Listing(0, Set.of(), Set.of(), new Lineage(List.of()));
       }
       var page = response.bodyOrThrow();
       if (firstVersion == null) {
@@ -47,16 +49,16 @@ record TopicShards(Nodes nodes, String topic) {
       }
       for (var item : (List<?>) page.get("shards")) {
         var shard = Json.object(item);
-        var name = shard.getOrDefault("name", shard.get("partition")).toString();
-        var phase = shard.getOrDefault("phase", "live");
-        if ("live".equals(phase)) {
-          names.add(name);
-        } else if ("ending".equals(phase)) {
-          ending.add(name);
+        var partition = toPartition(shard);
+        partitions.add(partition);
+        if (partition.isLive()) {
+          names.add(partition.name());
+        } else if ("ending".equals(shard.get("phase"))) {
+          ending.add(partition.name());
         }
       }
       if (page.get("next") == null) {
-        return new Listing(firstVersion, names, ending);
+        return new Listing(firstVersion, names, ending, new Lineage(partitions));
       }
       query = "?after=" + Nodes.quote(page.get("next").toString());
     }
@@ -92,6 +94,18 @@ record TopicShards(Nodes nodes, String topic) {
         return false;
       }
     }
+  }
+
+  private static Lineage.Partition toPartition(Map<String, Object> shard) {
+    long number = (Long) shard.get("partition");
+    var parents = ((List<?>) shard.get("parents")).stream().map(Long.class::cast).toList();
+    var phase = shard.get("phase");
+    if (phase == null) { // The topic's shards are numbered.
+      return new Lineage.Partition(number, Long.toString(number), true, parents);
+    }
+    var field = "vacant".equals(phase) ? "former_name" : "name";
+    var name = (String) shard.getOrDefault(field, "");
+    return new Lineage.Partition(number, name, "live".equals(phase), parents);
   }
 
   private String path() {

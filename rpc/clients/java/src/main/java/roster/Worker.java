@@ -397,8 +397,8 @@ public final class Worker implements AutoCloseable {
     /**
      * Keeps a topic's shards equal to a list that changes. The worker calls {@link
      * Client#syncShards} at its start, and again after each interval. All members may do so. A
-     * failure is logged, and a shutdown interrupts the source. Call this method once for each such
-     * topic.
+     * failure is logged, and retried after a back-off. A shutdown interrupts the source. Call this
+     * method once for each such topic.
      */
     public Builder syncShards(String topic, Duration interval, ShardSource<?> source) {
       Objects.requireNonNull(topic, "topic");

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -118,5 +119,47 @@ class SyncShardsTest extends ServerFixture {
 
     worker.close();
     syncThread.get().join();
+  }
+
+  @Test
+  void failedSyncIsRetriedBeforeTheInterval() throws InterruptedException {
+    var lists = List.of(List.<String>of(), List.of("eve")).iterator();
+    var builder = worker(ServerFixture::idle).topics("new");
+    var worker = start(builder.syncShards("new", Duration.ofDays(1), lists::next));
+    await(() -> worker.shards().equals(List.of("new/eve")));
+  }
+
+  @Test
+  void logsItsChanges() {
+    try (var transcript = new Transcript()) {
+      syncTo("eve");
+      assertTrue(transcript.contains("created shards of bots: eve.*deleted shards of bots: alice"));
+    }
+  }
+
+  @Test
+  void keepsTheDescendantsOfListedShards() {
+    client.createShards("bots", List.of("bob"));
+    change("merge", List.of(0, 1), List.of("both"));
+    change("split", List.of(2), List.of("left", "right"));
+    assertEquals(List.of("alice"), syncTo("bob").deleted());
+
+    assertTrue(client.deleteShards("bots", List.of("bob", "both"), LONG_SESSION));
+    assertEquals(new SyncResult(List.of(), List.of(), List.of()), syncTo("bob"));
+
+    assertEquals(List.of("left", "right"), syncTo("eve").deleted());
+    assertEquals(List.of("bob"), syncTo("bob").created());
+  }
+
+  private SyncResult syncTo(String name) {
+    return client.syncShards("bots", () -> List.of(name));
+  }
+
+  private void change(String operation, List<Integer> parents, List<String> children) {
+    var shards = parents.stream().map(parent -> Map.of("partition", parent, "end", 5)).toList();
+    var body = Map.of("shards", shards, "children", children);
+    try (var admin = Client.create(node.admin())) {
+      admin.call("POST", "/v1/topics/bots/shards/" + operation, body);
+    }
   }
 }
