@@ -109,7 +109,8 @@ class Port(worker_api.Case):
         def close_first():
             return sorted(fd for fd in map(int, os.listdir(process / "fd")) if fd > 500)
 
-        self.wait(lambda: len(close_first()) == 9, 10, "the listener and four links for each peer")
+        # Two of a peer's links are the channels on which the nodes fetch each other's reports.
+        self.wait(lambda: len(close_first()) == 13, 10, "the listener and six links for each peer")
         listening = f":{cluster.peer_ports[1]:04X} "
         inodes = [
             f"socket:[{line.split()[9]}]"
@@ -119,7 +120,7 @@ class Port(worker_api.Case):
         ]
         self.assertEqual([os.readlink(process / "fd" / str(close_first()[-1]))], inodes)
         cluster.kill(2)
-        self.wait(lambda: len(close_first()) == 5, 10, "the links to a dead peer stay open")
+        self.wait(lambda: len(close_first()) == 7, 10, "the links to a dead peer stay open")
 
     def test_a_held_request_outlasts_the_timeout(self):
         self.begin(settings={"workers.request.timeout.ms": 1000})
