@@ -167,7 +167,7 @@ def only_singleton_dies(group):
 def worker_only_retries_after_reporting_no_lag(group):
     def is_stalled():
         end = int(time.monotonic() - group.started)
-        group.day.shell(f"rosterctl topic end {group.name} 0={end}")
+        group.day.shell(f"rosterctl topic end {group.name} t0={end}")
         return group.day.doctor(group.name)["health"] == "unhealthy"
 
     group.workers(1, busy=1, reports_lag=True)
