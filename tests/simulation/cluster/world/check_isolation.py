@@ -38,6 +38,8 @@ UNREACHED = set(
     fallocate fread fwrite fclose ferror fopen fputc
     __fprintf_chk fprintf fputs stderr stdout puts""".split()
 )
+# A simulation has one thread, so a mutex never waits. The log's table of warnings has one.
+UNCONTENDED = {"pthread_mutex_lock", "pthread_mutex_unlock"}
 # The archives "tls" and "threads" do nothing for a node without TLS, logins and audit log.
 IDLE = re.compile(r"^(tls|thread|async_writer)_")
 OTHER = re.compile(r"^(LZ4|pcre2_|uv_|__asan_|__ubsan_|__sanitizer_|__tsan_|__gcov_|__llvm_)")
@@ -53,7 +55,7 @@ def main(wrapped, *archives):
     for archive in archives:
         defined |= symbols(archive, "--defined-only")
         wanted |= {name.removeprefix("__real_") for name in symbols(archive, "--undefined-only")}
-    known = PURE | UNREACHED | set(wrapped.split(","))
+    known = PURE | UNREACHED | UNCONTENDED | set(wrapped.split(","))
     check_isolation = sorted(
         name for name in wanted - defined - known if not OTHER.match(name) and not IDLE.match(name)
     )
