@@ -385,9 +385,10 @@ class Alerts(Watched):
             stuck.join_end()
             groups.rebalance([stalled], JOBS)
             stalled.commit({("jobs", 0): 99_999})
-        self.assertEqual(
-            {labels["group"] for labels, _ in self.prometheus.query("ALERTS")}, {"x", "y"}
-        )
+        # The two groups use all series, so a third one in trouble would have no alert of its own.
+        self.until('ALERTS{alertname="RosterLimitNear", limit="metrics.max.groups"}')
+        others = self.prometheus.query('ALERTS{limit!="metrics.max.groups"}')
+        self.assertEqual({labels["group"] for labels, _ in others}, {"x", "y"})
         groups.assign([stuck], JOBS)
         stalled.commit({("jobs", 0): 100_000})
         self.all_end()
