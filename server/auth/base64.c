@@ -1,5 +1,6 @@
 #include "server/auth/base64.h"
 
+#include <ctype.h>
 #include <openssl/evp.h>
 
 void base64_append(struct buf *out, struct span bytes)
@@ -35,4 +36,20 @@ bool base64_read(struct buf *out, struct span text)
     buf_close(&again);
     out->len += (size_t)len;
     return is_exact;
+}
+
+bool base64_is_url_encoded(struct span text)
+{
+    size_t len = text.len;
+    while (len > 0 && text.data[len - 1] == '=') {
+        len--;
+    }
+    for (size_t i = 0; i < len; i++) {
+        bool is_symbol = text.data[i] == '-' || text.data[i] == '_';
+        if (!is_symbol && !isalnum(text.data[i])) {
+            return false;
+        }
+    }
+    /* A last group of one character has only six bits, which make no byte. */
+    return len % 4 != 1;
 }

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "rpc/base/memory.h"
+#include "server/auth/base64.h"
 #include "server/core/containers/key_hash.h"
 
 enum { RSA_BITS_MIN = 2048, RSA_BITS_MAX = 8192 };
@@ -19,7 +20,20 @@ static bool has_texts(const json_t *object, const char *first, const char *secon
            json_string_length(json_object_get(object, second)) > 0;
 }
 
-/* NULL: the key is not for signatures, or not of a kind that is taken. */
+/* Checks each parameter that cjose would decode, private ones too (RFC 7518, section 6). */
+static bool is_well_encoded(const json_t *key)
+{
+    static const char *const names[] = {"n", "e", "x", "y", "d", "p", "q", "dp", "dq", "qi"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const char *text = json_string_value(json_object_get(key, names[i]));
+        if (text != NULL && !base64_is_url_encoded(span_from_cstr(text))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* NULL: the key is malformed, not for signatures, or not of a kind that is taken. */
 static cjose_jwk_t *import(json_t *json)
 {
     bool is_rsa = is_text(json, "kty", "RSA") && has_texts(json, "n", "e");
@@ -28,7 +42,7 @@ static cjose_jwk_t *import(json_t *json)
         return NULL;
     }
     bool signs = json_object_get(json, "use") == NULL || is_text(json, "use", "sig");
-    if (!signs) {
+    if (!signs || !is_well_encoded(json)) {
         return NULL;
     }
 

@@ -5,6 +5,8 @@
 #include <openssl/err.h>
 
 #include "rpc/base/minmax.h"
+#include "rpc/base/span_split.h"
+#include "server/auth/base64.h"
 #include "server/config/endpoint.h"
 #include "server/core/state/security/user.h"
 
@@ -123,6 +125,19 @@ static const char *check_claims(const json_t *claims,
     return token_result->ends_ms <= now_ms ? "expired" : NULL;
 }
 
+/* NULL: the token is malformed. */
+static cjose_jws_t *parse_token(struct span token)
+{
+    struct span rest = token;
+    while (rest.len > 0) {
+        struct span part = span_take_until(&rest, '.');
+        if (!base64_is_url_encoded(part)) {
+            return NULL;
+        }
+    }
+    return cjose_jws_import((const char *)token.data, token.len, NULL);
+}
+
 /* Returns false if [jws] is NULL or has no payload. The payload borrows from it. */
 static bool get_payload(const cjose_jws_t *jws, uint8_t **payload, size_t *len)
 {
@@ -138,7 +153,7 @@ struct jwt_result jwt_check(struct span token,
                             int64_t now_ms)
 {
     struct jwt_result token_result = {.why = "malformed"};
-    cjose_jws_t *jws = cjose_jws_import((const char *)token.data, token.len, NULL);
+    cjose_jws_t *jws = parse_token(token);
     uint8_t *payload;
     size_t len;
     if (get_payload(jws, &payload, &len)) {
@@ -157,7 +172,7 @@ struct jwt_result jwt_check(struct span token,
 
 char *jwt_issuer(struct span token)
 {
-    cjose_jws_t *jws = cjose_jws_import((const char *)token.data, token.len, NULL);
+    cjose_jws_t *jws = parse_token(token);
     char *issuer = NULL;
     uint8_t *payload;
     size_t len;
