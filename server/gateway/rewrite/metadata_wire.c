@@ -119,6 +119,10 @@ static void walk_topic(struct wire *wire,
     const uint8_t *from = reader->at;
     *topic = (struct metadata_response_topic){.error_code = (int16_t)reader_be16(reader)};
     topic->name = wire_read_string(wire);
+    /* The name is copied as it is, and a client can decode a null one only from v12 on. */
+    if (span_is_null(topic->name) && wire->version < 12) {
+        reader_fail(reader);
+    }
     if (wire->version >= 10) {
         const uint8_t *id = reader_take(reader, sizeof topic->topic_id);
         if (id != NULL) {
