@@ -9,10 +9,6 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_policy.h"
 
-/* Checking a topic for missing partitions only reads two arrays, so many count as one unit of
- * LIMIT_SCAN_BATCH. */
-enum { TOPICS_PER_WORK_UNIT = 64 };
-
 /* ---- Proposing ---- */
 
 static void on_applied(struct coordinator *c,
@@ -128,8 +124,8 @@ static bool has_room(const struct group *group, const struct member *member, int
 }
 
 /* Whether a new target may have an owner for a missing partition. It has none if all subscribers
- * are at max_shards, drained, away or without capacity. A search that takes too long
- * returns true. */
+ * are at max_shards, drained, away or without capacity. A search that exceeds
+ * TOPIC_CHANGES_SEARCH_MAX returns true. */
 static bool may_assign_missing(const struct state *state,
                                const struct group *group,
                                const struct subscription_scan *scan)
@@ -144,7 +140,7 @@ static bool may_assign_missing(const struct state *state,
     /* Members of one class have the same topics, so each class is searched only once. */
     bool *is_searched = arena_alloc(&subscriptions->arena,
                                     (size_t)subscriptions->classes_count * sizeof *is_searched);
-    int32_t topics_left = LIMIT_SCAN_BATCH * TOPICS_PER_WORK_UNIT;
+    int32_t topics_left = TOPIC_CHANGES_SEARCH_MAX;
     for (int32_t i = 0; i < group->members_count; i++) {
         int32_t class = subscriptions->class_of[i];
         if (is_searched[class] || !has_room(group, group->members[i], pinned[i])) {

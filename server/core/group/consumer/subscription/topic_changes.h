@@ -4,6 +4,12 @@
 #define SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_TOPIC_CHANGES_H
 
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/limits.h"
+
+/* The topics of distinct subscriptions that are searched for a member that could take an unowned
+ * shard. Beyond that, the group gets a new target. Each topic costs only two array reads, so many
+ * count as one item of a scan. */
+enum { TOPIC_CHANGES_SEARCH_MAX = 64 * LIMIT_SCAN_BATCH };
 
 /* Compares the target with the topics, and proposes an epoch bump if it is stale. */
 void topic_changes_check(struct coordinator *c, struct group_runtime *runtime);

@@ -1,7 +1,11 @@
 /* Consumer groups with many members, topics or partitions. */
+#include "rpc/base/minmax.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/subscription/topic_changes.h"
 #include "server/core/group/consumer/target/group_plan.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group/group_policy.h"
 #include "tests/unit/server/core/group/consumer/fixture.h"
 
 /* ---- A member with many topics ---- */
@@ -336,6 +340,52 @@ static void check_abandoned_plan(void)
     end();
 }
 
+/* ---- The search for a member that could take an unowned shard ---- */
+
+/* Adds members whose subscriptions all differ, and have [topics] in total. None has topic 0. */
+static void add_distinct_subscribers(int topics)
+{
+    /* A record lists its topics in order. Names with four digits sort like their numbers. */
+    enum { FIRST_TOPIC = 1000, TOPICS_PER_MEMBER = 2000 };
+    for (int i = FIRST_TOPIC; topics > 0; i++) {
+        struct record_consumer_member member = member_of("g", i);
+        member.topics_count = min(topics, TOPICS_PER_MEMBER);
+        apply(RECORD_CONSUMER_MEMBER, &member);
+        topics -= member.topics_count;
+    }
+}
+
+/* Only a drained member subscribes to topic 0, so its shard has no owner. An unrelated new topic
+ * raises the epoch only if the other members have too many topics to search. */
+static void check_owner_search(int searched_topics, int new_epochs)
+{
+    begin(TOPICS);
+    uint64_t id = add_group("g", false);
+    struct record_consumer_member drained = member_of("g", 0);
+    apply(RECORD_CONSUMER_MEMBER, &drained);
+    struct policy_rule drain = {
+        .kind = POLICY_DRAIN, .subject = group("g")->members[0]->id, .partition = -1};
+    apply(RECORD_GROUP_POLICY,
+          &(struct record_group_policy){id, group("g")->generation + 1, &drain, 1});
+    add_distinct_subscribers(searched_topics);
+
+    int32_t epoch = group("g")->generation;
+    lead();
+    while (group("g")->consumer->assignment_epoch < epoch) {
+        step();
+    }
+
+    add_topic(TOPICS);
+    struct group_runtime *runtime = state_group(core->state, SPAN_LITERAL("g"))->runtime;
+    consumer_runtime_check_topics(core, runtime);
+    uint64_t version = state_totals(core->state)->topics_version;
+    while (runtime->consumer->topics_version != version || held_count > 0) {
+        step();
+    }
+    ensure(group("g")->generation == epoch + new_epochs);
+    end();
+}
+
 int main(void)
 {
     begin_all();
@@ -358,6 +408,8 @@ int main(void)
     check_scan_queue(2 * LIMIT_COMBINED_MATCHES, 3);
     check_scan_queue(2 * LIMIT_COMBINED_MATCHES + 1, 1);
     check_abandoned_plan();
+    check_owner_search(TOPIC_CHANGES_SEARCH_MAX, 0);
+    check_owner_search(TOPIC_CHANGES_SEARCH_MAX + 1, 1);
     arena_close(&arena);
     puts("pass");
     return 0;
