@@ -54,9 +54,9 @@ struct request_error rate_quota_check_mutation(struct coordinator *c,
         return REQUEST_ERROR_NONE;
     }
     return response_format_error(req, KAFKA_THROTTLING_QUOTA_EXCEEDED,
-                                 "The quota of %g partitions created or deleted per second "
+                                 "The quota of %g partition%s created or deleted per second "
                                  "(controller_mutation_rate) is exceeded. Try again in %d ms.",
-                                 quota.value, req->throttle_ms);
+                                 quota.value, quota.value == 1 ? "" : "s", req->throttle_ms);
 }
 
 void rate_quota_charge_mutation(struct coordinator *c, struct request *req, int32_t partitions)

@@ -62,6 +62,12 @@ struct request_error response_format_error(struct request *req,
 struct span response_text(struct request *req, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* The ending of a regular noun that follows [count]: "" or "s". */
+static inline const char *response_plural(int64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
 /* The arguments for "%.*s" that print at most 64 bytes of a span. */
 #define RESPONSE_SPAN(s) ((int)((s).len < 64 ? (s).len : 64)), (const char *)(s).data
 

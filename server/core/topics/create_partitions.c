@@ -34,9 +34,9 @@ static struct request_error check_count(struct request *req,
     if (requested->count <= topic->partitions_count) {
         return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
-            "The topic already has %d partitions. The count is the new total, so it must be "
+            "The topic already has %d partition%s. The count is the new total, so it must be "
             "higher.",
-            topic->partitions_count);
+            topic->partitions_count, response_plural(topic->partitions_count));
     }
     if (requested->count > LIMIT_PARTITIONS) {
         return response_format_error(req, KAFKA_INVALID_PARTITIONS,

@@ -142,9 +142,9 @@ struct request_error shard_requests_check_group(struct coordinator *c,
         c->counters.limit_groups++;
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
-            "The cluster has reached its maximum of %d groups: delete some or raise "
+            "The cluster has reached its maximum of %d group%s: delete some or raise "
             "coordinator.max.groups.",
-            c->limits.groups_max);
+            c->limits.groups_max, response_plural(c->limits.groups_max));
     }
     return state_quota_reserve(c, req, STATE_QUOTA_NEW, name, 0);
 }

@@ -82,10 +82,11 @@ struct request_error topics_reserve(struct coordinator *c,
     bool is_new = state_topic(c->state, name) == NULL;
     if (is_new && topics_taken >= (uint64_t)c->limits.topics_max) {
         c->counters.limit_topics++;
-        return response_format_error(req, KAFKA_POLICY_VIOLATION,
-                                     "The cluster has %" PRIu64 " topics, and the limit is %" PRId32
-                                     ": delete some or raise coordinator.max.topics.",
-                                     topics, c->limits.topics_max);
+        return response_format_error(
+            req, KAFKA_POLICY_VIOLATION,
+            "The cluster has %" PRIu64 " topic%s, and the limit is %" PRId32
+            ": delete some or raise coordinator.max.topics.",
+            topics, response_plural((int64_t)topics), c->limits.topics_max);
     }
 
     int64_t existing = (int64_t)state_totals(c->state)->partitions;
@@ -94,9 +95,9 @@ struct request_error topics_reserve(struct coordinator *c,
         c->counters.limit_partitions++;
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
-            "The cluster has %lld partitions, and the limit is %lld: delete topics or raise "
+            "The cluster has %lld partition%s, and the limit is %lld: delete topics or raise "
             "coordinator.max.partitions.",
-            (long long)existing, (long long)c->limits.partitions_max);
+            (long long)existing, response_plural(existing), (long long)c->limits.partitions_max);
     }
     return state_quota_reserve_partitions(c, req, name, partitions, labels_bytes);
 }

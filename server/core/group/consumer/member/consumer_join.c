@@ -143,8 +143,9 @@ static bool check_group_size(struct coordinator *c,
     join_request_log_rejected(c, &c->counters.limit_group_size, "group.consumer.max.size",
                               group->name, req);
     consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
-                           response_text(req, "The group has reached its maximum of %d members.",
-                                         c->limits.consumer_group_size_max));
+                           response_text(req, "The group has reached its maximum of %d member%s.",
+                                         c->limits.consumer_group_size_max,
+                                         response_plural(c->limits.consumer_group_size_max)));
     return false;
 }
 
