@@ -10,7 +10,7 @@
 
 enum { FILE_BYTES_MAX = 1 << 20, READ_BYTES = 4096, KEY_BYTES_MAX = 64 };
 
-/* Splits "key=value" at the first '='. Returns false if there is none. */
+/* Splits "key=value" at the first '='. Returns false if [text] has another form. */
 static bool split(struct span text, struct span *key, struct span *value)
 {
     struct span rest = text;
@@ -20,6 +20,14 @@ static bool split(struct span text, struct span *key, struct span *value)
     }
     *key = endpoint_trim(name);
     *value = endpoint_trim(rest);
+
+    /* Java also accepts "key: value" and "key value". There the '=' belongs to the value, such as a
+     * password in Base64, which an error must not show as part of an unknown key. */
+    for (size_t i = 0; i < key->len; i++) {
+        if (key->data[i] == ':' || isblank(key->data[i])) {
+            return false;
+        }
+    }
     return true;
 }
 

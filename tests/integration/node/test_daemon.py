@@ -86,6 +86,14 @@ class CommandLine(NodeTest):
         self.assertIn(f'{path}:3: unknown key "clusterid"; did you mean cluster.id?', text)
         self.assertIn('listeners: "PLAINTEXT": expected NAME://host:port', text)
 
+    def test_a_wrong_separator_shows_no_secret(self):
+        for separator in (": ", ":", " ", "\t"):
+            path = self.config(f"gateway.sasl.password{separator}c2VjcmV0cw==\n")
+            status, text = rosterd("--config", path, "--check-config")
+            self.assertEqual(status, 78)
+            self.assertNotIn("c2VjcmV0cw", text)
+            self.assertIn(f"{path}:1: expected key=value", text)
+
     def test_check_config_looks_at_the_machine(self):
         """What a start would reject here, the check rejects, and it changes nothing."""
         data = pathlib.Path(self.directory) / "data"
