@@ -55,7 +55,8 @@ static char *read_line(const char *path)
         file = fopen(path, "re");
     }
     if (file == NULL) {
-        ctl_error("cannot read %s: %s", path, strerror(errno));
+        /* The path may be the password itself, since --new-password abbreviates the option. */
+        ctl_error("--new-password-file: must name a readable file: %s", strerror(errno));
         return NULL;
     }
 

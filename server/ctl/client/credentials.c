@@ -105,8 +105,11 @@ static const char *check_files(void)
     static char problem[512];
     for (enum setting i = 0; i <= TOKEN_FILE; i++) {
         if (value_of(i) != NULL && access(value_of(i), R_OK) != 0) {
+            /* The value may be the secret itself, since --password abbreviates --password-file. */
+            bool may_be_secret = i == KEY_FILE || i == PASSWORD_FILE || i == TOKEN_FILE;
+            const char *detail = may_be_secret ? "must name a readable file" : value_of(i);
             snprintf(problem, sizeof problem, "--%s or %s: %.300s: %s", settings[i].option,
-                     settings[i].variable, value_of(i), strerror(errno));
+                     settings[i].variable, detail, strerror(errno));
             return problem;
         }
     }

@@ -17,7 +17,7 @@ from unittest import mock
 
 from tests.harness import certificates, https_api
 from tests.harness.https_api import PASSWORDS, token
-from tests.harness.programs import REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE
+from tests.harness.programs import REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
 
 PYTHON = ROOT / "rpc/clients/python"
 LIBRARY = shlex.split(
@@ -229,6 +229,19 @@ class Rosterctl(Case):
             self.assertIn(
                 phrase, self.ctl("topic", "describe", "t", *args, nodes=nodes, status=status)
             )
+
+    def test_a_path_in_an_error_shows_no_secret(self):
+        for command in (
+            "topic list --user bob --password the-secret",
+            "topic list --token the-secret",
+            "topic list --cert-file /dev/null --key-file the-secret",
+            "user add bob --new-password the-secret",
+            "work --single job --token the-secret -- true",
+        ):
+            done = rosterctl(*command.split())
+            self.assertEqual(done.returncode, USAGE, done)
+            self.assertNotIn("the-secret", done.stderr)
+            self.assertIn("must name a readable file: No such file", done.stderr)
 
     def test_a_node_that_is_down_hides_no_tls_error(self):
         self.begin()
