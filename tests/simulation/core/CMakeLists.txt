@@ -74,3 +74,4 @@ add_test(NAME core.random.reopened_in_large_group COMMAND sim_sliced --streams -
 add_test(NAME core.random.stored_start COMMAND sim_random --policy --seed 678)
 add_test(NAME core.random.leave_behind_slow_target COMMAND sim_random --subscribers --seed 91000124)
 add_test(NAME core.random.only_subscriber_drained COMMAND sim_sliced --policy --seed 1310223290)
+add_test(NAME core.random.overtaken_by_abandoned COMMAND sim_random --mixed --seed 631507117)

@@ -208,6 +208,21 @@ static bool is_superseded(const struct member_session *session,
     return (req->done & STEP_ADVANCED) == 0 && member->consumer->epoch != 0;
 }
 
+/* If the request's connection is still open, the later heartbeat may be the abandoned one, delayed
+ * by the network. The client has then waited for this response, and needs a full session from now.
+ * A later deadline stays, since it belongs to a heartbeat that still waits for the log. */
+static void respond_superseded(struct coordinator *c,
+                               struct member_session *session,
+                               const struct member *member,
+                               struct request *req)
+{
+    int64_t remaining_ms = deadline_at_ms(&c->deadlines, &session->expiry) - c->now_ms;
+    if (!req->gone && remaining_ms < consumer_session_timeout_ms(c, session, member)) {
+        consumer_session_touch(c, session, member);
+    }
+    consumer_response(c, req, session->runtime->slot->committed, member, /*has_assignment=*/true);
+}
+
 /* Runs again after each of the request's records is applied; req->done has the completed steps. The
  * epoch is validated only before the first, since the request's own record may raise it. */
 static void handle_regular(struct coordinator *c,
@@ -232,8 +247,7 @@ static void handle_regular(struct coordinator *c,
         session->consumer->uncertain_epoch = 0;
     }
     if (is_superseded(session, member, req)) {
-        /* This response does not renew the session. */
-        consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
+        respond_superseded(c, session, member, req);
         return;
     }
     /* The client sends no other heartbeat while this one waits for the log. */
