@@ -66,7 +66,7 @@ struct raftlog_options {
     size_t snapshot_threshold_bytes; /* log growth that triggers a snapshot */
     size_t snapshot_trailing_bytes;  /* log retained after a snapshot, for slow followers */
     uint64_t free_bytes_min; /* with less free disk space a node rejects proposals and transfers
-                              * leadership */
+                              * leadership. It accepts empty proposals down to half of this. */
 };
 
 /* A committed proposal. */
