@@ -19,7 +19,7 @@ from tests.harness.metrics import Metrics
 from tests.harness.wire import Connection
 
 CACHE = ROOT / ".cache/compare"
-PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24700"))
+PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24000"))  # each system takes a hundred ports
 DATA = os.environ.get("TMPDIR", "/var/tmp")  # /tmp may be in memory, where a sync costs nothing
 SHARDS = 10
 
