@@ -32,7 +32,8 @@ enum guard_rule {
     GUARD_ONE_TRUNCATE = 0x800, /* G11 (one truncation) */
     GUARD_CHUNK = 0x1000,       /* G10 (cut messages) */
     GUARD_HOLD_ACKS = 0x2000,   /* G2 keeps early acknowledgements for later; else it drops them */
-    /* G3 treats a snapshot as the leader's confirmation if we already have its last entry. */
+    /* G3 treats a snapshot as the leader's confirmation if we already have its last entry, and
+     * installs it if we have another entry at that index. */
     GUARD_KNOWN_SNAP = 0x4000,
     GUARD_QUICK_PROBE = 0x8000,     /* a new leader retries a rejected append immediately */
     GUARD_SPLIT_VOTE = 0x10000,     /* G14 (split votes) */

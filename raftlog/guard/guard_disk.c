@@ -39,9 +39,14 @@ static int put_snapshot(struct raft_io *io,
                         const struct raft_snapshot *snapshot,
                         raft_io_snapshot_put_cb cb)
 {
+    struct guard *guard = guard_of(io);
+    if (guard->handling != NULL && guard->handling->type == RAFT_IO_INSTALL_SNAPSHOT) {
+        /* The snapshot is part of a request that libraft has allocated, so it is writable. */
+        guard_verified_restore_term(guard, (struct raft_snapshot *)snapshot);
+    }
     request->cb = cb;
     return guard_order(
-        guard_of(io),
+        guard,
         &(struct guard_write){
             .kind = GUARD_PUT,
             .put = {.trailing = trailing, .request = request, .snapshot = snapshot, .cb = cb}});

@@ -63,6 +63,9 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
     /* libraft responds and writes from within this call, and the rules need to know the cause. */
     struct raft_message copy = *message;
     guard->handling = &copy;
+    if (message->type == RAFT_IO_INSTALL_SNAPSHOT && guard_has(guard, GUARD_KNOWN_SNAP)) {
+        guard_verified_force_install(guard, &message->install_snapshot);
+    }
     guard->recv(io, message);
     guard->handling = NULL;
     guard_poll(guard);

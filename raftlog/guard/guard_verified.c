@@ -68,6 +68,24 @@ static void record_snapshot(struct guard *guard, const struct raft_install_snaps
     }
 }
 
+void guard_verified_force_install(const struct guard *guard, struct raft_install_snapshot *message)
+{
+    /* The snapshot is committed, so an entry of another term at its last index never will be. The
+     * log must be discarded (Raft paper, figure 13), which libraft does only for a lower term. */
+    raft_term local_term = guard_verified_term_at(&guard->raft->log, message->last_index);
+    if (local_term > message->last_term) {
+        message->last_term = local_term + 1;
+    }
+}
+
+void guard_verified_restore_term(struct guard *guard, struct raft_snapshot *snapshot)
+{
+    /* libraft has copied the term to these two places, and has not used either yet. */
+    raft_term term = guard->handling->install_snapshot.last_term;
+    snapshot->term = term;
+    guard->raft->log.snapshot.last_term = term;
+}
+
 void guard_verified_clamp(struct guard *guard, struct raft_append_entries_result *ack)
 {
     /* Without a message as its cause, the acknowledgement is for a write that has completed. The

@@ -62,6 +62,25 @@ void sim_check_restored(const struct sim_node *node)
     }
 }
 
+static raft_term *snapshot_terms; /* by last index; 0: no snapshot ends there */
+static uint64_t snapshot_terms_cap;
+
+void sim_check_snapshot(const struct sim_node *node, raft_index index, raft_term term)
+{
+    if (index >= snapshot_terms_cap) {
+        uint64_t cap = 2 * index + 1024;
+        snapshot_terms = realloc(snapshot_terms, cap * sizeof *snapshot_terms);
+        ensure(snapshot_terms != NULL);
+        memset(snapshot_terms + snapshot_terms_cap, 0,
+               (cap - snapshot_terms_cap) * sizeof *snapshot_terms);
+        snapshot_terms_cap = cap;
+    }
+    if (snapshot_terms[index] != 0 && snapshot_terms[index] != term) {
+        sim_violation(SIM_STATE, node, "a snapshot at this index had another term", index, term);
+    }
+    snapshot_terms[index] = term;
+}
+
 static bool has_copy(const struct sim_node *node, raft_index index, uint64_t value)
 {
     if (!node->may_vote || (node->snapshot != NULL && node->snapshot->index >= index)) {

@@ -199,6 +199,9 @@ static int io_snapshot_put(struct raft_io *io,
                            raft_io_snapshot_put_cb cb)
 {
     struct sim_node *node = io->impl;
+    const struct raft_log *log = &node->raft.log;
+    sim_check_snapshot(node, snapshot->index, snapshot->term);
+    sim_check_snapshot(node, log->snapshot.last_index, log->snapshot.last_term);
     node->puts++;
     sim.stats->installs += trailing == 0;
     int status = has_disk_error(node) ? RAFT_NOSPACE : 0;

@@ -195,6 +195,8 @@ void sim_violation(enum sim_result status,
                    uint64_t b);
 void sim_check_applied(const struct sim_node *node, uint64_t position, uint64_t value);
 void sim_check_restored(const struct sim_node *node);
+/* All snapshots that end at one index must have the same term. */
+void sim_check_snapshot(const struct sim_node *node, raft_index index, raft_term term);
 void sim_check_acked(const struct sim_node *node,
                      raft_index index,
                      uint64_t position,
