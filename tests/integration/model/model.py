@@ -253,6 +253,9 @@ class Model:
         self.events["start time handed over"] += 1
         return Bookmark(time_ms=start.ms)
 
+    def _is_stream(self, topic_name):
+        return any(shard.is_stream for shard in self.shards(topic_name))
+
     def _group(self, name):
         """The group, which is created if there is none."""
         return self.groups.setdefault(name, Group())
@@ -449,6 +452,8 @@ class Model:
         possible = {}
         for shard_id, offset in offsets.items():
             shard = self.shard(shard_id)
+            if skips_retired and shard is None and self._is_stream(topic_of(shard_id)):
+                continue
             if shard is None or offset is None:
                 return False
             if skips_retired and shard.state == RETIRED:

@@ -179,3 +179,17 @@ class StreamSequences(node.Case):
         state.import_offsets(source="g", group="g", skips_retired=False)
         state.rejoin(name="w1")
         state.sync(omitted=None)
+
+    def test_an_import_leaves_out_a_deleted_shard_only_on_request(self):
+        state = self.install()
+        state.reshard(change=(("s0",), 1), syncs=True)
+        state.read_to_end(work=("g", "bots/s0"), saves=True)
+        state.save_cursor(work=("g", "bots/s2"))
+        state.export_offsets(group="g")
+        state.reshard(change=(("s2",), 1), syncs=True)
+        state.read_to_end(work=("g", "bots/s2"), saves=False)
+        state.drop(name="s0")
+        state.import_offsets(source="g", group="g", skips_retired=False)
+        self.assertEqual(Model.events["shard reopened"], 0)
+        state.import_offsets(source="g", group="g", skips_retired=True)
+        self.assertEqual(Model.events["shard reopened"], 1)
