@@ -491,7 +491,7 @@ class Machine(stateful.RuleBasedStateMachine):
     def save(self, work, records):
         group, shard = work
         offset = self.model.running(group)[shard] + records
-        self.model.commit(group, {shard: offset})
+        self.model.commit_as_member(group, {shard: offset})
         assert self.owner(group, shard).save(shard, offset)
 
     @operation(weight=1, work=saved_by_workers)
@@ -503,7 +503,7 @@ class Machine(stateful.RuleBasedStateMachine):
     def save_end(self, work):
         group, shard = work
         end = self.model.shard(shard).end
-        self.model.commit(group, {shard: end})
+        self.model.commit_as_member(group, {shard: end})
         assert self.owner(group, shard).save(shard, end)
 
     @operation(weight=4, work=running_on_workers)

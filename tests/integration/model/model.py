@@ -385,6 +385,11 @@ class Model:
                 self.events["shard reopened"] += 1
                 group.hold_back_descendants(shard)
 
+    def commit_as_member(self, group_name, offsets):
+        """A consumer's first offsets are provisional, like those of a newly started worker."""
+        self.groups[group_name].note_beginning()
+        self.commit(group_name, offsets)
+
     def save_cursor(self, group_name, shard_id, offset, cursor):
         self.commit(group_name, {shard_id: offset}, {shard_id: Bookmark(cursor)})
 
@@ -406,7 +411,7 @@ class Model:
         }
         if rewind_policy == "reject" and forward != offsets:
             return False
-        self.commit(group_name, offsets if rewind_policy == "allow" else forward)
+        self.commit_as_member(group_name, offsets if rewind_policy == "allow" else forward)
         return True
 
     def commit_without_member(self, group_name, shard_id, offset):

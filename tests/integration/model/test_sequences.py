@@ -108,6 +108,28 @@ class Sequences(node.Case):
         state.import_offsets(source="g", group="g", skips_retired=False)
         state.resume(pause=("g", "*"))
 
+    def test_the_first_commit_of_a_consumer_does_not_hide_a_loss(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.save(work=("g", "bots/a"), records=4)
+        state.lose_disks()
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.start_consumer(group="g")
+        state.save(work=("g", "bots/a"), records=1)
+        state.rejoin(name="w1")
+        state.resume(pause=("g", "*"))
+
+    def test_the_first_auto_commit_does_not_hide_a_loss(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.save(work=("g", "bots/a"), records=4)
+        state.lose_disks()
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.start_consumer(group="g")
+        state.auto_commit(work=("g", "bots/a"), offset=2)
+        state.rejoin(name="w1")
+        state.resume(pause=("g", "*"))
+
 
 class StreamSequences(node.Case):
     """Each begins with the worker w1 of group g, which reads the open shards s0 and s1."""
