@@ -68,7 +68,8 @@ void guard_verified_update(struct guard *guard, const struct raft_append_entries
  * acknowledgement), and this node would not catch up. In that case this raises the last term in
  * libraft's [message], so that it installs the snapshot. guard->handling keeps the real term. */
 void guard_verified_force_install(const struct guard *guard, struct raft_install_snapshot *message);
-/* Undoes that before [snapshot] is written. Call while its InstallSnapshot is being handled. */
+/* Undoes guard_verified_force_install() before [snapshot] is written. Call it while the
+ * InstallSnapshot is being handled. */
 void guard_verified_restore_term(struct guard *guard, struct raft_snapshot *snapshot);
 /* Lowers [ack] to what this node has stored and knows to be its leader's. */
 void guard_verified_clamp(struct guard *guard, struct raft_append_entries_result *ack);

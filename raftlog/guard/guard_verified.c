@@ -56,10 +56,9 @@ raft_term guard_verified_term_at(const struct raft_log *log, raft_index index)
 }
 
 /* libraft responds with "I have all of this" to a snapshot if it has an entry at the snapshot's
- * last index, be its term the same or a higher one (S6, snapshot acknowledgement). Only if it is
- * the same, our log up to there is the leader's. That must count as confirmed: else this node could
- * acknowledge no more than it knows to be committed, and its leader would send it the same snapshot
- * forever. */
+ * last index. Only if that has the snapshot's term is our log up to there the leader's (S6,
+ * snapshot acknowledgement). That must count as confirmed: else this node could acknowledge no more
+ * than it knows to be committed, and its leader would send it the same snapshot forever. */
 static void record_snapshot(struct guard *guard, const struct raft_install_snapshot *message)
 {
     if (guard_has(guard, GUARD_KNOWN_SNAP) &&
