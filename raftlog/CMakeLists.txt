@@ -18,6 +18,7 @@ add_library(raftlog STATIC
     disk/disk_error.c
     disk/epoch_file.c
     disk/hard_state.c
+    disk/installation.c
     disk/log_reader.c
     disk/log_search.c
     disk/log_snapshot.c

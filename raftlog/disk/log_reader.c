@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "raftlog/batch.h"
+#include "raftlog/disk/installation.h"
 #include "raftlog/disk/raft_dir.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
@@ -91,7 +92,7 @@ static int load(struct log_reader *reader)
 static bool inspect(struct log_reader *reader, const char *dir, char *message, size_t len)
 {
     struct raft_dir found;
-    int rv = raft_dir_remove_replaced(dir);
+    int rv = installation_recover(dir);
     if (rv >= 0) {
         rv = raft_dir_inspect(dir, &found);
     }

@@ -1,5 +1,5 @@
 /* Reads the log of a stopped node, for tools and tests. It shows what the node would load at
- * startup: it runs the same checks and repairs (raft_dir.h), then libraft's
+ * startup: it runs the same checks and repairs (raft_dir.h, installation.h), then libraft's
  * loader. This may modify the files, so use a copy. */
 #ifndef RAFTLOG_LOG_READER_H
 #define RAFTLOG_LOG_READER_H

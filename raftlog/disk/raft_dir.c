@@ -13,54 +13,6 @@
 /* u64 format (1), u64 version, u64 term, u64 vote; little-endian */
 enum { METADATA_FORMAT = 1, VERSION_AT = 8, TERM_AT = 16, VOTE_AT = 24, METADATA_LEN = 32 };
 
-static int is_in_use(void *ctx, int dir, const char *name)
-{
-    (void)ctx;
-    return raft_files_is_in_use(dir, name);
-}
-
-/* Removes the closed segments if the whole log ends before the snapshot. Returns their number, or a
- * negative errno. */
-static int remove_if_replaced(const char *path, const struct raft_files *files)
-{
-    size_t count = files->closed_count;
-    if (count == 0 || files->closed[count - 1].last >= files->snapshot_index) {
-        return 0;
-    }
-    int in_use = raft_files_visit(path, is_in_use, NULL);
-    if (in_use < 0) {
-        return in_use;
-    }
-    if (in_use > 0) {
-        return 0; /* the log continues in an open segment, and may reach the snapshot there */
-    }
-
-    for (size_t i = 0; i < count; i++) {
-        char name[RAFT_FILES_NAME_LEN];
-        raft_files_name_closed(&files->closed[i], name);
-        int rv = raft_files_remove(path, name);
-        if (rv != 0) {
-            return rv;
-        }
-    }
-    return (int)count;
-}
-
-int raft_dir_remove_replaced(const char *path)
-{
-    int rv = raft_files_sync(path); /* else a power loss could undo what we see now */
-    if (rv != 0) {
-        return rv;
-    }
-    struct raft_files files;
-    rv = raft_files_list(path, &files);
-    if (rv == 0) {
-        rv = remove_if_replaced(path, &files);
-    }
-    raft_files_close(&files);
-    return rv;
-}
-
 static void name_file(struct raft_dir *found, const char *name)
 {
     snprintf(found->file, sizeof found->file, "%s", name);

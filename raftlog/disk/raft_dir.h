@@ -36,11 +36,6 @@ struct raft_dir {
     char unused[RAFT_FILES_NAME_LEN];
 };
 
-/* Finishes the installation of a peer's snapshot, if the process ended before it had removed all
- * closed segments. libraft would take new entries for their continuation. Call it before
- * raft_dir_inspect(). Returns the number of removed files, or a negative errno. */
-int raft_dir_remove_replaced(const char *path);
-
 /* 0, or a negative errno, with the file that could not be read. Makes the metadata durable. */
 int raft_dir_inspect(const char *path, struct raft_dir *found);
 

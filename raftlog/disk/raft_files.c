@@ -83,6 +83,10 @@ static int record_file(void *ctx, int dir, const char *name)
     if (starts_with(name, ".") || starts_with(name, "metadata") || starts_with(name, "tmp")) {
         return 0;
     }
+    if (starts_with(name, RAFT_FILES_INSTALLING)) {
+        files->installing_index = strtoull(name + strlen(RAFT_FILES_INSTALLING), NULL, 10);
+        return 0;
+    }
     if (raft_files_is_closed(name, &range)) {
         size_t size = (files->closed_count + 1) * sizeof *files->closed;
         files->closed = memory_resize(files->closed, size);

@@ -5,6 +5,7 @@
  *   open-1, open-2, ...          segments that are being written or prepared; no name tells which
  *                                entries they hold
  *   snapshot-TERM-INDEX-MS       a snapshot, and the same with .meta
+ *   installing-INDEX             written by us, and ignored by libraft (installation.h)
  *
  * Functions return 0 or a negative errno if nothing else is said. */
 #ifndef RAFTLOG_RAFT_FILES_H
@@ -20,6 +21,9 @@ enum { RAFT_FILES_NAME_LEN = 64, RAFT_FILES_PATH_LEN = 1200 };
 
 /* The snapshot that a bootstrap writes if the cluster does not begin empty. */
 #define RAFT_FILES_INITIAL_SNAPSHOT "snapshot-1-2-0"
+
+/* The name of the file that records an installation, without the index. */
+#define RAFT_FILES_INSTALLING "installing-"
 
 /* The first and the last entry of a closed segment. */
 struct raft_files_range {
@@ -37,7 +41,8 @@ struct raft_files {
     size_t open_count;
     char snapshot[RAFT_FILES_NAME_LEN]; /* the newest; "": there is none */
     uint64_t snapshot_index;
-    bool has_log; /* there is more than metadata and what a bootstrap writes */
+    uint64_t installing_index; /* of the snapshot that is being installed; 0: none */
+    bool has_log;              /* there is more than metadata and what a bootstrap writes */
 };
 
 /* [files] must be closed also after an error. */

@@ -105,6 +105,11 @@ struct guard_events {
     /* G11 (one truncation): does the log on disk end before [index] by now, durably? 1: yes; 0: not
      * yet; negative: unknown. NULL: truncations are done when truncate() returns. */
     int (*truncated)(void *ctx, raft_index index);
+    /* L17 (torn installation): the leader's snapshot up to [index] is about to replace the log, or
+     * has replaced it. Before these return, the owner must have saved that. Non-zero: that failed.
+     * NULL: it is not saved. */
+    int (*installing)(void *ctx, raft_index index);
+    int (*installed)(void *ctx, raft_index index);
     /* This node is about to enter [term], or to vote for [vote] in it (0: it has not voted). Before
      * this returns, the owner must have saved both; libraft writes them afterwards. Non-zero: that
      * failed. NULL: they are not saved. */

@@ -16,7 +16,9 @@ static bool may_write(const struct guard *guard, enum guard_write_kind kind)
 {
     switch (kind) {
         case GUARD_APPEND:
-            return guard->truncating == 0;
+            /* A start that finds an installation unfinished removes all entries: L17 (torn
+             * installation). */
+            return guard->truncating == 0 && guard->installs == 0;
         case GUARD_TRUNCATE:
             return guard->truncates_pending == 0 && guard->puts == 0;
         case GUARD_PUT:

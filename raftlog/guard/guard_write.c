@@ -100,7 +100,8 @@ struct put {
     struct raft_io_snapshot_put *inner; /* libraft's */
     raft_io_snapshot_put_cb cb;
     struct guard *guard;
-    bool is_install; /* it comes from the leader and replaces the log */
+    raft_index index; /* the snapshot's last */
+    bool is_install;  /* it comes from the leader and replaces the log */
 };
 
 static void put_done(struct raft_io_snapshot_put *request, int status)
@@ -110,6 +111,13 @@ static void put_done(struct raft_io_snapshot_put *request, int status)
     guard->puts--;
     if (put->is_install) {
         guard->installs--;
+    }
+    /* Recorded before anything is appended, or the next start would remove the new entries. */
+    bool has_replaced_log = put->is_install && status == 0;
+    if (has_replaced_log && guard->events->installed != NULL) {
+        if (guard->events->installed(guard->ctx, put->index) != 0) {
+            status = RAFT_IOERR;
+        }
     }
     if (status != 0) {
         guard_stop(guard, "writing a snapshot failed");
@@ -122,11 +130,22 @@ static void put_done(struct raft_io_snapshot_put *request, int status)
 
 static int write_snapshot(struct guard *guard, const struct guard_write *write)
 {
+    raft_index index = write->put.snapshot->index;
+    bool is_install = write->put.trailing == 0;
+    /* Recorded first, so that the next start can finish it: L17 (torn installation). */
+    if (is_install && guard->events->installing != NULL) {
+        if (guard->events->installing(guard->ctx, index) != 0) {
+            guard_stop(guard, "recording the installation of a snapshot failed");
+            return RAFT_IOERR;
+        }
+    }
+
     struct put *put = memory_new(sizeof *put);
     *put = (struct put){.inner = write->put.request,
                         .cb = write->put.cb,
                         .guard = guard,
-                        .is_install = write->put.trailing == 0};
+                        .index = index,
+                        .is_install = is_install};
     int rv = guard->original.snapshot_put(guard->io, write->put.trailing, &put->request,
                                           write->put.snapshot, put_done);
     if (rv != 0) {

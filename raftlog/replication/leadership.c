@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
+#include "raftlog/disk/installation.h"
 #include "raftlog/disk/raft_files.h"
 #include "raftlog/libraft.h"
 #include "raftlog/network.h"
@@ -120,6 +121,18 @@ static int on_truncated(void *ctx, raft_index index)
     return rv == 0 ? done : rv;
 }
 
+static int on_installing(void *ctx, raft_index index)
+{
+    struct raftlog *log = ctx;
+    return installation_begin(log->data.raft_dir, index);
+}
+
+static int on_installed(void *ctx, raft_index index)
+{
+    struct raftlog *log = ctx;
+    return installation_end(log->data.raft_dir, index);
+}
+
 static int on_hard_state(void *ctx, raft_term term, raft_id vote)
 {
     struct raftlog *log = ctx;
@@ -141,6 +154,8 @@ const struct guard_events raftlog_leadership_events = {
     .leader = on_leader,
     .truncating = on_truncating,
     .truncated = on_truncated,
+    .installing = on_installing,
+    .installed = on_installed,
     .hard_state = on_hard_state,
     .written = on_written,
 };

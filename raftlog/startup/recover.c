@@ -8,6 +8,7 @@
 
 #include "raftlog/disk/disk_error.h"
 #include "raftlog/disk/epoch_file.h"
+#include "raftlog/disk/installation.h"
 #include "raftlog/disk/raft_dir.h"
 #include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
@@ -237,7 +238,7 @@ static bool finish_truncation(struct raftlog *log, char *message, size_t len)
 
 static bool finish_install(struct raftlog *log, char *message, size_t len)
 {
-    int removed = raft_dir_remove_replaced(log->data.raft_dir);
+    int removed = installation_recover(log->data.raft_dir);
     if (removed > 0) {
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_install_finished dir=%s files=%d: this node stopped while removing "

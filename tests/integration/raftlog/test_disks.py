@@ -228,3 +228,36 @@ class DisksTest(Case):
             nodes.start()
             nodes.wait_leader()
             self.check_all_there(nodes)
+
+    def test_interrupted_installation_is_finished(self):
+        """L17 (torn installation): a node stops between writing a snapshot and removing its log."""
+        with self.nodes(3, "acks=1", "threshold=100000", "trailing=1") as nodes:
+            nodes.start()
+            self.commit(nodes, 1)
+            nodes.wait_equal(count=3)
+            nodes[3].kill()
+            others = (nodes[1], nodes[2])
+            for node in others:
+                node.send("load 10 1000")
+            wait_until(lambda: all(node.status()["taken"] > 3 for node in others), "snapshots")
+            for node in others:
+                node.kill()
+
+            nodes[3].start()
+            nodes[3].status()  # it has loaded its log
+            files = pathlib.Path(nodes[3].data, "raft")
+            segment = min(files.glob("0*"))
+            moved = segment.rename(nodes[3].data + ".segment")
+            segment.mkdir()  # libraft cannot remove this
+            nodes.start()
+            self.assertEqual(nodes[3].wait_end(), 70)
+            [snapshot] = files.glob("snapshot-*[0-9]")
+            index = snapshot.name.split("-")[2]
+            self.assertTrue((files / f"installing-{index}").exists())
+
+            segment.rmdir()
+            moved.rename(segment)
+            nodes[3].start()
+            self.check_all_there(nodes)
+            self.assertIn("raftlog_install_finished", nodes[3].log())
+            self.assertFalse((files / f"installing-{index}").exists())

@@ -21,6 +21,7 @@ struct fixture {
     int callbacks;    /* how often libraft was notified that its write is done */
     struct raft_io_snapshot_put put;
     struct raft_io_snapshot_put *begun_put;
+    raft_index installing; /* L17 (torn installation) */
     raft_term hard_state_term;
     raft_id hard_state_vote;
 };
@@ -87,7 +88,9 @@ static int hard_state(void *ctx, raft_term term, raft_id vote)
 static void on_put_done(struct raft_io_snapshot_put *request, int status)
 {
     (void)request;
-    (void)status;
+    if (status == 0) {
+        cr_assert_eq(fixture.installing, 0, "libraft may append from now on");
+    }
 }
 
 static void callbacks(struct raft_io_append *request, int status)
@@ -130,6 +133,22 @@ static int truncated(void *ctx, raft_index index)
     return fixture.is_truncated;
 }
 
+static int installing(void *ctx, raft_index index)
+{
+    (void)ctx;
+    cr_assert_null(fixture.begun_put, "it is recorded before it begins");
+    fixture.installing = index;
+    return 0;
+}
+
+static int installed(void *ctx, raft_index index)
+{
+    (void)ctx;
+    cr_assert_eq(fixture.installing, index);
+    fixture.installing = 0;
+    return 0;
+}
+
 static void begin(void)
 {
     static const struct guard_events events = {.fatal = fatal,
@@ -137,6 +156,8 @@ static void begin(void)
                                                .leader = changed_leader,
                                                .truncating = truncating,
                                                .truncated = truncated,
+                                               .installing = installing,
+                                               .installed = installed,
                                                .hard_state = hard_state};
     fixture = (struct fixture){.io = {.truncate = disk_truncate,
                                       .append = disk_append,
@@ -204,9 +225,10 @@ Test(order, what_was_begun_before_a_truncation_may_not_have_reached_a_file_yet)
 /* Begins to write a snapshot, or waits. */
 static void put(unsigned trailing)
 {
+    static const struct raft_snapshot snapshot = {.index = 8};
     fixture.begun_put = NULL;
-    cr_assert_eq(fixture.io.snapshot_put(&fixture.io, trailing, &fixture.put, NULL, on_put_done),
-                 0);
+    cr_assert_eq(
+        fixture.io.snapshot_put(&fixture.io, trailing, &fixture.put, &snapshot, on_put_done), 0);
 }
 
 Test(order, a_truncation_waits_for_a_snapshot)
@@ -277,6 +299,34 @@ Test(order, a_snapshot_that_replaces_the_log_must_not_be_interrupted)
     cr_assert(guard_is_rewriting(&fixture.guard));
     fixture.begun_put->cb(fixture.begun_put, 0);
     cr_assert_not(guard_is_rewriting(&fixture.guard));
+}
+
+Test(order, an_installation_is_recorded_until_it_has_succeeded)
+{
+    begin();
+    put(1); /* a snapshot of our own */
+    cr_assert_eq(fixture.installing, 0);
+    fixture.begun_put->cb(fixture.begun_put, 0);
+
+    put(0);
+    cr_assert_eq(fixture.installing, 8);
+    fixture.begun_put->cb(fixture.begun_put, 0);
+    cr_assert_eq(fixture.installing, 0);
+
+    put(0);
+    fixture.begun_put->cb(fixture.begun_put, RAFT_IOERR);
+    cr_assert_eq(fixture.installing, 8);
+}
+
+Test(order, nothing_is_appended_during_an_installation)
+{
+    begin();
+    put(0);
+    write_one();
+    guard_flush_writes(&fixture.guard);
+    cr_assert_null(fixture.begun);
+    fixture.begun_put->cb(fixture.begun_put, 0);
+    let_it_through();
 }
 
 /* A candidate votes for itself before the library has put the new term into its state. */

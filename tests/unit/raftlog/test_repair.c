@@ -7,8 +7,8 @@
 #include "directory.h"
 #include "log_files.h"
 #include "raftlog/batch.h"
+#include "raftlog/disk/installation.h"
 #include "raftlog/disk/log_reader.h"
-#include "raftlog/disk/raft_dir.h"
 #include "syncs.h"
 #include "tests/unit/rpc/leaks.h"
 
@@ -64,7 +64,54 @@ Test(repair, segments_are_kept_if_the_log_reaches_the_snapshot)
     assert_loaded("1-14");
 }
 
-Test(repair, installation_that_was_interrupted_is_finished)
+Test(repair, installation_removes_what_is_left_of_a_conflicting_log)
+{
+    /* libraft removes the oldest segment first. What is left contains the snapshot's last index,
+     * begins just after it, or begins after a gap. */
+    for (int first = 8; first <= 10; first++) {
+        log_files_new();
+        log_files_write_closed(4, first, 12);
+        log_files_write_prepared(1);
+        cr_assert_eq(installation_begin(directory, 8), 0);
+        log_files_write_snapshot(3, 8);
+        cr_expect_str_eq(loaded(), "9-8", "loaded %s instead of nothing", loaded());
+        log_files_write_closed(5, 9, 10);
+        assert_loaded("9-10");
+    }
+}
+
+Test(repair, installation_without_its_snapshot_is_abandoned)
+{
+    log_files_new();
+    log_files_write_closed(3, 1, 12);
+    log_files_write_snapshot(3, 4);
+    cr_assert_eq(installation_begin(directory, 8), 0);
+    cr_expect_str_eq(loaded(), "1-12");
+    log_files_write_snapshot(3, 8); /* the node's own, which happens to have the same index */
+    assert_loaded("1-12");
+}
+
+Test(repair, gap_after_a_completed_installation_is_damage)
+{
+    log_files_new();
+    cr_assert_eq(installation_begin(directory, 8), 0);
+    log_files_write_snapshot(3, 8);
+    cr_assert_eq(installation_end(directory, 8), 0);
+    log_files_write_closed(3, 10, 12);
+    assert_loaded("not loaded");
+}
+
+Test(repair, record_of_an_installation_is_durable)
+{
+    log_files_new();
+    syncs_fail(directory);
+    cr_assert_eq(installation_begin(directory, 8), -EIO);
+    cr_assert_eq(installation_end(directory, 8), -EIO);
+    syncs_fail(NULL);
+    directory_remove();
+}
+
+Test(repair, log_that_ends_before_the_snapshot_is_removed)
 {
     log_files_new();
     log_files_write_closed(3, 1, 4);
@@ -82,8 +129,8 @@ Test(repair, snapshot_is_durable_before_segments_are_removed)
     log_files_write_closed(3, 1, 4);
     log_files_write_snapshot(3, 9);
     syncs_fail(directory);
-    cr_assert_eq(raft_dir_remove_replaced(directory), -EIO);
+    cr_assert_eq(installation_recover(directory), -EIO);
     syncs_fail(NULL);
-    cr_assert_eq(raft_dir_remove_replaced(directory), 1);
+    cr_assert_eq(installation_recover(directory), 1);
     directory_remove();
 }
