@@ -28,8 +28,8 @@ def wider_scopes(scope):
 
 @dataclasses.dataclass(eq=False)
 class Shard:
-    """A deleted shard stays in its topic if it has parents or children. A later shard of the same
-    name is another object."""
+    """A deleted shard stays in its topic while it has children, or if it is a stream's. A later
+    shard of the same name is another object."""
 
     topic: str
     name: str
@@ -37,6 +37,7 @@ class Shard:
     state: str = ACTIVE
     end: int | None = None
     is_deleted: bool = False
+    has_former_name: bool = False  # it is deleted, and no later shard has taken its name
     is_stream: bool = False
     is_unlisted: bool = False
     parent_names: tuple = ()  # as the stream reports them; Roster may not have them all
@@ -94,8 +95,17 @@ class Export:
 @dataclasses.dataclass
 class Topic:
     shards: list = field(default_factory=list)  # parents come before their children
-    deleted_parents: set = field(default_factory=set)  # names
     has_had_ends: bool = False
+
+    def former_names(self):
+        return {shard.name for shard in self.shards if shard.has_former_name}
+
+    def drop_deleted_leaves(self):
+        """Children first, since a deleted parent may lose its last child here."""
+        for shard in self.shards[::-1]:
+            has_children = any(shard in child.parents for child in self.shards)
+            if shard.is_deleted and not shard.is_stream and not has_children:
+                self.shards.remove(shard)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -265,13 +275,15 @@ class Model:
     def create_shard(self, topic_name, name, parents=()):
         topic = self.topics.setdefault(topic_name, Topic())
         if self.shard(f"{topic_name}/{name}") is None:
+            for deleted in topic.shards:
+                if deleted.name == name:
+                    deleted.has_former_name = False
             topic.shards.append(Shard(topic_name, name, parents))
-            topic.deleted_parents.discard(name)
 
     def apply_shards(self, topic_name, names):
         """Creates the shards of a manifest. Returns the names that it skips."""
         topic = self.topics.setdefault(topic_name, Topic())
-        skipped = [name for name in names if name in topic.deleted_parents]
+        skipped = [name for name in names if name in topic.former_names()]
         for name in names:
             if name not in skipped:
                 self.create_shard(topic_name, name)
@@ -322,10 +334,8 @@ class Model:
         topic = self.topics[shard.topic]
         shard.is_deleted = True
         shard.end = 0  # a deleted parent counts as empty
-        if any(shard in child.parents for child in topic.shards):
-            topic.deleted_parents.add(shard.name)
-        elif not shard.parents and not shard.is_stream:
-            topic.shards.remove(shard)
+        shard.has_former_name = True
+        topic.drop_deleted_leaves()
         for group in self.groups.values():
             group.offsets.pop(shard, None)
             group.bookmarks.pop(shard, None)

@@ -55,6 +55,21 @@ class Sequences(node.Case):
         state.import_topic(topic="bots")
         state.apply(topics=BOTS, group=None, prunes=False)
 
+    def test_apply_creates_a_parent_that_was_deleted_after_its_child(self):
+        state = self.install(is_scanning=False)
+        state.merge(shards=("bots/a", "bots/b"), ends=(4, 0))
+        state.delete_shard(shard="bots/c")
+        state.delete_shard(shard="bots/a")
+        state.apply(topics=BOTS, group=None, prunes=False)
+
+    def test_apply_creates_a_deleted_parent_once_its_last_descendant_is_deleted(self):
+        state = self.install(is_scanning=False)
+        state.split(shard="bots/a", end=4)
+        state.merge(shards=("bots/c", "bots/d"), ends=(4, 0))
+        for name in "acde":
+            state.delete_shard(shard=f"bots/{name}")
+            state.apply(topics=BOTS, group=None, prunes=False)
+
     def test_the_children_of_a_paused_parent_wait(self):
         state = self.install(is_scanning=True)
         state.start_worker(group="g", topics=BOTS, start="earliest")

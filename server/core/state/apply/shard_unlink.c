@@ -110,6 +110,19 @@ static void drop_parents_if_unneeded(struct state *state, struct topic *topic, i
     }
 }
 
+/* Without descendants, nothing continues a deleted parent's work. A manifest or a list that names
+ * it must then create it again, like any other deleted shard. */
+static void drop_name_if_childless(struct state *state, struct topic *topic, int32_t partition)
+{
+    const struct shard *shard = lineage_shard(topic, partition);
+    if (shard->is_stream || shard->children_count > 0) {
+        return;
+    }
+    if (shard_names_label(topic, partition).former_name.len > 0) {
+        shard_edit_drop_former_name(state, topic, partition);
+    }
+}
+
 void shard_unlink_vacant(struct state *state, struct topic *topic)
 {
     /* Parents first, so that a child inherits parents that are final. */
@@ -125,6 +138,7 @@ void shard_unlink_vacant(struct state *state, struct topic *topic)
     /* Children first, since a shard may lose its last child here. */
     for (int32_t i = count - 1; i >= 0; i--) {
         drop_parents_if_unneeded(state, topic, order[i]);
+        drop_name_if_childless(state, topic, order[i]);
         shard_edit_update_reuse(state, topic, order[i]);
     }
     state_touch_names(state, topic->id); /* children may no longer be blocked */
