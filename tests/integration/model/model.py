@@ -16,6 +16,7 @@ from dataclasses import field
 ACTIVE, SEALED, RETIRED = "active", "sealed", "retired"
 EARLIEST, LATEST = "earliest", "latest"
 ALL = "*"
+MAX_PARENTS = 2
 
 
 def topic_of(scope):
@@ -59,6 +60,18 @@ class Shard:
             yield parent
             yield from parent.ancestors()
 
+    def bypass_forgotten_parents(self):
+        """A deleted parent that has lost its name is replaced by its own parents, if they fit."""
+        forgotten = [one for one in self.parents if one.is_deleted and not one.has_former_name]
+        # Two may fit only together, as when the halves of a split are merged again.
+        for replaced in (forgotten, forgotten[1:], forgotten[:1]):
+            parents = []
+            for parent in self.parents:
+                parents += parent.parents if parent in replaced else [parent]
+            if replaced and len(set(parents)) <= MAX_PARENTS:
+                self.parents = tuple(dict.fromkeys(parents))
+                return
+
 
 @dataclasses.dataclass(frozen=True)
 class Bookmark:
@@ -100,8 +113,10 @@ class Topic:
     def former_names(self):
         return {shard.name for shard in self.shards if shard.has_former_name}
 
-    def drop_deleted_leaves(self):
-        """Children first, since a deleted parent may lose its last child here."""
+    def unlink_deleted(self):
+        for shard in self.shards:
+            shard.bypass_forgotten_parents()
+        # Children first, since a deleted parent may lose its last child here.
         for shard in self.shards[::-1]:
             has_children = any(shard in child.parents for child in self.shards)
             if shard.is_deleted and not shard.is_stream and not has_children:
@@ -279,6 +294,7 @@ class Model:
                 if deleted.name == name:
                     deleted.has_former_name = False
             topic.shards.append(Shard(topic_name, name, parents))
+            topic.unlink_deleted()
 
     def apply_shards(self, topic_name, names):
         """Creates the shards of a manifest. Returns the names that it skips."""
@@ -335,7 +351,7 @@ class Model:
         shard.is_deleted = True
         shard.end = 0  # a deleted parent counts as empty
         shard.has_former_name = True
-        topic.drop_deleted_leaves()
+        topic.unlink_deleted()
         for group in self.groups.values():
             group.offsets.pop(shard, None)
             group.bookmarks.pop(shard, None)

@@ -1,4 +1,4 @@
-"""Sequences in which two features meet, and that the short form of test_random.py may miss. They
+"""Sequences in which two features meet, and that the short form of test_random.py may miss. Most
 need no assertions: every operation checks the node against the model."""
 
 from tests.integration.model import node
@@ -69,6 +69,32 @@ class Sequences(node.Case):
         for name in "acde":
             state.delete_shard(shard=f"bots/{name}")
             state.apply(topics=BOTS, group=None, prunes=False)
+
+    def delete_the_middle_generation(self):
+        """Leaves a (partition 0), in which group g has an offset, and its sealed grandchild e."""
+        state = self.install(is_scanning=True)
+        state.seek(group="g", to=2, scope="bots/a", skips_retired=False)
+        state.split(shard="bots/a", end=4)
+        state.split(shard="bots/c", end=4)
+        state.seal(shard="bots/e", end=4)
+        state.delete_shard(shard="bots/c")
+        return state
+
+    def test_children_inherit_a_grandparent_when_their_parents_name_is_created_again(self):
+        state = self.delete_the_middle_generation()
+        state.create_shard(shard="bots/c")
+        self.assertEqual(self.node.shards("bots")["bots/e"]["parents"], [0])
+
+    def test_children_inherit_a_grandparent_when_a_split_takes_their_parents_name(self):
+        state = self.delete_the_middle_generation()
+        state.split(shard="bots/b", end=0)
+        self.assertEqual(self.node.shards("bots")["bots/e"]["parents"], [0])
+
+    def test_a_group_at_the_end_of_a_grandparent_holds_the_children_that_inherit_it(self):
+        state = self.delete_the_middle_generation()
+        state.create_shard(shard="bots/c")
+        state.delete_shard(shard="bots/d")
+        state.seek(group="g", to="end", scope="bots/a", skips_retired=False)
 
     def test_the_children_of_a_paused_parent_wait(self):
         state = self.install(is_scanning=True)

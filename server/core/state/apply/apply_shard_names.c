@@ -204,6 +204,17 @@ static struct parent_candidates list_parent_candidates(struct state *state,
     return candidates;
 }
 
+/* A deleted parent whose name a new shard has taken no longer needs its links: R26 (names).
+ * [before] are the counts from before the creation. */
+static void unlink_if_names_were_taken(struct state *state,
+                                       struct topic *topic,
+                                       struct shard_counts before)
+{
+    if (shard_names_counts(topic).former_names < before.former_names) {
+        shard_unlink_vacant(state, topic);
+    }
+}
+
 void apply_shards_named(struct apply *apply, const void *body)
 {
     const struct record_shards_named *record = body;
@@ -228,6 +239,7 @@ void apply_shards_named(struct apply *apply, const void *body)
     }
 
     struct parent_candidates parents = list_parent_candidates(state, topic, record);
+    struct shard_counts before = shard_names_counts(topic);
 
     /* Updates come first, or a new shard could take the number of a deleted one that is listed
      * again. */
@@ -238,6 +250,7 @@ void apply_shards_named(struct apply *apply, const void *body)
         apply->result.late_links =
             shard_link_late_parents(state, topic, parents.names, parents.count);
     }
+    unlink_if_names_were_taken(state, topic, before);
     if (record->weight >= 0) {
         for (int32_t i = 0; i < record->names_count; i++) {
             set_weight(state, topic, record->names[i], record->weight);
@@ -278,7 +291,9 @@ void apply_shards_resharded(struct apply *apply, const void *body)
         .shards_count = record->shards_count,
         .children = record->children_count,
     };
+    struct shard_counts before = shard_names_counts(topic);
     apply_seal(apply, topic, &sealed, record->children);
+    unlink_if_names_were_taken(apply->state, topic, before);
 }
 
 /* ---- Deletion ---- */
