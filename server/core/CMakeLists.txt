@@ -274,6 +274,7 @@ add_library(core STATIC
     state/topic/lineage.c
     state/topic/lineage_edit.c
     state/topic/lineage_walk.c
+    state/topic/parent_key.c
     state/topic/shard_labels.c
     state/topic/shard_names.c
     state/topic/topic.c

@@ -169,6 +169,7 @@ CORE_PUBLIC = (
     "state/snapshot/snapshot.h",
     "state/topic/lineage.h",
     "state/topic/lineage_walk.h",
+    "state/topic/parent_key.h",
     "state/topic/shard_names.h",
     "state/topic/topic.h",
 )

@@ -5,6 +5,7 @@
 #include "server/admin/handlers.h"
 #include "server/core/limits.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/parent_key.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
@@ -63,7 +64,7 @@ static bool is_list_of_shards(const json_t *list)
     return true;
 }
 
-/* These three return false after sending an error response. */
+/* These four return false after sending an error response. */
 static bool read_parents(struct exchange *exchange,
                          const json_t *json,
                          struct shard_declaration *declaration)
@@ -73,18 +74,44 @@ static bool read_parents(struct exchange *exchange,
                       &declaration->parents_count);
 }
 
+static bool read_parent_keys(struct exchange *exchange,
+                             const json_t *item,
+                             struct shard_declaration *declaration)
+{
+    struct span *texts;
+    int32_t count;
+    if (!body_texts(exchange, item, "parent_keys", SHARD_PARENTS, &texts, &count)) {
+        return false;
+    }
+    uint64_t keys[SHARD_PARENTS] = {0};
+    for (int32_t i = 0; i < count; i++) {
+        keys[i] = parent_key_parse(texts[i]);
+        if (keys[i] == 0) {
+            respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                          "The field \"parent_keys\" must have keys from a list of shards.");
+            return false;
+        }
+    }
+    declaration->parent_key = (int64_t)keys[0];
+    declaration->other_parent_key = (int64_t)keys[1];
+    return true;
+}
+
 static bool read_declaration(struct exchange *exchange,
                              const json_t *item,
                              struct span *name,
                              struct shard_declaration *declaration)
 {
-    if (!body_has_only(exchange, item, "name parents stream")) {
+    if (!body_has_only(exchange, item, "name parents parent_keys stream")) {
         return false;
     }
     if (!body_text(exchange, item, "name", name)) {
         return false;
     }
     if (!read_parents(exchange, item, declaration)) {
+        return false;
+    }
+    if (!read_parent_keys(exchange, item, declaration)) {
         return false;
     }
     /* An import declares the shards of splits and merges too. */

@@ -6,10 +6,23 @@
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/lineage_walk.h"
+#include "server/core/state/topic/parent_key.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
+
+static void write_parent_keys(struct buf *out, const struct shard *shard)
+{
+    json_writer_set_array(out, "parent_keys");
+    for (int32_t i = 0; i < SHARD_PARENTS; i++) {
+        if (shard->parent_keys[i] != 0) {
+            char buffer[PARENT_KEY_DIGITS + 1];
+            json_writer_text(out, parent_key_format(shard->parent_keys[i], buffer));
+        }
+    }
+    json_writer_end_array(out);
+}
 
 static void write_shard(struct buf *out,
                         const struct exchange *exchange,
@@ -27,6 +40,9 @@ static void write_shard(struct buf *out,
         json_writer_number(out, shard->parents[i]);
     }
     json_writer_end_array(out);
+    if (parent_key_has_unlinked(topic, partition)) {
+        write_parent_keys(out, shard);
+    }
 
     json_writer_set_array(out, "children");
     struct lineage_children children = lineage_index_children(index, partition);

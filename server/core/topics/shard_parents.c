@@ -23,6 +23,10 @@ static const char *find_problem(const struct shard_names_request *request,
     if (declaration->parents_count > SHARD_PARENTS) {
         return "has more than two parents";
     }
+    bool may_have_keys = declaration->is_stream && declaration->parents_count == 0;
+    if (declaration_is_by_keys(declaration) && !may_have_keys) {
+        return "has parent keys, so it must be a stream shard and must not name its parents";
+    }
     if (declaration->parents_count == 2 &&
         span_equal(declaration->parents[0], declaration->parents[1])) {
         return "has the same parent twice";
@@ -39,8 +43,10 @@ static const char *find_problem(const struct shard_names_request *request,
 
     int32_t first = declaration_index_find(index, declaration_key(request->create[position]));
     const struct shard_declaration *earlier = &request->declarations[first];
-    if (earlier->is_stream != declaration->is_stream ||
-        sum_of_keys(earlier) != sum_of_keys(declaration)) {
+    bool has_same_names = sum_of_keys(earlier) == sum_of_keys(declaration);
+    bool has_same_keys = earlier->parent_key == declaration->parent_key &&
+                         earlier->other_parent_key == declaration->other_parent_key;
+    if (earlier->is_stream != declaration->is_stream || !has_same_names || !has_same_keys) {
         return "is declared twice, in different ways";
     }
     return NULL;

@@ -13,6 +13,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/core/limits.h"
+#include "server/core/state/topic/parent_key.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -376,6 +377,33 @@ static void add_named(struct import *import)
     send_names(import, "create", batch, NAMED_SHARDS_NO_WEIGHT);
 }
 
+static bool are_keys_valid(const json_t *keys)
+{
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const char *text = json_string_value(json_array_get(keys, i));
+        if (text == NULL || parent_key_parse(span_from_cstr(text)) == 0) {
+            return false;
+        }
+    }
+    return json_array_size(keys) > 0 && json_array_size(keys) <= SHARD_PARENTS;
+}
+
+/* A stream shard may have parents to which it has no link. Without their keys, Roster would reject
+ * each listing that has such a parent. */
+static void restore_parent_keys(struct import *import)
+{
+    json_t *items = json_array();
+    for (size_t p = 0; p < json_array_size(import->shards); p++) {
+        json_t *keys = field(import, p, "parent_keys");
+        if (keys != NULL) {
+            require(import, are_keys_valid(keys), p, "has invalid parent keys");
+            json_array_append_new(
+                items, json_pack("{so sO}", "name", name_of(import, p), "parent_keys", keys));
+        }
+    }
+    send_names(import, "create", items, NAMED_SHARDS_NO_WEIGHT);
+}
+
 /* ---- Ends ---- */
 
 static bool lacks_end(const struct import *import, size_t partition)
@@ -458,6 +486,7 @@ static void walk(struct import *import)
 
     if (import->is_named) {
         add_named(import);
+        restore_parent_keys(import);
     } else {
         add_numbered(import);
     }

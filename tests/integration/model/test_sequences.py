@@ -206,6 +206,20 @@ class StreamSequences(node.Case):
         state.read_to_end(work=("g", "bots/s2"), saves=True)
         self.assertEqual(Model.events["parent listed late"], 1)
 
+    def test_an_imported_child_waits_for_a_parent_that_is_listed_late(self):
+        state = self.install()
+        state.reshard(change=(("s0",), 1), syncs=False)
+        state.reshard(change=(("s1", "s2"), 1), syncs=False)
+        state.sync(omitted="s2")
+        state.export_topic(topic="bots")
+        state.lose_disks()
+        state.import_topic(topic="bots")
+        state.sync(omitted=None)
+        state.rejoin(name="w1")
+        for name in ("s1", "s0", "s2"):
+            state.read_to_end(work=("g", f"bots/{name}"), saves=True)
+        self.assertEqual(Model.events["parent listed late"], 1)
+
     def test_a_shard_that_one_listing_omits_is_read_once_by_each_group(self):
         state = self.install()
         state.start_worker(group="h", topics=BOTS, start="earliest")

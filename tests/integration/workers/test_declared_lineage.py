@@ -115,6 +115,28 @@ class Declaration(Case):
         self.assertEqual(self.shard("d")["parents"], [0])
         self.declare("d b")
 
+        file = self.file(self.ctl("topic", "export", "t"))
+        self.ctl("topic", "delete", "--execute", "t")
+        self.ctl("topic", "import", "t", file, "--execute")
+        self.declare("d b")
+
+    def test_invalid_parent_keys_change_nothing(self):
+        self.declare("a expired")
+        before = self.page()
+        (key,) = self.shard("a")["parent_keys"]
+        item = {"name": "a", "parent_keys": [key]}
+        self.post(create=[item])
+        self.post(400, create=[{**item, "parents": ["expired"]}])
+        self.post(400, create=[{**item, "stream": False}])
+        self.post(400, create=[item, {**item, "parent_keys": ["1" * 16]}])
+        for keys in ([key[1:]], [key + "1"], ["x" * 16], ["0" * 16], [1], [key] * 3):
+            with self.subTest(keys):
+                self.post(400, create=[{**item, "parent_keys": keys}])
+                file = self.file(json.dumps({"shards": [{**self.shard("a"), "parent_keys": keys}]}))
+                errors = self.ctl("topic", "import", "copy", file, "--execute", status=2)
+                self.assertIn("invalid parent keys", errors)
+        self.assertEqual(self.page(), before)
+
     def test_a_plain_shard_becomes_a_stream_shard(self):
         self.post(create=["a"])
         self.assertEqual(self.post(unlist=["a", "unknown"])["unlisted"], 0)

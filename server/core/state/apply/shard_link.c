@@ -12,7 +12,8 @@ void shard_link_declare(struct state *state,
     struct shard shard = *lineage_shard(topic, partition);
     shard.is_stream = shard.is_stream || declaration->is_stream;
     shard.is_unlisted = false;
-    memset(shard.parent_keys, 0, sizeof shard.parent_keys);
+    shard.parent_keys[0] = (uint64_t)declaration->parent_key;
+    shard.parent_keys[1] = (uint64_t)declaration->other_parent_key;
     for (int32_t i = 0; i < declaration->parents_count; i++) {
         shard.parent_keys[i] = declaration_key(declaration->parents[i]);
     }

@@ -20,6 +20,11 @@ uint64_t declaration_key(struct span name)
     return hash_end(hash_span(hash_begin(ROW_HASH_SHARD_LABEL), name)) | 1;
 }
 
+bool declaration_is_by_keys(const struct shard_declaration *declaration)
+{
+    return declaration->parent_key != 0 || declaration->other_parent_key != 0;
+}
+
 int32_t declaration_find(const struct topic *topic, struct span name, bool is_stream)
 {
     if (topic == NULL) {
@@ -110,7 +115,8 @@ bool declaration_omits_parent(const struct topic *topic,
                               const struct shard_declaration *declaration,
                               const struct declaration_index *listing)
 {
-    if (is_plain_name(declaration) || shard_names_phase(topic, partition) != SHARD_LIVE) {
+    bool has_parent_names = !is_plain_name(declaration) && !declaration_is_by_keys(declaration);
+    if (!has_parent_names || shard_names_phase(topic, partition) != SHARD_LIVE) {
         return false;
     }
     const struct shard *shard = lineage_shard(topic, partition);
@@ -143,14 +149,20 @@ static enum declaration_effect compare_parents(const struct topic *topic,
                                                const struct shard_declaration *declaration)
 {
     const struct shard *shard = lineage_shard(topic, partition);
+    if (declaration_is_by_keys(declaration)) {
+        bool has_same_keys = shard->parent_keys[0] == (uint64_t)declaration->parent_key &&
+                             shard->parent_keys[1] == (uint64_t)declaration->other_parent_key;
+        return has_same_keys ? DECLARATION_REPEATS : DECLARATION_EXTENDS;
+    }
+
     enum declaration_effect effect = DECLARATION_REPEATS;
     for (int32_t i = 0; i < declaration->parents_count; i++) {
         struct span name = declaration->parents[i];
         if (declaration_has_parent(topic, partition, name)) {
             continue;
         }
-        /* An unknown parent may be added, since an imported shard has lost the keys of its expired
-         * parents. It may not replace another one. */
+        /* An unknown parent may be added, since an earlier listing need not have named an expired
+         * one. It may not replace another one. */
         bool replaces_parent = omits_key(shard, declaration) ||
                                declaration_omits_parent(topic, partition, declaration, NULL);
         if (shard_names_find(topic, name) >= 0 || replaces_parent) {

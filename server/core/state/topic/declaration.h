@@ -2,7 +2,10 @@
  * leader does this to validate a request, and apply does it again: R5 (conditional decisions).
  *
  * A declared parent may be unknown, because it has expired or because a listing was incomplete. So
- * a shard remembers a *key* of each parent's name, by which it finds a parent that comes later. */
+ * a shard remembers a *key* of each parent's name, by which it finds a parent that comes later.
+ *
+ * An export has only the keys of such parents. An import therefore declares the shard a second
+ * time, with keys instead of names. That replaces the shard's keys, and keeps its links. */
 #ifndef SERVER_CORE_STATE_TOPIC_DECLARATION_H
 #define SERVER_CORE_STATE_TOPIC_DECLARATION_H
 
@@ -19,6 +22,9 @@ const struct shard_declaration *declaration_at(const struct shard_declaration *d
 
 /* A 64-bit hash that is the same on all nodes, and never 0. */
 uint64_t declaration_key(struct span name);
+
+/* Whether the declaration has the keys of the parents instead of their names. */
+bool declaration_is_by_keys(const struct shard_declaration *declaration);
 
 /* Whether the declaration makes a stream shard of a live one that was created by name alone. Such
  * a shard accepts any parents, or else one mistaken creation would fail every later listing. */
@@ -40,7 +46,7 @@ bool declaration_has_parent(const struct topic *topic, int32_t partition, struct
 enum declaration_effect {
     DECLARATION_REPEATS,  /* it changes nothing */
     DECLARATION_RELISTS,  /* the shard is unlisted, and otherwise the same */
-    DECLARATION_EXTENDS,  /* it makes the shard a stream shard, or adds an unknown parent */
+    DECLARATION_EXTENDS,  /* it makes the shard a stream shard, or changes its parents' keys */
     DECLARATION_CONFLICTS /* the shard has other parents */
 };
 

@@ -51,7 +51,8 @@ static int32_t declare(int32_t first, int32_t count, int32_t chains)
     struct shard_declaration *declarations =
         arena_alloc(&fixture.arena, (size_t)count * sizeof *declarations);
     for (int32_t i = 0; i < count; i++) {
-        declarations[i] = (struct shard_declaration){true, &parents[i], 1};
+        declarations[i] = (struct shard_declaration){
+            .is_stream = true, .parents = &parents[i], .parents_count = 1};
     }
     struct shard_names_request request = {
         .create = fixture_names(first, count),

@@ -399,7 +399,7 @@ static void put_names(struct random_log *h,
         for (int i = 0; i < 3; i++) {
             parents[i] = make_text(&texts, "shard", random_log_random(h, 12));
         }
-        struct shard_declaration declarations[2];
+        struct shard_declaration declarations[2] = {0};
         record.declarations = declarations;
         record.declarations_count = 2 * (int32_t)random_log_random(h, 2);
         for (int i = 0; i < record.declarations_count; i++) {
