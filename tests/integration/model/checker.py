@@ -23,6 +23,7 @@ class Checker:
             self._wait_for_scans()
         for group in sorted({member.group for member in self.members}):
             self._wait_for_new_targets(group)
+        self.send_heartbeats(self.members)
         differences = self._differences()
         assert not differences, differences
 

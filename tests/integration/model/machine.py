@@ -153,6 +153,7 @@ class Machine(stateful.RuleBasedStateMachine):
     def check(self):
         self.checker().check()
         for name in self.workers():
+            self.members[name].remember_cluster()
             if self.model.offsets(self.members[name].group):
                 self.offsets_seen_in[name] = self.model
 

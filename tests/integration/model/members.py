@@ -19,6 +19,7 @@ class Worker:
         self.member = None
         self.positions = {}
         self.former_cluster = None
+        self.last_response = None
 
     def join(self):
         self.member = worker_api.Member(
@@ -38,9 +39,7 @@ class Worker:
         epochs = {shard: at["owner_epoch"] for shard, at in self.member.shards.items()}
         if self.former_cluster is not None:
             self.member.about["former_cluster"] = self.former_cluster
-        response = self.member.send_heartbeat()
-        if response.get("has_offsets"):
-            self.former_cluster = response["cluster"]
+        self.last_response = self.member.send_heartbeat()
         started = {
             shard: at["offset"]
             for shard, at in self.member.shards.items()
@@ -49,6 +48,12 @@ class Worker:
         known = {**self.positions, **started}
         self.positions = {shard: known[shard] for shard in self.member.shards}
         return started
+
+    def remember_cluster(self):
+        """Call it when the node has settled. Whether an earlier heartbeat has seen the offset of a
+        shard that was about to be deleted is a matter of timing."""
+        if self.last_response.get("has_offsets"):
+            self.former_cluster = self.last_response["cluster"]
 
     def cursor_and_time(self, shard):
         """What came with the shard besides its offset. Either may be None."""

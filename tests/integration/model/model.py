@@ -146,7 +146,7 @@ class Group:
     has_started_latest: bool = False
     had_members: bool = False
     had_workers: bool = False
-    was_left_recently: bool = False  # by a member, within the retention time
+    was_used_recently: bool = False  # a member left or a pause ended, within the retention time
     is_provisional: bool = False  # it has recently begun without offsets, and none were set since
     was_paused_for_loss: bool = False
     is_paused_for_loss: bool = False
@@ -396,7 +396,7 @@ class Model:
 
     def leave(self, group_name, name):
         del self.groups[group_name].members[name]
-        self.groups[group_name].was_left_recently = True
+        self.groups[group_name].was_used_recently = True
 
     def commit(self, group_name, offsets, bookmarks=None):
         """Stores {shard id: offset}, with the {shard id: Bookmark} of those that have one."""
@@ -474,8 +474,10 @@ class Model:
             return False
         if scope == ALL:
             group.is_paused_for_loss = False
-        group.pauses.discard(scope)
-        group.pauses = {paused for paused in group.pauses if scope not in wider_scopes(paused)}
+        ended = {paused for paused in group.pauses if scope in (paused, *wider_scopes(paused))}
+        group.pauses -= ended
+        if ended:
+            group.was_used_recently = True
         return True
 
     def seek(self, group_name, offsets, skips_retired, bookmarks=None, discards_cursor=False):
@@ -552,7 +554,7 @@ class Model:
         self.is_retirement_suspended = False
         for group in self.groups.values():
             group.is_provisional = False
-            group.was_left_recently = False
+            group.was_used_recently = False
             if group.members or group.had_workers:
                 continue
             unpaused = [shard for shard in group.offsets if not group.is_paused(shard)]
@@ -564,7 +566,7 @@ class Model:
         self.is_retirement_suspended = True
         for group in self.groups.values():
             group.members.clear()
-            group.was_left_recently = True  # a restore restarts the retention
+            group.was_used_recently = True  # a restore restarts the retention
             group.running.clear()
 
     # What a node does in the background
@@ -647,7 +649,10 @@ class Model:
             return True
         if group.was_paused_for_loss or group.start_times:
             return True
-        if group.had_workers and group.was_left_recently:
+        if group.had_workers and group.was_used_recently:
+            return True
+        # A new group would miss the shards of a stream that are deleted in the meantime.
+        if any(shard.is_stream for topic in group.started for shard in self.topics[topic].shards):
             return True
         # Starting such a topic a second time could give other positions.
         return any(

@@ -270,3 +270,25 @@ class StreamSequences(node.Case):
         self.assertEqual(Model.events["shard reopened"], 0)
         state.import_offsets(source="g", group="g", skips_retired=True)
         self.assertEqual(Model.events["shard reopened"], 1)
+
+    def test_a_group_whose_only_offset_was_deleted_has_lost_nothing(self):
+        state = self.install()
+        state.sync(omitted="s0")
+        state.finish(work=("g", "bots/s0"))
+        state.lose_disks()
+        state.sync(omitted=None)
+        state.rejoin(name="w1")
+
+    def test_a_group_that_has_started_a_stream_does_not_expire(self):
+        state = self.install()
+        state.stop_member(name="w1")
+        state.pass_retention_time()
+
+    def test_the_end_of_a_pause_restarts_the_retention_of_an_empty_group(self):
+        state = self.install()
+        state.pause(group="g", scope="bots/s0")
+        state.stop_member(name="w1")
+        state.delete_offsets(group="g", topic="bots")
+        state.pass_retention_time()
+        state.resume(pause=("g", "bots"))
+        state.pass_retention_time()
