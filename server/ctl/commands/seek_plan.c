@@ -387,6 +387,17 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
     return status;
 }
 
+static size_t count_unfinished(const json_t *rows)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (!ctl_is_true(json_array_get(rows, i), "finished")) {
+            count++;
+        }
+    }
+    return count;
+}
+
 static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
     /* The server keeps only the latest seek, so the undo of earlier batches exists only here. The
@@ -397,10 +408,23 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
     report->is_done = true;
     enum ctl_status status = send_batches(ctl, plan, report);
     size_t done = json_array_size(report->rows);
-    if (done > 0) {
+
+    /* The server does not report deleted shards, and finishing an unlisted shard may get it deleted
+     * at once. The group will not read such a shard, which is what the plan asks for. */
+    bool is_complete = status == CTL_OK && count_unfinished(report->rows) == count_unfinished(plan);
+    if (done > 0 || is_complete) {
         seek_report_print(ctl, report); /* a second run would no longer see the old offsets */
         fflush(stdout);
     }
+    if (is_complete) {
+        size_t deleted = json_array_size(plan) - done;
+        if (deleted > 0) {
+            ctl_error("not shown: %zu finished shard%s, deleted meanwhile", deleted,
+                      terminal_plural(deleted));
+        }
+        return CTL_OK;
+    }
+
     if (status == CTL_UNKNOWN || status == CTL_UNREACHABLE) {
         ctl_error("the latest seek may still complete; see rosterctl group seek --status %s",
                   shell_operand(span_from_cstr(report->group)).text);

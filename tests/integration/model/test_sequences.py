@@ -292,3 +292,14 @@ class StreamSequences(node.Case):
         state.pass_retention_time()
         state.resume(pause=("g", "bots"))
         state.pass_retention_time()
+
+    def test_an_import_succeeds_although_it_gets_its_shard_deleted(self):
+        """The deletion races with rosterctl's poll for the outcome, so there are several rounds."""
+        state = self.install()
+        state.start_worker(group="h", topics=BOTS, start="earliest")
+        for name in ("s0", "s1", "s2", "s3"):
+            state.reshard(change=((name,), 1), syncs=True)
+            state.drop(name=name)
+            state.read_to_end(work=("g", f"bots/{name}"), saves=True)
+            state.export_offsets(group="g")
+            state.import_offsets(source="g", group="h", skips_retired=False)
