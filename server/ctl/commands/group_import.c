@@ -249,12 +249,6 @@ static enum ctl_status start_topics(struct ctl *ctl, const char *group, const js
         status = client_request(ctl->client, "PUT", path, json_array_get(topics, i), &response);
         json_decref(response);
     }
-    if (status != CTL_OK) {
-        ctl_error(
-            "the offsets are set, but the group's start is not; if its workers start at the "
-            "latest offsets, repeat the import before you start them");
-        status = CTL_UNKNOWN;
-    }
     free(path);
     return status;
 }
@@ -273,7 +267,69 @@ static enum ctl_status import_starts(struct ctl *ctl,
     if (!ctl->executes) {
         return CTL_OK;
     }
-    return start_topics(ctl, group, started);
+    enum ctl_status status = start_topics(ctl, group, started);
+    if (status != CTL_OK) {
+        ctl_error(
+            "the offsets are set, but the group's start is not; if its workers start at the "
+            "latest offsets, repeat the import before you start them");
+        status = CTL_UNKNOWN;
+    }
+    return status;
+}
+
+/* Returns a new list of those [started] topics in which the group has a later start time. */
+static json_t *find_earlier_starts(struct ctl *ctl, const char *group, const json_t *started)
+{
+    json_t *present = json_array();
+    fetch_present(ctl, group, present);
+    json_t *earlier = json_array();
+    for (size_t i = 0; i < json_array_size(present); i++) {
+        const json_t *row = json_array_get(present, i);
+        json_t *start = json_array_get(started, find_topic(started, row));
+        bool is_found_already = find_topic(earlier, row) < json_array_size(earlier);
+        if (start == NULL || is_found_already) {
+            continue;
+        }
+        if (ctl_integer(start, "start_time_ms") < ctl_integer(row, "topic_start_time_ms")) {
+            json_array_append(earlier, start);
+        }
+    }
+    json_decref(present);
+    return earlier;
+}
+
+/* A running worker gets a shard's children as soon as the import has finished that shard. With the
+ * group's later start time it would skip their first records, so that time is lowered first. */
+static enum ctl_status import_offsets(struct ctl *ctl,
+                                      const char *group,
+                                      json_t *plan,
+                                      const json_t *started)
+{
+    if (!ctl->executes || json_array_size(started) == 0) {
+        return seek_plan_run(ctl, group, plan);
+    }
+
+    json_t *earlier = find_earlier_starts(ctl, group, started);
+    bool lowers_start = json_array_size(earlier) > 0;
+    enum ctl_status status = CTL_OK;
+    if (lowers_start) {
+        /* An invalid file must change nothing. */
+        status = seek_plan_check(ctl, group, plan);
+    }
+    if (status == CTL_OK) {
+        status = start_topics(ctl, group, earlier);
+    }
+    json_decref(earlier);
+    if (status != CTL_OK) {
+        return status;
+    }
+
+    status = seek_plan_run(ctl, group, plan);
+    if (status != CTL_OK && lowers_start) {
+        ctl_error("the group already has the file's earlier start; repeat the import");
+        return CTL_UNKNOWN;
+    }
+    return status;
 }
 
 /* For a file without offsets, of which no seek reports anything. */
@@ -305,7 +361,7 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
     bool has_offsets = json_array_size(plan) > 0;
     if (status == CTL_OK && has_offsets) {
         json_t *sent = json_copy(plan); /* --skip-retired removes rows from it */
-        status = seek_plan_run(ctl, group, sent);
+        status = import_offsets(ctl, group, sent, started);
         json_decref(sent);
     }
     if (status == CTL_OK && json_array_size(started) > 0) {

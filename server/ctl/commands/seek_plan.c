@@ -466,6 +466,14 @@ static enum ctl_status validate(struct ctl *ctl, json_t *plan, struct seek_repor
     return CTL_OK;
 }
 
+enum ctl_status seek_plan_check(struct ctl *ctl, const char *group, json_t *plan)
+{
+    struct seek_report report = {.group = group, .rows = json_array()};
+    enum ctl_status status = validate(ctl, plan, &report);
+    json_decref(report.rows);
+    return status;
+}
+
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
     struct seek_report report = {.group = group, .rows = json_array()};

@@ -25,6 +25,8 @@ json_t *seek_plan_add(json_t *plan, const json_t *row, json_int_t offset);
 /* Validates the whole plan with a dry run, applies it if --execute was given, and prints the old
  * and new offsets and the undo. A large plan takes several seeks, each of which is atomic. */
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan);
+/* Only checks the plan, and removes the rows that seek_plan_run() would leave out. */
+enum ctl_status seek_plan_check(struct ctl *ctl, const char *group, json_t *plan);
 /* Waits for the group's latest seek and prints it likewise, or with --cancel cancels it. */
 enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group);
 

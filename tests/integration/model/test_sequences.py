@@ -303,3 +303,11 @@ class StreamSequences(node.Case):
             state.read_to_end(work=("g", f"bots/{name}"), saves=True)
             state.export_offsets(group="g")
             state.import_offsets(source="g", group="h", skips_retired=False)
+
+    def test_the_child_of_a_shard_that_an_import_finishes_gets_the_imported_start(self):
+        state = self.install()
+        state.start_worker(group="h", topics=BOTS, start="latest")
+        state.reshard(change=(("s0",), 1), syncs=True)
+        state.read_to_end(work=("g", "bots/s0"), saves=True)
+        state.export_offsets(group="g")
+        state.import_offsets(source="g", group="h", skips_retired=False)
