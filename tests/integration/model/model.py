@@ -16,6 +16,7 @@ from dataclasses import field
 ACTIVE, SEALED, RETIRED = "active", "sealed", "retired"
 EARLIEST, LATEST = "earliest", "latest"
 ALL = "*"
+UNSEEN_TIME_MS = -1  # stands for a StartTime that the model has not learned yet
 MAX_PARENTS = 2
 
 
@@ -425,7 +426,9 @@ class Model:
         offset = shard.end if has_final_end else group.position(shard)
         bookmark = dataclasses.replace(group.bookmark(shard), is_finished=True)
         if shard not in group.offsets and group.has_cursor_or_time(shard):
-            bookmark = Bookmark(time_ms=group.start_times[shard.topic].ms, is_finished=True)
+            # A finished shard is not handed over, so it only matters that it has a time.
+            time_ms = group.start_times[shard.topic].ms or UNSEEN_TIME_MS
+            bookmark = Bookmark(time_ms=time_ms, is_finished=True)
         self.commit(group_name, {shard_id: offset}, {shard_id: bookmark})
 
     def commit_as_consumer(self, group_name, offsets, rewind_policy):

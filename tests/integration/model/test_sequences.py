@@ -311,3 +311,15 @@ class StreamSequences(node.Case):
         state.read_to_end(work=("g", "bots/s0"), saves=True)
         state.export_offsets(group="g")
         state.import_offsets(source="g", group="h", skips_retired=False)
+
+    def test_a_finished_shard_keeps_a_start_time_that_no_worker_has_seen(self):
+        state = self.install()
+        state.stop_member(name="w1")
+        state.delete_offsets(group="g", topic="bots")
+        state.pause(group="g", scope="*")
+        state.start_worker(group="g", topics=BOTS, start="latest")
+        state.start_worker(group="h", topics=BOTS, start="latest")
+        state.export_offsets(group="g")
+        state.import_offsets(source="g", group="h", skips_retired=False)
+        state.finish(work=("h", "bots/s0"))
+        state.seek_oldest(work=("h", "bots/s0"), discards_cursor=False)
