@@ -65,6 +65,9 @@ class Checker:
 
     def _expected(self):
         facts = {f"topic {topic}": "present" for topic in self.model.topics}
+        # A scan retires one generation, so the barrier alone would not wait for all of these.
+        for name, topic in self.model.topics.items():
+            facts[f"topic {name}: the state of the deleted parents"] = topic.deleted_parent_states()
         for shard in self.model.shards():
             facts[f"shard {shard.id}"] = f"{shard.state} with end {shard.end}"
             facts[f"shard {shard.id}: unlisted"] = shard.is_unlisted
@@ -82,6 +85,8 @@ class Checker:
         facts = {}
         for topic in self.node.topics():
             facts[f"topic {topic}"] = "present"
+            states = self.node.deleted_parent_states(topic)
+            facts[f"topic {topic}: the state of the deleted parents"] = states
             for shard, row in self.node.shards(topic).items():
                 state = "ending" if row.get("phase") == "ending" else row["state"]
                 facts[f"shard {shard}"] = f"{state} with end {row['end']}"

@@ -114,6 +114,9 @@ class Topic:
     def former_names(self):
         return {shard.name for shard in self.shards if shard.has_former_name}
 
+    def deleted_parent_states(self):
+        return sorted(one.state for one in self.shards if one.is_deleted and not one.is_stream)
+
     def unlink_deleted(self):
         for shard in self.shards:
             shard.bypass_forgotten_parents()

@@ -186,6 +186,12 @@ class Node:
         rows = self.call("GET", f"/v1/topics/{topic}/shards?limit=500")["shards"]
         return {shard_id(topic, row): row for row in rows if row.get("phase") != "vacant"}
 
+    def deleted_parent_states(self, topic):
+        """The sorted states of the deleted shards that have children, outside a stream."""
+        rows = self.call("GET", f"/v1/topics/{topic}/shards?limit=500")["shards"]
+        deleted = [row for row in rows if row.get("phase") == "vacant" and not row.get("stream")]
+        return sorted(row["state"] for row in deleted if row["children"])
+
     def partition(self, shard):
         """The (topic, partition) by which a Kafka client knows this shard id."""
         topic = topic_of(shard)

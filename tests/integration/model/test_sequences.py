@@ -96,6 +96,20 @@ class Sequences(node.Case):
         state.delete_shard(shard="bots/d")
         state.seek(group="g", to="end", scope="bots/a", skips_retired=False)
 
+    def test_several_generations_of_deleted_parents_are_retired(self):
+        state = self.install(is_scanning=False)
+        for name in "ace":
+            state.split(shard=f"bots/{name}", end=4)
+        state.delete_shard(shard="bots/b")
+        state.merge(shards=("bots/g", "bots/h"), ends=(4, 4))
+        for name in "acegh":
+            state.delete_shard(shard=f"bots/{name}")
+        state.restart(is_scanning=True, rewind_policy=None)
+        state.export_topic(topic="bots")
+        state.delete_topic(topic="bots")
+        state.restart(is_scanning=False, rewind_policy=None)
+        state.import_topic(topic="bots")
+
     def test_the_children_of_a_paused_parent_wait(self):
         state = self.install(is_scanning=True)
         state.start_worker(group="g", topics=BOTS, start="earliest")
