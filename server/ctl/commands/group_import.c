@@ -277,12 +277,20 @@ static enum ctl_status import_starts(struct ctl *ctl,
     return status;
 }
 
-/* Returns a new list of those [started] topics in which the group has a later start time. */
-static json_t *find_earlier_starts(struct ctl *ctl, const char *group, const json_t *started)
+/* Appends to [earlier] those [started] topics in which the group has a later start time. */
+static enum ctl_status find_earlier_starts(struct ctl *ctl,
+                                           const char *group,
+                                           const json_t *started,
+                                           json_t *earlier)
 {
-    json_t *present = json_array();
-    fetch_present(ctl, group, present);
-    json_t *earlier = json_array();
+    /* Unlike in fetch_present(), a failed read must not pass for a group without a start. */
+    json_t *response = NULL;
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    enum ctl_status status =
+        client_pages_ignoring(ctl->client, path, "offsets", "GROUP_ID_NOT_FOUND", &response);
+    free(path);
+
+    const json_t *present = json_object_get(response, "offsets");
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         json_t *start = json_array_get(started, find_topic(started, row));
@@ -294,8 +302,8 @@ static json_t *find_earlier_starts(struct ctl *ctl, const char *group, const jso
             json_array_append(earlier, start);
         }
     }
-    json_decref(present);
-    return earlier;
+    json_decref(response);
+    return status;
 }
 
 /* A running worker gets a shard's children as soon as the import has finished that shard. With the
@@ -309,24 +317,23 @@ static enum ctl_status import_offsets(struct ctl *ctl,
         return seek_plan_run(ctl, group, plan);
     }
 
-    json_t *earlier = find_earlier_starts(ctl, group, started);
-    bool lowers_start = json_array_size(earlier) > 0;
-    enum ctl_status status = CTL_OK;
-    if (lowers_start) {
-        /* An invalid file must change nothing. */
+    json_t *earlier = json_array();
+    enum ctl_status status = find_earlier_starts(ctl, group, started, earlier);
+    if (status == CTL_OK && json_array_size(earlier) > 0) {
+        /* Invalid offsets must change nothing. */
         status = seek_plan_check(ctl, group, plan);
     }
     if (status == CTL_OK) {
         status = start_topics(ctl, group, earlier);
     }
     json_decref(earlier);
-    if (status != CTL_OK) {
-        return status;
-    }
 
-    status = seek_plan_run(ctl, group, plan);
-    if (status != CTL_OK && lowers_start) {
-        ctl_error("the group already has the file's earlier start; repeat the import");
+    bool has_lowered_start = client_has_changed(ctl->client);
+    if (status == CTL_OK) {
+        status = seek_plan_run(ctl, group, plan);
+    }
+    if (status != CTL_OK && has_lowered_start) {
+        ctl_error("the group already has an earlier start from the file; repeat the import");
         return CTL_UNKNOWN;
     }
     return status;

@@ -1,12 +1,14 @@
 """Positions that are cursors or start times: nothing erases them by accident, and exports and undos
 carry them."""
 
+import http.server
 import json
 import subprocess
+import threading
 import time
 
 from tests.harness import http_api, timing, worker_api
-from tests.harness.programs import OK, REJECTED, ROSTERCTL, USAGE
+from tests.harness.programs import OK, REJECTED, ROSTERCTL, UNKNOWN, USAGE
 
 CURSOR = "49" + "0" * 53 + "7"
 TIME, TIME_MS = "2020-01-01T00:00:00Z", 1_577_836_800_000
@@ -23,9 +25,10 @@ class Case(worker_api.Case):
         super().setUp()
         self.begin(shards=2)
 
-    def ctl(self, line, text="", status=OK):
+    def ctl(self, line, text="", status=OK, port=None):
+        port = port or self.cluster.admin_ports[1]
         done = subprocess.run(
-            [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *line.split()],
+            [ROSTERCTL, "-b", f"127.0.0.1:{port}", *line.split()],
             input=text,
             capture_output=True,
             text=True,
@@ -164,6 +167,23 @@ class Cursors(Case):
         self.assert_rejected(self.post_seek({"cursor": "a"}, id="x"), 409, "differs")
 
 
+class FailsOnce(http.server.BaseHTTPRequestHandler):
+    """Fails the first request, as during an election, and forwards the others to the node."""
+
+    def forward(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
+        self.server.methods.append(self.command)
+        if len(self.server.methods) == 1:
+            self.send_error(503)
+            return
+        response = http_api.send(self.server.node_port, self.command, self.path, body)
+        self.send_response(response.status)
+        self.end_headers()
+        self.wfile.write(response.body)
+
+    do_GET = do_POST = do_PUT = forward
+
+
 class StartTime(Case):
     def start_at_latest(self):
         before_ms = int(time.time() * 1000)
@@ -189,6 +209,33 @@ class StartTime(Case):
         self.assertEqual(self.positions(), [TIME_MS, TIME_MS])
         self.load(json.dumps({"started": ["jobs"]}))
         self.assertEqual(self.positions(), [OLDEST, OLDEST])
+
+    def test_an_import_lowers_it_before_the_offsets_although_a_read_fails(self):
+        self.start_at_latest()
+        self.save(text=CURSOR)
+        proxy = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), FailsOnce))
+        proxy.node_port = self.cluster.admin_ports[1]
+        proxy.methods = []
+        threading.Thread(target=proxy.serve_forever).start()
+        self.addCleanup(proxy.shutdown)
+
+        export = {**json.loads(self.export()), "start_times_ms": {"jobs": TIME_MS}}
+        self.ctl("group import g - --execute", json.dumps(export), port=proxy.server_port)
+        after_the_start = proxy.methods[proxy.methods.index("PUT") :]
+        self.assertIn("POST", after_the_start)
+        self.assertEqual(self.positions(), [CURSOR, TIME_MS])
+
+    def test_a_failed_import_says_whether_it_has_lowered_one(self):
+        self.start_at_latest()
+        self.save(text=CURSOR)
+        self.ctl("shard create mails a")
+        self.join(topic="mails", count=1, start="latest").leave()
+        export = json.loads(self.export())
+        for jobs_ms, status in (("invalid", REJECTED), (TIME_MS, UNKNOWN)):
+            export["start_times_ms"] = {"jobs": jobs_ms, "mails": "invalid"}
+            done = self.ctl("group import g - --execute", json.dumps(export), status)
+        self.assertIn("repeat the import", done.stderr)
+        self.assertEqual(self.positions(), [CURSOR, TIME_MS])
 
     def test_an_undo_restores_it(self):
         start_ms = self.start_at_latest()
