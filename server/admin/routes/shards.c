@@ -40,7 +40,7 @@ static void write_shard(struct buf *out,
         json_writer_number(out, shard->parents[i]);
     }
     json_writer_end_array(out);
-    if (parent_key_has_unlinked(topic, partition)) {
+    if (parent_key_needs_export(topic, partition)) {
         write_parent_keys(out, shard);
     }
 

@@ -87,6 +87,15 @@ static bool has_other_parents(const struct shard_names_request *request,
     return false;
 }
 
+/* Keys make no links to existing parents, so such a shard would not wait for them. */
+static bool is_created_by_keys(const struct shard_names_request *request,
+                               const struct topic *topic,
+                               int32_t position)
+{
+    bool is_new = declaration_find(topic, request->create[position], /*is_stream=*/true) < 0;
+    return is_new && declaration_is_by_keys(&request->declarations[position]);
+}
+
 struct request_error shard_parents_check(struct request *req,
                                          const struct topic *topic,
                                          struct arena *arena)
@@ -110,6 +119,9 @@ struct request_error shard_parents_check(struct request *req,
             return failure;
         }
         const char *problem = find_problem(request, &index, i);
+        if (problem == NULL && is_created_by_keys(request, topic, i)) {
+            problem = "has parent keys, so it must exist already";
+        }
         if (problem == NULL && has_other_parents(request, topic, &index, i)) {
             problem = "exists with other parents, and a different shard needs a different name";
         }

@@ -120,6 +120,29 @@ class Declaration(Case):
         self.ctl("topic", "import", "t", file, "--execute")
         self.declare("d b")
 
+    def test_an_import_tells_an_inherited_parent_from_a_declared_one(self):
+        self.post(create=["a"])
+        self.ctl("topic", "split", "t", "a=5", "--children", "b,c")
+        self.declare("d b")
+        self.post(delete=["b"])
+        self.wait_deleted("b")
+        self.declare("b", "d b")
+        self.assertEqual(self.shard("d")["parents"], [0, self.shard("b")["partition"]])
+
+        file = self.file(self.ctl("topic", "export", "t"))
+        self.ctl("topic", "delete", "--execute", "t")
+        self.ctl("topic", "import", "t", file, "--execute")
+        self.declare("b", "d b")
+
+    def test_parent_keys_do_not_create_a_child_that_would_not_wait(self):
+        self.declare("b a")
+        keys = self.shard("b")["parent_keys"]
+        self.declare("a")
+        response = self.post(400, create=[{"name": "c", "parent_keys": keys}])
+        self.assertIn("must exist", response["message"])
+        self.declare("c a")
+        self.finish(self.join("a"), "a", then="b c")
+
     def test_invalid_parent_keys_change_nothing(self):
         self.declare("a expired")
         before = self.page()

@@ -18,7 +18,7 @@ static bool is_linked(const struct topic *topic, const struct shard *child, uint
     return false;
 }
 
-bool parent_key_has_unlinked(const struct topic *topic, int32_t partition)
+bool parent_key_needs_export(const struct topic *topic, int32_t partition)
 {
     const struct shard *shard = lineage_shard(topic, partition);
     if (!shard->is_stream) {
@@ -29,7 +29,11 @@ bool parent_key_has_unlinked(const struct topic *topic, int32_t partition)
             return true;
         }
     }
-    return false;
+
+    /* An import would take an inherited parent for a declared one, which listings must name. */
+    bool has_one_key = (shard->parent_keys[0] != 0) != (shard->parent_keys[1] != 0);
+    bool has_two_links = shard->parents[1] >= 0;
+    return has_one_key && has_two_links;
 }
 
 struct span parent_key_format(uint64_t key, char buffer[static PARENT_KEY_DIGITS + 1])

@@ -10,9 +10,9 @@
 
 enum { PARENT_KEY_DIGITS = 16 };
 
-/* Whether the partition is a stream shard with a declared parent to which it has no link. Its keys
- * then do not follow from its links, and must be exported. */
-bool parent_key_has_unlinked(const struct topic *topic, int32_t partition);
+/* Whether the partition is a stream shard whose keys do not follow from its links. It has no link
+ * to a declared parent, or has inherited a link besides those to its declared parents. */
+bool parent_key_needs_export(const struct topic *topic, int32_t partition);
 
 /* Returns the text, which is stored in [buffer]. */
 struct span parent_key_format(uint64_t key, char buffer[static PARENT_KEY_DIGITS + 1]);
