@@ -147,17 +147,16 @@ static bool read_file(const char *name, const char *group, json_t *plan, json_t 
 }
 
 /* Appends the rows of the group's present offsets to [rows]. A missing group has none. */
-static void fetch_present(struct ctl *ctl, const char *group, json_t *rows)
+static enum ctl_status fetch_present(struct ctl *ctl, const char *group, json_t *rows)
 {
+    json_t *response = NULL;
     char *path = client_path("/v1/groups/", group, "/offsets");
-    json_t *response = client_probe(ctl->client, path);
-    if (json_is_string(json_object_get(response, "next"))) {
-        json_decref(response);
-        client_pages(ctl->client, path, "offsets", &response);
-    }
+    enum ctl_status status =
+        client_pages_ignoring(ctl->client, path, "offsets", "GROUP_ID_NOT_FOUND", &response);
     json_array_extend(rows, json_object_get(response, "offsets"));
     json_decref(response);
     free(path);
+    return status;
 }
 
 /* Returns the index of the row's topic in [topics], or the size of that list. */
@@ -260,14 +259,19 @@ static enum ctl_status import_starts(struct ctl *ctl,
                                      json_t *started)
 {
     json_t *present = json_array();
-    fetch_present(ctl, group, present);
-    warn_of_kept_offsets(present, plan, started);
-    drop_started(present, started);
+    enum ctl_status status = fetch_present(ctl, group, present);
+    if (status == CTL_OK) {
+        warn_of_kept_offsets(present, plan, started);
+        drop_started(present, started);
+    }
     json_decref(present);
     if (!ctl->executes) {
-        return CTL_OK;
+        return status;
     }
-    enum ctl_status status = start_topics(ctl, group, started);
+
+    if (status == CTL_OK) {
+        status = start_topics(ctl, group, started);
+    }
     if (status != CTL_OK) {
         ctl_error(
             "the offsets are set, but the group's start is not; if its workers start at the "
@@ -283,14 +287,8 @@ static enum ctl_status find_earlier_starts(struct ctl *ctl,
                                            const json_t *started,
                                            json_t *earlier)
 {
-    /* Unlike in fetch_present(), a failed read must not pass for a group without a start. */
-    json_t *response = NULL;
-    char *path = client_path("/v1/groups/", group, "/offsets");
-    enum ctl_status status =
-        client_pages_ignoring(ctl->client, path, "offsets", "GROUP_ID_NOT_FOUND", &response);
-    free(path);
-
-    const json_t *present = json_object_get(response, "offsets");
+    json_t *present = json_array();
+    enum ctl_status status = fetch_present(ctl, group, present);
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         json_t *start = json_array_get(started, find_topic(started, row));
@@ -302,7 +300,7 @@ static enum ctl_status find_earlier_starts(struct ctl *ctl,
             json_array_append(earlier, start);
         }
     }
-    json_decref(response);
+    json_decref(present);
     return status;
 }
 

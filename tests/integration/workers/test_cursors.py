@@ -210,14 +210,26 @@ class StartTime(Case):
         self.load(json.dumps({"started": ["jobs"]}))
         self.assertEqual(self.positions(), [OLDEST, OLDEST])
 
-    def test_an_import_lowers_it_before_the_offsets_although_a_read_fails(self):
-        self.start_at_latest()
-        self.save(text=CURSOR)
+    def start_failing_proxy(self):
         proxy = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), FailsOnce))
         proxy.node_port = self.cluster.admin_ports[1]
         proxy.methods = []
         threading.Thread(target=proxy.serve_forever).start()
         self.addCleanup(proxy.shutdown)
+        return proxy
+
+    def test_an_import_warns_of_kept_offsets_although_a_read_fails(self):
+        self.start_at_latest()
+        self.save(text=CURSOR)
+        proxy = self.start_failing_proxy()
+        export = json.dumps({"started": ["jobs"]})
+        done = self.ctl("group import g - --execute", export, port=proxy.server_port)
+        self.assertIn("have an offset here but none in the file: 1", done.stderr)
+
+    def test_an_import_lowers_it_before_the_offsets_although_a_read_fails(self):
+        self.start_at_latest()
+        self.save(text=CURSOR)
+        proxy = self.start_failing_proxy()
 
         export = {**json.loads(self.export()), "start_times_ms": {"jobs": TIME_MS}}
         self.ctl("group import g - --execute", json.dumps(export), port=proxy.server_port)
