@@ -120,6 +120,7 @@ add_library(core STATIC
     group/policy/seek_request.c
     group/policy/seek_select.c
     group/policy/seek_status.c
+    group/policy/start_request.c
     group/runtime/join_request.c
     group/runtime/member_id.c
     group/runtime/member_principal.c
@@ -161,9 +162,9 @@ add_library(core STATIC
     offsets/offset_history.c
     offsets/rewind.c
     request/access.c
-    request/audit.c
     request/audit_event.c
     request/authorize.c
+    request/change_set.c
     request/costly_writes.c
     request/effect.c
     request/group_claim.c
@@ -292,7 +293,6 @@ add_library(core STATIC
     topics/shard_requests.c
     topics/shard_scan.c
     topics/shard_seal.c
-    topics/shard_start.c
     topics/topics.c
     view/group_view.c
     view/member_view.c

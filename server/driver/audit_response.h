@@ -1,6 +1,6 @@
 /* Derives audit events from Kafka responses, in addition to the changes that the coordinator logs
- * (core/request/audit.h): failed admin operations, commits by non-members, and members that leave
- * or are removed. */
+ * (core/request/change_set.h): failed admin operations, commits by non-members, and members that
+ * leave or are removed. */
 #ifndef SERVER_AUDIT_RESPONSE_H
 #define SERVER_AUDIT_RESPONSE_H
 

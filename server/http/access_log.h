@@ -2,7 +2,7 @@
  * are logged only at the debug level.
  *
  * Writes and backups also go to the audit log, unless the coordinator has already audited the
- * change (core/request/audit.h). */
+ * change (core/request/change_set.h). */
 #ifndef SERVER_HTTP_ACCESS_LOG_H
 #define SERVER_HTTP_ACCESS_LOG_H
 

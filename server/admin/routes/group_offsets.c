@@ -147,7 +147,7 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
         json_writer_set_text(out, "name", item->label.name);
     }
     if (item->is_upstream) {
-        json_writer_set_bool(out, "is_kafkas", true);
+        json_writer_set_bool(out, "is_upstream", true);
         json_writer_set_optional(out, "start", lag->start);
     }
     if (item->is_started) {

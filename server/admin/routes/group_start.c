@@ -14,7 +14,7 @@
 
 void group_start_begin(struct exchange *exchange)
 {
-    struct shard_start_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct group_start_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct span at;
     request->topic = SPAN_NULL;
     if (!body_has_only(exchange, exchange->json, "at topic start_time_ms")) {
@@ -55,12 +55,12 @@ void group_start_begin(struct exchange *exchange)
     }
     request->group_id = exchange->parts[0];
     request->at = (int8_t)start;
-    exchange_call(exchange, SHARD_REQUEST_ShardStart, 0, request);
+    exchange_call(exchange, SHARD_REQUEST_GroupStart, 0, request);
 }
 
 void group_start_respond(struct exchange *exchange, const void *response)
 {
-    const struct shard_start_response *set = response;
+    const struct group_start_response *set = response;
     if (set->error_code == KAFKA_NONE) {
         respond_no_content(exchange);
     } else {

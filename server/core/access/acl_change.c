@@ -11,7 +11,7 @@ bool acl_change_rejects(struct coordinator *c, struct request *req, int32_t item
         request_reject(c, req, KAFKA_SECURITY_DISABLED);
         return true;
     }
-    return audit_rejects_count(c, req, items);
+    return change_set_rejects_count(c, req, items);
 }
 
 _Static_assert(LIMIT_CHANGES == 1000 && LIMIT_ACLS == 20000, "the texts below say so");
@@ -34,17 +34,21 @@ struct span acl_change_text(int16_t error)
     }
 }
 
-void acl_change_add(struct audit *audit, int32_t item, const struct acl *acl, bool is_deleted)
+void acl_change_add(struct change_set *change_set,
+                    int32_t item,
+                    const struct acl *acl,
+                    bool is_deleted)
 {
     struct record_acl record = {.is_deleted = is_deleted, ACL_FIELDS(acl)};
-    audit->awaits_propagation = true;
-    audit_add(audit, item, RECORD_ACL, &record,
-              "%s %s=%s pattern=%s permission=%s operation=%s principal=%s from=%s",
-              is_deleted ? "acl_deleted" : "acl_created",
-              acl_value_name(ACL_FIELD_RESOURCE, acl->resource),
-              effect_text(audit->effects, acl->name),
-              acl_value_name(ACL_FIELD_PATTERN, acl->pattern),
-              acl_value_name(ACL_FIELD_PERMISSION, acl->permission),
-              acl_value_name(ACL_FIELD_OPERATION, acl->operation),
-              effect_text(audit->effects, acl->principal), effect_text(audit->effects, acl->host));
+    change_set->awaits_propagation = true;
+    change_set_add(change_set, item, RECORD_ACL, &record,
+                   "%s %s=%s pattern=%s permission=%s operation=%s principal=%s from=%s",
+                   is_deleted ? "acl_deleted" : "acl_created",
+                   acl_value_name(ACL_FIELD_RESOURCE, acl->resource),
+                   effect_text(change_set->effects, acl->name),
+                   acl_value_name(ACL_FIELD_PATTERN, acl->pattern),
+                   acl_value_name(ACL_FIELD_PERMISSION, acl->permission),
+                   acl_value_name(ACL_FIELD_OPERATION, acl->operation),
+                   effect_text(change_set->effects, acl->principal),
+                   effect_text(change_set->effects, acl->host));
 }

@@ -6,7 +6,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/response.h"
 #include "server/core/state/security/quotas.h"
@@ -110,12 +110,12 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 void alter_client_quotas_handle(struct coordinator *c, struct request *req)
 {
     const struct alter_client_quotas_request *request = req->body;
-    if (audit_rejects_count(c, req, request->entries_count)) {
+    if (change_set_rejects_count(c, req, request->entries_count)) {
         return;
     }
 
     struct alter_client_quotas_response *response = alter_client_quotas_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     for (int32_t i = 0; i < request->entries_count; i++) {
         struct change change;
         const char *problem = read_entry(req, &request->entries[i], &change);
@@ -127,12 +127,12 @@ void alter_client_quotas_handle(struct coordinator *c, struct request *req)
                                           .values = change.values, .values_count = QUOTA_KEYS};
             char line[AUDIT_MESSAGE_BYTES];
             describe(&c->effects, &record, line);
-            audit_add(audit, i, RECORD_QUOTA, &record, "%s", line);
+            change_set_add(change_set, i, RECORD_QUOTA, &record, "%s", line);
         }
     }
 
-    audit->awaits_propagation = true;
-    audit_propose_items(c, audit, req, reject_item);
+    change_set->awaits_propagation = true;
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 void *alter_client_quotas_error(struct request *req, int16_t error)

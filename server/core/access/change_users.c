@@ -2,7 +2,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
@@ -188,7 +188,7 @@ void change_users_handle(struct coordinator *c, struct request *req)
 
     /* The response has one result per user, so it also serves as the list of distinct users. */
     struct alter_users_response *response = change_users_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     int32_t scan_budget = LIMIT_ACLS;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct alter_users_response_result *result = &response->results[i];
@@ -200,13 +200,14 @@ void change_users_handle(struct coordinator *c, struct request *req)
         set_error(result, failure);
         if (failure.error == KAFKA_NONE) {
             warn_of_acls(c, &plan, &scan_budget);
-            audit_add(audit, i, RECORD_USER, &plan.record, "user_changed user=%s set=%s removed=%s",
-                      effect_text(&c->effects, result->user),
-                      list_mechanisms(plan.named & ~plan.record.removed),
-                      list_mechanisms(plan.record.removed));
+            change_set_add(change_set, i, RECORD_USER, &plan.record,
+                           "user_changed user=%s set=%s removed=%s",
+                           effect_text(&c->effects, result->user),
+                           list_mechanisms(plan.named & ~plan.record.removed),
+                           list_mechanisms(plan.record.removed));
         }
     }
-    audit_propose_items(c, audit, req, reject_item);
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 static bool has_result(const struct alter_users_response *response, struct span name)

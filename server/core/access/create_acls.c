@@ -15,15 +15,18 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
         (struct create_acls_response_result){error, acl_change_text(error)};
 }
 
-static void create(const struct coordinator *c, struct audit *audit, int32_t item, struct acl acl)
+static void create(const struct coordinator *c,
+                   struct change_set *change_set,
+                   int32_t item,
+                   struct acl acl)
 {
-    struct create_acls_response *response = audit->response;
+    struct create_acls_response *response = change_set->response;
     const char *problem = acl_validate(&acl);
     if (problem != NULL) {
         response->results[item] =
             (struct create_acls_response_result){KAFKA_INVALID_REQUEST, span_from_cstr(problem)};
     } else if (!acls_contains(acls_of(c->state), &acl)) {
-        acl_change_add(audit, item, &acl, /* is_deleted */ false);
+        acl_change_add(change_set, item, &acl, /* is_deleted */ false);
     }
 }
 
@@ -33,22 +36,22 @@ void create_acls_handle(struct coordinator *c, struct request *req)
     if (acl_change_rejects(c, req, request->creations_count)) {
         return;
     }
-    struct audit *audit = audit_new(c, req, create_acls_error(req, KAFKA_NONE));
+    struct change_set *change_set = change_set_new(c, req, create_acls_error(req, KAFKA_NONE));
 
     /* Denials come first: if LIMIT_ACLS is reached, no grant is left without its exceptions. */
     for (int32_t i = 0; i < request->creations_count; i++) {
         struct acl acl = ACL_OF(&request->creations[i]);
         if (acl.permission != ACL_ALLOW) {
-            create(c, audit, i, acl);
+            create(c, change_set, i, acl);
         }
     }
     for (int32_t i = 0; i < request->creations_count; i++) {
         struct acl acl = ACL_OF(&request->creations[i]);
         if (acl.permission == ACL_ALLOW) {
-            create(c, audit, i, acl);
+            create(c, change_set, i, acl);
         }
     }
-    audit_propose_items(c, audit, req, reject_item);
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 void *create_acls_error(struct request *req, int16_t error)

@@ -75,11 +75,12 @@ void delete_acls_handle(struct coordinator *c, struct request *req)
         result->error_message = span_from_cstr(problem);
     }
 
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     for (int32_t i = 0; i < deletion->count; i++) {
-        acl_change_add(audit, AUDIT_NO_ITEM, &ACL_OF(&deletion->matches[i]), /* is_deleted */ true);
+        acl_change_add(change_set, CHANGE_SET_NO_ITEM, &ACL_OF(&deletion->matches[i]),
+                       /* is_deleted */ true);
     }
-    audit_propose_items(c, audit, req, NULL);
+    change_set_propose_items(c, change_set, req, NULL);
 }
 
 void *delete_acls_error(struct request *req, int16_t error)

@@ -4,7 +4,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/response.h"
 
@@ -22,12 +22,13 @@ void raise_epoch_handle(struct coordinator *c, struct request *req)
 {
     const struct record_owner_epoch *record = req->body;
     uint64_t present = state_totals(c->state)->owner_epoch;
-    struct audit *audit = audit_new(c, req, raise_epoch_error(req, KAFKA_NONE));
+    struct change_set *change_set = change_set_new(c, req, raise_epoch_error(req, KAFKA_NONE));
     if (record->owner_epoch > present) {
-        audit_add(audit, 0, RECORD_OWNER_EPOCH, record,
-                  "owner_epoch_raised from=%" PRIu64 " to=%" PRIu64, present, record->owner_epoch);
+        change_set_add(change_set, 0, RECORD_OWNER_EPOCH, record,
+                       "owner_epoch_raised from=%" PRIu64 " to=%" PRIu64, present,
+                       record->owner_epoch);
     }
-    audit_propose_items(c, audit, req, reject);
+    change_set_propose_items(c, change_set, req, reject);
 }
 
 void *raise_epoch_error(struct request *req, int16_t error)

@@ -3,7 +3,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/cluster/nodes.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/response.h"
 
@@ -49,15 +49,15 @@ void raise_level_handle(struct coordinator *c, struct request *req)
     const struct raise_level_request *request = req->body;
     int32_t present = state_totals(c->state)->feature_level;
     struct request_error *response = raise_level_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     *response = check(c, req, present);
     if (response->error == KAFKA_NONE && request->level > present) {
         struct record_feature_level record = {request->level};
-        audit_add(audit, 0, RECORD_FEATURE_LEVEL, &record, "feature_level_raised from=%d to=%d",
-                  present, request->level);
+        change_set_add(change_set, 0, RECORD_FEATURE_LEVEL, &record,
+                       "feature_level_raised from=%d to=%d", present, request->level);
     }
     /* Without a record this is a read barrier, so a rejection is not based on stale state. */
-    audit_propose_items(c, audit, req, overtaken);
+    change_set_propose_items(c, change_set, req, overtaken);
 }
 
 void *raise_level_error(struct request *req, int16_t error)

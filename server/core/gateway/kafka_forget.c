@@ -4,7 +4,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/kafka_requests.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/kafka_cluster.h"
 
@@ -14,8 +14,8 @@ static void batch_done(struct coordinator *c,
                        int count)
 {
     struct request *req = proposal->req;
-    audit_log(proposal->data, apply_results, count);
-    audit_free(proposal->data);
+    change_set_log(proposal->data, apply_results, count);
+    change_set_free(proposal->data);
     if (req == NULL) {
         return;
     }
@@ -34,15 +34,15 @@ void kafka_forget_handle(struct coordinator *c, struct request *req)
 {
     const struct kafka_forget_request *request = req->body;
     const struct kafka_cluster *known = kafka_cluster_of(c->state);
-    struct audit *audit = audit_new(c, req, NULL);
+    struct change_set *change_set = change_set_new(c, req, NULL);
     if (known != NULL && span_equal(known->record.cluster_id, request->cluster_id)) {
-        audit_add(audit, AUDIT_NO_ITEM, RECORD_KAFKA_FORGOTTEN,
-                  &(struct record_kafka_forgotten){request->cluster_id},
-                  "kafka_forgotten cluster=%s topics_before=%" PRIu64,
-                  effect_text(&c->effects, request->cluster_id),
-                  state_totals(c->state)->kafka_topics);
+        change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_KAFKA_FORGOTTEN,
+                       &(struct record_kafka_forgotten){request->cluster_id},
+                       "kafka_forgotten cluster=%s topics_before=%" PRIu64,
+                       effect_text(&c->effects, request->cluster_id),
+                       state_totals(c->state)->kafka_topics);
     }
-    audit_propose(c, audit, req, batch_done);
+    change_set_propose(c, change_set, req, batch_done);
 }
 
 void *kafka_forget_error(struct request *req, int16_t error)

@@ -13,7 +13,7 @@
 #define BODY(name_) HEAD(name_, 0, 9, 0)
 #define SCHEMA_ROWS "server/core/state/records/offset_sync_requests.def"
 #include "rpc/kafka/schema_tables.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/state/group_routes.h"
 #undef BODY
 
@@ -206,11 +206,11 @@ static void route(struct coordinator *c, struct request *req, const struct group
         }
     }
 
-    struct audit *audit = audit_new(c, req, offset_sync_error(req, KAFKA_NONE));
-    audit_add(audit, 0, RECORD_GROUP_ROUTED, &record, "group_routed group=%s route=%s",
-              effect_text(&c->effects, request->group_id), group_routes_kind_name(kind));
-    audit->awaits_propagation = true;
-    audit_propose_items(c, audit, req, reject_route);
+    struct change_set *change_set = change_set_new(c, req, offset_sync_error(req, KAFKA_NONE));
+    change_set_add(change_set, 0, RECORD_GROUP_ROUTED, &record, "group_routed group=%s route=%s",
+                   effect_text(&c->effects, request->group_id), group_routes_kind_name(kind));
+    change_set->awaits_propagation = true;
+    change_set_propose_items(c, change_set, req, reject_route);
 }
 
 static void mark_mirrored(struct coordinator *c, struct request *req, const struct group *group)

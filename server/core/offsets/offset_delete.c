@@ -3,7 +3,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
@@ -61,7 +61,7 @@ static bool has_partition(const struct topic *topic, int32_t partition)
 static void decide_topic(struct coordinator *c,
                          struct request *req,
                          const struct group *group,
-                         struct audit *audit,
+                         struct change_set *change_set,
                          bool is_subscribed,
                          const struct offset_delete_request_topic *requested,
                          struct offset_delete_response_topic *response)
@@ -101,10 +101,10 @@ static void decide_topic(struct coordinator *c,
     if (record.partitions_count > 0 || record.leaves_topic) {
         record.topic = topic->id;
         /* The change's item is its number of offsets, which delete_done() counts. */
-        audit_add(audit, record.partitions_count, RECORD_OFFSETS_DELETED, &record,
-                  "offsets_deleted group=%s topic=%s count=%d reason=operator",
-                  effect_text(&c->effects, group->name), effect_text(&c->effects, topic->name),
-                  record.partitions_count);
+        change_set_add(change_set, record.partitions_count, RECORD_OFFSETS_DELETED, &record,
+                       "offsets_deleted group=%s topic=%s count=%d reason=operator",
+                       effect_text(&c->effects, group->name), effect_text(&c->effects, topic->name),
+                       record.partitions_count);
     }
 }
 
@@ -113,24 +113,24 @@ static void delete_done(struct coordinator *c,
                         const struct apply_result *apply_results,
                         int count)
 {
-    struct audit *audit = proposal->data;
+    struct change_set *change_set = proposal->data;
     int16_t error = KAFKA_NONE;
-    audit_log(audit, apply_results, count);
+    change_set_log(change_set, apply_results, count);
     for (int i = 0; i < count; i++) {
         if (apply_results[i].error == KAFKA_NONE) {
-            c->counters.offsets_deleted += (uint64_t)audit->changes[i].item;
+            c->counters.offsets_deleted += (uint64_t)change_set->changes[i].item;
         } else {
             error = apply_results[i].error; /* the group was deleted in the meantime */
         }
     }
     if (proposal->req != NULL) {
-        const void *response = audit->response;
+        const void *response = change_set->response;
         if (error != KAFKA_NONE) {
             response = offset_delete_error(proposal->req, error);
         }
         response_items(c, proposal->req, response);
     }
-    audit_free(audit);
+    change_set_free(change_set);
 }
 
 static int32_t count_partitions(const struct offset_delete_request *request)
@@ -146,10 +146,10 @@ static int32_t count_partitions(const struct offset_delete_request *request)
 static void decide_topics(struct coordinator *c,
                           struct request *req,
                           const struct group_slot *slot,
-                          struct audit *audit)
+                          struct change_set *change_set)
 {
     const struct offset_delete_request *request = req->body;
-    struct offset_delete_response *response = audit->response;
+    struct offset_delete_response *response = change_set->response;
     const bool *subscribed = find_subscribed(c, req, slot->committed);
     response->topics_count = request->topics_count;
     response->topics =
@@ -158,7 +158,7 @@ static void decide_topics(struct coordinator *c,
     bool is_in_use = false;
     for (int32_t i = 0; i < request->topics_count; i++) {
         is_in_use = is_in_use || subscribed[i];
-        decide_topic(c, req, slot->committed, audit, subscribed[i], &request->topics[i],
+        decide_topic(c, req, slot->committed, change_set, subscribed[i], &request->topics[i],
                      &response->topics[i]);
     }
     if (is_in_use) {
@@ -173,7 +173,7 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
         request_reject(c, req, KAFKA_INVALID_GROUP_ID);
         return;
     }
-    if (audit_rejects_count(c, req, request->topics_count)) {
+    if (change_set_rejects_count(c, req, request->topics_count)) {
         return;
     }
     if (count_partitions(request) > LIMIT_COMMIT_PARTITIONS) {
@@ -192,15 +192,15 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
         }
     }
 
-    struct audit *audit = audit_new(c, req, offset_delete_error(req, error));
+    struct change_set *change_set = change_set_new(c, req, offset_delete_error(req, error));
     if (error == KAFKA_NONE) {
-        decide_topics(c, req, slot, audit);
+        decide_topics(c, req, slot, change_set);
     } else if (error == KAFKA_NON_EMPTY_GROUP) {
         runtime_log_in_use(c, slot, req);
     }
 
     /* Without records this is a read barrier, so no error is based on stale state. */
-    audit_propose(c, audit, req, delete_done);
+    change_set_propose(c, change_set, req, delete_done);
 }
 
 void *offset_delete_error(struct request *req, int16_t error)

@@ -73,7 +73,7 @@ static void fail(struct coordinator *c, struct proposal *proposal, int16_t error
     proposal->req = NULL;
     if (req != NULL) {
         if (is_rejected) {
-            req->is_audited = false; /* audit.h logs nothing for a rejected proposal */
+            req->is_audited = false; /* change_set.h logs nothing for a rejected proposal */
         }
         ready_error(c, req, error);
     }

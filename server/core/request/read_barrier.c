@@ -33,7 +33,7 @@ static void shared_failed(struct coordinator *c,
     while (shared->requests.count > 0) {
         struct request *req = request_list_pop(&shared->requests);
         if (is_rejected) {
-            req->is_audited = false; /* audit.h logs nothing for a rejected proposal */
+            req->is_audited = false; /* change_set.h logs nothing for a rejected proposal */
             ready_error(c, req, error);
         } else {
             c->counters.proposals_timed_out++;

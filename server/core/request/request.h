@@ -109,7 +109,7 @@ struct request {
 
     /* Results besides the response. */
     bool drops_connection; /* the server closes the connection without a response */
-    bool is_audited;       /* audit.h logs its changes */
+    bool is_audited;       /* change_set.h logs its changes */
     int32_t throttle_ms;   /* throttle time for the response (rate_quota.h) */
 
     /* The data of single modules. */

@@ -3,8 +3,8 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/containers/repeated.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/rate_quota.h"
 #include "server/core/topics/topics.h"
 
@@ -69,15 +69,16 @@ static struct request_error check_topic(struct coordinator *c,
 
 static void grow(struct coordinator *c,
                  struct request *req,
-                 struct audit *audit,
+                 struct change_set *change_set,
                  int32_t item,
                  const struct create_partitions_request_topic *requested)
 {
     const struct topic *topic = state_topic(c->state, requested->name);
     rate_quota_charge_mutation(c, req, requested->count - topic->partitions_count);
     struct record_topic_grown record = {.topic = topic->id, .partitions = requested->count};
-    audit_add(audit, item, RECORD_TOPIC_GROWN, &record, "topic_grown topic=%s from=%d to=%d",
-              effect_text(&c->effects, topic->name), topic->partitions_count, requested->count);
+    change_set_add(change_set, item, RECORD_TOPIC_GROWN, &record,
+                   "topic_grown topic=%s from=%d to=%d", effect_text(&c->effects, topic->name),
+                   topic->partitions_count, requested->count);
 }
 
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
@@ -94,12 +95,12 @@ void create_partitions_handle(struct coordinator *c, struct request *req)
 {
     const struct create_partitions_request *request = req->body;
     int32_t count = request->topics_count;
-    if (audit_rejects_count(c, req, count)) {
+    if (change_set_rejects_count(c, req, count)) {
         return;
     }
 
     struct create_partitions_response *response = create_partitions_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     struct span *names = arena_alloc(req->arena, sizeof *names * (size_t)count);
     for (int32_t i = 0; i < count; i++) {
         names[i] = request->topics[i].name;
@@ -114,10 +115,10 @@ void create_partitions_handle(struct coordinator *c, struct request *req)
         struct request_error failure = check_topic(c, req, &request->topics[i]);
         set_result(&response->results[i], failure);
         if (failure.error == KAFKA_NONE && !request->validate_only) {
-            grow(c, req, audit, i, &request->topics[i]);
+            grow(c, req, change_set, i, &request->topics[i]);
         }
     }
-    audit_propose_items(c, audit, req, reject_item);
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 void *create_partitions_error(struct request *req, int16_t error)

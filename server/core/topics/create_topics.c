@@ -7,8 +7,8 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/containers/repeated.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/rate_quota.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/topics/topics.h"
@@ -97,7 +97,7 @@ static struct request_error check_topic(struct coordinator *c,
 
 static void create(struct coordinator *c,
                    struct request *req,
-                   struct audit *audit,
+                   struct change_set *change_set,
                    int32_t item,
                    struct create_topics_response_topic *result)
 {
@@ -109,8 +109,9 @@ static void create(struct coordinator *c,
         .partitions = result->num_partitions,
         .creator = state_quota_account(c, req),
     };
-    audit_add(audit, item, RECORD_TOPIC_CREATED, &record, "topic_created topic=%s partitions=%d",
-              effect_text(&c->effects, record.name), record.partitions);
+    change_set_add(change_set, item, RECORD_TOPIC_CREATED, &record,
+                   "topic_created topic=%s partitions=%d", effect_text(&c->effects, record.name),
+                   record.partitions);
 }
 
 /* A concurrent request created the topic after the check. */
@@ -129,7 +130,7 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 void create_topics_handle(struct coordinator *c, struct request *req)
 {
     const struct create_topics_request *request = req->body;
-    if (audit_rejects_count(c, req, request->topics_count)) {
+    if (change_set_rejects_count(c, req, request->topics_count)) {
         return;
     }
 
@@ -140,7 +141,7 @@ void create_topics_handle(struct coordinator *c, struct request *req)
     const uint8_t *is_repeated = repeated_names(req->arena, names, request->topics_count);
 
     struct create_topics_response *response = create_topics_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct create_topics_request_topic *requested = &request->topics[i];
         struct create_topics_response_topic *result = &response->topics[i];
@@ -151,10 +152,10 @@ void create_topics_handle(struct coordinator *c, struct request *req)
         struct request_error failure = check_topic(c, req, requested, result);
         set_error(result, failure);
         if (failure.error == KAFKA_NONE && !request->validate_only) {
-            create(c, req, audit, i, result);
+            create(c, req, change_set, i, result);
         }
     }
-    audit_propose_items(c, audit, req, reject_item);
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 void *create_topics_error(struct request *req, int16_t error)

@@ -5,8 +5,8 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/containers/repeated.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/rate_quota.h"
 #include "server/core/topics/topics.h"
 
@@ -130,11 +130,11 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 
 void delete_topics_handle(struct coordinator *c, struct request *req)
 {
-    if (audit_rejects_count(c, req, count_of(req))) {
+    if (change_set_rejects_count(c, req, count_of(req))) {
         return;
     }
     struct delete_topics_response *response = delete_topics_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
+    struct change_set *change_set = change_set_new(c, req, response);
     const struct topic **topics = find_topics(c, req, response);
     reject_repeated(req, response, topics);
 
@@ -147,12 +147,12 @@ void delete_topics_handle(struct coordinator *c, struct request *req)
         if (failure.error == KAFKA_NONE) {
             rate_quota_charge_mutation(c, req, topics[i]->partitions_count);
             struct record_topic_deleted record = {.topic = topics[i]->id};
-            audit_add(audit, i, RECORD_TOPIC_DELETED, &record,
-                      "topic_deleted topic=%s partitions=%d reason=operator",
-                      effect_text(&c->effects, topics[i]->name), topics[i]->partitions_count);
+            change_set_add(change_set, i, RECORD_TOPIC_DELETED, &record,
+                           "topic_deleted topic=%s partitions=%d reason=operator",
+                           effect_text(&c->effects, topics[i]->name), topics[i]->partitions_count);
         }
     }
-    audit_propose_items(c, audit, req, reject_item);
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 void *delete_topics_error(struct request *req, int16_t error)

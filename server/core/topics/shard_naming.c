@@ -11,8 +11,8 @@
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/topic/declaration.h"
@@ -170,7 +170,7 @@ static bool changes_weight(const struct shard_names_request *request,
 static struct request_error add_named(struct coordinator *c,
                                       struct request *req,
                                       const struct topic *topic,
-                                      struct audit *audit)
+                                      struct change_set *change_set)
 {
     const struct shard_names_request *request = req->body;
     struct name_list list = current_list(req);
@@ -218,10 +218,10 @@ static struct request_error add_named(struct coordinator *c,
 
     bool creates = topic == NULL || new_count > 0;
     if (creates || record.names_count > 0) {
-        audit_add(audit, LIST_CREATE, RECORD_SHARDS_NAMED, &record,
-                  "%s topic=%s names=%s count=%" PRId32, creates ? "shards_created" : event,
-                  effect_text(&c->effects, request->topic),
-                  join_names(req, names, record.names_count), record.names_count);
+        change_set_add(change_set, LIST_CREATE, RECORD_SHARDS_NAMED, &record,
+                       "%s topic=%s names=%s count=%" PRId32, creates ? "shards_created" : event,
+                       effect_text(&c->effects, request->topic),
+                       join_names(req, names, record.names_count), record.names_count);
     }
     return REQUEST_ERROR_NONE;
 }
@@ -229,7 +229,7 @@ static struct request_error add_named(struct coordinator *c,
 static void add_deleted(struct coordinator *c,
                         struct request *req,
                         const struct topic *topic,
-                        struct audit *audit)
+                        struct change_set *change_set)
 {
     const struct shard_names_request *request = req->body;
     struct name_list list = current_list(req);
@@ -247,11 +247,11 @@ static void add_deleted(struct coordinator *c,
         }
     }
     if (record.names_count > 0) {
-        audit_add(audit, (int32_t)list.kind, RECORD_SHARDS_DELETED, &record,
-                  "%s topic=%s names=%s count=%" PRId32,
-                  record.unlists ? "shards_unlisted" : "shards_deleted",
-                  effect_text(&c->effects, topic->name), join_names(req, names, record.names_count),
-                  record.names_count);
+        change_set_add(change_set, (int32_t)list.kind, RECORD_SHARDS_DELETED, &record,
+                       "%s topic=%s names=%s count=%" PRId32,
+                       record.unlists ? "shards_unlisted" : "shards_deleted",
+                       effect_text(&c->effects, topic->name),
+                       join_names(req, names, record.names_count), record.names_count);
     }
 }
 
@@ -347,20 +347,20 @@ static void list_applied(struct coordinator *c,
                          const struct apply_result *apply_results,
                          int count)
 {
-    struct audit *audit = proposal->data;
+    struct change_set *change_set = proposal->data;
     struct request *req = proposal->req;
-    struct shard_names_response *response = audit->response;
+    struct shard_names_response *response = change_set->response;
 
     /* A list that changes nothing has no record. A result's id is the number of its shards. */
     struct apply_result apply_result = count == 0 ? (struct apply_result){0} : apply_results[0];
-    enum list_kind kind = count == 0 ? LIST_CREATE : (enum list_kind)audit->changes[0].item;
+    enum list_kind kind = count == 0 ? LIST_CREATE : (enum list_kind)change_set->changes[0].item;
     if (kind == LIST_DELETE) {
         c->counters.shards_deleted += apply_result.id;
     } else if (kind == LIST_CREATE) {
         c->counters.shards_created += apply_result.id;
     }
-    audit_log(audit, apply_results, count);
-    audit_free(audit);
+    change_set_log(change_set, apply_results, count);
+    change_set_free(change_set);
     reclaim_start(c);
     if (req == NULL) {
         return;
@@ -496,7 +496,9 @@ static bool is_denied(struct coordinator *c, struct request *req)
     return false;
 }
 
-static struct request_error decide(struct coordinator *c, struct request *req, struct audit *audit)
+static struct request_error decide(struct coordinator *c,
+                                   struct request *req,
+                                   struct change_set *change_set)
 {
     const struct shard_names_request *request = req->body;
     const struct topic *topic;
@@ -522,10 +524,10 @@ static struct request_error decide(struct coordinator *c, struct request *req, s
         if (failure.error != KAFKA_NONE) {
             return failure;
         }
-        return add_named(c, req, topic, audit);
+        return add_named(c, req, topic, change_set);
     }
     if (topic != NULL) {
-        add_deleted(c, req, topic, audit);
+        add_deleted(c, req, topic, change_set);
     }
     return missing;
 }
@@ -555,18 +557,18 @@ static int64_t apply_cost(struct coordinator *c, const struct request *req)
     return cost * (1 + (int64_t)state_totals(c->state)->groups);
 }
 
-static void propose(struct coordinator *c, struct request *req, struct audit *audit)
+static void propose(struct coordinator *c, struct request *req, struct change_set *change_set)
 {
-    int64_t cost = audit->count == 0 ? 0 : apply_cost(c, req);
+    int64_t cost = change_set->count == 0 ? 0 : apply_cost(c, req);
     if (costly_writes_delay(c, req, cost)) {
-        audit_free(audit);
+        change_set_free(change_set);
         return;
     }
     if (current_list(req).kind == LIST_CREATE) {
         const struct shard_names_request *request = req->body;
         shard_parents_note_proposal(c, req, state_topic(c->state, request->topic));
     }
-    audit_propose(c, audit, req, list_applied);
+    change_set_propose(c, change_set, req, list_applied);
 }
 
 void shard_naming_handle(struct coordinator *c, struct request *req)
@@ -590,13 +592,14 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
         return;
     }
 
-    struct audit *audit = audit_new(c, req, (void *)(uintptr_t)req->deferred.response);
-    struct request_error failure = decide(c, req, audit);
+    struct change_set *change_set =
+        change_set_new(c, req, (void *)(uintptr_t)req->deferred.response);
+    struct request_error failure = decide(c, req, change_set);
     if (failure.error == KAFKA_NONE) {
-        propose(c, req, audit);
+        propose(c, req, change_set);
         return;
     }
-    audit_free(audit);
+    change_set_free(change_set);
     /* The read barrier also advances the state's timestamp, so a partition number may be reusable
      * when the request is handled again. */
     if (!read_barrier_delays(c, req)) {

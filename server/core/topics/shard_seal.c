@@ -6,7 +6,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/state/state_size.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/lineage_walk.h"
@@ -304,11 +304,11 @@ static void seal_done(struct coordinator *c,
                       const struct apply_result *apply_results,
                       int count)
 {
-    struct audit *audit = proposal->data;
+    struct change_set *change_set = proposal->data;
     struct request *req = proposal->req;
     int16_t error = apply_results[0].error;
-    audit_log(audit, apply_results, count);
-    audit_free(audit);
+    change_set_log(change_set, apply_results, count);
+    change_set_free(change_set);
     if (error == KAFKA_NONE) {
         c->counters.shards_sealed++;
     }
@@ -375,10 +375,11 @@ void shard_seal_handle(struct coordinator *c, struct request *req)
         chosen = &named;
     }
 
-    struct audit *audit = audit_new(c, req, NULL);
-    audit_add(audit, 0, type, chosen, "%s topic=%s shards=%s count=%" PRId32, kind_of(req)->event,
-              effect_text(&c->effects, request->topic), list(req, &record), record.shards_count);
-    audit_propose(c, audit, req, seal_done);
+    struct change_set *change_set = change_set_new(c, req, NULL);
+    change_set_add(change_set, 0, type, chosen, "%s topic=%s shards=%s count=%" PRId32,
+                   kind_of(req)->event, effect_text(&c->effects, request->topic),
+                   list(req, &record), record.shards_count);
+    change_set_propose(c, change_set, req, seal_done);
 }
 
 void *shard_seal_error(struct request *req, int16_t error)

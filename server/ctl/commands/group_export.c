@@ -84,7 +84,7 @@ static void print(const struct ctl *ctl, const struct group_export *exported)
 static void add_if_started(struct group_export *exported, const json_t *row)
 {
     bool is_started = ctl_is_true(row, "is_started");
-    bool is_own = !ctl_is_true(row, "is_kafkas");
+    bool is_own = !ctl_is_true(row, "is_upstream");
     if (!is_started || !is_own) {
         return;
     }

@@ -127,14 +127,14 @@ json_t *group_members_history_index(struct client *client, const char *name, con
 
 bool group_members_warn_of_kafka(const json_t *group, const char *name, const char *consequence)
 {
-    bool is_kafkas = json_object_get(group, "coordinator") != NULL;
-    if (is_kafkas) {
+    bool is_upstream = json_object_get(group, "coordinator") != NULL;
+    if (is_upstream) {
         ctl_error(
             "Kafka coordinates group %s; %s\nUnless it is meant for workers on Roster's own "
             "topics, see rosterctl gateway move.",
             name, consequence);
     }
-    return is_kafkas;
+    return is_upstream;
 }
 
 void group_members_warn_of_racks(struct client *client,

@@ -134,7 +134,7 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
 
 static bool is_upstream(const json_t *row)
 {
-    return ctl_is_true(row, "is_kafkas");
+    return ctl_is_true(row, "is_upstream");
 }
 
 /* Gets the entry of [seek->streams] for the topic of [row], or NULL if it makes no difference. */
@@ -253,7 +253,7 @@ static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *top
     for (size_t i = 0; i < json_array_size(*rows); i++) {
         json_t *row = json_array_get(*rows, i);
         json_object_set(row, "topic", json_object_get(response, "topic"));
-        json_object_set(row, "is_kafkas", json_object_get(response, "is_kafkas"));
+        json_object_set(row, "is_upstream", json_object_get(response, "is_upstream"));
     }
     json_decref(response);
     free(path);

@@ -140,8 +140,8 @@ static json_t *export_topics(const struct manifest *manifest)
     json_t *topics = json_object();
     json_object_foreach(manifest->topics, name, entry)
     {
-        bool is_kafkas = json_object_size(entry) == 0;
-        if (!is_kafkas) {
+        bool is_upstream = json_object_size(entry) == 0;
+        if (!is_upstream) {
             add_topic(topics, name, entry);
         }
     }

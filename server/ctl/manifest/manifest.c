@@ -202,7 +202,7 @@ static void fetch_topic(struct fetch *fetch, json_t *item)
     }
     json_t *page;
     json_t *topic = manifest_get_or_add(fetch->manifest->topics, name, json_object());
-    if (ctl_is_true(item, "is_kafkas")) {
+    if (ctl_is_true(item, "is_upstream")) {
         return;
     }
 

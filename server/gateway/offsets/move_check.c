@@ -238,8 +238,8 @@ static bool add_assigned(struct description *described,
         /* Looked up each time, since a fetch yields. */
         const struct topic *topic =
             state_topic(offset_sync_state(described->survey.task->sync), name);
-        bool is_kafkas = topic != NULL && topic->is_upstream;
-        if (!is_kafkas || partitions[i] >= topic->partitions_count) {
+        bool is_upstream = topic != NULL && topic->is_upstream;
+        if (!is_upstream || partitions[i] >= topic->partitions_count) {
             described->survey.has_foreign_topic = true;
             return true;
         }

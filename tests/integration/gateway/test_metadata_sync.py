@@ -353,7 +353,7 @@ class MetadataSync(unittest.TestCase):
         self.until(lambda: self.hidden() == {"own": "own_topic"})
         self.ctl("topic", "delete", "--execute", "own")
         self.until(lambda: self.hidden() == {})
-        self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["is_kafkas"])
+        self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["is_upstream"])
 
     def test_another_kafka_is_rejected_until_the_old_one_is_forgotten(self):
         self.begin()

@@ -92,7 +92,7 @@ static const struct {
     {"shards", SHARD_REQUEST_ShardDescribe},
     {"holders", SHARD_REQUEST_ShardHolders},
     {"names", SHARD_REQUEST_ShardNames},
-    {"start", SHARD_REQUEST_ShardStart},
+    {"start", SHARD_REQUEST_GroupStart},
     {"policy", SHARD_REQUEST_GroupPolicy},
     {"seek", SHARD_REQUEST_GroupSeek},
     {"seek_status", SHARD_REQUEST_GroupSeekStatus},

@@ -159,7 +159,7 @@ static const struct {
     {"seek_state", "status", seek_status},
     {"shard_describe_response_shard", "state", shard_state},
     {"shard_holders_response", "state", shard_state},
-    {"shard_start_request", "at", start},
+    {"group_start_request", "at", start},
 };
 
 const char *enums_name(const char *schema, const char *field, int64_t value)

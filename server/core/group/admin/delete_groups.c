@@ -12,8 +12,8 @@
 #include "server/core/group/runtime/deletable.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
 #include "server/core/request/response.h"
@@ -44,9 +44,9 @@ static void set_error(struct delete_groups_response_result *result, int16_t erro
 
 /* Whether the pending member ids can be removed with the group. Not while records that may add
  * members or ids are in flight, since the deletion might then fail. */
-static bool can_withdraw(const struct group_slot *slot, const struct audit *audit)
+static bool can_withdraw(const struct group_slot *slot, const struct change_set *change_set)
 {
-    if (audit->records.len > LIMIT_PART_BYTES) {
+    if (change_set->records.len > LIMIT_PART_BYTES) {
         return false; /* all deletions of the request must fit into one log entry */
     }
     const struct group_runtime *runtime = slot->runtime;
@@ -56,7 +56,7 @@ static bool can_withdraw(const struct group_slot *slot, const struct audit *audi
     return runtime->pending_proposed == 0 && runtime->pending_writes == 0;
 }
 
-static int16_t check_group(const struct group_slot *slot, const struct audit *audit)
+static int16_t check_group(const struct group_slot *slot, const struct change_set *change_set)
 {
     if (slot == NULL) {
         return KAFKA_GROUP_ID_NOT_FOUND;
@@ -66,13 +66,15 @@ static int16_t check_group(const struct group_slot *slot, const struct audit *au
     if (is_imported || !deletable_group(slot)) {
         return KAFKA_NON_EMPTY_GROUP;
     }
-    if (slot->committed->pending_count > 0 && !can_withdraw(slot, audit)) {
+    if (slot->committed->pending_count > 0 && !can_withdraw(slot, change_set)) {
         return KAFKA_NON_EMPTY_GROUP;
     }
     return KAFKA_NONE;
 }
 
-static void withdraw_ids(struct coordinator *c, struct audit *audit, const struct group *group)
+static void withdraw_ids(struct coordinator *c,
+                         struct change_set *change_set,
+                         const struct group *group)
 {
     struct record_pending_removed record = {.group = group->id};
     record.member_ids =
@@ -80,9 +82,9 @@ static void withdraw_ids(struct coordinator *c, struct audit *audit, const struc
     for (int32_t i = 0; i < group->pending_count; i++) {
         record.member_ids[record.member_ids_count++] = group_ext(group)->pending[i].member_id;
     }
-    audit_add(audit, AUDIT_NO_ITEM, RECORD_PENDING_REMOVED, &record,
-              "member_ids_withdrawn group=%s count=%d reason=operator",
-              effect_text(&c->effects, group->name), group->pending_count);
+    change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_PENDING_REMOVED, &record,
+                   "member_ids_withdrawn group=%s count=%d reason=operator",
+                   effect_text(&c->effects, group->name), group->pending_count);
 }
 
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
@@ -106,10 +108,10 @@ static void log_rejected(struct coordinator *c, const struct request *req, int32
 /* Adds the records that delete one group of the request, or sets its error. */
 static void decide_group(struct coordinator *c,
                          struct request *req,
-                         struct audit *audit,
+                         struct change_set *change_set,
                          int32_t item)
 {
-    struct delete_groups_response *response = audit->response;
+    struct delete_groups_response *response = change_set->response;
     struct delete_groups_response_result *result = &response->results[item];
     struct request_error denial = authorize_item(c, req, ACL_DELETE, ACL_GROUP, result->group_id);
     if (denial.error != KAFKA_NONE) {
@@ -121,7 +123,7 @@ static void decide_group(struct coordinator *c,
     const struct group_slot *slot = state_group(c->state, result->group_id);
     int16_t error = import_result_error(req, item);
     if (error == KAFKA_NONE) {
-        error = check_group(slot, audit);
+        error = check_group(slot, change_set);
     }
     if (error != KAFKA_NONE) {
         reject_item(req, response, item, error);
@@ -131,30 +133,30 @@ static void decide_group(struct coordinator *c,
 
     const struct group *group = slot->committed;
     if (group->pending_count > 0) {
-        withdraw_ids(c, audit, group);
+        withdraw_ids(c, change_set, group);
     }
     struct record_group_deleted record = {.group = group->id};
-    audit_add(audit, item, RECORD_GROUP_DELETED, &record,
-              "group_deleted group=%s offsets=%u reason=operator",
-              effect_text(&c->effects, group->name), group->offsets.count);
+    change_set_add(change_set, item, RECORD_GROUP_DELETED, &record,
+                   "group_deleted group=%s offsets=%u reason=operator",
+                   effect_text(&c->effects, group->name), group->offsets.count);
 }
 
 void delete_groups_handle(struct coordinator *c, struct request *req)
 {
     const struct delete_groups_request *request = req->body;
-    if (audit_rejects_count(c, req, request->groups_names_count)) {
+    if (change_set_rejects_count(c, req, request->groups_names_count)) {
         return;
     }
     struct delete_groups_response *response = delete_groups_error(req, KAFKA_NONE);
-    struct audit *audit = audit_new(c, req, response);
-    audit->counter = &c->counters.groups_deleted;
-    audit->log_rejected = log_rejected;
+    struct change_set *change_set = change_set_new(c, req, response);
+    change_set->counter = &c->counters.groups_deleted;
+    change_set->log_rejected = log_rejected;
     req->deferred.response = response; /* for log_rejected() */
 
     for (int32_t i = 0; i < response->results_count; i++) {
-        decide_group(c, req, audit, i);
+        decide_group(c, req, change_set, i);
     }
-    audit_propose_items(c, audit, req, reject_item);
+    change_set_propose_items(c, change_set, req, reject_item);
 }
 
 void *delete_groups_error(struct request *req, int16_t error)

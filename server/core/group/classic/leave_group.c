@@ -11,8 +11,8 @@
 #include "server/core/group/runtime/rejection_log.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/runtime/session_view.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 
@@ -281,7 +281,7 @@ static void remove_members(struct coordinator *c,
 void leave_group(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     /* A request may name all members plus LIMIT_CHANGES others. */
-    if (audit_rejects_count(c, req, departures_count(req) - slot->committed->members_count)) {
+    if (change_set_rejects_count(c, req, departures_count(req) - slot->committed->members_count)) {
         return;
     }
 

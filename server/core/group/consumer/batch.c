@@ -16,7 +16,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/group/group_policy.h"
@@ -494,11 +494,11 @@ static void resume_requests(struct coordinator *c,
     }
 }
 
-static void settle_audit(const struct write_result *outcome)
+static void settle_change_set(const struct write_result *outcome)
 {
     const struct batch_change *change = outcome->data;
     if (change != NULL) {
-        audit_settle(change->audit, outcome->error);
+        change_set_settle(change->change_set, outcome->error);
     }
 }
 
@@ -507,7 +507,7 @@ static void on_applied(struct coordinator *c,
                        const struct write_result *outcome)
 {
     struct consumer_runtime *cg = runtime->consumer;
-    settle_audit(outcome);
+    settle_change_set(outcome);
     for (int32_t i = 0; i < cg->batch.sessions_count; i++) {
         update_deadlines(c, cg->batch.sessions[i], runtime->slot->committed);
         long_poll_check_member(c, cg->batch.sessions[i]);
@@ -534,7 +534,7 @@ static void on_failed(struct coordinator *c,
     pending_leaves_complete_proposed(c, &runtime->leaves, outcome->error);
     /* After a timeout the batch may still be applied, and on_applied() then needs its claims. */
     if (outcome->is_rejected) {
-        settle_audit(outcome);
+        settle_change_set(outcome);
         batch_close(&cg->batch);
         runtime->rejoin_batch = 0;
         pending_write_retry(c, runtime); /* pending removals stay flagged */
@@ -549,7 +549,7 @@ void batch_propose(struct coordinator *c, struct group_runtime *runtime)
 static void drop_change(void *data)
 {
     struct batch_change *change = data;
-    audit_drop(change->audit);
+    change_set_drop(change->change_set);
     free(change);
 }
 

@@ -8,7 +8,7 @@
 
 #include "server/core/group/runtime/runtime.h"
 
-struct audit;
+struct change_set;
 struct batch_claim;
 
 /* Responds to an operator's request as soon as its batch is applied. [error] is that of the batch's
@@ -23,7 +23,7 @@ typedef bool batch_respond_fn(struct coordinator *c,
 /* An operator's change, which is the last request of its batch. If that were handled again like a
  * heartbeat, a conflicting change could be applied in between, and it would repeat its own. */
 struct batch_change {
-    struct audit *audit;
+    struct change_set *change_set;
     batch_respond_fn *respond;
     const void *data; /* for [respond], in the request's arena; may be NULL */
 };
@@ -73,7 +73,7 @@ bool batch_has_session(const struct group_runtime *runtime, const struct member_
 
 /* Proposes the collected records. */
 void batch_propose(struct coordinator *c, struct group_runtime *runtime);
-/* The same after the record of [change] was added. Takes ownership of its audit. */
+/* The same after the record of [change] was added. Takes ownership of its change set. */
 void batch_propose_change(struct coordinator *c,
                           struct group_runtime *runtime,
                           struct batch_change change);

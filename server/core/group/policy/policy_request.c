@@ -11,7 +11,7 @@
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/topic/shard_names.h"
@@ -147,14 +147,14 @@ static void describe_rule(struct coordinator *c,
     }
 }
 
-static struct audit *audit_of(struct coordinator *c,
-                              struct request *req,
-                              const struct group *group,
-                              const struct record_group_policy *record)
+static struct change_set *change_set_of(struct coordinator *c,
+                                        struct request *req,
+                                        const struct group *group,
+                                        const struct record_group_policy *record)
 {
     ensure(record->rules_count > 0);
     const struct policy_rule *first = record->rules; /* all rules of a request have the same kind */
-    struct audit *audit = audit_new(c, req, NULL);
+    struct change_set *change_set = change_set_new(c, req, NULL);
     struct buf line = BUF_EMPTY;
     int32_t described = record->rules_count;
     if (first->kind != POLICY_SETTING) {
@@ -168,12 +168,12 @@ static struct audit *audit_of(struct coordinator *c,
         put_field(c, &line, first->kind == POLICY_PIN ? "member" : "reason", first->text);
     }
 
-    audit_add(audit, 0, RECORD_GROUP_POLICY, record, "group_%s group=%s changes=%d%.*s",
-              rebalance_cause_name(group_policy_cause(first)),
-              effect_text(&c->effects, group->name), record->rules_count, (int)line.len,
-              (const char *)line.data);
+    change_set_add(change_set, 0, RECORD_GROUP_POLICY, record, "group_%s group=%s changes=%d%.*s",
+                   rebalance_cause_name(group_policy_cause(first)),
+                   effect_text(&c->effects, group->name), record->rules_count, (int)line.len,
+                   (const char *)line.data);
     buf_close(&line);
-    return audit;
+    return change_set;
 }
 
 bool policy_add_record(struct coordinator *c,
@@ -222,7 +222,7 @@ static void propose(struct coordinator *c,
     if (policy_add_record(c, runtime, req, RECORD_GROUP_POLICY, record,
                           group_policy_cause(record->rules))) {
         struct batch_change change = {
-            .audit = audit_of(c, req, runtime->slot->committed, record),
+            .change_set = change_set_of(c, req, runtime->slot->committed, record),
             .respond = respond_if_applied,
             .data = copy_rules(req->arena, selected),
         };
@@ -245,10 +245,10 @@ static void propose_without_epoch(struct coordinator *c,
     if (costly_writes_delay(c, req, group_policy_all(group).count)) {
         return;
     }
-    struct audit *audit = audit_of(c, req, group, record);
-    audit->response = policy_progress(c, req, group, (struct policy_rules){0});
-    audit->awaits_propagation = true; /* any node may describe the settings next */
-    audit_propose_items(c, audit, req, set_error);
+    struct change_set *change_set = change_set_of(c, req, group, record);
+    change_set->response = policy_progress(c, req, group, (struct policy_rules){0});
+    change_set->awaits_propagation = true; /* any node may describe the settings next */
+    change_set_propose_items(c, change_set, req, set_error);
 }
 
 static void created(struct coordinator *c,

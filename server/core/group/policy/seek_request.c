@@ -11,8 +11,8 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/state_quota.h"
 
@@ -201,24 +201,25 @@ static int32_t timeout_of(const struct coordinator *c,
     return (int32_t)min(longest_ms, LIMIT_SEEK_MS);
 }
 
-static struct audit *audit_of(struct coordinator *c,
-                              struct request *req,
-                              const struct record_seek_begun *record)
+static struct change_set *change_set_of(struct coordinator *c,
+                                        struct request *req,
+                                        const struct record_seek_begun *record)
 {
     const struct group_seek_request *request = req->body;
     const struct seek_shard *first = record->shards;
     struct shard_id id = {state_topic_by_id(c->state, first->topic), first->partition};
-    struct audit *audit = audit_new(c, req, NULL);
+    struct change_set *change_set = change_set_new(c, req, NULL);
     if (record->group == 0) {
         struct record_group_created created = {request->group_id, state_quota_account(c, req)};
-        record_append(&audit->records, RECORD_GROUP_CREATED, &created);
+        record_append(&change_set->records, RECORD_GROUP_CREATED, &created);
     }
-    audit_add(audit, 0, RECORD_SEEK_BEGUN, record,
-              "group_seek group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
-              effect_text(&c->effects, request->group_id), effect_text(&c->effects, record->id),
-              record->shards_count, effect_text(&c->effects, shard_id_write(req->arena, id)),
-              (long long)first->offset, request->remove_owner ? "yes" : "no");
-    return audit;
+    change_set_add(change_set, 0, RECORD_SEEK_BEGUN, record,
+                   "group_seek group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
+                   effect_text(&c->effects, request->group_id),
+                   effect_text(&c->effects, record->id), record->shards_count,
+                   effect_text(&c->effects, shard_id_write(req->arena, id)),
+                   (long long)first->offset, request->remove_owner ? "yes" : "no");
+    return change_set;
 }
 
 static void on_set_at_once(struct coordinator *c,
@@ -231,8 +232,8 @@ static void on_set_at_once(struct coordinator *c,
     if (count > 1 && apply_results[0].id != 0) {
         c->counters.groups_created++;
     }
-    audit_settle(proposal->data, result->error);
-    audit_free(proposal->data);
+    change_set_settle(proposal->data, result->error);
+    change_set_free(proposal->data);
     if (result->error == KAFKA_NONE) {
         seek_end_applied(c, state_group_by_id(c->state, result->group));
     }
@@ -255,8 +256,8 @@ static void propose_at_once(struct coordinator *c,
     if (costly_writes_delay(c, req, group_shards_search_cost(c->state, group))) {
         return;
     }
-    struct audit *audit = audit_of(c, req, record);
-    audit_propose(c, audit, req, on_set_at_once);
+    struct change_set *change_set = change_set_of(c, req, record);
+    change_set_propose(c, change_set, req, on_set_at_once);
 }
 
 /* Adds the removal of the shards' owners to the batch, as an operator's LeaveGroup would
@@ -330,7 +331,8 @@ static void propose_waiting(struct coordinator *c,
     if (record->removes_owner) {
         remove_owners(c, runtime, req, seek);
     }
-    struct batch_change change = {.audit = audit_of(c, req, record), .respond = respond_if_begun};
+    struct batch_change change = {.change_set = change_set_of(c, req, record),
+                                  .respond = respond_if_begun};
     batch_propose_change(c, runtime, change);
 }
 

@@ -4,8 +4,8 @@
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/policy/seek_request.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
@@ -105,11 +105,11 @@ static void cancel(struct coordinator *c, struct group_runtime *runtime, struct 
     const struct group *group = runtime->slot->committed;
     struct record_seek_ended record = {group->id, batch_next_epoch(runtime), .cancels = true};
     if (policy_add_record(c, runtime, req, RECORD_SEEK_ENDED, &record, CAUSE_RESUME)) {
-        struct audit *audit = audit_new(c, req, NULL);
-        audit_add(audit, 0, RECORD_SEEK_ENDED, &record, "group_seek_cancel group=%s id=%s",
-                  effect_text(&c->effects, group->name),
-                  effect_text(&c->effects, group_seek_of(group)->id));
-        struct batch_change change = {.audit = audit, .respond = respond_if_cancelled};
+        struct change_set *change_set = change_set_new(c, req, NULL);
+        change_set_add(change_set, 0, RECORD_SEEK_ENDED, &record,
+                       "group_seek_cancel group=%s id=%s", effect_text(&c->effects, group->name),
+                       effect_text(&c->effects, group_seek_of(group)->id));
+        struct batch_change change = {.change_set = change_set, .respond = respond_if_cancelled};
         batch_propose_change(c, runtime, change);
     }
 }

@@ -130,7 +130,7 @@ static void put_topic(struct encoding *encoding, const struct topic *topic)
         .id = topic->id,
         .name = topic->name,
         .creator = topic->creator,
-        .is_kafkas = topic->is_upstream,
+        .is_upstream = topic->is_upstream,
         .uuid = topic->uuid,
         .version = topic->version,
         .shards_version = topic->shards_version,

@@ -181,7 +181,7 @@ static bool is_valid_topic_row(const struct state *state, const struct snapshot_
     if (row->high_offsets_count < 1 || row->high_offsets_count > LIMIT_PARTITIONS) {
         return false;
     }
-    if (row->is_kafkas && state->kafka == NULL) {
+    if (row->is_upstream && state->kafka == NULL) {
         return false;
     }
     return state_topic(state, row->name) == NULL && state_topic_by_uuid(state, &row->uuid) == NULL;
@@ -201,7 +201,7 @@ static bool restore_topic(struct snapshot_reader *restore, const void *body)
     int32_t count = row->high_offsets_count; /* one for each partition */
     struct topic *topic = topic_new(&state->cow, row->id, row->name, &row->uuid, count);
     topic->creator = row->creator;
-    topic->is_upstream = row->is_kafkas;
+    topic->is_upstream = row->is_upstream;
     topic->version = row->version;
     topic->shards_version = row->shards_version;
     restore_highs(&state->cow, row, topic);

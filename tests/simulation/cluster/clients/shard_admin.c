@@ -35,10 +35,10 @@ static void set_start(struct sim *sim, struct channel *channel, message_fn *done
     char name[TEXT];
     snprintf(name, sizeof name, "c%d", (int)rng_below(&sim->rng, sim->options.server_groups_count));
     bool is_latest = rng_per_mille(&sim->rng, 700);
-    struct shard_start_request request = {.group_id = span_from_cstr(name),
+    struct group_start_request request = {.group_id = span_from_cstr(name),
                                           .at = is_latest ? GROUP_START_LATEST : GROUP_START_UNSET,
                                           .topic = SPAN_NULL};
-    message_send(sim, message_new(sim, channel, SHARD_REQUEST_ShardStart, 0, "sharder"), &request,
+    message_send(sim, message_new(sim, channel, SHARD_REQUEST_GroupStart, 0, "sharder"), &request,
                  done, owner, 0);
 }
 

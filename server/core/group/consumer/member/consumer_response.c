@@ -8,7 +8,7 @@
 #include "server/core/group/consumer/member/consumer_report.h"
 #include "server/core/group/consumer/member/requester.h"
 #include "server/core/group/consumer/subscription/regex_acl.h"
-#include "server/core/request/audit.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/group/group_policy.h"
@@ -175,14 +175,14 @@ static void delete_created_group(struct coordinator *c, const struct request *re
     if (!is_unused || slot == NULL) {
         return;
     }
-    struct audit *audit = audit_new(c, req, NULL);
+    struct change_set *change_set = change_set_new(c, req, NULL);
     struct record_group_deleted record = {.group = slot->committed->id,
                                           .only_without_offsets = true};
-    audit->counter = &c->counters.groups_deleted;
-    audit_add(audit, 0, RECORD_GROUP_DELETED, &record,
-              "group_deleted group=%s reason=join_rejected",
-              effect_text(&c->effects, requester.group_id));
-    audit_propose_items(c, audit, NULL, NULL);
+    change_set->counter = &c->counters.groups_deleted;
+    change_set_add(change_set, 0, RECORD_GROUP_DELETED, &record,
+                   "group_deleted group=%s reason=join_rejected",
+                   effect_text(&c->effects, requester.group_id));
+    change_set_propose_items(c, change_set, NULL, NULL);
 }
 
 /* Logs errors that the client's user must fix. Membership errors are routine, and limits are logged

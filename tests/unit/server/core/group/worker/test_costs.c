@@ -268,10 +268,10 @@ static struct offset_delete_request *new_deletion(int32_t first, int32_t count)
     return request;
 }
 
-static struct shard_start_request *new_start(int32_t group, struct span name)
+static struct group_start_request *new_start(int32_t group, struct span name)
 {
-    struct shard_start_request *request =
-        codec_new(&fixture.arena, shard_start_request_schema(), 1);
+    struct group_start_request *request =
+        codec_new(&fixture.arena, group_start_request_schema(), 1);
     request->group_id = numbered("g", group);
     request->topic = name;
     return request;
@@ -361,7 +361,7 @@ Test(costs, a_start_visits_no_granted_shard)
     add_fan(1);
     leave(0, "idle");
     cost = (struct cost){0};
-    fixture_request(SHARD_REQUEST_ShardStart, 0, new_start(0, TOPIC));
+    fixture_request(SHARD_REQUEST_GroupStart, 0, new_start(0, TOPIC));
     cr_assert_eq(cost.copies, 1);
     cr_assert_eq(cost.shards, 0);
 }
@@ -386,7 +386,7 @@ Test(costs, expiry_neither_visits_a_left_topic_nor_copies_the_starts_for_each)
     enum { TOPICS = 20, PARTITIONS = 5000 };
     for (int32_t i = 0; i < TOPICS; i++) {
         create_topic(numbered("u", i), PARTITIONS);
-        fixture_request(SHARD_REQUEST_ShardStart, 0, new_start(0, numbered("u", i)));
+        fixture_request(SHARD_REQUEST_GroupStart, 0, new_start(0, numbered("u", i)));
         commit_briefly(0, numbered("u", i), 0);
     }
     cost = (struct cost){0};

@@ -1,4 +1,4 @@
-/* ShardStart sets where a group starts in topics that it has not started yet, R34 (start). It
+/* GroupStart sets where a group starts in topics that it has not started yet, R34 (start). It
  * creates the group if there is none. A group with this setting does not expire.
  *
  * With a topic it fixes the start there instead. The import of a group does that for the topics
@@ -7,8 +7,8 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
-#include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/change_set.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/group/group_start.h"
 #include "server/core/topics/shard_requests.h"
@@ -19,17 +19,17 @@ static void start_done(struct coordinator *c,
                        const struct apply_result *apply_results,
                        int count)
 {
-    struct audit *audit = proposal->data;
+    struct change_set *change_set = proposal->data;
     struct request *req = proposal->req;
 
-    /* A record that creates the group may come first. It has no line in the audit. */
+    /* A record that creates the group may come first. It has no log line. */
     ensure(count >= 1);
     const struct apply_result *last = &apply_results[count - 1];
-    audit_log(audit, last, 1);
+    change_set_log(change_set, last, 1);
     if (count > 1 && apply_results[0].id != 0) {
         c->counters.groups_created++;
     }
-    audit_free(audit);
+    change_set_free(change_set);
     if (req == NULL) {
         return;
     }
@@ -42,27 +42,28 @@ static void start_done(struct coordinator *c,
 }
 
 static void add_setting(struct coordinator *c,
-                        struct audit *audit,
-                        const struct shard_start_request *request,
+                        struct change_set *change_set,
+                        const struct group_start_request *request,
                         uint64_t group)
 {
     struct record_group_start record = {.group = group, .at = request->at};
-    audit_add(audit, 0, RECORD_GROUP_START, &record, "group_start group=%s at=%s",
-              effect_text(&c->effects, request->group_id),
-              group_start_name((enum group_start)request->at));
+    change_set_add(change_set, 0, RECORD_GROUP_START, &record, "group_start group=%s at=%s",
+                   effect_text(&c->effects, request->group_id),
+                   group_start_name((enum group_start)request->at));
 }
 
 static void add_topic_start(struct coordinator *c,
-                            struct audit *audit,
-                            const struct shard_start_request *request,
+                            struct change_set *change_set,
+                            const struct group_start_request *request,
                             uint64_t group,
                             const struct topic *topic)
 {
     struct record_topic_start start = {
         .topic = topic->id, .is_imported = true, .imported_time_ms = request->time_ms};
     struct record_topics_started record = {.group = group, .topics = &start, .topics_count = 1};
-    audit_add(audit, 0, RECORD_TOPICS_STARTED, &record, "group_start group=%s at=earliest topic=%s",
-              effect_text(&c->effects, request->group_id), effect_text(&c->effects, topic->name));
+    change_set_add(
+        change_set, 0, RECORD_TOPICS_STARTED, &record, "group_start group=%s at=earliest topic=%s",
+        effect_text(&c->effects, request->group_id), effect_text(&c->effects, topic->name));
 }
 
 /* Sets [*topic] if the request names one. */
@@ -70,7 +71,7 @@ static struct request_error check(struct coordinator *c,
                                   struct request *req,
                                   const struct topic **topic)
 {
-    const struct shard_start_request *request = req->body;
+    const struct group_start_request *request = req->body;
     struct request_error failure = shard_requests_check_group(c, req, request->group_id);
     if (failure.error != KAFKA_NONE || span_is_null(request->topic)) {
         return failure;
@@ -83,9 +84,9 @@ static struct request_error check(struct coordinator *c,
     return topics_find_own(c, request->topic, topic);
 }
 
-void shard_start_handle(struct coordinator *c, struct request *req)
+void group_start_handle(struct coordinator *c, struct request *req)
 {
-    const struct shard_start_request *request = req->body;
+    const struct group_start_request *request = req->body;
     const struct topic *topic = NULL;
     struct request_error failure = check(c, req, &topic);
     if (failure.error != KAFKA_NONE) {
@@ -100,22 +101,22 @@ void shard_start_handle(struct coordinator *c, struct request *req)
         return;
     }
 
-    struct audit *audit = audit_new(c, req, NULL);
+    struct change_set *change_set = change_set_new(c, req, NULL);
     if (slot == NULL) {
         struct record_group_created created = {.name = request->group_id,
                                                .creator = state_quota_account(c, req)};
-        record_append(&audit->records, RECORD_GROUP_CREATED, &created);
+        record_append(&change_set->records, RECORD_GROUP_CREATED, &created);
     }
     uint64_t group = slot == NULL ? 0 : slot->committed->id;
     if (topic == NULL) {
-        add_setting(c, audit, request, group);
+        add_setting(c, change_set, request, group);
     } else {
-        add_topic_start(c, audit, request, group, topic);
+        add_topic_start(c, change_set, request, group, topic);
     }
-    audit_propose(c, audit, req, start_done);
+    change_set_propose(c, change_set, req, start_done);
 }
 
-void *shard_start_error(struct request *req, int16_t error)
+void *group_start_error(struct request *req, int16_t error)
 {
     return shard_requests_error(req, topics_reject_request(error));
 }

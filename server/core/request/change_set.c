@@ -1,0 +1,274 @@
+#include "server/core/request/change_set.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
+#include "rpc/kafka/errors.h"
+#include "server/core/request/coordinator_private.h"
+#include "server/core/request/read_barrier.h"
+#include "server/core/request/response.h"
+
+/* Enough for the longest names and the key=value pairs after them. */
+enum { LINE_BYTES = AUDIT_MESSAGE_BYTES };
+
+bool change_set_rejects_count(struct coordinator *c, struct request *req, int32_t changes)
+{
+    if (changes <= LIMIT_CHANGES) {
+        return false;
+    }
+    c->counters.limit_changes++;
+    request_reject(c, req, KAFKA_INVALID_REQUEST);
+    return true;
+}
+
+struct change_set *change_set_new(struct coordinator *c, const struct request *req, void *response)
+{
+    struct change_set *change_set = memory_new(sizeof *change_set);
+    change_set->effects = &c->effects;
+    if (req->principal != NULL) {
+        change_set->who = principal_hold(req->principal);
+    }
+    buf_append(&change_set->client_id, req->client_id.data, req->client_id.len);
+    buf_append(&change_set->client_host, req->client_host.data, req->client_host.len);
+    change_set->response = response;
+    return change_set;
+}
+
+void change_set_free(struct change_set *change_set)
+{
+    for (int32_t i = 0; i < change_set->count; i++) {
+        free(change_set->changes[i].line);
+    }
+    free(change_set->changes);
+    principal_release(change_set->who);
+    buf_close(&change_set->client_id);
+    buf_close(&change_set->client_host);
+    buf_close(&change_set->records);
+    free(change_set);
+}
+
+static void add(struct change_set *change_set,
+                int32_t item,
+                enum record_type type,
+                const void *record)
+{
+    if (change_set->count == change_set->cap) {
+        change_set->cap = change_set->cap == 0 ? 8 : 2 * change_set->cap;
+        change_set->changes = memory_resize(change_set->changes,
+                                            sizeof *change_set->changes * (size_t)change_set->cap);
+    }
+    change_set->changes[change_set->count++] = (struct change_set_entry){.item = item};
+    if (change_set->records.len <=
+        LIMIT_PROPOSAL_BYTES) { /* a longer proposal is rejected anyway */
+        record_append(&change_set->records, type, record);
+    }
+}
+
+void change_set_add(struct change_set *change_set,
+                    int32_t item,
+                    enum record_type type,
+                    const void *record,
+                    const char *format,
+                    ...)
+{
+    char line[LINE_BYTES];
+    va_list args;
+    va_start(args, format);
+    int len = vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    ensure(len >= 0);
+
+    add(change_set, item, type, record);
+    change_set->changes[change_set->count - 1].line = memory_strdup(line);
+}
+
+static bool ends_with(struct span text, struct span suffix)
+{
+    if (text.len < suffix.len) {
+        return false;
+    }
+    return span_equal(span_of(text.data + text.len - suffix.len, suffix.len), suffix);
+}
+
+static enum audit_kind kind_of(struct span action)
+{
+    if (ends_with(action, SPAN_LITERAL("_created"))) {
+        return AUDIT_CREATE;
+    }
+    if (ends_with(action, SPAN_LITERAL("_deleted"))) {
+        return AUDIT_DELETE;
+    }
+    return AUDIT_UPDATE;
+}
+
+static int digit_of(char hexadecimal)
+{
+    return hexadecimal <= '9' ? hexadecimal - '0' : hexadecimal - 'a' + 10;
+}
+
+/* Undoes effect_text() for the value at the beginning of [text]. */
+static struct span value_of(const char *text, uint8_t value[LINE_BYTES])
+{
+    enum { ESCAPE_BYTES = sizeof "\\xNN" - 1 };
+    char end = ' ';
+    if (*text == '"') {
+        end = '"';
+        text++;
+    }
+
+    size_t len = 0;
+    while (*text != end && *text != '\0') {
+        /* A truncated line may end within an escape. */
+        bool is_escape = *text == '\\' && strnlen(text, ESCAPE_BYTES) == ESCAPE_BYTES;
+        if (is_escape) {
+            value[len++] = (uint8_t)(digit_of(text[2]) << 4 | digit_of(text[3]));
+            text += ESCAPE_BYTES;
+        } else {
+            value[len++] = (uint8_t)*text;
+            text++;
+        }
+    }
+    return span_of(value, len);
+}
+
+static void log_change(const struct change_set *change_set, int32_t i, enum audit_outcome outcome)
+{
+    char line[LINE_BYTES];
+    snprintf(line, sizeof line, "%s client=%s host=%s", change_set->changes[i].line,
+             effect_text(change_set->effects, buf_span(&change_set->client_id)),
+             effect_host(change_set->effects, buf_span(&change_set->client_host)));
+    effects_log(change_set->effects, EFFECT_INFO, "%s%s", line,
+                outcome == AUDIT_UNKNOWN ? " outcome=unknown" : "");
+
+    /* The line begins with "ACTION RESOURCE_TYPE=RESOURCE". */
+    const char *key = strchr(line, ' ') + 1;
+    const char *equals = strchr(key, '=');
+    struct span action = span_of(line, (size_t)(key - 1 - line));
+    uint8_t value[LINE_BYTES];
+    struct audit_event event = {
+        .kind = kind_of(action),
+        .outcome = outcome,
+        .who = change_set->who,
+        .listener = change_set->who == NULL ? SPAN_NULL : change_set->who->listener,
+        .client = buf_span(&change_set->client_id),
+        .action = action,
+        .resource_type = span_of(key, (size_t)(equals - key)),
+        .resource = value_of(equals + 1, value),
+        .detail = span_from_cstr(line)};
+    effects_audit(change_set->effects, &event);
+}
+
+static void fail(struct coordinator *c, struct proposal *proposal, int16_t error, bool is_rejected)
+{
+    struct change_set *change_set = proposal->data;
+    (void)c;
+    (void)error;
+    /* A rejected proposal has certainly changed nothing, so change_set_drop() must not log it. */
+    if (is_rejected) {
+        change_set->is_settled = true;
+    }
+}
+
+void change_set_settle(struct change_set *change_set, int16_t error)
+{
+    change_set_log(change_set, &(struct apply_result){.error = error}, 1);
+    change_set->is_settled = true;
+}
+
+void change_set_drop(void *data)
+{
+    struct change_set *change_set = data;
+    for (int32_t i = 0; i < change_set->count && !change_set->is_settled; i++) {
+        log_change(change_set, i, AUDIT_UNKNOWN);
+    }
+    change_set_free(change_set);
+}
+
+void change_set_propose(struct coordinator *c,
+                        struct change_set *change_set,
+                        struct request *req,
+                        proposal_fn *done)
+{
+    if (change_set->records.len > LIMIT_PROPOSAL_BYTES) {
+        c->counters.limit_proposal_bytes++;
+        change_set_free(change_set);
+        request_reject(c, req, KAFKA_INVALID_REQUEST);
+        return;
+    }
+    if (req != NULL && change_set->count > 0) {
+        req->is_audited = true;
+    }
+    struct proposal *proposal = proposal_submit_span(c, req, buf_span(&change_set->records), done);
+    proposal->data = change_set;
+    proposal->failed = fail;
+    proposal->drop = change_set_drop;
+}
+
+/* Counts a change that took effect, or puts its error into the response. [req] is NULL if it has
+ * timed out, and the response is gone with it. */
+static void settle_item(struct coordinator *c,
+                        const struct change_set *change_set,
+                        struct request *req,
+                        int32_t item,
+                        int16_t error)
+{
+    if (error == KAFKA_NONE) {
+        if (change_set->counter != NULL) {
+            (*change_set->counter)++;
+        }
+    } else if (req != NULL) {
+        change_set->reject_item(req, change_set->response, item, error);
+        if (change_set->log_rejected != NULL) {
+            change_set->log_rejected(c, req, item);
+        }
+    }
+}
+
+static void items_done(struct coordinator *c,
+                       struct proposal *proposal,
+                       const struct apply_result *apply_results,
+                       int count)
+{
+    struct change_set *change_set = proposal->data;
+    struct request *req = proposal->req;
+    ensure(count == change_set->count);
+    for (int i = 0; i < count; i++) {
+        if (change_set->changes[i].item != CHANGE_SET_NO_ITEM) {
+            settle_item(c, change_set, req, change_set->changes[i].item, apply_results[i].error);
+        }
+    }
+    change_set_log(change_set, apply_results, count);
+
+    if (req != NULL) {
+        if (change_set->awaits_propagation && count > 0) {
+            response_send_after_propagation(c, req, change_set->response);
+        } else {
+            response_items(c, req, change_set->response);
+        }
+    }
+    change_set_free(change_set);
+}
+
+void change_set_propose_items(struct coordinator *c,
+                              struct change_set *change_set,
+                              struct request *req,
+                              change_set_reject_item *reject_item)
+{
+    change_set->reject_item = reject_item;
+    change_set_propose(c, change_set, req, items_done);
+}
+
+void change_set_log(const struct change_set *change_set,
+                    const struct apply_result *apply_results,
+                    int count)
+{
+    ensure(count == change_set->count);
+    for (int32_t i = 0; i < count; i++) {
+        if (apply_results[i].error == KAFKA_NONE) {
+            log_change(change_set, i, AUDIT_DONE);
+        }
+    }
+}
