@@ -14,6 +14,7 @@ add_executable(rosterctl
     cli/completion.c
     cli/help.c
     cli/input.c
+    cli/interrupt.c
     cli/line.c
     cli/list.c
     cli/output.c
@@ -57,6 +58,7 @@ add_executable(rosterctl
     commands/quota.c
     commands/recover.c
     commands/restore.c
+    commands/seek_ancestors.c
     commands/seek_plan.c
     commands/seek_report.c
     commands/shard_describe.c

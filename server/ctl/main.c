@@ -11,6 +11,7 @@
 #include "server/ctl/cli/completion.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/help.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/line.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
@@ -218,8 +219,9 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
     if (!take_global_options(ctl, line)) {
         return CTL_USAGE;
     }
+    interrupt_init(ctl->is_json);
     if (ctl->timeout_ms > 0) {
-        time_limit_start(ctl->timeout_ms, ctl->is_json);
+        time_limit_start(ctl->timeout_ms);
     }
     if (line_value(line, "help") != NULL) {
         return help_run(ctl, line->argc, line->argv);

@@ -5,7 +5,7 @@ import re
 # The files of rosterctl that may write by themselves, and with which functions.
 WRITERS = {
     "server/ctl/cli/terminal.c": {"printf", "fprintf", "fputs", "putchar", "fwrite"},
-    "server/ctl/cli/time_limit.c": {"write"},  # a constant, when stdio may be blocked
+    "server/ctl/cli/interrupt.c": {"write"},  # a constant, when stdio may be blocked
     "server/ctl/commands/cluster_files.c": {"dprintf"},  # to files
     "server/ctl/work/output.c": {"write"},  # relays the output of the user's own command
 }

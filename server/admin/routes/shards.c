@@ -24,6 +24,14 @@ static void write_parent_keys(struct buf *out, const struct shard *shard)
     json_writer_end_array(out);
 }
 
+/* Whether the number is vacant, and has neither a former name nor relatives. */
+static bool is_unused(const struct topic *topic, int32_t partition)
+{
+    struct shard_label label = shard_names_label(topic, partition);
+    bool is_linked = lineage_is_linked(lineage_shard(topic, partition));
+    return label.phase == SHARD_VACANT && label.former_name.len == 0 && !is_linked;
+}
+
 static void write_shard(struct buf *out,
                         const struct exchange *exchange,
                         const struct topic *topic,
@@ -33,8 +41,14 @@ static void write_shard(struct buf *out,
     const struct shard *shard = lineage_shard(topic, partition);
     json_writer_begin_object(out);
     topic_page_set_partition(out, topic, partition);
-    json_writer_set_string(out, "state", lineage_state_name(shard->state));
-    json_writer_set_optional(out, "end", lag_end(exchange->server, topic, partition));
+    if (is_unused(topic, partition)) {
+        /* What the last shard has left here means nothing, and an import does not restore it. */
+        json_writer_set_string(out, "state", lineage_state_name(SHARD_ACTIVE));
+        json_writer_set_optional(out, "end", -1);
+    } else {
+        json_writer_set_string(out, "state", lineage_state_name(shard->state));
+        json_writer_set_optional(out, "end", lag_end(exchange->server, topic, partition));
+    }
     json_writer_set_array(out, "parents");
     for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
         json_writer_number(out, shard->parents[i]);

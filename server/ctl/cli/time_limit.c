@@ -1,67 +1,23 @@
 #include "server/ctl/cli/time_limit.h"
 
-#include <poll.h>
 #include <signal.h>
-#include <stdatomic.h>
-#include <string.h>
 #include <sys/time.h>
-#include <unistd.h>
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
-#include "server/ctl/ctl.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/system/clock.h"
-
-#define BLOCKED "timed out while blocked on a file, a pipe or a name server"
-#define UNKNOWN "Outcome unknown: check whether the change was applied before retrying."
 
 static struct {
     bool is_set;
     int64_t deadline_ms; /* monotonic */
     int64_t suspended_ms;
-    volatile sig_atomic_t is_json;
-    volatile sig_atomic_t child_group; /* 0: none */
-    atomic_bool has_sent_change;       /* any thread may set it */
 } limit;
-
-/* A signal handler cannot use ctl_error(), so these are the lines that it would print. */
-static const char *blocked_message(void)
-{
-    if (limit.has_sent_change) {
-        return limit.is_json ? "{\"error\": \"UNKNOWN_OUTCOME\", \"message\": \"" BLOCKED
-                               "\\n" UNKNOWN "\"}\n"
-                             : "rosterctl: " BLOCKED "\n" UNKNOWN "\n";
-    }
-    return limit.is_json ? "{\"error\": \"UNREACHABLE\", \"message\": \"" BLOCKED "\"}\n"
-                         : "rosterctl: " BLOCKED "\n";
-}
-
-static void signal_children(int number)
-{
-    if (limit.child_group > 0) {
-        kill(-limit.child_group, number);
-    }
-}
-
-static void forward_and_exit(int number)
-{
-    signal_children(number);
-    signal(number, SIG_DFL);
-    raise(number);
-}
 
 static void on_timer(int signal)
 {
     (void)signal;
-    signal_children(SIGKILL);
-    /* Standard error may be the pipe that is full. */
-    struct pollfd errors = {.fd = STDERR_FILENO, .events = POLLOUT};
-    if (poll(&errors, 1, 0) == 1) {
-        const char *message = blocked_message();
-        ssize_t ignored = write(STDERR_FILENO, message, strlen(message));
-        (void)ignored;
-    }
-    _exit(limit.has_sent_change ? CTL_UNKNOWN : CTL_UNREACHABLE);
+    interrupt_exit("timed out while blocked on a file, a pipe or a name server");
 }
 
 /* 0 stops the timer. */
@@ -71,11 +27,10 @@ static void set_timer(int64_t ms)
     ensure(setitimer(ITIMER_REAL, &timer, NULL) == 0);
 }
 
-void time_limit_start(int64_t timeout_ms, bool is_json)
+void time_limit_start(int64_t timeout_ms)
 {
     limit.is_set = true;
     limit.deadline_ms = clock_monotonic_ms() + timeout_ms;
-    limit.is_json = is_json;
     ensure(sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_timer}, NULL) == 0);
     set_timer(timeout_ms + TIME_LIMIT_EXIT_MS);
 }
@@ -123,20 +78,4 @@ int64_t time_limit_write_ms(void)
 {
     int64_t left_ms = time_limit_left_ms();
     return left_ms > 0 ? max(left_ms, TIME_LIMIT_GRACE_MS) : 0;
-}
-
-void time_limit_set_child_group(pid_t group)
-{
-    static const int forwarded[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-    limit.child_group = group;
-    for (size_t i = 0; group > 0 && i < sizeof forwarded / sizeof *forwarded; i++) {
-        if (signal(forwarded[i], forward_and_exit) == SIG_IGN) {
-            signal(forwarded[i], SIG_IGN); /* as under nohup */
-        }
-    }
-}
-
-void time_limit_note_change(void)
-{
-    limit.has_sent_change = true;
 }

@@ -3,13 +3,13 @@
  *
  * At the deadline a command stops waiting, and sends no more changes. It then has a grace period to
  * learn the outcome of its last change, and to read what its report needs. A process that is still
- * running after that is blocked, as on a pipe or a name server, and a timer ends it. */
+ * running after that is blocked, as on a pipe or a name server, and a timer ends it
+ * (interrupt.h). */
 #ifndef SERVER_CTL_CLI_TIME_LIMIT_H
 #define SERVER_CTL_CLI_TIME_LIMIT_H
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 enum {
     TIME_LIMIT_GRACE_MS = 2000,
@@ -17,8 +17,8 @@ enum {
     TIME_LIMIT_EXIT_MS = 3000  /* after the deadline, until the process is ended */
 };
 
-/* Sets the deadline to [timeout_ms] from now. [is_json] is the format of the timer's error. */
-void time_limit_start(int64_t timeout_ms, bool is_json);
+/* Sets the deadline to [timeout_ms] from now. */
+void time_limit_start(int64_t timeout_ms);
 
 /* The time between these calls does not count. They do nothing if there is no deadline. */
 void time_limit_suspend(void);
@@ -33,12 +33,5 @@ int64_t time_limit_left_ms(void);
 int64_t time_limit_read_ms(void);
 /* How long a write that begins now may take. It is 0 after the deadline, when none may begin. */
 int64_t time_limit_write_ms(void);
-
-/* Call before a change is sent. From then on, the timer reports an unknown outcome. */
-void time_limit_note_change(void);
-
-/* The timer also kills the process group [group], and signals that end this process are forwarded
- * to it. 0: none. */
-void time_limit_set_child_group(pid_t group);
 
 #endif

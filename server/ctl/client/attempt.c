@@ -8,6 +8,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "rpc/build.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/credentials.h"
@@ -284,7 +285,7 @@ static enum attempt_outcome perform(struct client *client,
         curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, request->body);
     }
     if (is_write(request)) {
-        time_limit_note_change();
+        interrupt_note_change();
     }
     /* Repeats only if no connection was made, and addresses of the node's name were skipped. */
     CURLcode code;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
@@ -170,6 +171,10 @@ enum ctl_status acls_remove(struct ctl *ctl, int argc, char **argv)
 
 enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
 {
+    if (ctl->acl.role != NULL) {
+        interrupt_set_advice(
+            "the user was added, but its role may not be granted; use rosterctl acl add");
+    }
     json_t *response = NULL;
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/acls", NULL, &response);
     filter_by_user(json_object_get(response, "acls"), user, user);
@@ -185,18 +190,19 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
     acls_warn_if_off(response);
     json_decref(response);
     if (status != CTL_OK) {
-        ctl_error("the user was added, but its role may not be granted; use rosterctl acl add");
+        interrupt_print_advice();
     }
     return status;
 }
 
 enum ctl_status acls_on_user_deleted(struct ctl *ctl, const char *user)
 {
+    interrupt_set_advice("the user was deleted, but its ACLs may remain; use rosterctl acl remove");
     json_t *response;
     ctl->acl.allow = "any";
     enum ctl_status status = change(ctl, user, REMOVE, &response);
     if (status != CTL_OK) {
-        ctl_error("the user was deleted, but its ACLs may remain; use rosterctl acl remove");
+        interrupt_print_advice();
     } else if (count_of(response) > 0 && !ctl->is_json) {
         terminal_print("%zu ACL%s removed\n", count_of(response),
                        terminal_plural(count_of(response)));

@@ -1,5 +1,6 @@
 /* rosterctl backup create, rosterctl backup verify */
 #include "server/ctl/commands/backup.h"
+#include "server/ctl/cli/interrupt.h"
 
 #include <limits.h>
 #include <string.h>
@@ -91,7 +92,7 @@ static enum ctl_status upload(const char *url, struct span bytes)
         ctl_error("timed out before writing %s; use a longer --timeout", url);
         return CTL_UNREACHABLE;
     }
-    time_limit_note_change();
+    interrupt_note_change();
     enum s3_result result = s3_put(url, bytes, true, bucket_timeout_ms(allowed_ms), error);
     if (result == S3_UNKNOWN) {
         ctl_error(

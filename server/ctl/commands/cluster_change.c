@@ -1,6 +1,7 @@
 /* rosterctl cluster add, remove, replace, transfer and owner-epoch */
 #include <stdio.h>
 
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
@@ -18,6 +19,7 @@ static bool read_id(const char *text, int64_t *id)
 static enum ctl_status post_until_done(struct ctl *ctl, const char *path, json_t *body)
 {
     json_t *response;
+    interrupt_set_advice("the change may be incomplete; run the command again to continue");
     enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);

@@ -9,6 +9,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/limits.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
@@ -398,6 +399,7 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
             stderr,
             "Waiting. Ctrl-C does not cancel a move that has begun; the opposite move does.\n");
     }
+    interrupt_set_advice("a move that has begun continues; repeat the command to complete it");
     if (argc == 1) {
         return move_one(ctl, argv[0]);
     }

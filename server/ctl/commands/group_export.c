@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -196,6 +197,8 @@ static enum ctl_status delete_pages(struct ctl *ctl, const char *group, const ch
     char query[64] = "";
     enum ctl_status status;
     bool has_next;
+    interrupt_set_advice("Some offsets may already be deleted. Run the command again.");
+    interrupt_defer(); /* the undo exists only here */
     do {
         json_t *page;
         char *path = client_path(prefix, topic, query);
@@ -204,10 +207,11 @@ static enum ctl_status delete_pages(struct ctl *ctl, const char *group, const ch
         snprintf(query, sizeof query, "?after=%s", ctl_text(page, "next"));
         json_decref(page);
         free(path);
-    } while (has_next);
+    } while (has_next && !interrupt_is_requested());
     free(prefix);
-    if (status != CTL_OK && client_has_changed(ctl->client)) {
-        ctl_error("Some offsets may already be deleted. Run the command again.");
+    bool is_complete = status == CTL_OK && !has_next;
+    if (!is_complete && client_has_changed(ctl->client)) {
+        interrupt_print_advice();
         status = CTL_UNKNOWN;
     }
     return status;

@@ -5,6 +5,7 @@
 
 #include "server/core/limits.h"
 #include "server/ctl/cli/input.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
@@ -363,6 +364,7 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
         status = CTL_USAGE;
     }
 
+    interrupt_set_advice("the import may be incomplete; repeat it before you start the workers");
     bool has_offsets = json_array_size(plan) > 0;
     if (status == CTL_OK && has_offsets) {
         json_t *sent = json_copy(plan); /* --skip-retired removes rows from it */

@@ -5,6 +5,7 @@
 
 #include "server/core/limits.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -148,12 +149,13 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
         json_array_append_new(names, item);
     }
 
+    interrupt_set_advice("the change may be partially applied; it is safe to retry");
     enum ctl_status status = named_shards_send(ctl, argv[0], verb, names, weight, &count);
     json_decref(names);
     if (status == CTL_OK) {
         print(ctl, argv[0], verb, count, argc - 1);
     } else if (client_has_changed(ctl->client)) {
-        ctl_error("the change was partially applied; it is safe to retry");
+        interrupt_print_advice();
         status = CTL_UNKNOWN;
     }
     return status;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
@@ -149,6 +150,7 @@ static enum ctl_status execute(struct restore *restore)
 {
     char next[CLUSTER_ID_BYTES_MAX + 1];
     int64_t until_ms = clock_monotonic_ms() + min(time_limit_left_ms(), WAIT_MS);
+    interrupt_set_advice("some nodes may lack the backup; continue with rosterctl backup restore");
     enum ctl_status status = serve_all(restore);
     restore_suggest(restore->ctl->client, &restore->file, next);
     if (status != CTL_OK) {

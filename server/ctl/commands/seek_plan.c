@@ -1,7 +1,6 @@
 #include "server/ctl/commands/seek_plan.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -11,10 +10,12 @@
 #include "rpc/base/minmax.h"
 #include "rpc/base/shell.h"
 #include "server/core/limits.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
+#include "server/ctl/commands/seek_ancestors.h"
 #include "server/ctl/commands/seek_report.h"
 #include "server/system/clock.h"
 
@@ -218,14 +219,6 @@ static enum ctl_status drop_retired(struct ctl *ctl, json_t *plan)
 
 /* ---- Running it ---- */
 
-static volatile sig_atomic_t is_interrupted;
-
-static void on_signal(int number)
-{
-    (void)number;
-    is_interrupted = true;
-}
-
 static bool has_status(const json_t *seek, const char *status)
 {
     return ctl_text_is(seek, "status", status);
@@ -267,7 +260,7 @@ static enum ctl_status refresh(struct ctl *ctl, const char *path, const json_t *
 {
     json_decref(*seek);
     *seek = NULL;
-    if (is_interrupted) {
+    if (interrupt_is_requested()) {
         return CTL_UNKNOWN;
     }
     if (client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
@@ -354,7 +347,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
     bool is_dry_run = !report->is_done;
     json_array_clear(report->rows);
     for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
-        if (is_interrupted) {
+        if (interrupt_is_requested()) {
             status = CTL_UNKNOWN;
             break;
         }
@@ -402,9 +395,7 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
 {
     /* The server keeps only the latest seek, so the undo of earlier batches exists only here. The
      * first signal therefore only stops the sending, and the undo is still printed. */
-    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
-    sigaction(SIGINT, &action, NULL);
-    sigaction(SIGTERM, &action, NULL);
+    interrupt_defer();
     report->is_done = true;
     enum ctl_status status = send_batches(ctl, plan, report);
     size_t done = json_array_size(report->rows);
@@ -476,8 +467,12 @@ enum ctl_status seek_plan_check(struct ctl *ctl, const char *group, json_t *plan
 
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
-    struct seek_report report = {.group = group, .rows = json_array()};
+    struct seek_report report = {
+        .group = group, .rows = json_array(), .unfinished_ancestors = json_array()};
     enum ctl_status status = validate(ctl, plan, &report);
+    if (status == CTL_OK) {
+        status = seek_ancestors_find(ctl, &report);
+    }
     if (status == CTL_OK && ctl->executes) {
         status = execute(ctl, plan, &report);
     } else if (status == CTL_OK) {
@@ -489,6 +484,7 @@ enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
             ctl->executes ? GROUP_MEMBERS_POLICY_SET : GROUP_MEMBERS_POLICY_PLANNED;
         group_members_warn_of_racks(ctl->client, group, policy);
     }
+    json_decref(report.unfinished_ancestors);
     json_decref(report.rows);
     return status;
 }

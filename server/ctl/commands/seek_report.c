@@ -225,6 +225,21 @@ static void print_lost_start_times(const json_t *plan)
     }
 }
 
+static void print_unfinished_ancestors(const json_t *ancestors)
+{
+    if (json_array_size(ancestors) == 0) {
+        return;
+    }
+    terminal_print("The group has not finished these ancestors, and reads them first:\n");
+    for (size_t i = 0; i < json_array_size(ancestors); i++) {
+        const json_t *row = json_array_get(ancestors, i);
+        terminal_print("  %s/%s\n", ctl_text(row, "topic"), seek_plan_shard(row));
+    }
+    terminal_print(
+        "To skip one that was processed elsewhere, import a row with \"finished\": true for "
+        "it.\n");
+}
+
 static void print_text(const struct ctl *ctl, const struct seek_report *report, json_t *owners)
 {
     size_t paused = 0;
@@ -235,6 +250,7 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
     }
     print_table(report->group, report->rows);
     terminal_print("\n");
+    print_unfinished_ancestors(report->unfinished_ancestors);
     print_lost_start_times(report->rows);
     if (paused > 0) {
         terminal_print("Shards that stay paused until rosterctl group resume: %zu.\n", paused);
@@ -268,9 +284,10 @@ enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *rep
     }
 
     if (status == CTL_OK && ctl->is_json) {
-        json_t *json = json_pack("{sb sb sO so sO*}", "executed", report->is_done, "is_new",
+        json_t *json = json_pack("{sb sb sO so sO* sO*}", "executed", report->is_done, "is_new",
                                  report->is_new, "offsets", report->rows, "undo",
-                                 undo_of(report->rows), "removed_owners", owners);
+                                 undo_of(report->rows), "removed_owners", owners,
+                                 "unfinished_ancestors", report->unfinished_ancestors);
         ctl_print_json(json);
         json_decref(json);
     } else if (status == CTL_OK) {

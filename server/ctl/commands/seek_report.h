@@ -7,8 +7,9 @@
 struct seek_report {
     const char *group;
     json_t *rows;
-    bool is_done; /* otherwise this is a dry run */
-    bool is_new;  /* the group did not exist */
+    json_t *unfinished_ancestors; /* see seek_ancestors.h; NULL: they were not looked up */
+    bool is_done;                 /* otherwise this is a dry run */
+    bool is_new;                  /* the group did not exist */
     bool has_members;
 };
 

@@ -12,6 +12,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/ctl.h"
 
@@ -102,7 +103,7 @@ static int spawn(char **argv, const posix_spawn_file_actions_t *actions, pid_t *
     int error = posix_spawnp(pid, argv[0], actions, &attributes, argv, environ);
     posix_spawnattr_destroy(&attributes);
     if (error == 0) {
-        time_limit_set_child_group(*pid);
+        interrupt_set_child_group(*pid);
     }
     return error;
 }
@@ -147,7 +148,7 @@ static bool run_command(char **argv, json_t *listing)
 
     int status;
     ensure(waitpid(pid, &status, 0) == pid);
-    time_limit_set_child_group(0);
+    interrupt_set_child_group(0);
     if (!is_valid) {
         return false;
     }

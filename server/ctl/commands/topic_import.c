@@ -6,15 +6,18 @@
  * with their parents, and get their ends afterwards.
  *
  * Named shards keep their numbers, which the exports of groups refer to. So each vacant number gets
- * a placeholder, which is deleted at the end. */
+ * a placeholder. The request that creates it also deletes it, so that an interrupted import leaves
+ * none to the workers. Only one that is part of the lineage has to stay until the end. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/shell.h"
 #include "server/core/limits.h"
 #include "server/core/state/topic/parent_key.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
@@ -81,6 +84,16 @@ static json_t *name_of(const struct import *import, size_t partition)
         return json_sprintf("~vacant~%zu", partition);
     }
     return json_incref(name);
+}
+
+/* Whether nothing is left of the shard that had this number. */
+static bool is_unused(const struct import *import, size_t partition)
+{
+    bool has_name =
+        field(import, partition, "name") != NULL || field(import, partition, "former_name") != NULL;
+    bool is_linked = json_array_size(field(import, partition, "parents")) > 0 ||
+                     json_array_size(field(import, partition, "children")) > 0;
+    return import->is_named && !has_name && !is_linked;
 }
 
 static json_t *names_of(const struct import *import, size_t first, size_t end)
@@ -162,20 +175,21 @@ static void mark_unlisted(struct import *import)
 {
     json_t *names = json_array();
     for (size_t p = 0; p < json_array_size(import->shards); p++) {
-        if (json_is_true(field(import, p, "unlisted"))) {
+        if (json_is_true(field(import, p, "unlisted")) && !is_unused(import, p)) {
             json_array_append_new(names, name_of(import, p));
         }
     }
     send_names(import, "unlist", names, NAMED_SHARDS_NO_WEIGHT);
 }
 
-/* Deletes the shards that were created only to keep the numbers and the lineage of the others. */
+/* Deletes the shards that were created only to keep the lineage of the others. */
 static void delete_placeholders(struct import *import)
 {
     json_t *names = names_of(import, 0, json_array_size(import->shards));
     json_t *deleted = json_array();
     for (size_t p = 0; p < json_array_size(names); p++) {
-        if (!ctl_text_is(json_array_get(import->shards, p), "phase", "live")) {
+        bool is_live = ctl_text_is(json_array_get(import->shards, p), "phase", "live");
+        if (!is_live && !is_unused(import, p)) {
             json_array_append(deleted, json_array_get(names, p));
         }
     }
@@ -349,6 +363,27 @@ static void add_numbered(struct import *import)
     }
 }
 
+/* Creates the partitions before [end] from their [items], of which it takes ownership. A deleted
+ * placeholder keeps its number from the later shards, since a number is reused only after an hour.
+ */
+static void create_named(struct import *import, json_t *items, size_t end)
+{
+    size_t first = end - json_array_size(items);
+    for (size_t at = 0; at < json_array_size(items);) {
+        size_t batch_first = first + at;
+        json_t *batch = named_shards_next_batch(items, &at);
+        json_t *unused = json_array();
+        for (size_t p = batch_first; p < first + at; p++) {
+            if (is_unused(import, p)) {
+                json_array_append_new(unused, name_of(import, p));
+            }
+        }
+        submit(import, "POST", client_path("/v1/topics/", import->topic, "/shards"),
+               json_pack("{so so}", "create", batch, "delete", unused));
+    }
+    json_decref(items);
+}
+
 /* Creates the shards by number. Roster links a child to a parent that comes later, but only if that
  * is in a later request. */
 static void add_named(struct import *import)
@@ -357,7 +392,7 @@ static void add_named(struct import *import)
     size_t batch_end = SIZE_MAX; /* the first parent that comes after a child in the batch */
     for (size_t p = 0; p < json_array_size(import->shards); p++) {
         if (p == batch_end) {
-            send_names(import, "create", batch, NAMED_SHARDS_NO_WEIGHT);
+            create_named(import, batch, p);
             batch = json_array();
             batch_end = SIZE_MAX;
         }
@@ -370,11 +405,11 @@ static void add_named(struct import *import)
                 batch_end = parent;
             }
         }
-        bool is_stream = json_is_true(field(import, p, "stream"));
+        bool is_stream = json_is_true(field(import, p, "stream")) && !is_unused(import, p);
         json_array_append_new(batch, json_pack("{so so sb}", "name", name_of(import, p), "parents",
                                                names, "stream", is_stream));
     }
-    send_names(import, "create", batch, NAMED_SHARDS_NO_WEIGHT);
+    create_named(import, batch, json_array_size(import->shards));
 }
 
 static bool are_keys_valid(const json_t *keys)
@@ -453,7 +488,7 @@ static void send_selected(struct import *import,
     json_t *batch = json_array();
     for (size_t i = 0; i < json_array_size(import->shards); i++) {
         size_t p = import->order[i];
-        if (!is_selected(import, p)) {
+        if (is_unused(import, p) || !is_selected(import, p)) {
             continue;
         }
         size_t size = json_array_size(batch);
@@ -496,7 +531,7 @@ static void walk(struct import *import)
         send_selected(import, lacks_end, hold);
         mark_unlisted(import);
         set_weights(import);
-        /* This comes last, because a new shard could take the number of a deleted one. */
+        /* This comes last, because the steps above need these shards. */
         delete_placeholders(import);
     }
 }
@@ -556,13 +591,17 @@ enum ctl_status topic_import_run(struct ctl *ctl, int argc, char **argv)
         check_absent(&import);
     }
     if (ctl->executes) {
+        interrupt_set_advice(
+            "the topic is incomplete, so no worker should use it. Import it again after rosterctl "
+            "topic delete --execute %s",
+            shell_operand(span_from_cstr(import.topic)).text);
         import.sends = true;
         walk(&import);
     }
     if (import.status == CTL_OK) {
         print(&import);
-    } else if (client_has_changed(ctl->client)) {
-        ctl_error("the topic is incomplete; delete it with --execute, and import it again");
+    } else if (import.status == CTL_UNKNOWN || client_has_changed(ctl->client)) {
+        interrupt_print_advice();
         import.status = CTL_UNKNOWN;
     }
     free(import.order);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/config/roles.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/password.h"
 #include "server/ctl/cli/preview.h"
@@ -91,6 +92,7 @@ enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("%s", problem);
         return CTL_USAGE;
     }
+    interrupt_set_advice("the user may exist, but has no role yet; see rosterctl user list");
     enum ctl_status status = set_password(ctl, argv[0], NEW_USER);
     if (status != CTL_OK) {
         return status;
@@ -113,6 +115,7 @@ enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)
                                 "the user, its password and its permissions");
     }
     char *path = client_path("/v1/users/", argv[0], "");
+    interrupt_set_advice("the user may be deleted, but its ACLs remain; use rosterctl acl remove");
     enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);
     free(path);
     json_decref(response);

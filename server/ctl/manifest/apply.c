@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
@@ -452,10 +453,11 @@ enum ctl_status apply_run(struct ctl *ctl, int argc, char **argv)
         run.status = CTL_USAGE;
     }
 
+    interrupt_set_advice("the manifest may be partially applied; it is safe to retry");
     apply_all(&run);
     print_result(&run);
     if (run.status != CTL_OK && client_has_changed(ctl->client)) {
-        ctl_error("the manifest was partially applied; it is safe to retry");
+        interrupt_print_advice();
         run.status = CTL_UNKNOWN;
     }
     json_decref(run.changes);

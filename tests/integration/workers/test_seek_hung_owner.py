@@ -3,7 +3,6 @@
 import json
 import os
 import pathlib
-import signal
 import subprocess
 import sys
 
@@ -97,7 +96,7 @@ class HungOwner(worker_api.Case):
             30,
             "the second seek does not begin",
         )
-        caller.send_signal(signal.SIGINT)
+        caller.terminate()  # A shell would make a background job ignore SIGINT.
         output, errors = caller.communicate()
         self.assertEqual(caller.returncode, UNKNOWN, errors)
         self.assertIn("only 500 of 501", errors)
