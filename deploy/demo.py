@@ -22,7 +22,7 @@ import urllib.request
 from tests.harness.cluster import Cluster
 
 SHARDS = ["alice", "bob", "carol", "dave"]
-COUNT = 'n=$ROSTER_OFFSET; while sleep 0.2; do n=$((n + 1)); echo "offset $n"; done'
+COUNT = 'n=$ROSTER_OFFSET; while sleep 0.2; do n=$((n + 1)); echo "roster::offset $n"; done'
 SESSION_MS = 30_000  # a takeover does not wait for it
 SEEK_TO = 1_000_000  # beyond what a worker counts to
 WAIT_S = 120

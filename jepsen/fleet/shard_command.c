@@ -61,7 +61,7 @@ int main(int argc, char **argv)
         continues =
             sigtimedwait(&term, NULL, &item_time) < 0 || strcmp(argv[3], "ignore-term") == 0;
         note("did", ++offset);
-        dprintf(1, "offset %lld\n", offset);
+        dprintf(1, "roster::offset %lld\n", offset);
     }
     return EXIT_SUCCESS;
 }

@@ -8,7 +8,6 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
-#include "server/ctl/work/lines.h"
 #include "server/system/clock.h"
 
 enum { STREAMS = 2, READ_BYTES = 64 * 1024, DRAIN_MS = 1000 };
@@ -77,10 +76,10 @@ static void close_handles(struct work_command *command)
     }
 }
 
-static void emit_line(void *ctx, struct span line, bool is_whole)
+static void emit_line(void *ctx, struct span line, enum line_part part)
 {
     struct stream *stream = ctx;
-    stream->command->spec.line(stream->command->spec.ctx, stream->fd, line, is_whole);
+    stream->command->spec.line(stream->command->spec.ctx, stream->fd, line, part);
 }
 
 static void close_stream(struct stream *stream)

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "rpc/base/span.h"
+#include "server/ctl/work/lines.h"
 #include "server/ctl/work/shim.h"
 
 struct work_command;
@@ -18,8 +19,8 @@ struct command_spec {
     const struct rlimit *files; /* the limit on open files */
     int watchdog_fd; /* the write end of the watchdog's pipe, which the command inherits */
     void *ctx;
-    /* Gets each line of the command's output (fd 1) and errors (fd 2); is_whole as in lines.h. */
-    void (*line)(void *ctx, int fd, struct span line, bool is_whole);
+    /* Gets each line of the command's output (fd 1) and errors (fd 2). */
+    void (*line)(void *ctx, int fd, struct span line, enum line_part part);
     /* Called once, when the command and everything that it started have ended, and line() has got
      * all lines. [status] is that of waitpid(), or SIGKILL if the shim has died. The command frees
      * itself afterwards. [leftovers] is as in struct shim_report. */

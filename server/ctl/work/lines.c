@@ -6,16 +6,15 @@
 #include "rpc/base/minmax.h"
 #include "server/core/state/offsets/offset_metadata.h"
 
-enum ending { NEWLINE, NO_NEWLINE };
-
+/* [part] is what the buffer holds, unless it continues a line. */
 static void emit_buffered(struct lines *lines,
-                          enum ending ending,
+                          enum line_part part,
                           lines_callback *callback,
                           void *ctx)
 {
-    bool is_whole = ending == NEWLINE && !lines->is_continuing;
-    lines->is_continuing = ending == NO_NEWLINE;
-    callback(ctx, lines->rest.len == 0 ? SPAN_EMPTY : buf_span(&lines->rest), is_whole);
+    struct span line = lines->rest.len == 0 ? SPAN_EMPTY : buf_span(&lines->rest);
+    callback(ctx, line, lines->is_continuing ? LINE_LATER_PIECE : part);
+    lines->is_continuing = part == LINE_FIRST_PIECE;
     lines->rest.len = 0;
 }
 
@@ -29,14 +28,14 @@ void lines_put(struct lines *lines, struct span bytes, lines_callback *callback,
         if (len > room) {
             buf_append(&lines->rest, bytes.data + at, room);
             at += room;
-            emit_buffered(lines, NO_NEWLINE, callback, ctx);
+            emit_buffered(lines, LINE_FIRST_PIECE, callback, ctx);
             continue;
         }
         buf_append(&lines->rest, bytes.data + at, len);
         at += len;
         if (newline != NULL) {
             at++;
-            emit_buffered(lines, NEWLINE, callback, ctx);
+            emit_buffered(lines, LINE_WHOLE, callback, ctx);
         }
     }
 }
@@ -44,7 +43,7 @@ void lines_put(struct lines *lines, struct span bytes, lines_callback *callback,
 void lines_finish(struct lines *lines, lines_callback *callback, void *ctx)
 {
     if (lines->rest.len > 0) {
-        emit_buffered(lines, NO_NEWLINE, callback, ctx);
+        emit_buffered(lines, LINE_UNTERMINATED, callback, ctx);
     }
     lines->is_continuing = false;
 }
@@ -63,13 +62,9 @@ static struct span after(struct span line, struct span prefix)
     return span_of(line.data + prefix.len, line.len - prefix.len);
 }
 
-/* Parses "PREFIX NUMBER [TEXT]". Leaves the results alone if [line] has another form. */
-static bool parse_number_and_text(struct span line,
-                                  struct span prefix,
-                                  int64_t *number,
-                                  struct span *text)
+/* Parses "NUMBER [TEXT]". Leaves the results alone if [rest] has another form. */
+static bool parse_number_and_text(struct span rest, int64_t *number, struct span *text)
 {
-    struct span rest = after(line, prefix);
     int64_t value = decimal_take(&rest);
     bool is_whole_word = rest.len == 0 || rest.data[0] == ' ';
     if (value < 0 || !is_whole_word) {
@@ -80,24 +75,6 @@ static bool parse_number_and_text(struct span line,
     return true;
 }
 
-bool lines_parse_offset(struct span line, struct offset_report *offset_report)
-{
-    if (line.len > LINES_REPORT_BYTES_MAX) {
-        return false;
-    }
-    return parse_number_and_text(line, SPAN_LITERAL("offset "), &offset_report->offset,
-                                 &offset_report->metadata);
-}
-
-bool lines_parse_cursor(struct span line, struct span *metadata)
-{
-    /* A script prints one of these if its variable is empty, which must not go unnoticed. */
-    bool is_empty =
-        span_equal(line, SPAN_LITERAL("cursor")) || span_equal(line, SPAN_LITERAL("cursor "));
-    *metadata = after(line, SPAN_LITERAL("cursor "));
-    return is_empty || metadata->len > 0;
-}
-
 struct stream_position lines_split_metadata(struct span metadata)
 {
     struct span escaped = after(metadata, SPAN_LITERAL(OFFSET_METADATA_NO_TIME));
@@ -105,45 +82,110 @@ struct stream_position lines_split_metadata(struct span metadata)
         return (struct stream_position){.time_ms = -1, .cursor = escaped};
     }
     struct stream_position position = {.time_ms = -1, .cursor = metadata};
-    parse_number_and_text(metadata, SPAN_LITERAL("ts="), &position.time_ms, &position.cursor);
+    parse_number_and_text(after(metadata, SPAN_LITERAL("ts=")), &position.time_ms,
+                          &position.cursor);
     return position;
 }
 
-bool lines_parse_load(struct span line, double *load)
+/* ---- Control lines ---- */
+
+static const char *const control_words[] = {
+    [CONTROL_OFFSET] = "offset",        [CONTROL_CURSOR] = "cursor", [CONTROL_FINISH] = "finish",
+    [CONTROL_ALIVE] = "alive",          [CONTROL_LOAD] = "load",     [CONTROL_LAG] = "lag",
+    [CONTROL_TIME_LAG] = "time_lag_ms",
+};
+
+static bool is_word_byte(uint8_t byte)
 {
-    struct span rest = after(line, SPAN_LITERAL("load "));
+    return (byte >= 'a' && byte <= 'z') || byte == '_';
+}
+
+/* Removes the word from the front of [rest]. It ends at any other byte than those of a word, so
+ * that "offset=17" is a malformed offset, and not an unknown word. */
+static enum control_word take_word(struct span *rest)
+{
+    size_t len = 0;
+    while (len < rest->len && is_word_byte(rest->data[len])) {
+        len++;
+    }
+    struct span name = span_of(rest->data, len);
+    *rest = span_of(rest->data + len, rest->len - len);
+    for (size_t i = CONTROL_OFFSET; i < sizeof control_words / sizeof control_words[0]; i++) {
+        if (span_equal(name, span_from_cstr(control_words[i]))) {
+            return (enum control_word)i;
+        }
+    }
+    return CONTROL_UNKNOWN;
+}
+
+static bool parse_load(struct span argument, double *load)
+{
     char number[32] = "";
-    if (rest.len == 0 || rest.len >= sizeof number) {
+    if (argument.len == 0 || argument.len >= sizeof number) {
         return false;
     }
-    memcpy(number, rest.data, rest.len);
+    memcpy(number, argument.data, argument.len);
 
     /* strtod() alone would also accept signs, exponents and "nan". */
     char *end;
     double value = strtod(number, &end);
-    if (strspn(number, "0123456789.") != rest.len || *end != '\0') {
+    if (strspn(number, "0123456789.") != argument.len || *end != '\0') {
         return false;
     }
     *load = min(value, (double)LINES_LOAD_MAX);
     return true;
 }
 
-static bool parse_count(struct span line, struct span prefix, int64_t *count)
+/* Returns what is wrong with the argument, or NULL. */
+static const char *parse_argument(struct control_line *control, struct span argument)
 {
-    int64_t value = decimal_parse(after(line, prefix), INT64_MAX);
-    if (value < 0) {
-        return false;
+    switch (control->word) {
+        case CONTROL_OFFSET:
+            if (!parse_number_and_text(argument, &control->number, &control->metadata)) {
+                return "the offset is not an integer from 0 to 2^63 - 1";
+            }
+            return NULL;
+        case CONTROL_CURSOR:
+            control->metadata = argument;
+            return NULL;
+        case CONTROL_LOAD:
+            if (!parse_load(argument, &control->load)) {
+                return "the load is not a decimal number such as 2.5";
+            }
+            return NULL;
+        case CONTROL_LAG:
+        case CONTROL_TIME_LAG:
+            control->number = decimal_parse(argument, INT64_MAX);
+            return control->number < 0 ? "the lag is not an integer from 0 to 2^63 - 1" : NULL;
+        default:
+            return argument.len > 0 ? "the word takes no argument" : NULL;
     }
-    *count = value;
-    return true;
 }
 
-bool lines_parse_lag(struct span line, int64_t *lag)
+struct control_line lines_parse_control(struct span line)
 {
-    return parse_count(line, SPAN_LITERAL("lag "), lag);
+    struct span prefix = SPAN_LITERAL("roster::");
+    if (line.len < prefix.len || memcmp(line.data, prefix.data, prefix.len) != 0) {
+        return (struct control_line){.word = CONTROL_NONE};
+    }
+
+    struct span rest = span_of(line.data + prefix.len, line.len - prefix.len);
+    struct control_line control = {.word = take_word(&rest), .metadata = SPAN_EMPTY};
+    if (control.word == CONTROL_UNKNOWN) {
+        control.error = "unknown word; use offset, cursor, finish, alive, load, lag or time_lag_ms";
+    } else if (rest.len > 0 && rest.data[0] != ' ') {
+        control.error = "only a space or a newline may follow the word";
+    } else if (control.word != CONTROL_CURSOR && line.len > LINES_REPORT_BYTES_MAX) {
+        control.error = "the line is longer than 8 KiB";
+    } else {
+        control.error = parse_argument(&control, after(rest, SPAN_LITERAL(" ")));
+    }
+    return control;
 }
 
-bool lines_parse_time_lag(struct span line, int64_t *time_lag_ms)
+bool lines_is_bare_offset(struct span line)
 {
-    return parse_count(line, SPAN_LITERAL("time_lag_ms "), time_lag_ms);
+    int64_t offset;
+    struct span text;
+    return parse_number_and_text(after(line, SPAN_LITERAL("offset ")), &offset, &text);
 }

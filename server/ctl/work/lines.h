@@ -1,15 +1,16 @@
-/* Cuts a command's output into lines, and finds the lines that report a position, load or lag:
+/* Cuts a command's output into lines, and parses its control lines:
  *
- *     offset 4711
- *     offset 4711 any text: stored with the offset
- *     cursor 49590338271490256608559692538361571095921575989136588898
- *     load 2.5
- *     lag 120
- *     time_lag_ms 68000
+ *     roster::offset 4711
+ *     roster::offset 4711 any text: stored with the offset
+ *     roster::cursor 49590338271490256608559692538361571095921575989136588898
+ *     roster::finish
+ *     roster::alive
+ *     roster::load 2.5
+ *     roster::lag 120
+ *     roster::time_lag_ms 68000
  *
  * The offset is that at which the next owner goes on: one more than the last that is done.
- * Such a line counts only if its newline has come, because a killed command may have written half
- * of a number. All other lines are output. Pure. */
+ * Lines without the prefix are output. Pure. */
 #ifndef CTL_WORK_LINES_H
 #define CTL_WORK_LINES_H
 
@@ -19,10 +20,10 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/span.h"
 
-/* A longer line is cut into pieces of this length. They are output. */
+/* A longer line is cut into pieces of this length. */
 enum { LINES_BYTES_MAX = 256 * 1024 };
 
-/* A longer line is not an offset report. */
+/* A longer control line is malformed. A cursor has the cluster's limit instead. */
 enum { LINES_REPORT_BYTES_MAX = 8192 };
 
 /* A higher load counts as this one. */
@@ -33,25 +34,45 @@ struct lines {
     bool is_continuing; /* earlier pieces of this line were given already */
 };
 
-/* Receives a line without its newline. [is_whole] is false for a split or unterminated line. */
-typedef void lines_callback(void *ctx, struct span line, bool is_whole);
+enum line_part {
+    LINE_WHOLE,
+    LINE_UNTERMINATED, /* the output has ended before the newline */
+    LINE_FIRST_PIECE,  /* of a line above LINES_BYTES_MAX */
+    LINE_LATER_PIECE,
+};
+
+/* Receives a line without its newline. */
+typedef void lines_callback(void *ctx, struct span line, enum line_part part);
 
 void lines_put(struct lines *lines, struct span bytes, lines_callback *callback, void *ctx);
 /* Flushes an unterminated last line. */
 void lines_finish(struct lines *lines, lines_callback *callback, void *ctx);
 void lines_close(struct lines *lines);
 
-struct offset_report {
-    int64_t offset;
-    struct span metadata; /* borrows from the line */
+enum control_word {
+    CONTROL_NONE, /* the line lacks the prefix */
+    CONTROL_UNKNOWN,
+    CONTROL_OFFSET,
+    CONTROL_CURSOR,
+    CONTROL_FINISH,
+    CONTROL_ALIVE,
+    CONTROL_LOAD,
+    CONTROL_LAG,
+    CONTROL_TIME_LAG,
 };
 
-/* Returns false if the line does not report an offset. */
-bool lines_parse_offset(struct span line, struct offset_report *offset_report);
+struct control_line {
+    enum control_word word;
+    const char *error;    /* what is wrong with the line, or NULL. The rest is then unset */
+    int64_t number;       /* an offset, a lag or a time lag */
+    double load;          /* at most LINES_LOAD_MAX */
+    struct span metadata; /* of an offset or a cursor; borrows from the line, and may be empty */
+};
 
-/* Returns false if the line does not report a cursor. [*metadata] borrows from the line, and may be
- * empty. */
-bool lines_parse_cursor(struct span line, struct span *metadata);
+struct control_line lines_parse_control(struct span line);
+
+/* Whether the line would report an offset if it had the prefix. */
+bool lines_is_bare_offset(struct span line);
 
 /* The parts of an offset's metadata, which has the form "[ts=TIME] [CURSOR]". */
 struct stream_position {
@@ -60,11 +81,5 @@ struct stream_position {
 };
 
 struct stream_position lines_split_metadata(struct span metadata);
-
-/* Returns false if the line does not report a load, and leaves [*load] alone then. */
-bool lines_parse_load(struct span line, double *load);
-/* The same for a lag and a time lag. */
-bool lines_parse_lag(struct span line, int64_t *lag);
-bool lines_parse_time_lag(struct span line, int64_t *time_lag_ms);
 
 #endif

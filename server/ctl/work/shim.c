@@ -232,7 +232,10 @@ static void wait_for_event(struct shim *shim)
 /* Enforces the current deadlines. Returns true if all processes must be killed now. */
 static bool enforce_deadlines(struct shim *shim)
 {
+    /* The worker takes a renewal that it has sent in time as proof that no SIGTERM went out. So
+     * read the clock first, and then every message that was sent before that time. */
     int64_t now_ms = clock_boottime_ms();
+    read_control(shim);
     if (shim->is_orphan || now_ms >= min(shim->deadlines.kill_at_ms, shim->stop_at_ms)) {
         return true;
     }

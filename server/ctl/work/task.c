@@ -76,7 +76,13 @@ void task_fail_finish(struct work_task *task, struct span reason, int64_t now_ms
     task->restart_at_ms = now_ms + backoff_next(&task->restarts);
 }
 
-/* ---- The command ---- */
+/* Whether the command was told to stop. The shim does that by itself when the lease ends. */
+static bool is_stopped(const struct work_task *task, int64_t now_ms)
+{
+    return task->state == TASK_STOPPING || !lease_is_valid(&task->worker->lease, now_ms);
+}
+
+/* ---- The command's output ---- */
 
 /* Returns why the cursor cannot be saved, or NULL. */
 static const char *check_cursor(const struct work_task *task, struct span metadata)
@@ -101,74 +107,136 @@ static const char *check_cursor(const struct work_task *task, struct span metada
     return NULL;
 }
 
-static void store_cursor(struct work_task *task, struct span metadata)
+static void log_ignored(const struct work_task *task, struct span line, const char *reason)
 {
-    const char *error = check_cursor(task, metadata);
-    if (error != NULL) {
-        log_event(LOG_LEVEL_ERROR, "cursor_rejected shard=%s reason=\"%s\"", task->shard, error);
-        task->cursor_error = error;
-        task_stop(task, clock_boottime_ms());
-        return;
-    }
-    /* The higher offset keeps a delayed heartbeat from restoring an older cursor. */
-    task_report(task, task->offset + 1, metadata);
-    task->has_cursor = true;
+    /* A rate of its own, so that a line in a loop cannot suppress the other warnings. */
+    static struct log_rate rate;
+    struct log_sentence text;
+    log_sentence(&text, line);
+    log_limited(&rate, LOG_LEVEL_WARN, "control_line_ignored shard=%s line=\"%s\" reason=\"%s\"",
+                task->shard, text.bytes, reason);
 }
 
-/* Stores what the line reports. These three return false if it is not such a report. */
-static bool store_position(struct work_task *task, struct span line)
+/* Fails the run. If it went on, it would work without saving, and might even finish the shard. */
+static void reject_position(struct work_task *task, enum control_word word, const char *error)
 {
-    bool is_finish = span_equal(line, SPAN_LITERAL("finish"));
-    /* With --cron the offset is the state of the schedule, which the command must not change. */
+    const char *event = word == CONTROL_CURSOR ? "cursor_rejected" : "offset_rejected";
+    log_event(LOG_LEVEL_ERROR, "%s shard=%s reason=\"%s\"", event, task->shard, error);
+    task->position_error = error;
+    task_stop(task, clock_boottime_ms());
+}
+
+/* Applies an offset or a cursor. Returns false if the line is to be forwarded as output. */
+static bool store_position(struct work_task *task, struct span line, struct control_line control)
+{
     if (task->worker->options.schedule != NULL) {
-        if (is_finish) {
-            log_limited(&warning_rate, LOG_LEVEL_ERROR, "finish_rejected shard=%s reason=\"%s\"",
-                        task->shard,
-                        "a job of --cron cannot be finished; delete its shard instead");
-        }
+        log_ignored(task, line, "with --cron, the offset is the state of the schedule");
         return false;
     }
-    /* The run has failed, and the next one repeats it from the last valid cursor. */
-    if (task->cursor_error != NULL) {
+    /* The run has failed, and the next one repeats it from the last valid position. */
+    if (task->position_error != NULL) {
         return false;
     }
 
-    struct offset_report report;
-    if (is_finish) {
-        task->is_at_end = true;
-        task->worker->has_checked_offsets = true;
-        task_stop(task, clock_boottime_ms());
-    } else if (lines_parse_offset(line, &report)) {
-        task_report(task, report.offset, report.metadata);
-    } else if (lines_parse_cursor(line, &report.metadata)) {
-        store_cursor(task, report.metadata);
-    } else {
+    const char *error = control.error;
+    if (error == NULL && control.word == CONTROL_CURSOR) {
+        error = check_cursor(task, control.metadata);
+    }
+    if (error != NULL) {
+        reject_position(task, control.word, error);
         return false;
+    }
+
+    if (control.word == CONTROL_CURSOR) {
+        /* The higher offset keeps a delayed heartbeat from restoring an older cursor. */
+        task_report(task, task->offset + 1, control.metadata);
+        task->has_cursor = true;
+    } else {
+        task_report(task, control.number, control.metadata);
     }
     return true;
 }
 
-static bool store_report(struct work_task *task, struct span line)
+static void store_finish(struct work_task *task)
 {
-    if (store_position(task, line)) {
-        return true;
+    static struct log_rate rate;
+    if (task->worker->options.schedule != NULL) {
+        log_limited(&rate, LOG_LEVEL_ERROR, "finish_rejected shard=%s reason=\"%s\"", task->shard,
+                    "a job of --cron cannot be finished; delete its shard instead");
+        return;
     }
-    if (lines_parse_load(line, &task->load)) {
-        return true;
+    if (task->is_at_end) {
+        return; /* an earlier finish stands */
     }
-    if (lines_parse_lag(line, &task->lag)) {
-        return true;
+
+    /* A loop that ends on SIGTERM reaches the same line as one that has read everything. A pipe
+     * does not tell when a line was written, so one that is read after the stop is ignored too:
+     * that only costs another run, while a wrong finish leaves records unread. During a shutdown,
+     * the command may have got the signal from whoever has sent ours. */
+    int64_t now_ms = clock_boottime_ms();
+    if (is_stopped(task, now_ms) || task->worker->is_stopping) {
+        log_limited(&rate, LOG_LEVEL_WARN, "finish_ignored shard=%s reason=\"%s\"", task->shard,
+                    "the command had been told to stop; its next run must find the end again");
+        return;
     }
-    if (lines_parse_time_lag(line, &task->time_lag_ms)) {
-        return true;
-    }
-    return span_equal(line, SPAN_LITERAL("alive"));
+    task->is_at_end = true;
+    task->worker->has_checked_offsets = true;
+    task_stop(task, now_ms);
 }
 
-static bool handle_report(struct work_task *task, struct span line)
+/* Returns false if the line is to be forwarded as output. */
+static bool store_control(struct work_task *task, struct span line, struct control_line control)
 {
+    if (control.word == CONTROL_OFFSET || control.word == CONTROL_CURSOR) {
+        return store_position(task, line, control);
+    }
+    if (control.error != NULL) {
+        log_ignored(task, line, control.error);
+        return false;
+    }
+
+    if (control.word == CONTROL_FINISH) {
+        store_finish(task);
+    } else if (control.word == CONTROL_LOAD) {
+        task->load = control.load;
+    } else if (control.word == CONTROL_LAG) {
+        task->lag = control.number;
+    } else if (control.word == CONTROL_TIME_LAG) {
+        task->time_lag_ms = control.number;
+    }
+    return true;
+}
+
+static void hint_at_prefix(const struct work_task *task, struct span line)
+{
+    struct worker *worker = task->worker;
+    bool needs_hint = !worker->has_hinted_prefix && worker->options.schedule == NULL;
+    if (!needs_hint || !lines_is_bare_offset(line)) {
+        return;
+    }
+    worker->has_hinted_prefix = true;
+    worker->has_checked_offsets = true; /* no_offset would suggest another cause */
+    log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s hint=\"%s\"", task->shard,
+              "a line 'offset N' is only output; to save an offset, print 'roster::offset N'");
+}
+
+/* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */
+static bool handle_control(struct work_task *task, struct span line, enum line_part part)
+{
+    struct control_line control = lines_parse_control(line);
+    if (control.word == CONTROL_NONE) {
+        hint_at_prefix(task, line);
+        return false;
+    }
+    /* A killed command may have written half of a number. The first piece of a split line needs
+     * no such check, since it is too long to be valid. */
+    if (part == LINE_UNTERMINATED) {
+        log_ignored(task, line, "the line does not end with a newline");
+        return false;
+    }
+
     int64_t old_offset = task->offset;
-    if (!store_report(task, line)) {
+    if (!store_control(task, line, control)) {
         return false;
     }
     task->worker->stats.has_succeeded |= task->offset > old_offset;
@@ -181,12 +249,12 @@ static bool handle_report(struct work_task *task, struct span line)
     return true;
 }
 
-static void on_line(void *ctx, int fd, struct span line, bool is_whole)
+static void on_line(void *ctx, int fd, struct span line, enum line_part part)
 {
     struct work_task *task = ctx;
-    bool may_report = fd == STDOUT_FILENO && is_whole && !task->is_warmup;
-    if (may_report) {
-        if (handle_report(task, line)) {
+    bool may_be_control = fd == STDOUT_FILENO && part != LINE_LATER_PIECE && !task->is_warmup;
+    if (may_be_control) {
+        if (handle_control(task, line, part)) {
             return;
         }
     }
@@ -199,13 +267,15 @@ static void on_line(void *ctx, int fd, struct span line, bool is_whole)
     }
 }
 
+/* ---- The command ---- */
+
 static void warn_if_no_offset(const struct work_task *task)
 {
     if (!task->worker->has_checked_offsets) {
         task->worker->has_checked_offsets = true;
         log_event(LOG_LEVEL_WARN, "no_offset shard=%s hint=\"%s\"", task->shard,
-                  "no offset was committed; if the command prints 'offset N', it must flush its "
-                  "standard output after each line");
+                  "no offset was committed; if the command prints 'roster::offset N', it must "
+                  "flush its standard output after each line");
     }
 }
 
@@ -217,12 +287,6 @@ static void describe_status(int status, char *text, size_t size)
     } else {
         snprintf(text, size, "status=%d", WEXITSTATUS(status));
     }
-}
-
-/* Whether the command was told to stop. The shim does that by itself when the lease ends. */
-static bool is_stopped(const struct work_task *task, int64_t now_ms)
-{
-    return task->state == TASK_STOPPING || !lease_is_valid(&task->worker->lease, now_ms);
 }
 
 static void on_warmup_end(void *ctx, int status, int leftovers)
@@ -260,7 +324,7 @@ static struct ending ending_of(const struct work_task *task, int status, int64_t
         return ending;
     }
 
-    if (task->cursor_error != NULL) {
+    if (task->position_error != NULL) {
         /* Although we have stopped the command, the fault is its own. */
         return (struct ending){
             .status = W_EXITCODE(EXIT_FAILURE, 0), .has_failed = true, .how = "status=rejected"};
@@ -279,8 +343,8 @@ static struct ending ending_of(const struct work_task *task, int status, int64_t
 
 static void count_result(struct work_task *task, const struct ending *ending)
 {
-    if (task->cursor_error != NULL) {
-        failures_note_line(&task->failures, span_from_cstr(task->cursor_error));
+    if (task->position_error != NULL) {
+        failures_note_line(&task->failures, span_from_cstr(task->position_error));
     }
     if (ending->has_failed) {
         failures_add(&task->failures, ending->how);
@@ -431,7 +495,7 @@ static void start(struct work_task *task, int64_t now_ms)
     int error;
     task->command = spawn(task, &error);
     task->has_reported = false;
-    task->cursor_error = NULL;
+    task->position_error = NULL;
     task->started_ms = now_ms;
     task->failures.last_line[0] = '\0';
     if (task->command == NULL) {
@@ -520,7 +584,7 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
     if (is_new_stall && !worker->is_output_blocked) {
         log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld hint=\"%s\"",
                     task->shard, (long long)stall->silent_ms,
-                    "a command that is only idle must print the line 'alive'");
+                    "a command that is only idle must print the line 'roster::alive'");
     }
     if (!worker->options.restarts_stalled) {
         return due_ms;

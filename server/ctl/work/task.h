@@ -7,8 +7,9 @@
  * A revoked task never restarts its command. Once it is idle, heartbeats carry its last offset and
  * its release until one is accepted (assignment.h).
  *
- * A command that prints "finish" is stopped. Once the task is idle, heartbeats carry the finish
- * with the last offset. The leader then revokes the shard, or refuses, which restarts the command.
+ * A command that prints "roster::finish" is stopped. Once the task is idle, heartbeats carry the
+ * finish with the last offset. The leader then revokes the shard, or refuses, which restarts the
+ * command. The line is ignored if the command has already been told to stop.
  *
  * A warm-up task runs the --prepare command once, for a shard that another member still owns. A
  * shard has at most one task, so its warm-up and its work never overlap. */
@@ -47,7 +48,7 @@ struct work_task {
     int64_t offset; /* last received or reported */
     struct buf metadata;
     bool has_cursor;     /* the command has reported [metadata] as a cursor */
-    bool is_at_end;      /* the command has printed "finish" */
+    bool is_at_end;      /* the command has finished the shard */
     double load;         /* negative: none was reported */
     int64_t lag;         /* likewise */
     int64_t time_lag_ms; /* likewise */
@@ -62,9 +63,9 @@ struct work_task {
     struct buf owner_address;
 
     struct work_command *command;
-    const char *cursor_error; /* why a cursor of this run was rejected, or NULL */
-    bool has_reported;        /* the running command has reported something */
-    bool has_run;             /* with --cron: this task has begun the run that [offset] names */
+    const char *position_error; /* why an offset or cursor of this run was rejected, or NULL */
+    bool has_reported;          /* the running command has reported something */
+    bool has_run;               /* with --cron: this task has begun the run that [offset] names */
     struct cron_job job;
     struct failures failures;
     struct stall stall;

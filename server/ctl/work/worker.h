@@ -45,7 +45,8 @@ struct worker {
     bool is_stopping;         /* graceful shutdown has begun */
     bool is_over;             /* the loop ends */
     bool has_lost_offset;     /* a last report could not be saved */
-    bool has_checked_offsets; /* a command has reported an offset, or no_offset was logged */
+    bool has_checked_offsets; /* a command has reported an offset, or a warning was logged */
+    bool has_hinted_prefix;   /* prefix_missing was logged */
     bool is_disconnected;     /* the lease has expired without an error response */
     bool is_output_blocked;   /* the commands' output is not being read */
     int64_t stall_ms;         /* the group's threshold; 0: disabled */

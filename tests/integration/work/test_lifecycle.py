@@ -15,7 +15,7 @@ from tests.integration.work.coordinator import Coordinator
 ENV = "env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;"
 FOREVER = "while :; do sleep 0.05; done"
 # A command that reports its offset when it is instructed to end.
-FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo >$T/started$ROSTER_SHARD; " + FOREVER
+FAREWELL = "trap 'echo roster::offset 77; exit 0' TERM; echo >$T/started$ROSTER_SHARD; " + FOREVER
 
 
 def member_id(secret):
@@ -33,8 +33,8 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.texts["jobs/3"] = "half of it"
         self.coordinator.assign({"jobs/3": 17})
         worker = self.work(
-            ENV + "echo hello; echo oops >&2; echo offset 41 ts=5 and more; "
-            "echo offset x; echo ' offset 9'; printf 'offset 9999'; "
+            ENV + "echo hello; echo oops >&2; echo roster::offset 41 ts=5 and more; "
+            "echo offset x; echo ' roster::offset 9'; printf 'roster::offset 9999'; "
             "echo >$T/printed; sleep 60"
         )
         worker.wait_trace("printed")
@@ -58,7 +58,12 @@ class Lifecycle(fixtures.WorkTest):
         self.assertEqual(self.coordinator.offsets["jobs/3"], 41, "half of a line was taken for all")
         self.assertEqual(
             worker.out.read_text().splitlines(),
-            ["jobs/3: hello", "jobs/3: offset x", "jobs/3:  offset 9", "jobs/3: offset 9999"],
+            [
+                "jobs/3: hello",
+                "jobs/3: offset x",
+                "jobs/3:  roster::offset 9",
+                "jobs/3: roster::offset 9999",
+            ],
         )
         self.assertIn("jobs/3: oops\n", worker.log())
 
@@ -72,7 +77,7 @@ class Lifecycle(fixtures.WorkTest):
     def test_what_a_worker_reports_about_itself(self):
         self.coordinator.assign({"jobs/alice": 1})
         worker = self.work(
-            "echo load 2.5; " + FOREVER,
+            "echo roster::load 2.5; " + FOREVER,
             "--start=latest",
             "--address=a:1",
             "--name=n",
@@ -110,7 +115,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(
             "until [ -e $T/go ]; do sleep 0.05; done; "
-            r"printf 'offset 5 \377\noffset 4\n'; " + FOREVER
+            r"printf 'roster::offset 5 \377\nroster::offset 4\n'; " + FOREVER
         )
         self.wait(
             lambda: any(e.body["wait_ms"] for e in self.coordinator.of("heartbeat")), "none held"
@@ -125,7 +130,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.assign(shards)
         text = "\x01" * 4000  # six times as long in JSON
         worker = self.work(
-            f"trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 7 {text}; "
+            f"trap 'until [ -e $T/go ]; do sleep 0.05; done; echo roster::offset 7 {text}; "
             "exit' TERM; echo x >$T/started$ROSTER_SHARD; " + FOREVER,
             "--stop-timeout",
             "30s",
@@ -178,7 +183,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(
             "date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
-            "[ $(wc -l <$T/starts) != 5 ] || echo offset 8; exit 3",
+            "[ $(wc -l <$T/starts) != 5 ] || echo roster::offset 8; exit 3",
             "--max-restart-pause",
             "1500ms",
         )
@@ -226,7 +231,7 @@ class Lifecycle(fixtures.WorkTest):
         released. The other command does not notice."""
         self.coordinator.assign({"jobs/0": 1, "jobs/1": 2})
         worker = self.work(
-            "trap 'sleep 0.5; echo offset 77; exit 0' TERM; "
+            "trap 'sleep 0.5; echo roster::offset 77; exit 0' TERM; "
             "echo $$ >$T/pid$ROSTER_SHARD; " + FOREVER
         )
         kept, taken = worker.wait_trace("pid0"), worker.wait_trace("pid1")
@@ -257,7 +262,7 @@ class Lifecycle(fixtures.WorkTest):
         """A shard comes back before it was released. The command goes on where it ended."""
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(
-            "trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 77; exit 0' "
+            "trap 'until [ -e $T/go ]; do sleep 0.05; done; echo roster::offset 77; exit 0' "
             "TERM; echo $ROSTER_OFFSET >>$T/offsets; " + FOREVER
         )
         worker.wait_trace("offsets")
@@ -347,7 +352,7 @@ class Lifecycle(fixtures.WorkTest):
         counts."""
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(
-            "trap 'echo offset 77; exit 0' TERM; while :; do n=$((n + 1)); "
+            "trap 'echo roster::offset 77; exit 0' TERM; while :; do n=$((n + 1)); "
             "echo $n >$T/n; printf 'a line of some length %04000d\\n' $n; done",
             stdout=subprocess.PIPE,
         )
@@ -417,7 +422,7 @@ class Lifecycle(fixtures.WorkTest):
         0."""
         self.coordinator.assign({"jobs/0": 1})
         self.coordinator.rejection = "no such shard"
-        worker = self.work("echo offset 5; " + FOREVER)
+        worker = self.work("echo roster::offset 5; " + FOREVER)
         worker.wait_log("offset_rejected shard=jobs/0")
         self.coordinator.assign({})
         worker.wait_log("released shard=jobs/0")

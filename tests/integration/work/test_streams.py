@@ -1,4 +1,4 @@
-"""Cursors and `finish`, where the conformance scenarios do not reach."""
+"""Control lines, cursors and finishing, where the conformance scenarios do not reach."""
 
 import signal
 
@@ -24,46 +24,121 @@ class Streams(fixtures.WorkTest):
         return self.wait(lambda: self.heartbeats_with(field, shard), f"no {field} of {shard}")[0]
 
     def test_an_exit_or_half_a_line_does_not_finish(self):
-        self.work("echo cursor c; printf finish")
+        self.work("echo roster::cursor c; printf roster::finish")
         self.wait(lambda: self.coordinator.offsets.get(SHARD, 0) >= 3, "no restarts")
         self.assertEqual(self.heartbeats_with("finished"), [])
 
     def test_finish_stops_the_command_and_carries_its_last_cursor(self):
-        worker = self.work("trap 'echo cursor last; exit 1' TERM; echo finish; " + FOREVER)
+        worker = self.work(
+            "trap 'echo roster::cursor last; exit 1' TERM; echo roster::finish; " + FOREVER
+        )
         heartbeat = self.await_heartbeat_with("finished")
         self.assertEqual(heartbeat["offsets"][SHARD]["text"], "last")
         self.assertNotIn("failures", heartbeat)
         worker.wait_log("finished shard=")
         self.assertEqual(worker.log().count("started shard="), 1)
 
-    def test_a_finish_during_the_shutdown_is_committed_and_keeps_the_cursor(self):
-        self.coordinator.texts[SHARD] = "old"
-        worker = self.work("trap 'echo finish; exit' TERM; echo >$T/started; " + FOREVER)
+    def test_a_finish_during_the_shutdown_is_ignored_but_its_cursor_counts(self):
+        worker = self.work(
+            "trap 'echo roster::cursor last; echo roster::finish; exit' TERM; "
+            "echo >$T/started; " + FOREVER
+        )
         worker.wait_trace("started")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
+        self.assertEqual(self.heartbeats_with("finished"), [])
+        self.assertEqual(self.heartbeats_with("failures"), [])
+        self.assertEqual(self.coordinator.texts[SHARD], "last")
+        self.assertIn("finish_ignored shard=jobs/0", worker.log())
+
+    def test_a_finish_before_the_shutdown_stands_and_keeps_the_cursor(self):
+        self.coordinator.texts[SHARD] = "old"
+        worker = self.work(
+            "trap 'echo >$T/stopped; until [ -e $T/go ]; do sleep 0.05; done; "
+            "echo roster::finish; exit' TERM; echo roster::finish; " + FOREVER,
+            "--stop-timeout=5m",
+        )
+        worker.wait_trace("stopped")
+        worker.signal(signal.SIGTERM)
+        worker.wait_log("ending group=g")
+        (worker.traces / "go").touch()
+        self.assertEqual(worker.wait(), 0)
         self.assertTrue(self.heartbeats_with("finished"))
         self.assertEqual(self.coordinator.texts[SHARD], "old")
+        self.assertNotIn("finish_ignored", worker.log())
+
+    def test_a_finish_after_the_stop_of_a_stalled_command_is_ignored(self):
+        self.coordinator.extra = {"stall_ms": 100}
+        worker = self.work(
+            "trap 'echo roster::finish; exit' TERM; echo roster::alive; " + FOREVER,
+            "--restart-stalled",
+        )
+        worker.wait_log("finish_ignored shard=jobs/0")
+        worker.wait_log("started shard=", count=2)
+        self.assertEqual(self.heartbeats_with("finished"), [])
+
+    def test_lines_without_the_prefix_are_output_and_get_one_hint(self):
+        lines = ["offset 17", "cursor closed", "finish", "alive", "load 2", "lag 3", "offset 18"]
+        worker = self.work("".join(f"echo {line}; " for line in lines))
+        worker.wait_log("ended shard=", count=2)
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0)
+        output = worker.out.read_text().splitlines()
+        self.assertEqual(output[: len(lines)], [f"{SHARD}: {line}" for line in lines])
+        for field in "offsets", "finished", "load", "lag", "failures":
+            self.assertEqual(self.heartbeats_with(field), [], field)
+        self.assertEqual(worker.log().count("roster::offset N"), 1)
+
+    def test_an_unknown_word_or_a_malformed_report_is_logged_and_the_command_goes_on(self):
+        lines = ["roster::ofset 5", "roster::lag many", "roster::finish later"]
+        worker = self.work("".join(f"echo {line}; " for line in lines) + "echo roster::offset 6")
+        self.wait(lambda: self.coordinator.offsets.get(SHARD) == 6, "the command has stopped")
+        for line in lines:
+            self.assertIn(f'control_line_ignored shard={SHARD} line="{line}"', worker.log())
+        for field in "finished", "lag", "failures":
+            self.assertEqual(self.heartbeats_with(field), [], field)
+
+    def test_a_malformed_position_fails_the_run_and_keeps_the_last_valid_one(self):
+        cases = [
+            ("roster::offset", "not an integer"),
+            ("roster::offset 6x", "not an integer"),
+            ("roster::offset=6", "only a space"),
+            ("roster::offset 6 %09000d", "longer"),
+            ("roster::cursor %0300000d", "longer"),  # It arrives in pieces.
+        ]
+        self.coordinator.assign({f"jobs/{i}": 1 for i in range(len(cases))})
+        formats = " ".join(f"'{line}'" for line, _ in cases)
+        self.work(
+            f"trap '' TERM; set -- {formats}; shift $ROSTER_SHARD; echo roster::offset 5; "
+            r'printf "$1\nroster::offset 7\nroster::finish\n"'
+        )
+        for i, (_, reason) in enumerate(cases):
+            shard = f"jobs/{i}"
+            failure = self.await_heartbeat_with("failures", shard)["failures"][shard]
+            self.assertIn(reason, failure["error"])
+            self.assertEqual(self.coordinator.offsets[shard], 5)
+            self.assertEqual(self.heartbeats_with("finished", shard), [])
 
     def test_a_cron_job_cannot_finish_or_save_a_cursor(self):
-        worker = self.work("echo cursor c; echo finish", "--cron=* * * * * *")
+        worker = self.work("echo roster::cursor c; echo roster::finish", "--cron=* * * * * *")
         worker.wait_log("finish_rejected")
         worker.wait_log("ended shard=", count=2)
         self.assertEqual(self.heartbeats_with("finished"), [])
-        self.assertIn("cursor c", worker.out.read_text())
+        self.assertEqual(self.heartbeats_with("failures"), [])
+        self.assertIn('control_line_ignored shard=jobs/0 line="roster::cursor c"', worker.log())
 
     def test_a_restarted_command_gets_its_cursor_instead_of_the_start_time(self):
         self.coordinator.times[SHARD] = 5
         worker = self.work(
             "echo ${ROSTER_CURSOR-none}/${ROSTER_START_TIME_MS-none} >$T/$ROSTER_OFFSET; "
-            "echo cursor ts=9 page 2"
+            "echo roster::cursor ts=9 page 2"
         )
         self.assertEqual(worker.wait_trace("0"), "none/5")
         self.assertEqual(worker.wait_trace("1"), "page 2/none")
 
     def test_a_cursor_may_look_like_a_time(self):
         self.coordinator.texts[SHARD] = "ts=5 a"
-        worker = self.work("echo $ROSTER_CURSOR >$T/$ROSTER_OFFSET; echo cursor ts=- ts=6")
+        worker = self.work("echo $ROSTER_CURSOR >$T/$ROSTER_OFFSET; echo roster::cursor ts=- ts=6")
         self.assertEqual(worker.wait_trace("0"), "ts=5 a")
         self.wait(lambda: self.coordinator.texts[SHARD] == "ts=6", "the cursor is not saved")
 
@@ -79,8 +154,8 @@ class Streams(fixtures.WorkTest):
         self.coordinator.assign({f"jobs/{i}": 1 for i in range(len(cases))})
         cursors = " ".join(f"'{cursor}'" for cursor, _ in cases)
         self.work(
-            f"set -- {cursors}; shift $ROSTER_SHARD; echo cursor {longest}; "
-            rf'printf "cursor $1\nfinish\n"; {FOREVER}'
+            f"set -- {cursors}; shift $ROSTER_SHARD; echo roster::cursor {longest}; "
+            rf'printf "roster::cursor $1\nroster::finish\n"; {FOREVER}'
         )
         for i, (_, reason) in enumerate(cases):
             shard = f"jobs/{i}"
@@ -91,6 +166,6 @@ class Streams(fixtures.WorkTest):
 
     def test_a_refused_cursor_is_not_replaced_by_an_empty_text(self):
         self.coordinator.rejection = "Time and text are longer than offset.metadata.max.bytes."
-        self.work("echo cursor c; " + FOREVER)
+        self.work("echo roster::cursor c; " + FOREVER)
         self.wait(lambda: len(self.heartbeats_with("offsets")) >= 3, "no retries")
         self.assertEqual(self.heartbeats_with("offsets")[-1]["offsets"][SHARD]["text"], "c")

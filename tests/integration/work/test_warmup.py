@@ -16,7 +16,8 @@ class Warmup(fixtures.WorkTest):
             FOREVER,
             "--cron=@daily",
             "--prepare",
-            "echo offset 9; echo $ROSTER_OFFSET $ROSTER_METADATA $ROSTER_OWNER_EPOCH >>$T/w; false",
+            "echo roster::offset 9; "
+            "echo $ROSTER_OFFSET $ROSTER_METADATA $ROSTER_OWNER_EPOCH >>$T/w; false",
         )
         self.wait(
             lambda: (

@@ -215,12 +215,18 @@ Test(backoff, doubles_up_to_a_limit)
 
 static struct buf taken;
 
-static void take(void *ctx, struct span line, bool is_whole)
+static void take(void *ctx, struct span line, enum line_part part)
 {
+    static const char *const brackets[] = {
+        [LINE_WHOLE] = "[]",
+        [LINE_UNTERMINATED] = "()",
+        [LINE_FIRST_PIECE] = "[>",
+        [LINE_LATER_PIECE] = "<>",
+    };
     (void)ctx;
-    buf_append(&taken, is_whole ? "[" : "(", 1);
+    buf_append(&taken, &brackets[part][0], 1);
     buf_append(&taken, line.data, line.len);
-    buf_append(&taken, is_whole ? "]" : ")", 1);
+    buf_append(&taken, &brackets[part][1], 1);
 }
 
 static bool took(const char *wanted)
@@ -253,59 +259,117 @@ Test(lines, limit_at_n_and_n_plus_1)
         }
         lines_put(&lines, SPAN_LITERAL("\noffset 5\n"), take, NULL);
         lines_close(&lines);
-        cr_assert_eq(taken.data[0], more ? '(' : '[');
+        cr_assert_eq(taken.data[0], '[');
+        cr_assert_eq(taken.data[LINES_BYTES_MAX + 1], more ? '>' : ']');
         cr_assert_eq(taken.len, LINES_BYTES_MAX + 2 + more * 3 + sizeof "[offset 5]" - 1);
-        cr_assert_eq(taken.data[LINES_BYTES_MAX + 1 + more * 3], more ? ')' : ']',
+        cr_assert_eq(taken.data[LINES_BYTES_MAX + 1 + more], more ? '<' : ']',
                      "a piece of a line is no line");
         taken.len = 0;
     }
     buf_close(&taken);
 }
 
-Test(lines, offset_report)
+static struct control_line control_of(const char *line)
 {
-    struct offset_report p;
-    cr_assert(lines_parse_offset(SPAN_LITERAL("offset 0"), &p));
-    cr_assert_eq(p.offset, 0);
-    cr_assert_eq(p.metadata.len, 0);
-    cr_assert(lines_parse_offset(SPAN_LITERAL("offset 9223372036854775807 ts=5 x"), &p));
-    cr_assert_eq(p.offset, INT64_MAX);
-    cr_assert(span_equal(p.metadata, SPAN_LITERAL("ts=5 x")));
-    cr_assert(lines_parse_offset(SPAN_LITERAL("offset 12 "), &p));
-    cr_assert_eq(p.metadata.len, 0);
-    const char *const others[] = {
-        "",          "offset",
-        "offset ",   "offset x",
-        "offset -1", "offset 1x",
-        "offset  1", " offset 1",
-        "Offset 1",  "offsets 1",
-        "offset 1.", "offset +1",
-        "offset\t1", "offset 9223372036854775808",
+    return lines_parse_control(span_from_cstr(line));
+}
+
+Test(lines, without_the_prefix_are_output)
+{
+    const char *const lines[] = {
+        "",
+        "offset 1",
+        "cursor closed",
+        "finish",
+        "alive",
+        "load 2",
+        "lag 1",
+        "time_lag_ms 1",
+        "roster:finish",
+        " roster::finish",
+        "Roster::finish",
+        "+ echo roster::finish",
     };
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        cr_assert_not(lines_parse_offset(span_from_cstr(others[i]), &p), "%s", others[i]);
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        cr_assert_eq(control_of(lines[i]).word, CONTROL_NONE, "%s", lines[i]);
+    }
+    cr_assert(lines_is_bare_offset(SPAN_LITERAL("offset 17")));
+    cr_assert_not(lines_is_bare_offset(SPAN_LITERAL("offset unknown")));
+}
+
+Test(lines, valid_control_lines)
+{
+    const struct {
+        const char *line;
+        enum control_word word;
+        int64_t number;
+        const char *metadata;
+    } cases[] = {
+        {"roster::offset 0", CONTROL_OFFSET, 0, ""},
+        {"roster::offset 12 ", CONTROL_OFFSET, 12, ""},
+        {"roster::offset 9223372036854775807 ts=5 x", CONTROL_OFFSET, INT64_MAX, "ts=5 x"},
+        {"roster::cursor page 2", CONTROL_CURSOR, 0, "page 2"},
+        {"roster::finish", CONTROL_FINISH, 0, ""},
+        {"roster::alive", CONTROL_ALIVE, 0, ""},
+        {"roster::load 2", CONTROL_LOAD, 0, ""},
+        {"roster::lag 120", CONTROL_LAG, 120, ""},
+        {"roster::time_lag_ms 68000", CONTROL_TIME_LAG, 68000, ""},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct control_line control = control_of(cases[i].line);
+        cr_assert_eq(control.word, cases[i].word, "%s", cases[i].line);
+        cr_assert_null(control.error, "%s", cases[i].line);
+        cr_assert_eq(control.number, cases[i].number, "%s", cases[i].line);
+        cr_assert(span_equal(control.metadata, span_from_cstr(cases[i].metadata)));
+    }
+    cr_assert_eq(control_of("roster::load 2.5").load, 2.5);
+    cr_assert_eq(control_of("roster::load 1000000001").load, LINES_LOAD_MAX);
+}
+
+Test(lines, malformed_control_lines)
+{
+    const struct {
+        const char *line;
+        enum control_word word;
+    } cases[] = {
+        {"roster::offset", CONTROL_OFFSET},
+        {"roster::offset ", CONTROL_OFFSET},
+        {"roster::offset x", CONTROL_OFFSET},
+        {"roster::offset -1", CONTROL_OFFSET},
+        {"roster::offset +1", CONTROL_OFFSET},
+        {"roster::offset 1x", CONTROL_OFFSET},
+        {"roster::offset 1.", CONTROL_OFFSET},
+        {"roster::offset  1", CONTROL_OFFSET},
+        {"roster::offset\t1", CONTROL_OFFSET},
+        {"roster::offset=1", CONTROL_OFFSET},
+        {"roster::offset 9223372036854775808", CONTROL_OFFSET},
+        {"roster::cursor=a", CONTROL_CURSOR},
+        {"roster::finish later", CONTROL_FINISH},
+        {"roster::load ", CONTROL_LOAD},
+        {"roster::load .", CONTROL_LOAD},
+        {"roster::load -1", CONTROL_LOAD},
+        {"roster::load nan", CONTROL_LOAD},
+        {"roster::load 1.2.3", CONTROL_LOAD},
+        {"roster::load 5 files", CONTROL_LOAD},
+        {"roster::lag -1", CONTROL_LAG},
+        {"roster::time_lag_ms 5 s", CONTROL_TIME_LAG},
+        {"roster::", CONTROL_UNKNOWN},
+        {"roster::Offset 1", CONTROL_UNKNOWN},
+        {"roster::offsets 1", CONTROL_UNKNOWN},
+        {"roster::finished", CONTROL_UNKNOWN},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct control_line control = control_of(cases[i].line);
+        cr_assert_eq(control.word, cases[i].word, "%s", cases[i].line);
+        cr_assert_not_null(control.error, "%s", cases[i].line);
     }
 }
 
 Test(lines, report_limit_at_n_and_n_plus_1)
 {
-    struct offset_report report;
-    char line[LINES_REPORT_BYTES_MAX + 1] = "offset 1 ";
-    cr_assert(lines_parse_offset(span_of(line, sizeof line - 1), &report));
-    cr_assert_not(lines_parse_offset(span_of(line, sizeof line), &report));
-}
-
-Test(lines, load)
-{
-    double load;
-    cr_assert(lines_parse_load(SPAN_LITERAL("load 1000000001"), &load) && load == LINES_LOAD_MAX);
-    cr_assert(lines_parse_load(SPAN_LITERAL("load 2.5"), &load));
-    const char *const others[] = {"",         "load ",      "load .",      "load -1",
-                                  "load nan", "load 1.2.3", "load 5 files"};
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        cr_assert_not(lines_parse_load(span_from_cstr(others[i]), &load), "%s", others[i]);
-    }
-    cr_assert_eq(load, 2.5);
+    char line[LINES_REPORT_BYTES_MAX + 1] = "roster::offset 1 ";
+    cr_assert_null(lines_parse_control(span_of(line, sizeof line - 1)).error);
+    cr_assert_not_null(lines_parse_control(span_of(line, sizeof line)).error);
 }
 
 /* ---- The command line ---- */
