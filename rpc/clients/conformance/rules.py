@@ -12,7 +12,9 @@ RULES = {
     "release": "Name in `released` all that `release` names and that does not run, also if it "
     "never ran. Never name what still runs.",
     "finish": "At a shard's end, stop, and name it in `finished` until a heartbeat gets 200, not "
-    "before its last offset. A refusal is a failure of the work. A new owner epoch restarts it.",
+    "before its last offset. A refusal is a failure of the work. A new owner epoch restarts it. "
+    "Ignore and log the finish of work that was asked to stop, even if the lease has returned. "
+    "An earlier finish stands.",
     "cursor": "Save a cursor as `text`, with the offset raised by one. Start after the cursor, or "
     "else at `time`, or else at the oldest record.",
     "listing": "Send a stream's complete listing, parents first, with `if_version`. Then `unlist` "

@@ -17,6 +17,7 @@ from harness import GROUP, NAMES, SHORT_SESSION_MS, TOPIC, Unsupported
 
 SCENARIOS = {}
 ROUNDS = 3
+PAUSED_LEASE_MS = 9000  # A scenario has the last third of it to renew the lease.
 STREAM = "clicks"  # a topic whose shards are declared with their parents
 # If the machine stalls beyond a lease, the work may resume before whatever stops it. It is then
 # allowed this many steps. Unlike seconds, steps do not accumulate during a stall.
@@ -351,6 +352,84 @@ def refused(harness):
     a.proxy.intercept = Request.forward
     end.touch()
     a.await_shards(3, "finish").stop()
+
+
+def have_all_stopped(harness):
+    return len(list(harness.folder.glob("*.stopped"))) == len(NAMES)
+
+
+def await_despite_finish(worker, is_reached, what):
+    """Waits for `what`, while the work of a `careless` worker finishes after its stop."""
+
+    def check_and_test():
+        if any(worker.sent("finished")):
+            raise Violation("finish", f"{worker.name} has sent the finish of stopped work.")
+        if any(worker.sent("failures")):
+            raise Violation("finish", f"{worker.name} has reported an ignored finish as a failure.")
+        return is_reached()
+
+    harness = worker.harness
+    harness.wait(check_and_test, "finish", what)
+    harness.wait(
+        lambda: re.search(b"finish.*ignored", (harness.folder / "errors").read_bytes()),
+        "finish",
+        f"{worker.name} logs that a finish is ignored",
+    )
+
+
+@scenario
+def careless(harness):
+    """Work finishes after a revocation, and after SIGTERM. Its shards are read on."""
+    (harness.folder / "resume").touch()
+    a = harness.worker().start("careless").await_shards(4)
+    b = harness.worker().start()
+    await_despite_finish(a, lambda: len(b.ownerships()) == 2, "B works on 2 shards")
+    a.stop()
+    await_despite_finish(a, lambda: len(b.ownerships()) == 4, "B works on 4 shards")
+
+
+@scenario
+def returned(harness):
+    """Work is paused, and finishes when the lease has returned. It is called again."""
+
+    def shorten_lease(call):
+        response = call.forward()
+        if "valid_ms" in response.body:
+            response.body["valid_ms"] = PAUSED_LEASE_MS
+        return response
+
+    a = harness.worker(shorten_lease).start("careless")
+    a.is_short = True  # Its watchdog kills it if the machine stalls during the pause.
+    a.await_shards(4)
+    a.proxy.intercept = no_leader
+    harness.wait(lambda: have_all_stopped(harness), "pause", "the work of A is asked to stop")
+    a.proxy.intercept = Request.forward
+    a.await_heartbeats(ROUNDS, "pause")
+
+    goals = [(t, t.offset + STEPS_UNTIL_STOPPED) for t in a.ownerships()]
+    (harness.folder / "resume").touch()
+    await_despite_finish(a, lambda: all(t.offset > goal for t, goal in goals), "A works again")
+
+
+@scenario
+def early(harness):
+    """Work finishes before SIGTERM, and returns during a heartbeat. Its finish stands."""
+    resume = harness.folder / "resume"
+
+    def end_work_in_flight(call):
+        if call.heartbeat.get("leaving") and not resume.exists():
+            resume.touch()
+            time.sleep(0.3)
+        return call.forward()
+
+    a = harness.worker(end_work_in_flight).start("early").await_shards(4)
+    harness.wait(lambda: have_all_stopped(harness), "finish", "the work of A has finished")
+    a.await_heartbeats(ROUNDS, "save")
+    ownerships = a.ownerships()
+    a.stop()
+    for ownership in ownerships:
+        if not ownership.is_finished:
+            raise Violation("finish", f"{ownership} was finished before the stop, but is open.")
 
 
 @scenario

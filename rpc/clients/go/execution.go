@@ -17,9 +17,11 @@ func (m *member) stopLostShards() {
 		if m.isAssigned(s) {
 			continue
 		}
+		// The work may have ended while this heartbeat was in flight.
+		hasUnsentFinish := s.isFinished && s.finishSeq != m.sentSeq
 		if stop := m.running[id]; stop != nil {
 			stop()
-		} else if !s.isUnacked() {
+		} else if !s.isUnacked() && !hasUnsentFinish {
 			delete(m.shards, id)
 			revoked = append(revoked, id)
 		}

@@ -6,6 +6,10 @@ import "time"
 
 // renewLease counts from the sending of the heartbeat, since its response may have been delayed.
 func (m *member) renewLease(sentAt, valid time.Duration) {
+	// The timer may be late. Work that has seen the pause in IsMine must remain stopped.
+	if !m.leasePermitsWork() {
+		m.pause()
+	}
 	m.stopAt = sentAt + valid*2/3
 	m.leaseEnd = sentAt + valid
 	m.stopGrace = min(valid/6, maxStopGrace)

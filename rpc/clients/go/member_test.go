@@ -41,6 +41,27 @@ func TestWorkThatNoticesAPauseBeforeTheTimerDoesNotRest(t *testing.T) {
 	}
 }
 
+func TestARenewalThatOvertakesTheTimerDoesNotUndoAPause(t *testing.T) {
+	m, s := working(now())
+	m.renewLease(now(), time.Hour)
+	defer m.stopTimers()
+	s.Finish()
+	if s.IsMine() || s.isFinished {
+		t.Error("work that may have seen the pause goes on, or has finished its shard")
+	}
+}
+
+func TestAFinishBeforeTheStopStands(t *testing.T) {
+	m, s := working(never)
+	s.Finish()
+	m.pause()
+	s.Finish()
+	m.onWorkDone(s, nil)
+	if len(m.nextHeartbeat().Finished) == 0 {
+		t.Error("the stop has undone the finish")
+	}
+}
+
 func TestARefusalAppliesOnlyToWhatItsHeartbeatHasCarried(t *testing.T) {
 	m, s := working(never)
 	m.lastResponse.Refused = map[string]string{s.id: "too long"}

@@ -181,8 +181,16 @@ func (s *ownedShard) Flush(ctx context.Context) error {
 
 func (s *ownedShard) Finish() {
 	s.member.Lock()
-	defer s.endCall()
-	s.isFinished = true
+	if s.isMine() {
+		s.isFinished = true
+	}
+	isIgnored := !s.isFinished
+	s.endCall()
+
+	if isIgnored {
+		s.member.log.Warn("the finish is ignored: its work has ended or was told to stop",
+			"shard", s.id, "hint", "the next call must find the end again")
+	}
 }
 
 func (s *ownedShard) ReportLoad(load float64) {

@@ -38,7 +38,8 @@ type Shard interface {
 	OwnerEpoch() int64
 
 	// IsMine must be checked before each unit of work. If it is false, save and return. Unlike the
-	// work's context, it notices a suspend of the machine at once.
+	// work's context, it notices a suspend of the machine at once. It stays false for the rest of
+	// this call of the work.
 	IsMine() bool
 
 	// Sleep waits for the duration. It returns ErrShardLost as soon as IsMine is false, and
@@ -74,6 +75,9 @@ type Shard interface {
 	// Finish says that the group has read this shard to its end, so that its children can be
 	// assigned. Return afterwards. If the cluster rejects the finish, that is a failure of the work,
 	// which is called again.
+	//
+	// Once IsMine is false, Finish is ignored and logged: the work may have left its loop only
+	// because it had to stop. Its saves count, and the next call finds the end again.
 	Finish()
 
 	// ReportLoad reports the shard's load for balancing, in a unit common to the group.

@@ -53,3 +53,16 @@ func ExampleFakeShard_SaveCursor() {
 	// <nil>
 	// 1 4959 1m0s
 }
+
+func ExampleFakeShard_Finish() {
+	early := rostertest.NewFakeShard(rostertest.FakeShardConfig{})
+	early.Finish()
+	early.Revoke()
+	early.Finish()
+
+	late := rostertest.NewFakeShard(rostertest.FakeShardConfig{})
+	late.Revoke()
+	late.Finish()
+	fmt.Println(early.Record().Finished, late.Record().Finished)
+	// Output: true false
+}

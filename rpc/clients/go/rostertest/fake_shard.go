@@ -3,6 +3,7 @@ package rostertest
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -182,11 +183,15 @@ func (s *FakeShard) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Finish records that the shard is finished.
+// Finish records that the shard is finished. If it is revoked or lost, Finish only logs a warning.
 func (s *FakeShard) Finish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.record.Finished = true
+	if s.ctx.Err() == nil {
+		s.record.Finished = true
+	} else if !s.record.Finished {
+		slog.Warn("the finish is ignored: its work was told to stop", "shard", s.ID())
+	}
 }
 
 // ReportLoad records the load.

@@ -107,7 +107,11 @@ class FakeShard {
   }
 
   finish() {
-    this.finished = true;
+    if (this.isMine()) {
+      this.finished = true;
+    } else if (!this.finished) {
+      console.warn(`the finish of ${this.id} is ignored: its work was told to stop`);
+    }
   }
 
   reportLoad(load) {

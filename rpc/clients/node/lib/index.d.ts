@@ -218,6 +218,9 @@ export interface Shard {
   /**
    * Says that the group has read the shard to its end, so that its children can be assigned. Return
    * afterwards. If the cluster rejects it, the work counts as failed and is called again.
+   *
+   * Once isMine() is false, it is ignored and logged: the work may have left its loop only because
+   * it had to stop. Its saves count, and the next call finds the end again.
    */
   finish(): void;
   /** Reports the shard's load for balancing, in a unit common to the group. */

@@ -18,6 +18,10 @@ class Lease {
 
   // The lease counts from the sending of the heartbeat, since its response may have been delayed.
   renew(sentAt, validMs) {
+    // The timer may be late. Work that has seen the pause in isMine() must remain stopped.
+    if (!this.permitsWork()) {
+      this.pause();
+    }
     this.validMs = validMs;
     this.stopAt = sentAt + (validMs * 2) / 3;
     this.endsAt = sentAt + validMs;

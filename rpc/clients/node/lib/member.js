@@ -253,7 +253,7 @@ class Member extends EventEmitter {
       const sent = { seq: batch.seqs.get(shard), hasFinish: shard.id in finished };
       shard.acknowledge(sent, refused[shard.id]);
     }
-    this.#stopLostShards();
+    this.#stopLostShards(finished);
     this.#addNewShards();
     this.warmup.update(this.isLeaving ? {} : prepare, this.latest.shards);
     this.execution.startIdleShards();
@@ -275,15 +275,17 @@ class Member extends EventEmitter {
     }
   }
 
-  #stopLostShards() {
+  #stopLostShards(sentFinishes) {
     const revoked = [];
     for (const shard of this.shards.values()) {
       if (shard.isAssigned()) {
         continue;
       }
+      // The work may have ended while this heartbeat was in flight.
+      const hasUnsentFinish = shard.isFinished && !(shard.id in sentFinishes);
       if (shard.isRunning()) {
         shard.stopper.abort();
-      } else if (!this.pending.has(shard)) {
+      } else if (!this.pending.has(shard) && !hasUnsentFinish) {
         revoked.push(shard.id);
       }
     }

@@ -80,6 +80,18 @@ class OwnedShard {
     }
   }
 
+  // Work that must stop leaves its loop just like work that has read everything.
+  finish() {
+    if (this.mayRun()) {
+      this.isFinished = true;
+    } else if (!this.isFinished) {
+      this.#member.events.warn(
+        `the finish of ${this.id} is ignored: its work has ended or was told to stop; ` +
+          'the next call must find the end again',
+      );
+    }
+  }
+
   encodeOffset() {
     const { offset, text, timeMs } = this.saved;
     return { owner_epoch: this.ownerEpoch, offset, text: text || undefined, time: timeMs };

@@ -73,7 +73,7 @@ class Shard {
 
   finish() {
     this.#owned.activity.called(Shard.prototype.finish);
-    this.#owned.isFinished = true;
+    this.#owned.finish();
   }
 
   reportLoad(load) {

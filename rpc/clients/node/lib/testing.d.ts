@@ -39,6 +39,7 @@ export class FakeShard {
   readonly flushed: SavedOffset;
   /** The milliseconds of each sleep(). */
   readonly sleeps: readonly number[];
+  /** Whether the work has called finish() before the shard was revoked or lost. */
   readonly finished: boolean;
   readonly load?: number;
   readonly lag?: number;

@@ -25,9 +25,30 @@ async function hang(shard) {
     }
     shard.reportLag(7);
   }
+  await awaitResume();
+}
+
+async function awaitResume() {
   while (!existsSync(`${process.env.SCENARIO}/resume`)) {
     await sleep(10);
   }
+}
+
+async function finishAfterStop(shard) {
+  while (shard.isMine()) {
+    await step(shard);
+  }
+  writeFileSync(`${process.env.SCENARIO}/${shard.name}.stopped`, '');
+  await awaitResume();
+  await step(shard);
+  shard.finish();
+}
+
+async function finishBeforeStop(shard) {
+  await step(shard);
+  shard.finish();
+  writeFileSync(`${process.env.SCENARIO}/${shard.name}.stopped`, '');
+  await awaitResume();
 }
 
 async function prepare(shard) {
@@ -77,6 +98,8 @@ const options = {
   deadline: { drainTimeoutMs: 500 },
   pinned: { capacity: 0 },
   prepare: { prepare, discard, prepareTimeoutMs: 300000 },
+  careless: { work: finishAfterStop },
+  early: { work: finishBeforeStop },
   stream: { work: readStream },
   listing: { work: readStream, syncShards: [{ topic, list: listStream, intervalMs: 100 }] },
 }[mode];

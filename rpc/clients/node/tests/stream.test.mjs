@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import os from 'node:os';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -69,6 +70,55 @@ test('rejected finishes count as consecutive failures', async (t) => {
   const second = reports.find(({ count }) => count !== 1);
   assert.equal(second?.count, 2);
   assert.match(second.error, /finish of bots.0 was rejected: no space/);
+});
+
+test('the fake shard ignores a finish after the stop', (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  const [early, late] = [new FakeShard(), new FakeShard()];
+  early.finish();
+  for (const shard of [early, late]) {
+    shard.revoke();
+    shard.finish();
+  }
+  assert.deepEqual([early.finished, late.finished], [true, false]);
+  assert.equal(warn.mock.callCount(), 1);
+});
+
+test('a finish before the stop stands', async (t) => {
+  let isSent = false;
+  const respond = ({ finished }) => {
+    isSent ||= 'bots/0' in finished;
+    return accepted(isSent ? { shards: {} } : {});
+  };
+  await runScripted(t, { respond }, (shard, worker) => {
+    shard.finish();
+    worker.stop();
+    shard.finish();
+  });
+  assert.ok(isSent);
+});
+
+test('a renewal that overtakes the timer does not undo a pause', async (t) => {
+  let heartbeats = 0;
+  let isSent = false;
+  const respond = ({ finished, leaving }) => {
+    isSent ||= 'bots/0' in finished;
+    if (++heartbeats === 2) {
+      // As after a suspend: the clock is past the pause, but the timer has not fired.
+      const uptime = os.uptime;
+      t.mock.method(os, 'uptime', () => uptime() + 250);
+    }
+    return accepted({
+      valid_ms: heartbeats === 1 ? 300000 : 900000,
+      ...(leaving && { shards: {} }),
+    });
+  };
+  await runScripted(t, { respond, logger: SILENT }, async (shard, worker) => {
+    await until(() => heartbeats > 2);
+    shard.finish();
+    worker.stop();
+  });
+  assert.ok(!isSent);
 });
 
 test('sync declares a long chain parents first, and can be repeated', async (t) => {

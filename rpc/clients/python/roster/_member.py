@@ -328,9 +328,7 @@ class Member:
         if body.get("has_offsets"):
             self.history.former_cluster = body["cluster"]
 
-        self.valid_s = body["valid_ms"] / 1000
-        self.stop_at = sent_at + self.valid_s * 2 / 3
-        self.lease_end = sent_at + self.valid_s
+        self.renew_lease(sent_at, body["valid_ms"] / 1000)
 
         self.acked_seq = self.sent_seq
         self.version = body["version"]
@@ -339,6 +337,16 @@ class Member:
         # A response leaves these two out if the member knows them.
         self.assignment = body.get("shards", self.assignment)
         self.max_text_bytes = body.get("max_text_bytes", self.max_text_bytes)
+
+    def renew_lease(self, sent_at: float, valid_s: float) -> None:
+        old_stop_at = self.stop_at
+        self.valid_s = valid_s
+        self.stop_at = sent_at + valid_s * 2 / 3
+        self.lease_end = sent_at + valid_s
+        # is_mine() takes no lock. Reading the clock last covers all work that has seen a pause.
+        if now() >= old_stop_at:
+            for execution in self.running.values():
+                execution.shard.was_paused = True
 
     def is_assigned(self, shard: OwnedShard) -> bool:
         entry = self.assignment.get(shard.id)
@@ -389,7 +397,10 @@ class Member:
             if self.is_assigned(shard) and not self.is_leaving:
                 continue
             shard.revoke()
-            if shard.id not in self.running and not shard.is_uncommitted():
+            # The work may have ended while this heartbeat was in flight.
+            has_unsent_finish = shard.is_finished and shard.finish_seq != self.sent_seq
+            has_more_to_send = shard.is_uncommitted() or has_unsent_finish
+            if shard.id not in self.running and not has_more_to_send:
                 del self.shards[shard.id]
                 done.append(shard.id)
         return done
@@ -449,6 +460,7 @@ class Member:
             # The cluster should learn of a failure, a release or a finish at once.
             if error is not None or not shard.may_run():
                 self.wakeup()
+            shard.was_paused = False
             self.changed.notify_all()
 
     def delay_restart(self, shard: OwnedShard) -> None:

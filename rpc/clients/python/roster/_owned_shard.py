@@ -20,6 +20,7 @@ from ._shard import (
     checked_integer,
     checked_position,
     checked_time_lag_ms,
+    log_ignored_finish,
 )
 from ._transport import Json
 
@@ -37,6 +38,7 @@ class OwnedShard(BaseShard):
         super().__init__(shard_id, start["owner_epoch"], position)
         self.member = member
         self.revoked: futures.Future[None] = futures.Future()
+        self.was_paused = False  # during the running call, which a new lease does not resume
         self.is_finished = False
         self.load: float | None = None
         self.lag: int | None = None
@@ -83,7 +85,14 @@ class OwnedShard(BaseShard):
 
     def finish(self) -> None:
         self.called_at = now()
-        self.is_finished = True
+        # With the lock, a new lease is not seen before `was_paused`.
+        with self.member.changed:
+            is_running = self.id in self.member.running
+            if is_running and self.may_run():
+                self.is_finished = True
+            is_ignored = not self.is_finished
+        if is_ignored:
+            log_ignored_finish(self)
 
     def report_load(self, load: float) -> None:
         self.called_at = now()
@@ -115,7 +124,7 @@ class OwnedShard(BaseShard):
             self.waits.pop()
 
     def may_run(self) -> bool:
-        if self.revoked.done() or self.is_finished:
+        if self.revoked.done() or self.was_paused or self.is_finished:
             return False
         return now() < self.member.stop_at
 

@@ -6,7 +6,7 @@ import abc
 import dataclasses
 import operator
 
-from ._runtime import to_ms
+from ._runtime import log, to_ms
 
 DEFAULT_MAX_TEXT_BYTES = 4096
 TIME_FRAMING_BYTES = 4  # A time is stored with the text, as its digits and this many bytes.
@@ -76,7 +76,8 @@ class BaseShard(abc.ABC):
     def is_mine(self) -> bool:
         """Returns whether the work may go on.
 
-        Check it before each unit of work. If it is false, save and return.
+        Check it before each unit of work. If it is false, save and return. It stays false for the
+        rest of this call of the work.
         """
 
     @abc.abstractmethod
@@ -116,6 +117,9 @@ class BaseShard(abc.ABC):
 
         Its children can then be assigned. If the cluster rejects the finish, that is a failure of
         the work, which is called again.
+
+        Once `is_mine` is false, a finish is ignored and logged: the work may have left its loop
+        only because it had to stop. Its saves count, and the next call finds the end again.
         """
 
     @abc.abstractmethod
@@ -177,6 +181,14 @@ class AsyncShard(BaseShard):
     @abc.abstractmethod
     async def flush(self) -> None:
         """Like `Shard.flush`, without blocking the event loop."""
+
+
+def log_ignored_finish(shard: BaseShard) -> None:
+    log.warning(
+        "the finish of %s is ignored: its work has ended or was told to stop; "
+        "the next call must find the end again",
+        shard.id,
+    )
 
 
 def checked_integer(name: str, value: int) -> int:

@@ -26,6 +26,7 @@ from ._shard import (
     checked_integer,
     checked_position,
     checked_time_lag_ms,
+    log_ignored_finish,
 )
 
 __all__ = ["BaseFakeShard", "FakeShard", "FakeAsyncShard", "Throwaway"]
@@ -53,7 +54,7 @@ class BaseFakeShard(BaseShard):
     committed: Position
     """The position at the last successful flush, or at the start."""
     is_finished: bool
-    """Whether the work has called `finish`."""
+    """Whether the work has called `finish` before the shard was revoked or lost."""
     load: float | None
     """The load that was reported last."""
     lag: int | None
@@ -108,8 +109,11 @@ class BaseFakeShard(BaseShard):
         self._revoke_if_due()
 
     def finish(self) -> None:
-        """Sets `is_finished`."""
-        self.is_finished = True
+        """Sets `is_finished`. If the shard is revoked or lost, it only logs a warning."""
+        if self.is_mine():
+            self.is_finished = True
+        elif not self.is_finished:
+            log_ignored_finish(self)
 
     def report_load(self, load: float) -> None:
         """Sets `load`."""

@@ -21,6 +21,11 @@ def step(shard):
     time.sleep(0.01)
 
 
+def await_resume():
+    while not Path(os.environ["SCENARIO"], "resume").exists():
+        time.sleep(0.01)
+
+
 def hang(shard):
     """Each shard falls silent in another way. Only some of these are stalls."""
     if shard.name == "erin":
@@ -32,8 +37,7 @@ def hang(shard):
         if shard.name == "bob":
             shard.sleep(3600)
         shard.report_lag(7)
-    while not Path(os.environ["SCENARIO"], "resume").exists():
-        time.sleep(0.01)
+    await_resume()
 
 
 def serve_probes():
@@ -63,6 +67,22 @@ def read_stream(shard):
         time.sleep(0.01)
 
 
+def finish_after_stop(shard):
+    while shard.is_mine():
+        step(shard)
+    Path(os.environ["SCENARIO"], f"{shard.name}.stopped").touch()
+    await_resume()
+    step(shard)
+    shard.finish()
+
+
+def finish_before_stop(shard):
+    step(shard)
+    shard.finish()
+    Path(os.environ["SCENARIO"], f"{shard.name}.stopped").touch()
+    await_resume()
+
+
 def list_stream():
     for line in Path(os.environ["SCENARIO"], "listing").read_text().splitlines():
         name, *parents = line.split()
@@ -72,6 +92,12 @@ def list_stream():
 def work(shard):
     if mode in ("stream", "listing"):
         read_stream(shard)
+        return
+    if mode == "careless":
+        finish_after_stop(shard)
+        return
+    if mode == "early":
+        finish_before_stop(shard)
         return
     if mode == "probed" and shard.name != "alice":
         shard.save(shard.offset)

@@ -79,3 +79,15 @@ def test_a_fake_records_the_time_lag():
     assert shard.time_lag == 1.5
     shard.report_time_lag(-1)
     assert shard.time_lag == 0
+
+
+@pytest.mark.parametrize("stop", [FakeShard.revoke, FakeShard.lose])
+def test_a_fake_ignores_a_finish_after_the_stop(stop, caplog):
+    early, late = FakeShard("bots/early"), FakeShard("bots/late")
+    early.finish()
+    for shard in early, late:
+        stop(shard)
+        shard.finish()
+    assert (early.is_finished, late.is_finished) == (True, False)
+    assert len(caplog.messages) == 1
+    assert "the finish of bots/late is ignored" in caplog.text

@@ -11,6 +11,7 @@ import pytest
 from support import GROUP, LONG_S, Holder, idle, new_worker, wait_until
 
 import roster
+from roster._runtime import now
 from roster._transport import Response, decode
 
 TEXT = 'page "4"\n\\ é'
@@ -64,6 +65,29 @@ def test_a_rejected_offset_does_not_undo_a_finish(client):
 
     with new_worker(client, work):
         assert not may_go_on.get()
+
+
+def test_a_pause_that_the_work_has_not_seen_still_stops_it(holder, caplog):
+    shard = holder.take("alice")
+    member = shard.member
+    with member.changed:
+        member.renew_lease(0, 0)
+        member.renew_lease(now(), LONG_S)
+        assert not shard.is_mine()
+        shard.finish()
+    assert not shard.is_finished
+    assert "the finish of bots/alice is ignored" in caplog.text
+
+
+def test_a_finish_between_two_calls_is_ignored(client, caplog):
+    shards = queue.Queue()
+    with new_worker(client, shards.put):
+        shard = shards.get()
+        with shard.member.changed:
+            shard.member.changed.wait_for(lambda: shard.id not in shard.member.running)
+            shard.finish()
+        assert not shard.is_finished
+    assert "is ignored" in caplog.text
 
 
 def test_a_rejection_does_not_undo_a_finish_that_is_not_sent_yet(client):

@@ -46,12 +46,36 @@ func hang(ctx context.Context, shard roster.Shard) error {
 		}
 		shard.ReportLag(7)
 	}
+	awaitResume()
+	return nil
+}
+
+func awaitResume() {
 	for {
 		if _, err := os.Stat(os.Getenv("SCENARIO") + "/resume"); err == nil {
-			return nil
+			return
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+}
+
+func finishAfterStop(_ context.Context, shard roster.Shard) error {
+	for shard.IsMine() {
+		step(shard)
+	}
+	must(os.WriteFile(os.Getenv("SCENARIO")+"/"+shard.Name()+".stopped", nil, 0o600))
+	awaitResume()
+	step(shard)
+	shard.Finish()
+	return nil
+}
+
+func finishBeforeStop(_ context.Context, shard roster.Shard) error {
+	step(shard)
+	shard.Finish()
+	must(os.WriteFile(os.Getenv("SCENARIO")+"/"+shard.Name()+".stopped", nil, 0o600))
+	awaitResume()
+	return nil
 }
 
 func work(ctx context.Context, shard roster.Shard) error {
@@ -176,6 +200,10 @@ func main() {
 		worker.DrainTimeout = 500 * time.Millisecond
 	case "probed":
 		go serveProbes(os.Getenv("SCENARIO"))
+	case "careless":
+		worker.Work = finishAfterStop
+	case "early":
+		worker.Work = finishBeforeStop
 	case "stream":
 		worker.Work = readStream
 	case "listing":

@@ -33,10 +33,31 @@ public class Counter {
       }
       shard.reportLag(7);
     }
+    awaitResume();
+  }
+
+  static void awaitResume() throws InterruptedException {
     while (!Files.exists(Path.of(System.getenv("SCENARIO"), "resume"))) {
       worker.shards(); // as a health check does
       Thread.sleep(10);
     }
+  }
+
+  static void finishAfterStop(Shard shard) throws Exception {
+    while (shard.isMine()) {
+      step(shard);
+    }
+    Files.writeString(Path.of(System.getenv("SCENARIO"), shard.name() + ".stopped"), "");
+    awaitResume();
+    step(shard);
+    shard.finish();
+  }
+
+  static void finishBeforeStop(Shard shard) throws Exception {
+    step(shard);
+    shard.finish();
+    Files.writeString(Path.of(System.getenv("SCENARIO"), shard.name() + ".stopped"), "");
+    awaitResume();
   }
 
   static void prepare(IncomingShard shard) throws Exception {
@@ -149,6 +170,8 @@ public class Counter {
               .prepare(Counter::prepare)
               .discard(Counter::discard)
               .prepareTimeout(Duration.ofMinutes(5));
+      case "careless" -> builder.work(Counter::finishAfterStop);
+      case "early" -> builder.work(Counter::finishBeforeStop);
       case "stream" -> builder.work(Counter::readStream);
       case "listing" ->
           builder

@@ -51,7 +51,7 @@ final class Member {
   private final Warmup warmup;
   private final Stalls stalls;
 
-  /** A shard stays here until it is unassigned, its work has ended, and its offset is sent. */
+  /** A shard stays here until it is unassigned, its work has ended, and its reports are sent. */
   private final Map<String, OwnedShard> shards = new HashMap<>();
 
   private final Map<String, Thread> running = new HashMap<>();
@@ -106,6 +106,10 @@ final class Member {
   /** Returns null if the member does not hold the shard. */
   synchronized OwnedShard heldShard(String id) {
     return shards.get(id);
+  }
+
+  synchronized boolean isRunning(String id) {
+    return running.containsKey(id);
   }
 
   synchronized List<String> shardIds() {
@@ -354,7 +358,7 @@ final class Member {
   }
 
   private synchronized void applyResponse(Map<String, Object> response, long sentAtMs) {
-    lease = Lease.granted(sentAtMs, (Long) response.get("valid_ms"));
+    renewLease(Lease.granted(sentAtMs, (Long) response.get("valid_ms")));
     updateWatchdog();
     context.heartbeatAccepted(response);
     if (!hasLeader) {
@@ -377,6 +381,17 @@ final class Member {
       reconcile(assignment, Json.object(response.get("prepare")));
     }
     notifyAll();
+  }
+
+  private void renewLease(Lease granted) {
+    var old = lease;
+    lease = granted;
+    // isMine() takes no lock. Reading the clock last covers all work that has seen a pause.
+    if (!old.permitsWork()) {
+      for (var id : running.keySet()) {
+        shards.get(id).wasPaused = true;
+      }
+    }
   }
 
   /** Records what became of the shard's part of the last heartbeat. */
@@ -435,7 +450,10 @@ final class Member {
         continue;
       }
       shard.drop();
-      if (!running.containsKey(shard.id()) && !shard.hasPendingOffset()) {
+      // The work may have ended while this heartbeat was in flight.
+      boolean hasUnsentFinish = shard.isFinished && shard.finishSeq != sentSeq;
+      boolean hasMoreToSend = shard.hasPendingOffset() || hasUnsentFinish;
+      if (!running.containsKey(shard.id()) && !hasMoreToSend) {
         revoked.add(shard.id());
       }
     }
@@ -521,6 +539,7 @@ final class Member {
     if (!shard.mayRun() || failure != null) {
       wakeup();
     }
+    shard.wasPaused = false;
     notifyAll();
   }
 

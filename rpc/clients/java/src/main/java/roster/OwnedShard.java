@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 final class OwnedShard implements Shard {
   final Failures failures = new Failures();
   final Activity activity = new Activity();
+  volatile boolean wasPaused; // during the running call, which a new lease does not resume
   volatile boolean isFinished;
   volatile Double load; // null unless reported
   volatile Long lag; // null unless reported
@@ -57,7 +58,12 @@ final class OwnedShard implements Shard {
   /** Like isMine(), but does not count as activity of the work. */
   boolean mayRun() {
     boolean isDropped = dropped.getCount() == 0;
-    return !isDropped && !isFinished && member.lease().permitsWork();
+    if (isDropped || wasPaused || isFinished) {
+      return false;
+    }
+    // The clock comes first. Otherwise a lease that was renewed in time could seem to have paused.
+    long nowMs = Clock.nowMs();
+    return nowMs < member.lease().stopAtMs();
   }
 
   boolean hasPendingOffset() {
@@ -225,7 +231,19 @@ final class OwnedShard implements Shard {
   @Override
   public void finish() {
     activity.called();
-    isFinished = true;
+    // With the lock, a new lease is not seen before wasPaused.
+    synchronized (member) {
+      if (member.isRunning(id) && mayRun()) {
+        isFinished = true;
+      }
+      if (isFinished) {
+        return;
+      }
+    }
+    var message =
+        "the finish of %s is ignored: its work has ended or was told to stop;"
+            + " the next call must find the end again";
+    member.context.events.warn(message.formatted(id));
   }
 
   @Override

@@ -49,7 +49,10 @@ public interface Shard {
     return time().filter(time -> cursor().isEmpty());
   }
 
-  /** Returns whether the work may go on. Ask before each unit of work; if not, save and return. */
+  /**
+   * Returns whether the work may go on. Ask before each unit of work; if not, save and return. It
+   * stays false for the rest of this call of the work.
+   */
   boolean isMine();
 
   /**
@@ -101,6 +104,9 @@ public interface Shard {
   /**
    * Says that the group has read the shard to its end, so that its children can be assigned. Return
    * afterwards. If the cluster rejects it, the work counts as failed and is called again.
+   *
+   * <p>Once {@link #isMine} is false, it is ignored and logged: the work may have left its loop
+   * only because it had to stop. Its saves count, and the next call finds the end again.
    */
   void finish();
 

@@ -1,5 +1,6 @@
 package roster.testing;
 
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -100,7 +101,7 @@ public final class FakeShard implements Shard {
     return List.copyOf(sleeps);
   }
 
-  /** Returns whether the work has called {@link #finish}. */
+  /** Returns whether the work has called {@link #finish} before the shard was revoked or lost. */
   public synchronized boolean isFinished() {
     return isFinished;
   }
@@ -199,9 +200,15 @@ public final class FakeShard implements Shard {
     flushed = saved;
   }
 
+  /** Records the finish. If the shard is revoked or lost, it only logs a warning. */
   @Override
   public synchronized void finish() {
-    isFinished = true;
+    if (isMine()) {
+      isFinished = true;
+    } else if (!isFinished) {
+      var message = "the finish of %s is ignored: its work was told to stop".formatted(id);
+      System.getLogger("roster").log(Level.WARNING, message);
+    }
   }
 
   @Override

@@ -67,6 +67,23 @@ class FakeShardTest {
   }
 
   @Test
+  void ignoresAFinishAfterTheStop() throws Exception {
+    countDaily(shard.revokeAfterSaves(2));
+    shard.finish();
+
+    assertFalse(shard.isFinished());
+  }
+
+  @Test
+  void keepsAFinishBeforeTheStop() {
+    shard.finish();
+    shard.revoke();
+    shard.finish();
+
+    assertTrue(shard.isFinished());
+  }
+
+  @Test
   void recordsReportsAndTheFinish() {
     shard.reportLoad(1.5);
     shard.reportLag(7);
