@@ -16,6 +16,7 @@ add_library(admin STATIC
     health/check_foreign_changes.c
     health/check_group.c
     health/check_history.c
+    health/check_lists.c
     health/check_members.c
     health/check_numbers.c
     health/check_progress.c
@@ -73,6 +74,7 @@ add_library(admin STATIC
     routes/quotas.c
     routes/shard_change.c
     routes/shard_holders.c
+    routes/shard_sync.c
     routes/shards.c
     routes/topic_change.c
     routes/topic_offsets.c

@@ -7,6 +7,7 @@
 #include "server/admin/health/health.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/core/view/member_view.h"
 #include "server/core/view/shard_view.h"
 #include "server/gateway/gateway.h"
@@ -162,6 +163,15 @@ struct lag lag_of(const struct health *health,
         lag.commit_age_ms = distance(offset_row_commit_ms(row), wall_ms);
     }
 
+    if (shard_names_phase(topic, partition) == SHARD_UNLISTED) {
+        /* Nobody is meant to work on it, so it must not add to the group's lag. */
+        return (struct lag){.committed = lag.committed,
+                            .start = lag.start,
+                            .end = lag.end,
+                            .offsets = -1,
+                            .time_ms = -1,
+                            .commit_age_ms = lag.commit_age_ms};
+    }
     if (lag.is_complete) {
         /* Without an end, a 0 would become the total of a group whose other lags are unknown. */
         lag.offsets = lag.end < 0 ? -1 : 0;

@@ -320,6 +320,7 @@ struct coordinator_limits config_limits(const struct config *config)
         .offset_metadata_bytes_max = (int32_t)config->offset_metadata_bytes_max,
         .offsets_retention_ms = config->offsets_retention_minutes * MINUTE_MS,
         .offsets_kept_until_ms = offsets_kept_until_ms(config),
+        .unlisted_retention_ms = config->unlisted_retention_ms,
         .offsets_check_interval_ms = config->offsets_check_interval_ms,
         .groups_max = (int32_t)config->groups_max,
         .topics_max = (int32_t)config->topics_max,

@@ -286,14 +286,20 @@ add_library(core STATIC
     topics/delete_topics.c
     topics/reclaim.c
     topics/retirement.c
+    topics/shard_batch.c
     topics/shard_describe.c
     topics/shard_end.c
     topics/shard_naming.c
     topics/shard_parents.c
     topics/shard_requests.c
+    topics/shard_returns.c
     topics/shard_scan.c
     topics/shard_seal.c
+    topics/shard_sync.c
+    topics/sync_list.c
+    topics/sync_plan.c
     topics/topics.c
+    topics/unlisted_expiry.c
     view/group_view.c
     view/member_view.c
     view/shard_view.c)

@@ -26,6 +26,8 @@
 #include "server/core/request/state_quota.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
+#include "server/core/topics/shard_returns.h"
+#include "server/core/topics/unlisted_expiry.h"
 
 /* The shortest record has a type, a version and one field. */
 enum { RECORD_BYTES_MIN = 3 };
@@ -79,6 +81,12 @@ static void cutover_changed(void *ctx, const struct group *group)
     import_waits_group_changed(ctx, group);
 }
 
+static void shard_resumed(void *ctx, const struct topic *topic, int32_t partition)
+{
+    struct coordinator *c = ctx;
+    shard_returns_add(c->shard_returns, topic->id, partition, c->now_ms);
+}
+
 static void topic_deleted(void *ctx)
 {
     expiry_schedule_early(ctx);
@@ -92,6 +100,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
                                                .offset_replaced = offset_replaced,
                                                .rewind_ignored = rewind_ignored,
                                                .cutover_changed = cutover_changed,
+                                               .shard_resumed = shard_resumed,
                                                .topic_deleted = topic_deleted};
     struct coordinator *c = memory_new(sizeof *c);
     c->limits = *limits;
@@ -117,9 +126,11 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
 
     /* These start no timers, and do not depend on each other. */
     c->offset_history = offset_history_new();
+    c->shard_returns = shard_returns_new();
     costly_writes_init(c);
     expiry_init(c);
     retirement_init(c);
+    unlisted_expiry_init(c);
     reclaim_init(c);
     nodes_init(c);
     long_poll_init(c);
@@ -139,6 +150,8 @@ void coordinator_free(struct coordinator *c)
     offset_history_free(c->offset_history);
     expiry_close(c);
     retirement_close(c);
+    unlisted_expiry_close(c);
+    shard_returns_free(c->shard_returns);
     reclaim_close(c);
     nodes_close(c);
     long_poll_close(c);
@@ -450,6 +463,16 @@ const struct state *coordinator_state(const struct coordinator *c)
 struct access *coordinator_access(struct coordinator *c)
 {
     return &c->access;
+}
+
+const struct shard_returns *coordinator_shard_returns(const struct coordinator *c)
+{
+    return c->shard_returns;
+}
+
+int64_t coordinator_leader_time_ms(const struct coordinator *c)
+{
+    return unlisted_expiry_leader_time_ms(c);
 }
 
 const struct offset_history *coordinator_offset_history(const struct coordinator *c)

@@ -17,6 +17,7 @@
 #include "server/core/state/records/record.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
+#include "server/core/topics/unlisted_expiry.h"
 
 /* ---- Outages: R29 (mirror) ---- */
 
@@ -61,6 +62,7 @@ static void serve(struct coordinator *c)
 {
     c->role = ROLE_LEADING;
     c->serving_ms = c->now_ms;
+    c->serving_leader_time_ms = state_totals(c->state)->leader_time_ms;
     c->contact_term = 0;
     if (c->frozen_ms >= 0) {
         deadlines_shift(&c->deadlines, c->now_ms - c->frozen_ms);
@@ -75,6 +77,7 @@ static void serve(struct coordinator *c)
         group_loading_start(c);
         expiry_start(c);
         retirement_start(c);
+        unlisted_expiry_start(c);
         reclaim_start(c);
     }
 
@@ -240,6 +243,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     import_waits_fail_all(c);
     leaving_group_stop(c);
     retirement_stop(c);
+    unlisted_expiry_stop(c);
     reclaim_stop(c);
     costly_writes_stop(c);
 

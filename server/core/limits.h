@@ -47,6 +47,11 @@ enum {
     LIMIT_SHARD_WEIGHT = 1000000,
     LIMIT_SHARD_NAMES = 10000,         /* created and deleted by one request */
     LIMIT_SHARD_NAMES_BYTES = 1000000, /* of these names, so that they fit into a log entry */
+    LIMIT_SYNC_NAMES = 100000,         /* in one list */
+    LIMIT_SYNC_STREAM_SHARDS = 20000,  /* in one listing of a stream */
+    LIMIT_SYNC_BATCH = 1000,           /* none: shards that a sync changes with one log entry */
+    LIMIT_RETURN_TOPICS = 64,          /* none: topics whose returning shards are noticed */
+    LIMIT_RETURN_GAP_MS = 900000,      /* none: a longer gap ends a series of returns */
     LIMIT_SHARD_WAITS = 1000,          /* none: further deletions complete without waiting */
     LIMIT_SHARD_WAIT_MS = 25000,       /* none: longer waits are capped */
     LIMIT_SHARD_REST_MS = 3600000, /* before a number is reused. Apply uses it: never change it */
@@ -297,6 +302,7 @@ struct coordinator_limits {
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
     int64_t offsets_kept_until_ms;    /* after a restore no offset expires before this time; or 0 */
+    int64_t unlisted_retention_ms;    /* shards.unlisted.retention.ms */
     enum rewind_policy rewind_policy; /* offsets.rewind.policy */
     int32_t election_timeout_ms;      /* how long a request waits for a new leader */
     int32_t propagation_ms;           /* usual time until followers have applied a change */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/http/auth/authz.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
@@ -201,12 +202,39 @@ static bool is_authenticated(const struct exchange *exchange)
     return !listener->has_sasl && !lacks_tls;
 }
 
+/* Any user can get itself rejected. Only the list of one that works with the topic says something
+ * about the topic's groups. */
+static bool is_rejected_list(const struct exchange *exchange)
+{
+    if (exchange->route->kind != ROUTE_SYNC || exchange->error == KAFKA_INVALID_UPDATE_VERSION) {
+        return false;
+    }
+    struct span topic = exchange->parts[0];
+    return is_authenticated(exchange) && (authz_allows(exchange, ACL_WRITE, ACL_TOPIC, topic) ||
+                                          authz_allows(exchange, ACL_READ, ACL_TOPIC, topic));
+}
+
+void access_log_note_rejected_list(const struct exchange *exchange,
+                                   int16_t error,
+                                   struct span reason)
+{
+    struct rejection rejection = rejections_begin(REJECTION_LIST, exchange->principal, error);
+    rejection.listener = span_from_cstr(exchange->port->options.name);
+    rejection.topic = exchange->parts[0];
+    rejection.reason = reason;
+    rejections_add(&rejection);
+}
+
 /* Keeps failed logins, denials and rejected heartbeats for the doctor. A follower sets no error for
  * a response that it relays, so only the leader counts that. */
 static void note_rejection(const struct exchange *exchange)
 {
     const struct route *route = exchange->route;
     if (route == NULL || rejections_is_routine(exchange->error)) {
+        return;
+    }
+    if (is_rejected_list(exchange)) {
+        access_log_note_rejected_list(exchange, exchange->error, exchange->why);
         return;
     }
     bool has_group = route->needs.scope == ROUTE_GROUP;

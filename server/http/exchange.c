@@ -91,6 +91,12 @@ void exchange_free(struct exchange *exchange)
     lazy_free_arena(exchange->env->loop, &arena);
 }
 
+bool exchange_has_own_memory_limit(const struct exchange *exchange)
+{
+    bool is_sync = exchange->route != NULL && exchange->route->kind == ROUTE_SYNC;
+    return is_sync && exchange->port->options.queued_bytes_max == SIZE_MAX;
+}
+
 bool exchange_charge(struct exchange *exchange)
 {
     struct port *port = exchange->port;
@@ -105,6 +111,9 @@ bool exchange_charge(struct exchange *exchange)
     /* Its own bytes are left out, so that an exchange larger than the limit can still be served. */
     size_t others_bytes = port->queued_bytes - bytes;
     size_t same_address_bytes = exchange->conn->source->queued_bytes - bytes;
+    if (exchange_has_own_memory_limit(exchange)) {
+        return others_bytes < HTTP_SYNC_QUEUED_BYTES;
+    }
     return others_bytes < port->options.queued_bytes_max &&
            same_address_bytes < port->options.queued_bytes_per_ip_max;
 }
@@ -247,7 +256,8 @@ static void on_responded(struct request *req, const void *response)
     }
 
     /* These responses can be long, so a task writes them. */
-    if (exchange->route->kind == ROUTE_READ || req->is_large) {
+    enum route_kind kind = exchange->route->kind;
+    if (kind == ROUTE_READ || kind == ROUTE_SYNC || req->is_large) {
         exchange->response = response;
         exchange_run_task(exchange, exchange->route->respond);
         return;

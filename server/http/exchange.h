@@ -111,6 +111,8 @@ void exchange_free(struct exchange *exchange);
 /* Counts the memory that a large exchange has now. Returns false if the others have taken all that
  * the port allows, in all or to this address. */
 bool exchange_charge(struct exchange *exchange);
+/* Whether HTTP_SYNC_QUEUED_BYTES applies. A port of small requests needs no limit but for syncs. */
+bool exchange_has_own_memory_limit(const struct exchange *exchange);
 /* Frees the body and its JSON, for a handler that has copied what it needs and will wait long. */
 void exchange_drop_body(struct exchange *exchange);
 /* Reports that a chunk of the body or response was transferred. */

@@ -23,6 +23,14 @@ enum {
      * library copies either as a whole, and cannot yield meanwhile. */
     HTTP_JSON_ITEMS = 16000,
     HTTP_JSON_VALUE_BYTES = 256 << 10,
+    /* The body of a sync, whatever the port's request.max.bytes. It holds the longest listing of a
+     * stream, even if all its names have the maximum length (status 413). */
+    HTTP_SYNC_BODY_BYTES = 16 << 20,
+    /* In place of HTTP_JSON_ITEMS, the arrays, objects and items of a sync's whole body. */
+    HTTP_SYNC_JSON_VALUES = 150000,
+    /* On a port without queued.max.bytes, a large sync is rejected while other requests and
+     * responses take this much memory (status 503). */
+    HTTP_SYNC_QUEUED_BYTES = 256 << 20,
     /* While all connections of a port are in use, one whose request has not arrived is closed after
      * this time. The request of a health probe arrives at once. */
     HTTP_IDLE_MS = 100,

@@ -134,6 +134,12 @@ void reject_memory_limit(struct exchange *exchange)
     struct port *port = exchange->port;
     lazy_free_buf(exchange->env->loop, &exchange->text);
     exchange_drop_body(exchange);
+    if (exchange_has_own_memory_limit(exchange)) {
+        exchange->retry_later = true;
+        respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_POLICY_VIOLATION,
+                      "This node is processing too many long lists. Try again later.");
+        return;
+    }
     reject_at_limit(
         exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
         port->options.queued_bytes_max,

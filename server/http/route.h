@@ -21,6 +21,9 @@ enum route_kind {
     ROUTE_UPLOAD,
     /* Like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited. */
     ROUTE_HEARTBEAT,
+    /* The same for a whole list of shards, which has its own limits (HTTP_SYNC_*). respond() is a
+     * task. */
+    ROUTE_SYNC,
     /* The leader changes something: begin() makes the request, and respond() its response. */
     ROUTE_WRITE
 };

@@ -9,6 +9,7 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/access.h"
 #include "server/core/state/consumer/owner_epoch.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authn.h"
 #include "server/http/auth/authz.h"
 #include "server/http/conn/http_conn.h"
@@ -92,6 +93,12 @@ static bool asks_for_one(const struct exchange *exchange)
     return !span_is_null(exchange->parts[1]);
 }
 
+/* An unlisted or deleted shard gets no owner, so a router must not wait for one. */
+static bool is_live(struct shard_id id)
+{
+    return id.topic != NULL && shard_names_phase(id.topic, id.partition) == SHARD_LIVE;
+}
+
 /* Responds with a single shard, or with an empty delta. */
 static void respond_inline(const struct watcher *watcher)
 {
@@ -110,7 +117,7 @@ static void respond_inline(const struct watcher *watcher)
         buf_put_u8(shard, '/');
         buf_append(shard, exchange->parts[2].data, exchange->parts[2].len);
         bool has_owner = owner_write(&exchange->text, state, cache->group, buf_span(shard));
-        is_missing = !has_owner && shard_id_read(state, buf_span(shard)).topic == NULL;
+        is_missing = !has_owner && !is_live(shard_id_read(state, buf_span(shard)));
     }
     json_writer_end_object(&exchange->text);
     if (is_missing) {

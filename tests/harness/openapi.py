@@ -53,6 +53,8 @@ def body_for(method, path, topic="jobs"):
         return {"level": 1 if topic == "new" else 2}
     if path.endswith("/partitions"):
         return {"partitions": 9}
+    if path.endswith("/shards") and method == "PUT":
+        return {"if_version": 0, "names": ["a"]}
     if path.endswith("{name}") and method == "PUT":
         return {"weight": 2}
     if method != "POST":

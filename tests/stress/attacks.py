@@ -1932,6 +1932,16 @@ for row in (
     attack("admin", " ".join(row))(functools.partial(ask_names, *row))
 
 
+@attack("admin", "PUT /v1/topics/{topic}/shards")
+def _(e, measured):
+    """All lists expect a missing topic, so one is applied and the others are only planned."""
+    topic = e.new_name()
+    names = [noise(100) for _ in range(e.part(50_000))]
+    with measured():
+        ask_admin(e, "PUT", f"/v1/topics/{topic}/shards", [{"if_version": 0, "names": names}] * 4)
+    delete_topics(e, [[topic]])
+
+
 @attack("admin", "POST /v1/groups/{group}/plan")
 def _(e, measured):
     """One member has 90,000 shards with weights."""

@@ -337,7 +337,7 @@ def listing(count, parents_of):
 
 def change_shards(e, topic, verb, items):
     for at in range(0, len(items), 10_000):
-        ask(e, "POST", f"/v1/topics/{topic}/shards", {verb: items[at : at + 10_000]})
+        ask(e, "POST", f"/v1/topics/{topic}/shards", {verb: items[at : at + 10_000], "force": True})
 
 
 def declare_stream(parents_of, e, measured):
@@ -351,6 +351,39 @@ def declare_stream(parents_of, e, measured):
         ask_admin(e, "GET", f"/v1/topics/{topic}/shards", [None] * AT_ONCE)
         change_shards(e, topic, "unlist", names)
         change_shards(e, topic, "delete", names)
+    delete_topics(e, [[topic]])
+
+
+def sync(e, topic, **shards):
+    """Another sync may interrupt it."""
+    path = f"/v1/topics/{topic}/shards"
+
+    def attempt():
+        version = json.loads(ask(e, "GET", path + "?limit=1", None, (200, 404))).get("version", 0)
+        body = {"if_version": version, **shards}
+        return b'"error"' not in ask(e, "PUT", path, body, (200, 409, 429))[:20]
+
+    e.until(attempt, "the list is not accepted")
+
+
+def sync_stream(parents_of, e, measured):
+    """The listing has the children first. Then it is repeated, and half of it leaves."""
+    topic, items = e.new_name(), listing(e.part(20_000), parents_of)[::-1]
+    with measured():
+        sync(e, topic, stream_shards=items)
+        at_once(lambda _: sync(e, topic, stream_shards=items), range(AT_ONCE))
+        sync(e, topic, stream_shards=items[: len(items) // 2])
+    delete_topics(e, [[topic]])
+
+
+@attack("workers", "PUT /v1/topics/{topic}/shards, 100,000 long names", is_sliced=True)
+def _(e, measured):
+    topic, names = e.new_name(), [noise(150) for _ in range(e.part(100_000))]
+    with measured():
+        sync(e, topic, names=names)
+        at_once(lambda _: sync(e, topic, names=names), range(AT_ONCE // 4))
+        sync(e, topic, names=names[:1])
+        sync(e, topic, names=names)
     delete_topics(e, [[topic]])
 
 
@@ -384,6 +417,9 @@ def reopen_root(parents_of, e, measured):
 for shape, lineage in LINEAGES.items():
     attack("workers", f"POST /v1/topics/{{topic}}/shards, {shape} of 80,000 stream shards")(
         functools.partial(declare_stream, lineage)
+    )
+    attack("workers", f"PUT /v1/topics/{{topic}}/shards, {shape} of 20,000 stream shards")(
+        functools.partial(sync_stream, lineage)
     )
     attack("workers", f"PUT {MEMBER}, finishes the root of {shape} of 80,000 stream shards")(
         functools.partial(reopen_root, lineage)

@@ -192,6 +192,7 @@ void check_departure(struct check *check);
 void check_shards(struct check *check);
 void check_group(struct check *check);
 void check_numbers(struct check *check);
+void check_lists(struct check *check);
 void check_ejected(struct check *check);
 void check_confined(struct check *check);
 void check_history(struct check *check);

@@ -13,8 +13,8 @@
 struct number_use {
     int32_t used_count;      /* numbers that a new shard cannot take now */
     int32_t ended_count;     /* of these, those whose shard is sealed, unlisted or deleted */
-    int32_t unlisted_count;  /* of these, those whose shard waits for groups to finish it */
-    int32_t oldest_unlisted; /* its partition; -1: none */
+    int32_t unlisted_count;  /* of these, those whose shard is unlisted */
+    int32_t oldest_unlisted; /* the partition of the oldest that groups must finish; -1: none */
     int64_t oldest_ms;       /* its creation time */
 };
 
@@ -39,12 +39,13 @@ static void add_number(struct number_use *use,
     if (!is_live || shard->state != SHARD_ACTIVE || shard->is_unlisted) {
         use->ended_count++;
     }
-    if (is_live && shard->is_unlisted) {
+    bool awaits_groups = is_live && shard->is_unlisted;
+    if (awaits_groups || label.phase == SHARD_UNLISTED) {
         use->unlisted_count++;
-        if (label.from_ms < use->oldest_ms) {
-            use->oldest_unlisted = partition;
-            use->oldest_ms = label.from_ms;
-        }
+    }
+    if (awaits_groups && label.from_ms < use->oldest_ms) {
+        use->oldest_unlisted = partition;
+        use->oldest_ms = label.from_ms;
     }
 }
 

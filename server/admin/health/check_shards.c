@@ -390,7 +390,8 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
         check->has_ended_shards = true;
     }
     bool is_skipped = state == SHARD_RETIRED && sample->owner == NULL;
-    if (status != SHARD_STATUS_INACTIVE && !is_skipped) {
+    bool is_stopped = status == SHARD_STATUS_INACTIVE || status == SHARD_STATUS_UNLISTED;
+    if (!is_stopped && !is_skipped) {
         add_to_lags(&check->result, sample);
         check_finished_early(check, sample);
         check_missing_final_end(check, topic, sample);

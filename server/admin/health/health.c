@@ -396,6 +396,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         record_history(&check, seeks);
         check_group(&check);
         check_numbers(&check);
+        check_lists(&check);
         check_ejected(&check);
         check_confined(&check);
         check_history(&check);

@@ -84,6 +84,12 @@ enum shard_status shard_status_of(const struct health *health,
                                   const struct member *owner)
 {
     const struct group *group = slot->committed;
+    /* A classic consumer keeps an unlisted shard. Any other owner is about to release it. */
+    bool is_server_assigned = owner != NULL && owner->consumer != NULL;
+    if (shard_names_phase(topic, partition) == SHARD_UNLISTED) {
+        return is_server_assigned ? SHARD_STATUS_MOVING : SHARD_STATUS_UNLISTED;
+    }
+
     if (owner == NULL && lineage_is_withheld(group, topic, partition)) {
         if (shard_names_phase(topic, partition) != SHARD_LIVE) {
             return SHARD_STATUS_INACTIVE;
@@ -97,7 +103,6 @@ enum shard_status shard_status_of(const struct health *health,
         }
     }
 
-    bool is_server_assigned = owner != NULL && owner->consumer != NULL;
     if (is_server_assigned &&
         assigned_ranges_find(consumer_revoking(owner), topic->id, partition) != NULL) {
         return SHARD_STATUS_MOVING;
@@ -131,7 +136,7 @@ enum shard_status shard_status_of(const struct health *health,
 const char *shard_status_name(enum shard_status status)
 {
     static const char *const names[SHARD_STATUSES] = {
-        "inactive", "finished", "waiting", "running",     "moving",
-        "paused",   "unowned",  "stalled", "backing_off", "failing"};
+        "inactive", "unlisted", "finished", "waiting",     "running", "moving",
+        "paused",   "unowned",  "stalled",  "backing_off", "failing"};
     return names[status];
 }

@@ -10,6 +10,7 @@ struct health;
 /* In ascending order of urgency. */
 enum shard_status {
     SHARD_STATUS_INACTIVE, /* it is being deleted */
+    SHARD_STATUS_UNLISTED, /* it has left the list of its topic, and is stopped */
     SHARD_STATUS_FINISHED, /* the group has consumed it, or it is retired */
     SHARD_STATUS_WAITING,  /* for its ancestors */
     SHARD_STATUS_RUNNING,

@@ -218,7 +218,8 @@ static void add_offsets(struct scanner *scanner,
         if (topic == NULL || topic->id != row->topic) {
             topic = state_topic_by_id(scanner->state, row->topic);
         }
-        if (topic != NULL) {
+        /* The commit of an unlisted shard only grows older, which must not raise an alert. */
+        if (topic != NULL && shard_names_phase(topic, row->partition) != SHARD_UNLISTED) {
             struct lag lag = lag_of(health_of(scanner->exchange), slot, topic, row->partition, row,
                                     scanner->wall_ms);
             add_lag(sum, &lag);

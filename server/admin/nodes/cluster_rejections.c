@@ -56,6 +56,39 @@ const struct rejection *cluster_rejections_find(const struct collector *collecto
     return has_lasted ? found : NULL;
 }
 
+static bool keeps_repeating(const struct rejection *rejection, int64_t threshold_ms)
+{
+    int64_t lasted_ms = rejection->last_ms - rejection->first_ms;
+    if (rejection->count < REPEATED_COUNT || lasted_ms < REPEATED_MS) {
+        return false;
+    }
+    int64_t interval_ms = (int64_t)((uint64_t)lasted_ms / (rejection->count - 1));
+    int64_t absent_ms = clock_monotonic_ms() - rejection->last_ms;
+    return absent_ms <= max(threshold_ms, 2 * interval_ms);
+}
+
+const struct rejection *cluster_rejections_find_list(const struct collector *collector,
+                                                     struct span topic)
+{
+    const struct server *server = collector->admin->server;
+    int64_t threshold_ms = max(server->config->health_threshold_ms, ONGOING_MIN_MS);
+    const struct rejection *found = NULL;
+    for (const struct reporter *reporter = TAILQ_FIRST(&collector->reporters); reporter != NULL;
+         reporter = TAILQ_NEXT(reporter, link)) {
+        for (size_t i = 0; i < reporter->report.rejections_count; i++) {
+            const struct rejection *rejection = &reporter->report.rejections[i];
+            bool matches = rejection->kind == REJECTION_LIST && span_equal(rejection->topic, topic);
+            if (!matches || !keeps_repeating(rejection, threshold_ms)) {
+                continue;
+            }
+            if (found == NULL || rejection->last_ms > found->last_ms) {
+                found = rejection;
+            }
+        }
+    }
+    return found;
+}
+
 void cluster_rejections_describe(struct finding *finding, const struct rejection *rejection)
 {
     char address[IP_TEXT_BYTES];
@@ -89,6 +122,9 @@ static void write_rejection(struct buf *out, uint64_t node_id, const struct reje
     json_writer_set_string(out, "address", ip_text(address, rejection->address));
     json_writer_set_text(out, "listener", rejection->listener);
     json_writer_set_text(out, "group", rejection->group.len > 0 ? rejection->group : SPAN_NULL);
+    if (rejection->topic.len > 0) {
+        json_writer_set_text(out, "topic", rejection->topic);
+    }
     json_writer_set_string(out, "error", kafka_error_name(rejection->error));
     json_writer_set_text(out, "reason", rejection->reason);
     json_writer_set_unsigned(out, "count", rejection->count);

@@ -81,6 +81,7 @@ void node_report_put_events(struct buf *out)
         buf_append(out, rejection->address, PRINCIPAL_ADDRESS_BYTES);
         buf_put_span(out, rejection->user);
         buf_put_span(out, rejection->group);
+        buf_put_span(out, rejection->topic);
         buf_put_span(out, rejection->listener);
         buf_put_span(out, rejection->reason);
         buf_put_be16(out, (uint16_t)rejection->error);
@@ -108,10 +109,11 @@ static void read_rejection(struct rejection *rejection, struct reader *in, int64
 {
     /* An unknown kind is shown to as few users as a failed login. */
     uint8_t kind = reader_u8(in);
-    rejection->kind = kind <= REJECTION_OTHER ? (enum rejection_kind)kind : REJECTION_LOGIN;
+    rejection->kind = kind < REJECTION_KINDS ? (enum rejection_kind)kind : REJECTION_LOGIN;
     rejection->address = reader_take(in, PRINCIPAL_ADDRESS_BYTES);
     rejection->user = reader_span(in);
     rejection->group = reader_span(in);
+    rejection->topic = reader_span(in);
     rejection->listener = reader_span(in);
     rejection->reason = reader_span(in);
     rejection->error = (int16_t)reader_be16(in);

@@ -101,7 +101,7 @@ static bool read_query(struct listing *list)
     } else if (list->status == SHARD_STATUSES && !span_is_null(query->status)) {
         respond_error(list->exchange, 400, KAFKA_INVALID_REQUEST,
                       "The parameter \"status\" must be one of failing, backing_off, stalled, "
-                      "unowned, paused, moving, running, waiting, finished, inactive.");
+                      "unowned, paused, moving, running, waiting, finished, unlisted, inactive.");
     }
     return !list->exchange->has_responded;
 }

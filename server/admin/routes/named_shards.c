@@ -156,7 +156,7 @@ static bool read_creations(struct exchange *exchange, struct shard_names_request
 void named_shards_begin(struct exchange *exchange)
 {
     struct shard_names_request *request =
-        new_request(exchange, "create unlist delete weight if_version");
+        new_request(exchange, "create unlist delete weight if_version force");
     if (request == NULL) {
         return;
     }
@@ -172,6 +172,9 @@ void named_shards_begin(struct exchange *exchange)
         return;
     }
     if (!read_condition(exchange, request)) {
+        return;
+    }
+    if (!body_flag(exchange, exchange->json, "force", &request->force)) {
         return;
     }
     exchange_call_large(exchange, SHARD_REQUEST_ShardNames, 0, request);
@@ -201,6 +204,7 @@ void named_shards_delete_begin(struct exchange *exchange)
     if (request != NULL) {
         request->remove = &exchange->parts[1];
         request->remove_count = 1;
+        request->force = exchange->query.is_forced;
         request->wait_ms = exchange->query.wait_ms < 0 ? DEFAULT_WAIT_MS : exchange->query.wait_ms;
         exchange_call(exchange, SHARD_REQUEST_ShardNames, 0, request);
     }
@@ -219,12 +223,17 @@ static bool reject_if_failed(struct exchange *exchange, const struct shard_names
     return true;
 }
 
-static void respond_with_shard(struct exchange *exchange, unsigned status, int32_t partition)
+static void respond_with_shard(struct exchange *exchange,
+                               unsigned status,
+                               const struct shard_names_response *done)
 {
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_text(out, "topic", exchange->parts[0]);
     json_writer_set_text(out, "name", exchange->parts[1]);
-    json_writer_set_number(out, "partition", partition);
+    json_writer_set_number(out, "partition", done->partition);
+    if (done->relisted > 0) {
+        json_writer_set_bool(out, "relisted", true);
+    }
     respond_end_json(exchange, status);
 }
 
@@ -238,6 +247,9 @@ void named_shards_respond(struct exchange *exchange, const void *response)
         if (body_has_field(exchange->json, "unlist")) {
             json_writer_set_number(out, "unlisted", done->unlisted);
         }
+        if (done->relisted > 0) {
+            json_writer_set_number(out, "relisted", done->relisted);
+        }
         if (done->version != 0) {
             json_writer_set_number(out, "version", done->version);
         }
@@ -249,7 +261,7 @@ void named_shards_put_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
     if (!reject_if_failed(exchange, done)) {
-        respond_with_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
+        respond_with_shard(exchange, done->created > 0 ? 201 : 200, done);
     }
 }
 
@@ -260,7 +272,7 @@ void named_shards_delete_respond(struct exchange *exchange, const void *response
         return;
     }
     if (done->ending > 0) {
-        respond_with_shard(exchange, 202, done->partition);
+        respond_with_shard(exchange, 202, done);
     } else {
         respond_no_content(exchange);
     }

@@ -1,8 +1,10 @@
 /* GET /v1/topics/{topic}/shards: a page of a topic's partitions with their lineage
  * (docs/guides/shards.md). */
+#include "rpc/base/minmax.h"
 #include "server/admin/handlers.h"
 #include "server/admin/lag.h"
 #include "server/admin/routes/topic_page.h"
+#include "server/core/coordinator.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/lineage_walk.h"
@@ -11,6 +13,7 @@
 #include "server/core/state/topic/topic.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
+#include "server/server.h"
 
 static void write_parent_keys(struct buf *out, const struct shard *shard)
 {
@@ -30,6 +33,34 @@ static bool is_unused(const struct topic *topic, int32_t partition)
     struct shard_label label = shard_names_label(topic, partition);
     bool is_linked = lineage_is_linked(lineage_shard(topic, partition));
     return label.phase == SHARD_VACANT && label.former_name.len == 0 && !is_linked;
+}
+
+/* The shard is deleted at the first check after this time. */
+static int64_t retention_left_ms(const struct exchange *exchange, const struct shard_label *label)
+{
+    const struct coordinator *c = exchange->server->driver.coordinator;
+    int64_t unlisted_ms = coordinator_leader_time_ms(c) - max(label->from_ms, 0);
+    return max(coordinator_limits(c)->unlisted_retention_ms - max(unlisted_ms, 0), 0);
+}
+
+static void write_label(struct buf *out,
+                        const struct exchange *exchange,
+                        const struct shard_label *label)
+{
+    static const char *const phases[SHARD_PHASES] = {
+        [SHARD_VACANT] = "vacant",
+        [SHARD_LIVE] = "live",
+        [SHARD_ENDING] = "ending",
+        [SHARD_UNLISTED] = "unlisted",
+    };
+    json_writer_set_string(out, "phase", phases[label->phase]);
+    json_writer_set_number(out, "weight", label->weight);
+    if (label->former_name.len > 0) {
+        json_writer_set_text(out, "former_name", label->former_name);
+    }
+    if (label->phase == SHARD_UNLISTED) {
+        json_writer_set_number(out, "retention_left_ms", retention_left_ms(exchange, label));
+    }
 }
 
 static void write_shard(struct buf *out,
@@ -64,20 +95,14 @@ static void write_shard(struct buf *out,
         json_writer_number(out, children.at[i]);
     }
     json_writer_end_array(out);
+    struct shard_label label = shard_names_label(topic, partition);
     if (topic->labels != NULL) {
-        static const char *const phases[] = {
-            [SHARD_VACANT] = "vacant", [SHARD_LIVE] = "live", [SHARD_ENDING] = "ending"};
-        struct shard_label label = shard_names_label(topic, partition);
-        json_writer_set_string(out, "phase", phases[label.phase]);
-        json_writer_set_number(out, "weight", label.weight);
-        if (label.former_name.len > 0) {
-            json_writer_set_text(out, "former_name", label.former_name);
-        }
+        write_label(out, exchange, &label);
     }
     if (shard->is_stream) {
         json_writer_set_bool(out, "stream", true);
     }
-    if (shard->is_unlisted) {
+    if (shard->is_unlisted || label.phase == SHARD_UNLISTED) {
         json_writer_set_bool(out, "unlisted", true);
     }
     json_writer_end_object(out);

@@ -72,7 +72,7 @@ static void write_partition(struct buf *out,
                             const void *ctx)
 {
     (void)ctx;
-    if (shard_names_phase(topic, partition) != SHARD_LIVE) {
+    if (!shard_names_exists(topic, partition)) {
         return;
     }
     json_writer_begin_object(out);

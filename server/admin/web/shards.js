@@ -30,6 +30,7 @@ export const STATUSES = {
   running: ['good', 'Running'],
   waiting: ['idle', 'Waiting'],
   finished: ['idle', 'Finished'],
+  unlisted: ['idle', 'Unlisted'],
   inactive: ['idle', 'Inactive'],
 };
 const SORTS = {

@@ -87,13 +87,14 @@ struct coordinator {
     uint64_t next_job;               /* the number of the last job (group/consumer/target/job.h) */
 
     /* Leadership. */
-    bool is_elected;            /* the first entry of the term is committed */
-    bool has_begun;             /* this node has been LEADING in this term */
-    int64_t serving_ms;         /* when it last became LEADING */
-    bool group_loading_pending; /* group_loading.c has not visited all groups yet */
-    uint64_t group_loading_at;  /* its cursor */
-    int64_t leaderless_ms;      /* when [leader_id] last became 0 */
-    uint64_t contact_term;      /* see follows_outage() */
+    bool is_elected;                /* the first entry of the term is committed */
+    bool has_begun;                 /* this node has been LEADING in this term */
+    int64_t serving_ms;             /* when it last became LEADING */
+    int64_t serving_leader_time_ms; /* state_totals.leader_time_ms at that moment */
+    bool group_loading_pending;     /* group_loading.c has not visited all groups yet */
+    uint64_t group_loading_at;      /* its cursor */
+    int64_t leaderless_ms;          /* when [leader_id] last became 0 */
+    uint64_t contact_term;          /* see follows_outage() */
 
     /* R9 (frozen leader): after a pause, the node proposes an empty entry as a barrier. */
     bool barrier_needed;   /* it has to be applied before this node serves */
@@ -115,13 +116,15 @@ struct coordinator {
     struct long_polls *long_polls; /* group/consumer/member/long_poll.c */
     struct departed *departed;     /* group/worker/departed.c; NULL: no worker has left */
     struct fair_share failures;    /* entries of group/consumer/failures/failures.h in all groups */
-    struct fair_share crash_shards;    /* the same for group/consumer/failures/strikes.h */
-    struct fair_share shard_reports;   /* the same for group/consumer/target/loads.h */
-    struct fair_share shard_waits;     /* the requests that topics/reclaim.c delays */
-    struct retirement *retirement;     /* topics/retirement.c */
-    struct reclaim *reclaim;           /* topics/reclaim.c */
-    struct import_waits *import_waits; /* gateway/import_waits.c */
-    struct request_list leaving_joins; /* gateway/leaving_group.c */
+    struct fair_share crash_shards;          /* the same for group/consumer/failures/strikes.h */
+    struct fair_share shard_reports;         /* the same for group/consumer/target/loads.h */
+    struct fair_share shard_waits;           /* the requests that topics/reclaim.c delays */
+    struct retirement *retirement;           /* topics/retirement.c */
+    struct unlisted_expiry *unlisted_expiry; /* topics/unlisted_expiry.c */
+    struct shard_returns *shard_returns;     /* topics/shard_returns.c */
+    struct reclaim *reclaim;                 /* topics/reclaim.c */
+    struct import_waits *import_waits;       /* gateway/import_waits.c */
+    struct request_list leaving_joins;       /* gateway/leaving_group.c */
     struct deadline leaving_poll;
     struct registrations *announced; /* cluster/nodes.c */
 };

@@ -36,6 +36,8 @@
     X(shards_granted, "child shards granted to consumer groups")                          \
     X(shards_retired, "shards retired: every group is past them")                         \
     X(shards_created, "named shards created")                                             \
+    X(shards_unlisted, "shards that have left a list")                                    \
+    X(shards_relisted, "unlisted shards that have returned to a list")                    \
     X(shards_deleted, "named shards deleted")                                             \
     X(shards_freed, "deleted shards that all groups have released")                       \
     X(balance_moves, "shards moved for their load")                                       \

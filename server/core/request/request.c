@@ -37,7 +37,9 @@ void request_begin(struct coordinator *c,
     req->drops_connection = false;
 
     req->auth = (struct request_auth){.is_permitted = req->is_authorized, .denial = SPAN_NULL};
+    req->deferred.is_preparation = false;
     req->deferred.has_pin = false;
+    req->sync = NULL;
     req->join = (struct request_join){0};
     req->heartbeat.report = NULL;
     req->heartbeat.long_poll = NULL;

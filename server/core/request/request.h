@@ -39,6 +39,7 @@ struct request_deferred {
     response_builder_fn *build; /* for EFFECT_BUILD_RESPONSE */
     const void *response;       /* a response that awaits sending */
     int16_t error;              /* an error that awaits sending */
+    bool is_preparation;        /* [build] is a step of the handler: response_prepare() */
     bool has_pin;               /* [build] has called state_pin(), and may be cancelled */
 };
 
@@ -118,6 +119,7 @@ struct request {
     struct request_join join;
     struct request_heartbeat heartbeat;
     struct request_import import;
+    struct shard_sync *sync; /* topics/shard_sync.c; NULL: its list is not planned yet */
 };
 
 /* ---- For the coordinator ---- */

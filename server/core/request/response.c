@@ -84,11 +84,22 @@ void response_build(struct coordinator *c, struct request *req, response_builder
     }
 }
 
+void response_prepare(struct coordinator *c, struct request *req, response_builder_fn *prepare)
+{
+    req->deferred.is_preparation = true;
+    response_build(c, req, prepare);
+}
+
 void response_built(struct coordinator *c, struct request *req, const void *response)
 {
     req->yield = NULL;
     request_unpin(c, req);
-    response_send(c, req, response);
+    if (req->deferred.is_preparation) {
+        req->deferred.is_preparation = false;
+        request_dispatch(c, req);
+    } else {
+        response_send(c, req, response);
+    }
 }
 
 static const void *take_response(struct coordinator *c, struct request *req)

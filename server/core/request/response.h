@@ -17,7 +17,11 @@ void *response_elements(struct request *req, const struct kafka_schema *schema, 
 void response_send(struct coordinator *c, struct request *req, const void *response);
 /* Responds with the result of [build], which the server schedules as a coroutine. */
 void response_build(struct coordinator *c, struct request *req, response_builder_fn *build);
-/* Sends that result. NULL: the server has cancelled the build. */
+/* Runs [prepare] in the same way, and then dispatches the request again instead of responding. This
+ * lets a write decide in a coroutine. [prepare] keeps its result in the request, and returns NULL.
+ */
+void response_prepare(struct coordinator *c, struct request *req, response_builder_fn *prepare);
+/* Completes either of these with its result. NULL: the server has cancelled the build. */
 void response_built(struct coordinator *c, struct request *req, const void *response);
 /* Sends a response with one result per request item. It must not point into the state, because the
  * server may yield while it encodes a large one. */

@@ -217,6 +217,9 @@ void state_update_hash(struct state *state)
     if (totals->outage != 0) {
         hash = hash_word(hash, totals->outage);
     }
+    if (totals->leader_time_ms != 0) {
+        hash = hash_word(hash, (uint64_t)totals->leader_time_ms);
+    }
     hash = hash_word(hash, state->next_id);
     totals->hash = hash_end(hash);
 }
@@ -407,6 +410,7 @@ static void account_topic(struct state *state, const struct topic *topic, int si
         state->totals.kafka_topics += (uint64_t)sign;
     }
     state->totals.ending += (int64_t)sign * shard_names_counts(topic).ending;
+    state->totals.unlisted += (int64_t)sign * shard_names_counts(topic).unlisted;
     if (topic->lineage != NULL) {
         state->totals.ended += (uint64_t)sign * (uint64_t)topic->lineage->ended_count;
     }

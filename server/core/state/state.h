@@ -66,8 +66,12 @@ struct state_totals {
     uint64_t topics;
     uint64_t kafka_topics; /* the subset that is stored in Kafka */
     uint64_t partitions;
-    uint64_t ended; /* partitions that are sealed or retired */
-    int64_t ending; /* named shards in SHARD_ENDING */
+    uint64_t ended;   /* partitions that are sealed or retired */
+    int64_t ending;   /* named shards in SHARD_ENDING */
+    int64_t unlisted; /* named shards in SHARD_UNLISTED */
+    /* For how long the cluster has had a leader, as far as that is recorded. It measures the
+     * retention of unlisted shards (topics/unlisted_expiry.h). */
+    int64_t leader_time_ms;
     /* Increases, at least to the batch index, with each proposal that creates, deletes or grows a
      * topic or changes its assignable partitions. The index alone is not enough, because the leader
      * makes decisions between the proposals of one batch. */
@@ -104,6 +108,7 @@ struct apply_result {
     uint64_t group;
     uint64_t id;        /* the id of the group, member or topic that it has created */
     uint32_t ignored;   /* entries of a commit that are acknowledged, but not stored */
+    int32_t relisted;   /* shards that were unlisted */
     int32_t late_links; /* from shards to parents that were declared after them */
 };
 
@@ -133,6 +138,8 @@ struct state_events {
     void (*rewind_ignored)(void *ctx, const struct overwrite *overwrite);
     /* The group's offsets must be mirrored to Kafka or fetched from it (group_cutover.h). */
     void (*cutover_changed)(void *ctx, const struct group *group);
+    /* An unlisted shard has become live again. */
+    void (*shard_resumed)(void *ctx, const struct topic *topic, int32_t partition);
     void (*topic_deleted)(void *ctx); /* Its offsets remain until they expire. */
 };
 /* When the state is replaced or freed, group_deleted is called for each slot with a runtime. */

@@ -71,6 +71,7 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         lineage_check(topic);
         shard_labels_check(topic);
         found->ending += shard_names_counts(topic).ending;
+        found->unlisted += shard_names_counts(topic).unlisted;
         ensure(state_topic(state, topic->name) == topic);
         ensure(state_topic_by_id(state, topic->id) == topic);
         ensure(state_topic_by_uuid(state, &topic->uuid) == topic);
@@ -163,6 +164,7 @@ void state_check(const struct state *state)
     ensure(found.kafka_topics == totals->kafka_topics);
     ensure(found.kafka_topics == 0 || state->kafka != NULL);
     ensure(found.ended == totals->ended && found.ending == totals->ending);
+    ensure(found.unlisted == totals->unlisted);
     ensure(found.stored_size == totals->stored_size);
     ensure(found.members_size == totals->members_size);
     ensure(hash == state->rows_hash);

@@ -237,9 +237,7 @@ static void propose(struct coordinator *c)
     proposal->failed = give_up;
 }
 
-/* A restore removes the members whose subscriptions blocked retirement. Give them time to
- * rejoin. */
-static bool is_after_restore(const struct coordinator *c)
+bool retirement_is_after_restore(const struct coordinator *c)
 {
     return c->limits.offsets_kept_until_ms > 0 && c->wall_ms < c->limits.offsets_kept_until_ms;
 }
@@ -261,7 +259,7 @@ static void run_batch(void *ctx, struct deadline *deadline)
     }
 
     drop_unconfirmed(c, &retirement->scan);
-    if (is_after_restore(c)) {
+    if (retirement_is_after_restore(c)) {
         end_scan(c);
     } else if (retirement->scan.count > 0) {
         propose(c);

@@ -16,13 +16,13 @@ static uint64_t sum_of_keys(const struct shard_declaration *declaration)
 }
 
 /* Returns what is wrong with the item at [position] whatever the topic has, or NULL. */
-static const char *find_problem(const struct shard_names_request *request,
+static const char *find_problem(const struct shard_batch *batch,
                                 const struct declaration_index *index,
                                 int32_t position)
 {
-    const struct shard_declaration *declaration = &request->declarations[position];
+    const struct shard_declaration *declaration = &batch->declarations[position];
     if (declaration->parents_count > SHARD_PARENTS) {
-        return "has more than two parents";
+        return SHARD_PARENTS_TOO_MANY;
     }
     bool may_have_keys = declaration->is_stream && declaration->parents_count == 0;
     if (declaration_is_by_keys(declaration) && !may_have_keys) {
@@ -42,8 +42,8 @@ static const char *find_problem(const struct shard_names_request *request,
         }
     }
 
-    int32_t first = declaration_index_find(index, declaration_key(request->create[position]));
-    const struct shard_declaration *earlier = &request->declarations[first];
+    int32_t first = declaration_index_find(index, declaration_key(batch->names[position]));
+    const struct shard_declaration *earlier = &batch->declarations[first];
     bool has_same_names = sum_of_keys(earlier) == sum_of_keys(declaration);
     bool has_same_keys = earlier->parent_key == declaration->parent_key &&
                          earlier->other_parent_key == declaration->other_parent_key;
@@ -53,20 +53,20 @@ static const char *find_problem(const struct shard_names_request *request,
     return NULL;
 }
 
-static bool has_other_parents(const struct shard_names_request *request,
-                              const struct topic *topic,
+bool shard_parents_contradict(const struct topic *topic,
+                              struct span name,
+                              const struct shard_declaration *declaration,
                               const struct declaration_index *index,
-                              int32_t position)
+                              bool is_conditional)
 {
-    const struct shard_declaration *declaration = &request->declarations[position];
-    int32_t partition = declaration_find(topic, request->create[position], declaration->is_stream);
+    int32_t partition = declaration_find(topic, name, declaration->is_stream);
     if (partition < 0 || declaration_adopts(topic, partition, declaration)) {
         return false;
     }
 
     /* A sync is conditional, and unlists a dropped parent only after its listing was accepted. If
      * the child had to name that parent until then, no listing would ever be accepted again. */
-    const struct declaration_index *listing = request->is_conditional ? index : NULL;
+    const struct declaration_index *listing = is_conditional ? index : NULL;
     if (declaration_omits_parent(topic, partition, declaration, listing)) {
         return true;
     }
@@ -89,47 +89,51 @@ static bool has_other_parents(const struct shard_names_request *request,
 }
 
 /* Keys make no links to existing parents, so such a shard would not wait for them. */
-static bool is_created_by_keys(const struct shard_names_request *request,
+static bool is_created_by_keys(const struct shard_batch *batch,
                                const struct topic *topic,
                                int32_t position)
 {
-    bool is_new = declaration_find(topic, request->create[position], /*is_stream=*/true) < 0;
-    return is_new && declaration_is_by_keys(&request->declarations[position]);
+    bool is_new = declaration_find(topic, batch->names[position], /*is_stream=*/true) < 0;
+    return is_new && declaration_is_by_keys(&batch->declarations[position]);
+}
+
+struct request_error shard_parents_reject(struct request *req,
+                                          struct span name,
+                                          const char *problem)
+{
+    return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                 "The shard \"%.*s\" %s. Nothing was changed.", RESPONSE_SPAN(name),
+                                 problem);
 }
 
 struct request_error shard_parents_check(struct request *req,
+                                         const struct shard_batch *batch,
                                          const struct topic *topic,
                                          struct arena *arena)
 {
-    const struct shard_names_request *request = req->body;
-    if (request->declarations_count == 0) {
+    if (batch->declarations == NULL) {
         return REQUEST_ERROR_NONE;
-    }
-    if (request->declarations_count != request->create_count) {
-        return response_format_error(req, KAFKA_INVALID_REQUEST,
-                                     "Each shard to create needs one declaration.");
     }
 
     struct declaration_index index =
-        declaration_index_build(request->create, request->create_count, arena);
-    for (int32_t i = 0; i < request->create_count; i++) {
-        const struct shard_declaration *declaration = &request->declarations[i];
+        declaration_index_build(batch->names, batch->count, arena, NULL);
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct shard_declaration *declaration = &batch->declarations[i];
         struct request_error failure =
             shard_requests_check_names(req, declaration->parents, declaration->parents_count);
         if (failure.error != KAFKA_NONE) {
             return failure;
         }
-        const char *problem = find_problem(request, &index, i);
-        if (problem == NULL && is_created_by_keys(request, topic, i)) {
+        const char *problem = find_problem(batch, &index, i);
+        if (problem == NULL && is_created_by_keys(batch, topic, i)) {
             problem = "has parent keys, so it must exist already";
         }
-        if (problem == NULL && has_other_parents(request, topic, &index, i)) {
-            problem = "exists with other parents, and a different shard needs a different name";
+        if (problem == NULL && shard_parents_contradict(topic, batch->names[i], declaration, &index,
+                                                        batch->is_conditional)) {
+            problem = SHARD_PARENTS_CONTRADICT;
         }
         if (problem != NULL) {
-            return response_format_error(req, KAFKA_INVALID_REQUEST,
-                                         "The shard \"%.*s\" %s. Nothing was changed.",
-                                         RESPONSE_SPAN(request->create[i]), problem);
+            return shard_parents_reject(req, batch->names[i], problem);
         }
     }
     return REQUEST_ERROR_NONE;
@@ -137,14 +141,16 @@ struct request_error shard_parents_check(struct request *req,
 
 /* ---- Late parents ---- */
 
-/* Whether the request declares a parent that may not be linked as its child is created: the parent
+/* Whether the batch declares a parent that may not be linked as its child is created: the parent
  * is unknown, or the child exists already. */
-static bool declares_unlinked_parent(const struct shard_names_request *request,
-                                     const struct topic *topic)
+static bool declares_unlinked_parent(const struct shard_batch *batch, const struct topic *topic)
 {
-    for (int32_t i = 0; i < request->declarations_count; i++) {
-        const struct shard_declaration *declaration = &request->declarations[i];
-        int32_t child = declaration_find(topic, request->create[i], declaration->is_stream);
+    if (batch->declarations == NULL) {
+        return false;
+    }
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct shard_declaration *declaration = &batch->declarations[i];
+        int32_t child = declaration_find(topic, batch->names[i], declaration->is_stream);
         if (child >= 0) {
             if (declaration_compare(topic, child, declaration) == DECLARATION_EXTENDS) {
                 return true;
@@ -163,13 +169,13 @@ static bool declares_unlinked_parent(const struct shard_names_request *request,
     return false;
 }
 
-/* Whether a shard remembers the key of a name that the request creates, and has no link to it. */
-static bool names_missing_parent(const struct shard_names_request *request,
+/* Whether a shard remembers the key of a name that the batch creates, and has no link to it. */
+static bool names_missing_parent(const struct shard_batch *batch,
                                  const struct topic *topic,
                                  struct arena *arena)
 {
     struct declaration_index index =
-        declaration_index_build(request->create, request->create_count, arena);
+        declaration_index_build(batch->names, batch->count, arena, NULL);
     for (int32_t child = 0; child < topic->partitions_count; child++) {
         const struct shard *shard = lineage_shard(topic, child);
         for (int32_t i = 0; i < SHARD_PARENTS; i++) {
@@ -180,7 +186,7 @@ static bool names_missing_parent(const struct shard_names_request *request,
             if (position < 0) {
                 continue;
             }
-            int32_t parent = shard_names_find(topic, request->create[position]);
+            int32_t parent = shard_names_find(topic, batch->names[position]);
             if (parent < 0 || !lineage_has_parent(shard, parent)) {
                 return true;
             }
@@ -190,20 +196,20 @@ static bool names_missing_parent(const struct shard_names_request *request,
 }
 
 bool shard_parents_may_be_late(struct coordinator *c,
-                               const struct request *req,
+                               const struct shard_batch *batch,
                                const struct topic *topic)
 {
     /* The state does not show the children in flight, for which any name may be the parent. */
     bool is_unlinked_in_flight = c->applied < c->last_unlinked && c->last_unlinked < c->next_number;
-    return is_unlinked_in_flight || declares_unlinked_parent(req->body, topic) ||
-           names_missing_parent(req->body, topic, &c->effects.arena);
+    return is_unlinked_in_flight || declares_unlinked_parent(batch, topic) ||
+           names_missing_parent(batch, topic, &c->effects.arena);
 }
 
 void shard_parents_note_proposal(struct coordinator *c,
-                                 const struct request *req,
+                                 const struct shard_batch *batch,
                                  const struct topic *topic)
 {
-    if (declares_unlinked_parent(req->body, topic)) {
+    if (declares_unlinked_parent(batch, topic)) {
         c->last_unlinked = c->next_number;
     }
 }

@@ -88,7 +88,7 @@ struct request_error shard_requests_find_active(struct request *req,
     const struct shard *shard = lineage_shard(topic, *partition);
     struct shard_digits digits;
     struct span name = shard_names_of(topic, *partition, &digits);
-    if (shard_names_phase(topic, *partition) != SHARD_LIVE) {
+    if (!shard_names_exists(topic, *partition)) {
         return response_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                                      "The shard \"%.*s\" of partition %" PRId32 " was deleted.",
                                      RESPONSE_SPAN(name), *partition);

@@ -1,9 +1,11 @@
 #include "server/core/topics/topics.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "rpc/kafka/errors.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/topic/shard_names.h"
 
 struct request_error topics_find(const struct coordinator *c,
                                  struct span name,
@@ -71,6 +73,32 @@ struct uuid topics_make_uuid(const struct request *req, int32_t item)
     return uuid;
 }
 
+struct request_error topics_mention_unlisted(struct request *req,
+                                             struct request_error failure,
+                                             int64_t unlisted_count)
+{
+    if (failure.error == KAFKA_NONE || unlisted_count == 0) {
+        return failure;
+    }
+    return response_format_error(req, failure.error,
+                                 "%.*s Unlisted shards (%" PRId64
+                                 ") count until they are deleted, by `rosterctl shard delete` or "
+                                 "after shards.unlisted.retention.ms.",
+                                 (int)failure.text.len, (const char *)failure.text.data,
+                                 unlisted_count);
+}
+
+const char *topics_join_names(struct coordinator *c, const struct span *names, int32_t count)
+{
+    enum { BYTES = 160, WORD = 66 }; /* a word is a comma, a RESPONSE_SPAN and a NUL */
+    char *text = arena_alloc(&c->effects.arena, BYTES);
+    int len = 0;
+    for (int32_t i = 0; i < count && len < BYTES - WORD; i++) {
+        len += snprintf(text + len, WORD, "%s%.*s", i == 0 ? "" : ",", RESPONSE_SPAN(names[i]));
+    }
+    return count == 0 ? "-" : text;
+}
+
 struct request_error topics_reserve(struct coordinator *c,
                                     struct request *req,
                                     struct span name,
@@ -93,13 +121,22 @@ struct request_error topics_reserve(struct coordinator *c,
     int64_t partitions_taken = existing + c->reservations.total.partitions;
     if (partitions != 0 && partitions_taken + partitions > c->limits.partitions_max) {
         c->counters.limit_partitions++;
-        return response_format_error(
+        struct request_error failure = response_format_error(
             req, KAFKA_POLICY_VIOLATION,
             "The cluster has %lld partition%s, and the limit is %lld: delete topics or raise "
             "coordinator.max.partitions.",
             (long long)existing, response_plural(existing), (long long)c->limits.partitions_max);
+        return topics_mention_unlisted(req, failure, state_totals(c->state)->unlisted);
     }
-    return state_quota_reserve_partitions(c, req, name, partitions, labels_bytes);
+
+    struct request_error failure =
+        state_quota_reserve_partitions(c, req, name, partitions, labels_bytes);
+    if (is_new) {
+        return failure;
+    }
+    /* The quota may be one user's, which the unlisted shards of other topics need not affect. */
+    struct shard_counts counts = shard_names_counts(state_topic(c->state, name));
+    return topics_mention_unlisted(req, failure, counts.unlisted);
 }
 
 int16_t topics_replication(const struct coordinator *c)

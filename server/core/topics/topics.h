@@ -30,6 +30,15 @@ struct request_error topics_reserve(struct coordinator *c,
                                     int64_t partitions,
                                     int64_t labels_bytes);
 
+/* Adds to the error of a limit that [unlisted_count] shards count towards it, and how to remove
+ * them. Returns [failure] unchanged if it is no error, or there are none. */
+struct request_error topics_mention_unlisted(struct request *req,
+                                             struct request_error failure,
+                                             int64_t unlisted_count);
+
+/* Formats names for the log as "a,b", truncating a long list. Valid until the end of the input. */
+const char *topics_join_names(struct coordinator *c, const struct span *names, int32_t count);
+
 /* The replication factor of every topic: the number of registered nodes, at least 1. */
 int16_t topics_replication(const struct coordinator *c);
 

@@ -63,6 +63,9 @@ static void print_rejection(const json_t *rejection)
     if (has_string(rejection, "group")) {
         terminal_print(", group %s", ctl_text(rejection, "group"));
     }
+    if (has_string(rejection, "topic")) {
+        terminal_print(", topic %s", ctl_text(rejection, "topic"));
+    }
     print_occurrences(rejection);
     bool is_authenticated = ctl_is_true(rejection, "is_authenticated");
     terminal_print_wrapped(WRAP_INDENT, "    %s on the listener %s: %s",

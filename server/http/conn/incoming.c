@@ -85,7 +85,13 @@ static void read_query(struct exchange *exchange)
 
 static size_t body_bytes_max(const struct exchange *exchange)
 {
-    return exchange->has_backup ? BACKUP_FILE_BYTES_MAX : exchange->port->options.body_bytes_max;
+    if (exchange->has_backup) {
+        return BACKUP_FILE_BYTES_MAX;
+    }
+    if (exchange->route->kind == ROUTE_SYNC) {
+        return HTTP_SYNC_BODY_BYTES;
+    }
+    return exchange->port->options.body_bytes_max;
 }
 
 static void reject_body(struct exchange *exchange)
@@ -94,6 +100,11 @@ static void reject_body(struct exchange *exchange)
     if (exchange->has_backup) {
         respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
                       "The body is longer than %zu bytes (the maximum backup size).", limit);
+    } else if (exchange->route->kind == ROUTE_SYNC) {
+        respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
+                      "The list is longer than %zu bytes. Nothing was changed. Use shorter names, "
+                      "or divide the shards among several topics.",
+                      limit);
     } else {
         respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
                       "The body is longer than %zu bytes (%s.request.max.bytes).", limit,
@@ -206,6 +217,11 @@ static void read_json(struct exchange *exchange, const void *response)
     exchange->json = json_body_parse(exchange, &error);
     if (!exchange_charge(exchange)) {
         reject_memory_limit(exchange);
+    } else if (exchange->json == NULL && exchange->route->kind == ROUTE_SYNC) {
+        respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                      "The body must be a JSON object with at most %d names or %d stream shards: "
+                      "%s. Nothing was changed.",
+                      LIMIT_SYNC_NAMES, LIMIT_SYNC_STREAM_SHARDS, error.text);
     } else if (exchange->json == NULL) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                       "The body is not a JSON object: %s.", error.text);

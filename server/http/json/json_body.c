@@ -40,12 +40,21 @@ static bool reject(json_error_t *error, const char *what, int max, const char *u
 struct scan {
     int depth;
     int commas[HTTP_JSON_DEPTH + 1]; /* of each open array or object, by depth */
+    bool is_sync;                    /* [values] is limited instead of [commas] */
+    int values;                      /* commas, arrays and objects so far */
     size_t value_bytes;              /* of the current string or number */
 };
 
 /* Counts a byte that is not part of a string. Returns false if it exceeds a limit. */
 static bool scan_outside_string(struct scan *scan, uint8_t ch, json_error_t *error)
 {
+    if (ch == '[' || ch == '{' || ch == ',') {
+        scan->values++;
+    }
+    if (scan->is_sync && scan->values > HTTP_SYNC_JSON_VALUES) {
+        return reject(error, "it has", HTTP_SYNC_JSON_VALUES, "values");
+    }
+
     if (ch == '[' || ch == '{') {
         if (scan->depth == HTTP_JSON_DEPTH) {
             return reject(error, "its depth is", HTTP_JSON_DEPTH, "arrays and objects");
@@ -58,7 +67,7 @@ static bool scan_outside_string(struct scan *scan, uint8_t ch, json_error_t *err
         }
     } else if (ch == ',') {
         scan->commas[scan->depth]++;
-        if (scan->commas[scan->depth] == HTTP_JSON_ITEMS) {
+        if (!scan->is_sync && scan->commas[scan->depth] == HTTP_JSON_ITEMS) {
             return reject(error, "an array or an object has", HTTP_JSON_ITEMS, "items");
         }
         scan->value_bytes = 0;
@@ -72,15 +81,15 @@ static bool scan_outside_string(struct scan *scan, uint8_t ch, json_error_t *err
 
 /* Jansson's depth limit is too high for the stack of a task, and it has no other limits. Invalid
  * JSON may pass this check, since Jansson stops at the first error. */
-static bool is_within_limits(struct span text, struct yield *yield, json_error_t *error)
+static bool is_within_limits(const struct exchange *exchange, struct span text, json_error_t *error)
 {
-    struct scan scan = {0};
+    struct scan scan = {.is_sync = exchange->route->kind == ROUTE_SYNC};
     bool is_in_string = false;
     for (size_t i = 0; i < text.len; i++) {
         uint8_t ch = text.data[i];
         /* Two adjacent positions count, because an escape sequence can skip one of them. */
         bool counts_step = i % YIELD_STEP_BYTES < 2;
-        yield_steps(yield, counts_step ? 1 : 0);
+        yield_steps(exchange->yield, counts_step ? 1 : 0);
 
         if (ch == '"') {
             is_in_string = !is_in_string;
@@ -126,7 +135,7 @@ static size_t read_more(void *to, size_t max, void *ctx)
 json_t *json_body_parse(struct exchange *exchange, json_error_t *error)
 {
     struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
-    if (!is_within_limits(text, exchange->yield, error)) {
+    if (!is_within_limits(exchange, text, error)) {
         return NULL;
     }
     struct input input = {text, exchange};

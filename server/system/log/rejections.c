@@ -17,6 +17,7 @@ struct slot {
     uint8_t address[PRINCIPAL_ADDRESS_BYTES];
     uint8_t user[REJECTIONS_TEXT_BYTES];
     uint8_t group[REJECTIONS_TEXT_BYTES];
+    uint8_t topic[REJECTIONS_TEXT_BYTES];
     uint8_t listener[REJECTIONS_TEXT_BYTES];
     uint8_t reason[REJECTIONS_TEXT_BYTES];
 };
@@ -37,6 +38,7 @@ static uint64_t key_of(const struct rejection *rejection)
         key_hash(span_of(rejection->address, PRINCIPAL_ADDRESS_BYTES)),
         key_hash(rejection->user),
         key_hash(rejection->group),
+        key_hash(rejection->topic),
         key_hash(rejection->listener),
     };
     return key_hash(span_of(parts, sizeof parts));
@@ -129,6 +131,7 @@ static struct slot *find_or_insert(const struct rejection *rejection)
         .address = slot->address,
         .user = copy_text(slot->user, rejection->user),
         .group = copy_text(slot->group, fits ? rejection->group : SPAN_EMPTY),
+        .topic = copy_text(slot->topic, rejection->topic),
         .listener = copy_text(slot->listener, rejection->listener),
         .error = rejection->error,
         .first_ms = rejection->last_ms,
@@ -145,6 +148,7 @@ struct rejection rejections_begin(enum rejection_kind kind,
         .address = who->address,
         .user = who->name,
         .group = SPAN_EMPTY,
+        .topic = SPAN_EMPTY,
         .listener = who->listener,
         .error = error,
         .last_ms = clock_monotonic_ms(),

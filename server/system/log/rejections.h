@@ -21,6 +21,8 @@ enum rejection_kind {
     REJECTION_LOGIN = 0,  /* not authenticated, so its user and group are only claims */
     REJECTION_MEMBER = 1, /* a request that a member of the group needs for its work */
     REJECTION_OTHER = 2,
+    REJECTION_LIST = 3, /* a sync of the topic, wholly or in part */
+    REJECTION_KINDS
 };
 
 struct rejection {
@@ -28,6 +30,7 @@ struct rejection {
     const uint8_t *address; /* PRINCIPAL_ADDRESS_BYTES */
     struct span user;       /* empty: unknown */
     struct span group;      /* likewise */
+    struct span topic;      /* of REJECTION_LIST; else empty */
     struct span listener;
     struct span reason;        /* of the last occurrence; must not contain a secret */
     int16_t error;             /* Kafka's code */

@@ -276,6 +276,9 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
     def names(self, cluster, leader):
         ends = [{"name": name, "end": 1} for name in "ab"]
         for method, path, body, query, status in (
+            ("PUT", "", {"if_version": 0, "names": ["first"]}, "", 200),
+            ("PUT", "", {"if_version": 0, "names": ["first"]}, "", 409),
+            ("POST", "", {"unlist": ["first"]}, "", 200),
             ("PUT", "/{name}", {}, "", 201),
             ("PUT", "/{name}", {"weight": 2}, "", 200),
             ("POST", "", {"create": ["b"]}, "", 200),

@@ -33,11 +33,13 @@ NEEDS = (
     (r".* /v1/groups/.*", "read group"),
     (r"GET /v1/topics/.*", "describe topic"),
     (r"DELETE /v1/topics/{topic}", "delete topic"),
+    (r"PUT /v1/topics/{topic}/shards", "write topic"),
     (r".* /v1/topics/.*", "alter topic"),
 )
 PERMISSIONS = sorted({right for _, right in NEEDS} - {"nothing", "login"})
 IMPLIES = {
     "read": "describe",
+    "write": "describe",
     "delete": "describe",
     "alter": "describe",
     "alter_configs": "describe_configs",
@@ -402,6 +404,26 @@ class Visibility(https_api.Case):
             self.assertEqual(response.status, status, response)
         response = self.send("POST", "/v1/topics", {"topic": "u", "partitions": 1}, bearer("ann"))
         self.assertIn('"create" on the topic "u"', response.json["message"])
+
+    def test_write_allows_a_sync_and_nothing_that_destroys(self):
+        def send(status, method, path, body=None):
+            response = self.send(method, "/v1/topics/t/shards" + path, body, bearer("ann"))
+            self.assertEqual(response.status, status, response)
+            return response.json
+
+        self.begin(tokens=["ann"])
+        self.grant(("ann", "write", "topic", "t"))
+        listing = {"if_version": 0, "stream_shards": [{"name": "a", "parents": []}]}
+        self.assertIn('"create" on the topic', send(403, "PUT", "", listing)["message"])
+        version = self.as_root("PUT", "/v1/topics/t/shards", listing).json["version"]
+
+        listing = {"if_version": version, "stream_shards": [{"name": "b", "parents": ["a"]}]}
+        synced = send(200, "PUT", "", listing)
+        self.assertEqual((synced["created"], synced["unlisted"]), (["b"], ["a"]))
+        send(403, "DELETE", "/b?force=true")
+        send(403, "POST", "", {"delete": ["a"]})
+        for change in "/seal", "/end":
+            send(403, "POST", change, {"shards": [{"name": "b", "end": 0}]})
 
     def test_the_audit_log(self):
         self.begin()

@@ -8,6 +8,7 @@ from tests.harness.openapi import OpenApiChecks, needs_security, operations
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"
 SHARDS = "/v1/topics/{topic}/shards"
+FIRST_LIST = {"if_version": 0, "names": ["a"]}
 DRAIN = "/v1/groups/{group}/drain"
 
 
@@ -102,6 +103,11 @@ class Conformance(OpenApiChecks, worker_api.Case):
     def request_shards(self):
         self.request(204, "DELETE", SHARDS + "/{name}", name="unknown")
         self.request(200, "POST", SHARDS, {"create": ["b"]})
+        version = self.request(200, "PUT", SHARDS, FIRST_LIST, topic="synced").json["version"]
+        listing = {"if_version": version, "stream_shards": [{"name": "b", "parents": ["old"]}]}
+        self.request(200, "PUT", SHARDS, listing, topic="synced")
+        self.request(200, "GET", SHARDS, topic="synced")
+        self.request(200, "PUT", SHARDS + "/{name}", topic="synced")
         self.assertIn("b", [s.get("name") for s in self.request(200, "GET", SHARDS).json["shards"]])
         for change, numbers in ("split", [0]), ("merge", [1, 2]), ("seal", [3]), ("end", [4]):
             self.request(

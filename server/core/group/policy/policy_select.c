@@ -194,7 +194,7 @@ static struct request_error add_shard(struct selection *selection, struct span n
     }
 
     struct shard_id id = shard_id_read(selection->c->state, name);
-    if (id.topic == NULL || shard_names_phase(id.topic, id.partition) != SHARD_LIVE) {
+    if (id.topic == NULL || !shard_names_exists(id.topic, id.partition)) {
         const char *hint = slash == NULL ? " Specify a shard as topic/name." : "";
         return not_found(selection, "shard", name, hint);
     }

@@ -37,7 +37,7 @@ apply_fn apply_part, apply_group_claimed, apply_group_policy, apply_seek_begun, 
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten, apply_outage_ended;
 apply_fn apply_quota, apply_acl, apply_user;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
-    apply_shards_resharded;
+    apply_shards_resharded, apply_shards_unlisted, apply_unlisted_expired;
 apply_fn apply_offsets_copied, apply_group_mirrored, apply_group_released, apply_offsets_pending,
     apply_offsets_resolved, apply_group_routed;
 apply_fn apply_worker_heartbeat, apply_owner_epoch;

@@ -108,25 +108,30 @@ static bool are_declarations_valid(const struct topic *topic,
     return true;
 }
 
-/* Applies the declarations of the shards that exist. Returns whether any has changed. */
-static bool update_shards(struct state *state,
+/* Relists the shards that exist, and applies their declarations. Returns whether any has changed.
+ */
+static bool update_shards(struct apply *apply,
                           struct topic *topic,
                           const struct record_shards_named *record)
 {
     bool has_changed = false;
-    for (int32_t i = 0; i < record->declarations_count; i++) {
-        const struct shard_declaration *declaration = &record->declarations[i];
+    for (int32_t i = 0; i < record->names_count; i++) {
+        const struct shard_declaration *declaration =
+            declaration_at(record->declarations, record->declarations_count, i);
         int32_t partition = declaration_find(topic, record->names[i], declaration->is_stream);
         if (partition < 0) {
             continue;
         }
         enum declaration_effect effect = declaration_compare(topic, partition, declaration);
-        if (effect == DECLARATION_RELISTS) {
-            shard_edit_unlisted(state, topic, partition, false);
-            has_changed = true;
-        } else if (effect == DECLARATION_EXTENDS) {
-            shard_link_declare(state, topic, partition, declaration);
-            has_changed = true;
+        if (effect != DECLARATION_RELISTS && effect != DECLARATION_EXTENDS) {
+            continue;
+        }
+        has_changed = true;
+        if (shard_edit_relist(apply->state, topic, partition)) {
+            apply->result.relisted++;
+        }
+        if (effect == DECLARATION_EXTENDS) {
+            shard_link_declare(apply->state, topic, partition, declaration);
         }
     }
     return has_changed;
@@ -244,7 +249,7 @@ void apply_shards_named(struct apply *apply, const void *body)
 
     /* Updates come first, or a new shard could take the number of a deleted one that is listed
      * again. */
-    bool has_updated = update_shards(state, topic, record);
+    bool has_updated = update_shards(apply, topic, record);
     apply->result.id = (uint64_t)create_shards(state, topic, record);
     bool has_new_relatives = apply->result.id > 0 || parents.has_adopted_child;
     if (has_new_relatives && may_have_late_parents(topic, record)) {
@@ -297,6 +302,84 @@ void apply_shards_resharded(struct apply *apply, const void *body)
     unlink_if_names_were_taken(apply->state, topic, before);
 }
 
+/* ---- Unlisting ---- */
+
+static void advance_leader_time(struct state *state, int64_t leader_time_ms)
+{
+    /* The clamp leaves room for the next leader to count on from here. */
+    int64_t clamped_ms = min(leader_time_ms, INT64_MAX / 2);
+    state->totals.leader_time_ms = max(state->totals.leader_time_ms, clamped_ms);
+}
+
+/* Call after a record that counts the shards it has changed in its result's id. */
+static void publish_changes(struct apply *apply, struct topic *topic)
+{
+    if (apply->result.id > 0) {
+        state_touch_names(apply->state, topic->id);
+        state_raise_shards_version(apply->state, topic);
+    }
+}
+
+void apply_shards_unlisted(struct apply *apply, const void *body)
+{
+    const struct record_shards_unlisted *record = body;
+    struct topic *topic = edit_named(apply, record->topic);
+    if (topic == NULL) {
+        return;
+    }
+    if (record->is_conditional && record->if_version != topic->shards_version) {
+        apply->result.error = KAFKA_INVALID_UPDATE_VERSION;
+        return;
+    }
+    advance_leader_time(apply->state, record->leader_time_ms);
+
+    bool has_dropped_names = false;
+    for (int32_t i = 0; i < record->names_count; i++) {
+        int32_t partition = declaration_find_listed(topic, record->names[i]);
+        if (partition < 0) {
+            continue;
+        }
+        bool is_vacant = shard_names_phase(topic, partition) == SHARD_VACANT;
+        if (is_vacant && !lineage_shard(topic, partition)->is_stream) {
+            shard_edit_drop_former_name(apply->state, topic, partition);
+            has_dropped_names = true;
+        } else {
+            shard_edit_unlist(apply->state, topic, partition);
+        }
+        apply->result.id++;
+    }
+    if (has_dropped_names) {
+        shard_unlink_vacant(apply->state, topic);
+    }
+    publish_changes(apply, topic);
+}
+
+void apply_unlisted_expired(struct apply *apply, const void *body)
+{
+    const struct record_unlisted_expired *record = body;
+    struct state *state = apply->state;
+    struct topic *topic = edit_named(apply, record->topic);
+    if (topic == NULL) {
+        return;
+    }
+    advance_leader_time(state, record->leader_time_ms);
+
+    for (int32_t i = 0; i < record->partitions_count; i++) {
+        if (record->partitions[i] >= (uint64_t)topic->partitions_count) {
+            continue;
+        }
+        /* The shard may have been listed again since the leader's check: R5 (conditional
+         * decisions). */
+        int32_t partition = (int32_t)record->partitions[i];
+        struct shard_label label = shard_names_label(topic, partition);
+        if (shard_names_has_expired(&label, state->totals.leader_time_ms, record->retention_ms)) {
+            shard_edit_delete(state, topic, partition);
+            apply->result.id++;
+        }
+    }
+    publish_changes(apply, topic);
+}
+
 /* ---- Deletion ---- */
 
 void apply_shards_deleted(struct apply *apply, const void *body)
@@ -310,30 +393,20 @@ void apply_shards_deleted(struct apply *apply, const void *body)
         apply->result.error = KAFKA_INVALID_UPDATE_VERSION;
         return;
     }
+    if (!record->is_forced &&
+        declaration_find_listed_stream(topic, record->names, record->names_count) >= 0) {
+        apply->result.error = KAFKA_OPERATION_NOT_ATTEMPTED;
+        return;
+    }
 
-    bool has_dropped_names = false;
     for (int32_t i = 0; i < record->names_count; i++) {
-        int32_t partition = declaration_find_removable(topic, record->names[i], record->unlists);
-        if (partition < 0) {
-            continue;
-        }
-        if (!record->unlists) {
+        int32_t partition = declaration_find_deletable(topic, record->names[i]);
+        if (partition >= 0) {
             shard_edit_delete(apply->state, topic, partition);
-        } else if (lineage_shard(topic, partition)->is_stream) {
-            shard_edit_unlisted(apply->state, topic, partition, true);
-        } else {
-            shard_edit_drop_former_name(apply->state, topic, partition);
-            has_dropped_names = true;
+            apply->result.id++;
         }
-        apply->result.id++;
     }
-    if (has_dropped_names) {
-        shard_unlink_vacant(apply->state, topic);
-    }
-    if (apply->result.id > 0) {
-        state_touch_names(apply->state, topic->id);
-        state_raise_shards_version(apply->state, topic);
-    }
+    publish_changes(apply, topic);
 }
 
 static bool is_ending(const struct topic *topic, uint64_t partition)
@@ -466,5 +539,5 @@ bool apply_named_commit(struct state *state,
         shard_edit_label(state, edited, partition, label);
         *topic = edited;
     }
-    return label.phase == SHARD_LIVE;
+    return shard_names_exists(*topic, partition);
 }

@@ -20,7 +20,7 @@ static bool is_active(const struct topic *topic, uint64_t partition)
     if (partition >= (uint64_t)topic->partitions_count) {
         return false;
     }
-    return shard_names_phase(topic, (int32_t)partition) == SHARD_LIVE &&
+    return shard_names_exists(topic, (int32_t)partition) &&
            lineage_shard(topic, (int32_t)partition)->state == SHARD_ACTIVE;
 }
 

@@ -86,7 +86,7 @@ static void add_ready(struct range_set *set,
  * since the next shard with its number would inherit it: R26 (names). */
 static bool needs_grant(const struct topic *topic, int32_t partition)
 {
-    return shard_names_phase(topic, partition) == SHARD_LIVE &&
+    return shard_names_exists(topic, partition) &&
            !lineage_are_parents_retired(topic, lineage_shard(topic, partition));
 }
 

@@ -28,7 +28,7 @@ static struct search search_new(struct arena *arena,
 /* A shard that is being deleted loses its offset, but is not read again. */
 static bool is_unread(const struct search *search, int32_t partition)
 {
-    return shard_names_phase(search->topic, partition) == SHARD_LIVE &&
+    return shard_names_exists(search->topic, partition) &&
            !lineage_is_consumed(search->group, search->topic, partition);
 }
 

@@ -24,6 +24,7 @@ void shard_edit_label(struct state *state,
     struct usage more = {.stored_size = after.name_bytes - before.name_bytes};
     state_count_usage(state, topic->creator, more, 1);
     state->totals.ending += after.ending - before.ending;
+    state->totals.unlisted += after.unlisted - before.unlisted;
 }
 
 void shard_edit_set(struct state *state, struct topic *topic, int32_t partition, struct shard to)
@@ -78,10 +79,10 @@ void shard_edit_delete(struct state *state, struct topic *topic, int32_t partiti
     shard_edit_label(state, topic, partition, label);
 }
 
-void shard_edit_unlisted(struct state *state,
-                         struct topic *topic,
-                         int32_t partition,
-                         bool is_unlisted)
+static void mark_stream_shard(struct state *state,
+                              struct topic *topic,
+                              int32_t partition,
+                              bool is_unlisted)
 {
     struct shard shard = *lineage_shard(topic, partition);
     shard.is_unlisted = is_unlisted;
@@ -90,6 +91,37 @@ void shard_edit_unlisted(struct state *state,
     }
     shard_edit_set(state, topic, partition, shard);
     shard_edit_update_reuse(state, topic, partition);
+}
+
+void shard_edit_unlist(struct state *state, struct topic *topic, int32_t partition)
+{
+    if (lineage_shard(topic, partition)->is_stream) {
+        mark_stream_shard(state, topic, partition, true);
+        return;
+    }
+    struct shard_label label = shard_names_label(topic, partition);
+    label.phase = SHARD_UNLISTED;
+    label.from_ms = state->totals.leader_time_ms;
+    shard_edit_label(state, topic, partition, label);
+}
+
+bool shard_edit_relist(struct state *state, struct topic *topic, int32_t partition)
+{
+    if (lineage_shard(topic, partition)->is_unlisted) {
+        mark_stream_shard(state, topic, partition, false);
+        return true;
+    }
+    struct shard_label label = shard_names_label(topic, partition);
+    if (label.phase != SHARD_UNLISTED) {
+        return false;
+    }
+    label.phase = SHARD_LIVE;
+    label.from_ms = shard_edit_now_ms(state);
+    shard_edit_label(state, topic, partition, label);
+    if (state->events.shard_resumed != NULL) {
+        state->events.shard_resumed(state->events_ctx, topic, partition);
+    }
+    return true;
 }
 
 void shard_edit_update_reuse(struct state *state, struct topic *topic, int32_t partition)

@@ -20,20 +20,19 @@ void shard_edit_label(struct state *state,
 void shard_edit_set(struct state *state, struct topic *topic, int32_t partition, struct shard to);
 
 /* Creates a shard at the first reusable partition from [first] on, and returns that. There must be
- * one, and no live or ending shard may have the name. */
+ * one, and no shard may have the name. */
 int32_t shard_edit_create(struct state *state,
                           struct topic *topic,
                           int32_t first,
                           struct span name);
-/* Marks a live shard as ending. Records shards_cleared and shards_freed do the rest. */
+/* Marks a shard as ending. Records shards_cleared and shards_freed do the rest. */
 void shard_edit_delete(struct state *state, struct topic *topic, int32_t partition);
 /* Forgets the name of a deleted shard. Its links stay until shard_unlink_vacant(). */
 void shard_edit_drop_former_name(struct state *state, struct topic *topic, int32_t partition);
-/* Marks a stream shard, even a deleted one, or clears the mark. */
-void shard_edit_unlisted(struct state *state,
-                         struct topic *topic,
-                         int32_t partition,
-                         bool is_unlisted);
+/* Marks a stream shard as unlisted, even a deleted one. Any other shard must be live, and stops. */
+void shard_edit_unlist(struct state *state, struct topic *topic, int32_t partition);
+/* Undoes that. Returns false if the shard was not unlisted. */
+bool shard_edit_relist(struct state *state, struct topic *topic, int32_t partition);
 /* Reserves a vacant number while a link or the stream's listing names it. After that, begins the
  * delay before its reuse: R26 (names). Does nothing unless the partition is vacant. */
 void shard_edit_update_reuse(struct state *state, struct topic *topic, int32_t partition);

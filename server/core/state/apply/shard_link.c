@@ -11,7 +11,6 @@ void shard_link_declare(struct state *state,
 {
     struct shard shard = *lineage_shard(topic, partition);
     shard.is_stream = shard.is_stream || declaration->is_stream;
-    shard.is_unlisted = false;
     shard.parent_keys[0] = (uint64_t)declaration->parent_key;
     shard.parent_keys[1] = (uint64_t)declaration->other_parent_key;
     for (int32_t i = 0; i < declaration->parents_count; i++) {
@@ -138,7 +137,7 @@ static void add_late_links(struct state *state,
                            int32_t count,
                            struct buf *links)
 {
-    struct declaration_index index = declaration_index_build(names, count, &state->arena);
+    struct declaration_index index = declaration_index_build(names, count, &state->arena, NULL);
     for (int32_t child = 0; child < topic->partitions_count; child++) {
         struct shard shard = *lineage_shard(topic, child);
         if (shard.state == SHARD_RETIRED) {

@@ -67,6 +67,8 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_SEEK_BEGUN] = apply_seek_begun,
     [RECORD_SEEK_ENDED] = apply_seek_ended,
     [RECORD_OUTAGE_ENDED] = apply_outage_ended,
+    [RECORD_SHARDS_UNLISTED] = apply_shards_unlisted,
+    [RECORD_UNLISTED_EXPIRED] = apply_unlisted_expired,
     [RECORD_GROUP_CLAIMED] = apply_group_claimed,
 };
 

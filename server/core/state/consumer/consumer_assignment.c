@@ -62,7 +62,7 @@ static bool exists(const struct topic *topic, int32_t partition)
     if (partition < 0 || partition >= topic->partitions_count) {
         return false;
     }
-    return topic->labels == NULL || shard_names_phase(topic, partition) == SHARD_LIVE;
+    return topic->labels == NULL || shard_names_exists(topic, partition);
 }
 
 /* Adds the listed partitions that exist, coalescing consecutive ones. */

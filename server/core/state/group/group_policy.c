@@ -121,7 +121,7 @@ bool group_policy_is_live(const struct state *state,
         return false;
     }
     bool is_whole_topic = rule->partition < 0;
-    return is_whole_topic || shard_names_phase(topic, rule->partition) == SHARD_LIVE;
+    return is_whole_topic || shard_names_exists(topic, rule->partition);
 }
 
 static bool affects_assignment(const struct policy_rule *rule)

@@ -75,16 +75,16 @@ bool group_seek_has_shard(const struct seek_state *seek, const struct seek_shard
     return false;
 }
 
-static bool is_live(const struct topic *topic, const struct seek_shard *shard)
+static bool has_shard(const struct topic *topic, const struct seek_shard *shard)
 {
     return shard->partition < topic->partitions_count &&
-           shard_names_phase(topic, shard->partition) == SHARD_LIVE;
+           shard_names_exists(topic, shard->partition);
 }
 
 const struct topic *group_seek_topic(const struct state *state, const struct seek_shard *shard)
 {
     const struct topic *topic = state_topic_by_id(state, shard->topic);
-    bool exists = topic != NULL && is_live(topic, shard);
+    bool exists = topic != NULL && has_shard(topic, shard);
     return exists ? topic : NULL;
 }
 
@@ -92,7 +92,7 @@ bool group_seek_names_deleted(const struct group *group, const struct topic *top
 {
     const struct seek_state *seek = group_seek_of(group);
     for (int32_t i = 0; seek != NULL && i < seek->shards_count; i++) {
-        if (seek->shards[i].topic == topic->id && !is_live(topic, &seek->shards[i])) {
+        if (seek->shards[i].topic == topic->id && !has_shard(topic, &seek->shards[i])) {
             return true;
         }
     }

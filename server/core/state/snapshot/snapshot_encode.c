@@ -58,6 +58,7 @@ static void put_header(struct encoding *encoding, const struct snapshot_view *fr
         .index = frozen->totals.index,
         .epoch_base = frozen->totals.epoch_base,
         .outage = frozen->totals.outage,
+        .leader_time_ms = frozen->totals.leader_time_ms,
         .owner_epoch = frozen->totals.owner_epoch,
         .term = frozen->totals.term,
         .stamp_ms = frozen->totals.stamp_ms,
@@ -110,8 +111,8 @@ static void fill_labels(struct encoding *encoding,
     for (int32_t i = 0; i < row->labels_count; i++) {
         struct shard_label label = shard_names_label(topic, i);
         row->labels[i] = (struct snapshot_label){
+            .phase = (int8_t)label.phase,
             .name = label.name,
-            .is_ending = label.phase == SHARD_ENDING,
             .weight = (uint64_t)label.weight,
             .from_ms = label.from_ms,
             .former_name = label.former_name,

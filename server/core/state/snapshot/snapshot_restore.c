@@ -24,6 +24,7 @@ static bool restore_header(struct snapshot_reader *restore, const void *body)
     state->totals.index = row->index;
     state->totals.epoch_base = row->epoch_base;
     state->totals.outage = row->outage;
+    state->totals.leader_time_ms = min(max(row->leader_time_ms, 0), INT64_MAX / 2);
     state->totals.owner_epoch = row->owner_epoch;
     state->totals.term = row->term;
     state->totals.stamp_ms = row->stamp_ms;
@@ -146,6 +147,21 @@ static bool is_new_name(const struct topic *topic, struct span name)
     return shard_names_find(topic, name) < 0 && shard_names_find_former(topic, name) < 0;
 }
 
+static bool is_valid_label(const struct topic *topic, const struct snapshot_label *label)
+{
+    if (label->phase < 0 || label->phase >= SHARD_PHASES) {
+        return false;
+    }
+    if (label->phase != SHARD_VACANT) {
+        bool is_valid_weight = label->weight <= LIMIT_SHARD_WEIGHT;
+        return is_valid_weight && label->former_name.len == 0 && is_new_name(topic, label->name);
+    }
+    if (label->name.len > 0 || label->weight > 0) {
+        return false;
+    }
+    return label->former_name.len == 0 || is_new_name(topic, label->former_name);
+}
+
 static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, struct topic *topic)
 {
     if (row->labels_count != topic->partitions_count) {
@@ -154,20 +170,16 @@ static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, st
     shard_labels_grow(cow, topic);
     for (int32_t i = 0; i < row->labels_count; i++) {
         const struct snapshot_label *from = &row->labels[i];
-        struct shard_label label = {
-            .name = from->name, .from_ms = from->from_ms, .former_name = from->former_name};
-        bool is_vacant = from->name.len == 0;
-        struct span text = is_vacant ? from->former_name : from->name;
-        if (text.len > 0 && !is_new_name(topic, text)) {
+        if (!is_valid_label(topic, from)) {
             return false;
         }
-        if (!is_vacant) {
-            if (from->weight > LIMIT_SHARD_WEIGHT || from->former_name.len > 0) {
-                return false;
-            }
-            label.phase = from->is_ending ? SHARD_ENDING : SHARD_LIVE;
-            label.weight = (int32_t)from->weight;
-        }
+        struct shard_label label = {
+            .phase = (enum shard_phase)from->phase,
+            .name = from->name,
+            .weight = (int32_t)from->weight,
+            .from_ms = from->from_ms,
+            .former_name = from->former_name,
+        };
         shard_labels_set(cow, topic, i, &label);
     }
     return true;

@@ -1,8 +1,7 @@
 #include "server/core/state/topic/declaration.h"
 
-#include <stdlib.h>
-
 #include "server/core/containers/hash.h"
+#include "server/core/containers/sort.h"
 #include "server/core/state/row_hash.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
@@ -41,29 +40,43 @@ int32_t declaration_find(const struct topic *topic, struct span name, bool is_st
     return -1;
 }
 
-/* A stream shard that is listed, or any other deleted shard whose name is remembered. */
-static int32_t find_listed(const struct topic *topic, struct span name)
+int32_t declaration_find_deletable(const struct topic *topic, struct span name)
 {
+    if (topic == NULL || topic->labels == NULL) {
+        return -1;
+    }
+    int32_t partition = shard_names_find(topic, name);
+    bool exists = partition >= 0 && shard_names_exists(topic, partition);
+    return exists ? partition : -1;
+}
+
+int32_t declaration_find_listed(const struct topic *topic, struct span name)
+{
+    if (topic == NULL || topic->labels == NULL) {
+        return -1;
+    }
     int32_t partition = declaration_find(topic, name, /*is_stream=*/true);
     if (partition < 0) {
         return shard_names_find_former(topic, name);
     }
     const struct shard *shard = lineage_shard(topic, partition);
-    bool is_listed = shard->is_stream && !shard->is_unlisted;
-    return is_listed ? partition : -1;
+    if (shard->is_stream) {
+        return shard->is_unlisted ? -1 : partition;
+    }
+    return shard_names_phase(topic, partition) == SHARD_LIVE ? partition : -1;
 }
 
-int32_t declaration_find_removable(const struct topic *topic, struct span name, bool unlists)
+int32_t declaration_find_listed_stream(const struct topic *topic,
+                                       const struct span *names,
+                                       int32_t count)
 {
-    if (topic == NULL || topic->labels == NULL) {
-        return -1;
+    for (int32_t i = 0; i < count; i++) {
+        int32_t partition = declaration_find_deletable(topic, names[i]);
+        if (partition >= 0 && lineage_is_listed_stream(lineage_shard(topic, partition))) {
+            return i;
+        }
     }
-    if (unlists) {
-        return find_listed(topic, name);
-    }
-    int32_t partition = shard_names_find(topic, name);
-    bool is_live = partition >= 0 && shard_names_phase(topic, partition) == SHARD_LIVE;
-    return is_live ? partition : -1;
+    return -1;
 }
 
 /* ---- Comparing parents ---- */
@@ -116,7 +129,7 @@ bool declaration_omits_parent(const struct topic *topic,
                               const struct declaration_index *listing)
 {
     bool has_parent_names = !is_plain_name(declaration) && !declaration_is_by_keys(declaration);
-    if (!has_parent_names || shard_names_phase(topic, partition) != SHARD_LIVE) {
+    if (!has_parent_names || !shard_names_exists(topic, partition)) {
         return false;
     }
     const struct shard *shard = lineage_shard(topic, partition);
@@ -177,7 +190,7 @@ bool declaration_adopts(const struct topic *topic,
                         int32_t partition,
                         const struct shard_declaration *declaration)
 {
-    if (!declaration->is_stream || shard_names_phase(topic, partition) != SHARD_LIVE) {
+    if (!declaration->is_stream || !shard_names_exists(topic, partition)) {
         return false;
     }
     const struct shard *shard = lineage_shard(topic, partition);
@@ -190,15 +203,16 @@ enum declaration_effect declaration_compare(const struct topic *topic,
                                             const struct shard_declaration *declaration)
 {
     const struct shard *shard = lineage_shard(topic, partition);
+    bool is_stopped = shard_names_phase(topic, partition) == SHARD_UNLISTED;
     if (is_plain_name(declaration)) {
-        return DECLARATION_REPEATS;
+        return is_stopped ? DECLARATION_RELISTS : DECLARATION_REPEATS;
     }
     if (declaration_adopts(topic, partition, declaration)) {
         return DECLARATION_EXTENDS;
     }
 
     /* The parents of a deleted shard no longer matter. */
-    if (shard_names_phase(topic, partition) == SHARD_LIVE) {
+    if (shard_names_exists(topic, partition)) {
         enum declaration_effect effect = compare_parents(topic, partition, declaration);
         if (effect != DECLARATION_REPEATS) {
             return effect;
@@ -207,7 +221,7 @@ enum declaration_effect declaration_compare(const struct topic *topic,
             return DECLARATION_EXTENDS;
         }
     }
-    return shard->is_unlisted ? DECLARATION_RELISTS : DECLARATION_REPEATS;
+    return is_stopped || shard->is_unlisted ? DECLARATION_RELISTS : DECLARATION_REPEATS;
 }
 
 int32_t declaration_partitions_needed(const struct topic *topic,
@@ -239,27 +253,26 @@ struct declaration_entry {
     int32_t position;
 };
 
-static int by_key_and_position(const void *a, const void *b)
+static bool has_lower_key(const void *a, const void *b, struct yield *yield)
 {
     const struct declaration_entry *x = a;
     const struct declaration_entry *y = b;
-    if (x->key == y->key) {
-        return x->position - y->position;
-    }
-    return x->key < y->key ? -1 : 1;
+    yield_steps(yield, 1);
+    return x->key < y->key;
 }
 
 struct declaration_index declaration_index_build(const struct span *names,
                                                  int32_t count,
-                                                 struct arena *arena)
+                                                 struct arena *arena,
+                                                 struct yield *yield)
 {
     struct declaration_entry *entries = arena_alloc_raw(arena, (size_t)count * sizeof *entries);
     for (int32_t i = 0; i < count; i++) {
         entries[i] = (struct declaration_entry){declaration_key(names[i]), i};
+        yield_step(yield, names[i].len);
     }
-    if (count > 1) {
-        qsort(entries, (size_t)count, sizeof *entries, by_key_and_position);
-    }
+    /* The sort is stable, so the first position of a name comes first. */
+    entries = sort_items(entries, (size_t)count, sizeof *entries, has_lower_key, arena, yield);
     return (struct declaration_index){entries, count};
 }
 

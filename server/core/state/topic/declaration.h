@@ -32,13 +32,18 @@ bool declaration_adopts(const struct topic *topic,
                         int32_t partition,
                         const struct shard_declaration *declaration);
 
-/* Returns the live or ending partition with this name, or -1. With [is_stream] it also finds a
+/* Returns the partition of the shard with this name, or -1. With [is_stream] it also finds a
  * deleted stream shard, which must not be created and read again. [topic] may be NULL. */
 int32_t declaration_find(const struct topic *topic, struct span name, bool is_stream);
 
-/* Returns the partition that deleting this name would change, or with [unlists] unlisting it.
- * Returns -1 if there is none. [topic] may be NULL. */
-int32_t declaration_find_removable(const struct topic *topic, struct span name, bool unlists);
+/* These return the partition that deleting or unlisting this name would change, or -1. Unlisting
+ * also applies to a deleted shard whose name is remembered. [topic] may be NULL. */
+int32_t declaration_find_deletable(const struct topic *topic, struct span name);
+int32_t declaration_find_listed(const struct topic *topic, struct span name);
+/* Returns the position in [names] of the first live stream shard that is listed, or -1. */
+int32_t declaration_find_listed_stream(const struct topic *topic,
+                                       const struct span *names,
+                                       int32_t count);
 
 /* Whether the shard was declared with a parent of this name, or is linked to one. */
 bool declaration_has_parent(const struct topic *topic, int32_t partition, struct span name);
@@ -73,9 +78,11 @@ struct declaration_index {
     int32_t count;
 };
 
+/* [yield] may be NULL. */
 struct declaration_index declaration_index_build(const struct span *names,
                                                  int32_t count,
-                                                 struct arena *arena);
+                                                 struct arena *arena,
+                                                 struct yield *yield);
 /* Returns the first position in the list of a name with this key, or -1. O(log count). */
 int32_t declaration_index_find(const struct declaration_index *index, uint64_t key);
 

@@ -244,8 +244,8 @@ void lineage_keep_ready(const struct group *group,
 
 bool lineage_may_withhold(const struct group *group, const struct topic *topic)
 {
-    bool has_deleted = shard_names_counts(topic).live < topic->partitions_count;
-    return has_deleted || has_ended(topic) || group_has_finished_shards(group);
+    bool is_all_live = shard_names_counts(topic).live == topic->partitions_count;
+    return !is_all_live || has_ended(topic) || group_has_finished_shards(group);
 }
 
 bool lineage_is_withheld(const struct group *group, const struct topic *topic, int32_t partition)

@@ -68,11 +68,15 @@ static inline bool lineage_is_linked(const struct shard *shard)
     return shard->parents[0] >= 0 || shard->children_count > 0;
 }
 
+static inline bool lineage_is_listed_stream(const struct shard *shard)
+{
+    return shard->is_stream && !shard->is_unlisted;
+}
+
 /* Whether the number of this shard, once it is deleted, must not be reused yet: R26 (names). */
 static inline bool lineage_reserves_number(const struct shard *shard)
 {
-    bool is_listed = shard->is_stream && !shard->is_unlisted;
-    return is_listed || lineage_is_linked(shard);
+    return lineage_is_listed_stream(shard) || lineage_is_linked(shard);
 }
 
 /* Whether the shard was sealed by the declaration of a child, so that readers must find its end. */

@@ -144,6 +144,9 @@ static bool is_valid_shard(const struct topic *topic, int32_t partition)
         return !is_declared(shard) && !lineage_lacks_end(shard);
     }
     struct shard_label label = shard_names_label(topic, partition);
+    if (label.phase == SHARD_UNLISTED) {
+        return !shard->is_stream;
+    }
     if (label.phase != SHARD_VACANT) {
         return true;
     }

@@ -52,6 +52,9 @@ static void count(struct shard_labels *sums, const struct topic *topic, int32_t 
     if (label.phase == SHARD_LIVE) {
         sums->counts.live += sign;
     }
+    if (label.phase == SHARD_UNLISTED) {
+        sums->counts.unlisted += sign;
+    }
     if (label.phase == SHARD_ENDING) {
         sums->counts.ending += sign;
     }
@@ -222,6 +225,7 @@ void shard_labels_check(const struct topic *topic)
     ensure(sums.counts.live == labels->counts.live && sums.counts.ending == labels->counts.ending);
     ensure(sums.counts.weighted == labels->counts.weighted);
     ensure(sums.counts.former_names == labels->counts.former_names);
-    ensure((int32_t)labels->by_name.count ==
-           sums.counts.live + sums.counts.ending + sums.counts.former_names);
+    ensure(sums.counts.unlisted == labels->counts.unlisted);
+    int32_t names = sums.counts.live + sums.counts.unlisted + sums.counts.ending;
+    ensure((int32_t)labels->by_name.count == names + sums.counts.former_names);
 }

@@ -2,6 +2,12 @@
  * In a named topic, shards are created and deleted, and partition numbers are reused:
  *
  *   vacant --created--> live --deleted--> ending --no holder, no offsets--> vacant
+ *                       |  ^                ^
+ *          left the list v  | created again  | deleted, or its retention is over
+ *                     unlisted --------------+
+ *
+ * An unlisted shard is not assigned, but keeps all that the groups store about it. A
+ * stream shard never has this phase: it stays live when it leaves the listing (lineage.h).
  *
  * An ending shard is never assigned, and only its holder can commit to it. Once a group has
  * released it and lost its offset, it cannot reference it again. A vacant number is reused only
@@ -21,20 +27,34 @@
 
 struct topic;
 
-enum shard_phase { SHARD_VACANT, SHARD_LIVE, SHARD_ENDING };
+/* Snapshots store these numbers. */
+enum shard_phase { SHARD_VACANT, SHARD_LIVE, SHARD_ENDING, SHARD_UNLISTED, SHARD_PHASES };
 
 /* The attributes of one partition number. */
 struct shard_label {
     enum shard_phase phase;
     struct span name; /* empty while it is vacant, and in a numbered topic */
     int32_t weight;   /* set by an operator; 0: none */
-    /* The creation time. If vacant, the earliest time of reuse; INT64_MAX: it is reserved. */
+    /* If live, when it was created or resumed. If unlisted, the leader time at which that happened
+     * (state_totals). If vacant, the earliest time of reuse; INT64_MAX: it is reserved. */
     int64_t from_ms;
     struct span former_name; /* empty unless it is vacant, and was a parent or a stream shard */
 };
 
+/* Whether the shard has been unlisted for [retention_ms]. [leader_time_ms] is not negative. */
+static inline bool shard_names_has_expired(const struct shard_label *label,
+                                           int64_t leader_time_ms,
+                                           int64_t retention_ms)
+{
+    if (label->phase != SHARD_UNLISTED || retention_ms < 0) {
+        return false;
+    }
+    return label->from_ms <= leader_time_ms - retention_ms;
+}
+
 struct shard_counts {
     int32_t live;
+    int32_t unlisted;
     int32_t ending;
     int32_t weighted;
     int32_t former_names;
@@ -78,13 +98,19 @@ struct span shard_names_of(const struct topic *topic,
                            struct shard_digits *digits);
 /* Formats the name of a numbered shard. */
 struct span shard_names_number(int32_t number, struct shard_digits *digits);
-/* Returns the live or ending partition with this name, or -1. O(1). */
+/* Returns the partition with this name, which is not vacant, or -1. O(1). */
 int32_t shard_names_find(const struct topic *topic, struct span name);
 /* Returns the vacant partition with this former name, or -1. O(1). */
 int32_t shard_names_find_former(const struct topic *topic, struct span name);
 
 /* All partitions of a numbered topic are live. */
 enum shard_phase shard_names_phase(const struct topic *topic, int32_t partition);
+/* Whether the partition has a shard that was not deleted: a live or an unlisted one. */
+static inline bool shard_names_exists(const struct topic *topic, int32_t partition)
+{
+    enum shard_phase phase = shard_names_phase(topic, partition);
+    return phase == SHARD_LIVE || phase == SHARD_UNLISTED;
+}
 /* Returns the first partition in [first, end) that is not live, or [end]. Tests 64 at a time. */
 int32_t shard_names_live_end(const struct topic *topic, int32_t first, int32_t end);
 struct shard_label shard_names_label(const struct topic *topic, int32_t partition);

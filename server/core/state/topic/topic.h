@@ -22,9 +22,10 @@ struct topic {
     struct uuid uuid;
     /* Index of the last batch that created or enlarged it, or split, merged or sealed shards. */
     uint64_t version;
-    /* state_totals.topics_version when the topic was created, or a shard was last created, deleted
-     * or sealed. Unlike an index, it differs between the proposals of one batch. It is never 0, and
-     * a recreated topic has a higher one. Clients make changes conditional on it. */
+    /* state_totals.topics_version when the topic was created, or a shard was last created, deleted,
+     * sealed, unlisted or relisted. Unlike an index, it differs between the proposals of one batch.
+     * It is never 0, and a recreated topic has a higher one. Clients make changes conditional on
+     * it. */
     uint64_t shards_version;
     int32_t partitions_count;
     /* Per partition, the highest offset that any group has committed, at least 0. ListOffsets

@@ -38,6 +38,7 @@ static const struct coordinator_limits defaults = {
     .offset_metadata_bytes_max = 4096,
     .offsets_retention_ms = INT64_C(10080) * 60 * 1000,
     .offsets_check_interval_ms = 600000,
+    .unlisted_retention_ms = 86400000,
     .percent_per_ip_max = 50,
     .groups_max = 1000000,
     .topics_max = 100000,

@@ -16,6 +16,7 @@ static const struct coordinator_limits test_limits = {
     .offset_metadata_bytes_max = 4096,
     .offsets_retention_ms = INT64_C(7) * 24 * 3600 * 1000,
     .offsets_check_interval_ms = 600000,
+    .unlisted_retention_ms = 86400000,
     .percent_per_ip_max = 100,
     .groups_max = 200000,
     .topics_max = 200000,

@@ -151,7 +151,7 @@ static void grant_ready(struct assignable_shards *assignable, const struct topic
     for (int32_t word = 0; 64 * word < assignable->walk.count; word++) {
         for (uint64_t left = assignable->ready_bits[word]; left != 0; left &= left - 1) {
             int32_t child = 64 * word + __builtin_ctzll(left);
-            if (shard_names_phase(topic, child) == SHARD_LIVE) {
+            if (shard_names_exists(topic, child)) {
                 child_grants_add_child(&assignable->grants, topic->id, child);
             }
         }

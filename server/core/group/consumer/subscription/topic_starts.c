@@ -97,9 +97,8 @@ static void add_ends(const struct group *group,
     out->offsets = arena_alloc_raw(arena, (size_t)(end - first) * sizeof *out->offsets);
     for (int32_t partition = first; partition < end; partition++) {
         const struct shard *shard = lineage_shard(topic, partition);
-        bool is_live =
-            shard_names_phase(topic, partition) == SHARD_LIVE && shard->state != SHARD_RETIRED;
-        bool has_records = is_live && shard->end > 0;
+        bool may_be_read = shard_names_exists(topic, partition) && shard->state != SHARD_RETIRED;
+        bool has_records = may_be_read && shard->end > 0;
         bool has_position =
             has_offset(group, topic, partition) || lineage_has(continued, partition);
         if (has_records && !has_position) {

@@ -10,11 +10,6 @@
 struct fixture fixture;
 static struct fair_share_holder other_groups[LIMIT_FAILURES];
 
-struct fixture_request {
-    struct request req;
-    const void *response;
-};
-
 static void on_response(struct request *req, const void *response)
 {
     ((struct fixture_request *)req)->response = response;

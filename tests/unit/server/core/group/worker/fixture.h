@@ -19,6 +19,12 @@ struct fixture_worker {
     int32_t failures; /* the count that it reports for each of its shards; 0: no report */
 };
 
+/* Every request that the harness gets is part of one of these. */
+struct fixture_request {
+    struct request req;
+    const void *response;
+};
+
 extern struct fixture {
     struct harness harness;
     struct arena arena; /* for requests; reset by each round of heartbeats */

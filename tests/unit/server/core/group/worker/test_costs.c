@@ -303,6 +303,7 @@ Test(costs, deleted_parents_are_created_again_with_one_pass_over_the_topic)
     fixture_create(2 * PARENTS_FROM, 4000, -1);
     struct shard_names_request *deletion = new_names();
     deletion->remove = fixture_names(PARENTS_FROM, PAIRS);
+    deletion->force = true;
     deletion->remove_count = PAIRS;
     change_names(deletion);
     fixture_wait(1000);

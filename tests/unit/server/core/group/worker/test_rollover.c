@@ -71,8 +71,8 @@ static void unlist(int32_t first, int32_t count)
 
 static void delete_shards(int32_t first, int32_t count)
 {
-    change(
-        (struct shard_names_request){.remove = fixture_names(first, count), .remove_count = count});
+    change((struct shard_names_request){
+        .remove = fixture_names(first, count), .remove_count = count, .force = true});
 }
 
 /* A heartbeat of the only worker. Its version is 0, so the response has all of its shards. */
@@ -277,7 +277,8 @@ Test(rollover, splits_and_merges_reuse_numbers_and_keep_the_name_of_their_root)
         delete_shards(shard, 3);
         work(MINUTE_MS);
         work(MINUTE_MS);
-        unlist(max(shard, FIRST + 1), 3);
+        int32_t first_forgotten = max(shard, FIRST + 1);
+        unlist(first_forgotten, shard + 3 - first_forgotten);
         work(2 * HOUR_MS);
         shard += 3;
     }

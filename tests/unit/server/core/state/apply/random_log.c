@@ -369,6 +369,35 @@ static void put_pending(struct random_log *h, const struct group *group, struct 
     }
 }
 
+/* Deletes, unlists or expires some of two [names] and four [partitions]. */
+static void put_removal(struct random_log *h,
+                        const struct topic *topic,
+                        struct span *names,
+                        uint64_t *partitions,
+                        struct buf *out)
+{
+    uint64_t kind = random_log_random(h, 4);
+    int64_t leader_time_ms = (int64_t)random_log_random(h, 1000);
+    if (kind < 2) {
+        struct record_shards_deleted record = {
+            .topic = topic->id, .names = names, .names_count = 2, .is_forced = kind == 0};
+        record_append(out, RECORD_SHARDS_DELETED, &record);
+    } else if (kind == 2) {
+        struct record_shards_unlisted record = {
+            .topic = topic->id, .names = names, .names_count = 2, .leader_time_ms = leader_time_ms};
+        record_append(out, RECORD_SHARDS_UNLISTED, &record);
+    } else {
+        struct record_unlisted_expired record = {
+            .topic = topic->id,
+            .partitions = partitions,
+            .partitions_count = 4,
+            .leader_time_ms = leader_time_ms,
+            .retention_ms = (int64_t)random_log_random(h, 2),
+        };
+        record_append(out, RECORD_UNLISTED_EXPIRED, &record);
+    }
+}
+
 /* Creates and deletes named shards in a separate topic, regardless of their phase. */
 static void put_names(struct random_log *h,
                       const struct state *state,
@@ -409,13 +438,7 @@ static void put_names(struct random_log *h,
         }
         record_append(out, RECORD_SHARDS_NAMED, &record);
     } else if (kind == 2) {
-        struct record_shards_deleted record = {
-            .topic = topic->id,
-            .names = names,
-            .names_count = 2,
-            .unlists = random_log_random(h, 3) == 0,
-        };
-        record_append(out, RECORD_SHARDS_DELETED, &record);
+        put_removal(h, topic, names, partitions, out);
     } else if (kind < 5) {
         record_append(out, RECORD_SHARDS_CLEARED,
                       &(struct record_shards_cleared){group->id, topic->id, partitions, 4});

@@ -1,0 +1,215 @@
+#include "server/core/topics/sync_list.h"
+
+#include "rpc/kafka/errors.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/core/topics/shard_parents.h"
+
+/* The first position of [name] in the request, or -1. */
+static int32_t position_of(const struct sync_list *list, struct span name)
+{
+    return declaration_index_find(&list->index, declaration_key(name));
+}
+
+/* ---- A list of names ---- */
+
+static struct request_error read_names(struct request *req, struct sync_list *list)
+{
+    const struct shard_sync_request *request = req->body;
+    list->invalid = arena_alloc_raw(req->arena, (size_t)request->names_count * sizeof(struct span));
+    for (int32_t i = 0; i < request->names_count; i++) {
+        struct span name = request->names[i];
+        yield_step(req->yield, name.len);
+        if (position_of(list, name) != i) {
+            continue;
+        }
+        if (shard_names_is_legal(name)) {
+            list->names[list->count++] = name;
+        } else {
+            list->invalid[list->invalid_count++] = name;
+        }
+    }
+    if (list->count > 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    struct request_error failure = shard_requests_check_names(req, list->invalid, 1);
+    return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                 "The list has no valid name. Nothing was changed. %.*s",
+                                 (int)failure.text.len, (const char *)failure.text.data);
+}
+
+/* ---- A stream's listing ---- */
+
+enum visit { NOT_VISITED, ON_STACK, VISITED };
+
+/* A shard of the listing, at the first position of its name. */
+struct listed_shard {
+    struct span parents[SHARD_PARENTS];
+    int32_t parents_count;
+    enum visit visit;
+};
+
+/* Returns false if the shard has no room for another parent. */
+static bool add_parent(struct listed_shard *shard, struct span parent)
+{
+    for (int32_t i = 0; i < shard->parents_count; i++) {
+        if (span_equal(shard->parents[i], parent)) {
+            return true;
+        }
+    }
+    if (shard->parents_count == SHARD_PARENTS) {
+        return false;
+    }
+    shard->parents[shard->parents_count++] = parent;
+    return true;
+}
+
+/* Checks the names of item [i], and adds its parents to the first item with its name. A paged
+ * listing may have a shard twice, and the later page may omit a parent that has expired. */
+static struct request_error merge_item(struct request *req,
+                                       const struct sync_list *list,
+                                       struct listed_shard *shards,
+                                       int32_t i)
+{
+    const struct shard_sync_request *request = req->body;
+    struct span name = request->names[i];
+    const struct shard_sync_request_parents *parents = &request->parents[i];
+    struct request_error failure = shard_requests_check_names(req, &name, 1);
+    if (failure.error == KAFKA_NONE) {
+        failure = shard_requests_check_names(req, parents->names, parents->names_count);
+    }
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    struct listed_shard *shard = &shards[position_of(list, name)];
+    yield_step(req->yield, name.len);
+    for (int32_t k = 0; k < parents->names_count; k++) {
+        if (!add_parent(shard, parents->names[k])) {
+            return shard_parents_reject(req, name, SHARD_PARENTS_TOO_MANY);
+        }
+        yield_step(req->yield, parents->names[k].len);
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+/* The position of a listed parent that is not in the result yet, or -1. */
+static int32_t find_pending_parent(const struct sync_list *list,
+                                   const struct listed_shard *shards,
+                                   const struct listed_shard *child)
+{
+    for (int32_t i = 0; i < child->parents_count; i++) {
+        int32_t parent = position_of(list, child->parents[i]);
+        if (parent >= 0 && shards[parent].visit != VISITED) {
+            return parent;
+        }
+    }
+    return -1;
+}
+
+/* Appends the shard at [first] to the result, after its ancestors. A chain may be as long as the
+ * listing, so this depth-first search has its own [stack]. */
+static struct request_error append_with_ancestors(struct request *req,
+                                                  struct sync_list *list,
+                                                  struct listed_shard *shards,
+                                                  int32_t *stack,
+                                                  int32_t first)
+{
+    const struct shard_sync_request *request = req->body;
+    int32_t depth = 0;
+    stack[depth++] = first;
+    while (depth > 0) {
+        struct span name = request->names[stack[depth - 1]];
+        struct listed_shard *shard = &shards[stack[depth - 1]];
+        shard->visit = ON_STACK;
+        yield_step(req->yield, SHARD_PARENTS * name.len);
+
+        int32_t parent = find_pending_parent(list, shards, shard);
+        if (parent < 0) {
+            list->names[list->count] = name;
+            list->declarations[list->count++] =
+                (struct shard_declaration){.is_stream = true,
+                                           .parents = shard->parents,
+                                           .parents_count = shard->parents_count};
+            shard->visit = VISITED;
+            depth--;
+        } else if (shards[parent].visit == ON_STACK) {
+            return shard_parents_reject(req, name, "is its own ancestor: the parents form a cycle");
+        } else {
+            stack[depth++] = parent;
+        }
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+static struct request_error read_stream(struct request *req, struct sync_list *list)
+{
+    const struct shard_sync_request *request = req->body;
+    size_t count = (size_t)request->names_count;
+    struct listed_shard *shards = arena_alloc(req->arena, count * sizeof *shards);
+    for (int32_t i = 0; i < request->names_count; i++) {
+        struct request_error failure = merge_item(req, list, shards, i);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
+    }
+
+    list->declarations = arena_alloc_raw(req->arena, count * sizeof *list->declarations);
+    int32_t *stack = arena_alloc_raw(req->arena, count * sizeof *stack);
+    for (int32_t i = 0; i < request->names_count; i++) {
+        yield_step(req->yield, request->names[i].len);
+        bool is_duplicate = position_of(list, request->names[i]) != i;
+        if (is_duplicate || shards[i].visit == VISITED) {
+            continue;
+        }
+        struct request_error failure = append_with_ancestors(req, list, shards, stack, i);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+/* ---- Either kind ---- */
+
+static struct request_error check_length(struct request *req)
+{
+    const struct shard_sync_request *request = req->body;
+    if (request->names_count == 0) {
+        return response_format_error(
+            req, KAFKA_INVALID_REQUEST,
+            "The list is empty, which is usually a failure of its source. Nothing was changed. To "
+            "remove the last shards, delete them.");
+    }
+    bool is_stream = request->parents_count > 0;
+    if (is_stream && request->parents_count != request->names_count) {
+        return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                     "Each stream shard needs one list of parents.");
+    }
+    int32_t count_max = is_stream ? LIMIT_SYNC_STREAM_SHARDS : LIMIT_SYNC_NAMES;
+    if (request->names_count > count_max) {
+        return response_format_error(
+            req, KAFKA_INVALID_REQUEST,
+            "The list has %d %s, and the limit is %d. Nothing was changed. Divide the shards among "
+            "several topics.",
+            request->names_count, is_stream ? "stream shards" : "names", count_max);
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+struct request_error sync_list_read(struct request *req, struct sync_list *list)
+{
+    const struct shard_sync_request *request = req->body;
+    struct request_error failure = check_length(req);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    *list = (struct sync_list){0};
+    list->names = arena_alloc_raw(req->arena, (size_t)request->names_count * sizeof *list->names);
+    list->index =
+        declaration_index_build(request->names, request->names_count, req->arena, req->yield);
+    if (request->parents_count > 0) {
+        return read_stream(req, list);
+    }
+    return read_names(req, list);
+}

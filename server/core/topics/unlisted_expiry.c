@@ -1,0 +1,173 @@
+#include "server/core/topics/unlisted_expiry.h"
+
+#include <inttypes.h>
+
+#include "rpc/base/memory.h"
+#include "server/core/state/records/record.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/core/topics/reclaim.h"
+#include "server/core/topics/retirement.h"
+#include "server/core/topics/topics.h"
+
+/* A check visits the topics in order, and has at most one proposal in flight. */
+struct unlisted_expiry {
+    struct deadline due;
+    uint64_t at_topic;                     /* the cursor of state_next_topic() */
+    bool has_recorded_time;                /* in this check */
+    struct record_unlisted_expired record; /* the last one that was proposed */
+    uint64_t partitions[LIMIT_RETIRING_SHARDS];
+};
+
+int64_t unlisted_expiry_leader_time_ms(const struct coordinator *c)
+{
+    if (c->role != ROLE_LEADING) {
+        return state_totals(c->state)->leader_time_ms;
+    }
+    return c->serving_leader_time_ms + (c->now_ms - c->serving_ms);
+}
+
+static void end_check(struct coordinator *c)
+{
+    struct unlisted_expiry *expiry = c->unlisted_expiry;
+    expiry->at_topic = 0;
+    expiry->has_recorded_time = false;
+    deadline_set(&c->deadlines, &expiry->due, c->now_ms + c->limits.offsets_check_interval_ms);
+}
+
+static void continue_check(struct coordinator *c)
+{
+    deadline_set(&c->deadlines, &c->unlisted_expiry->due, c->now_ms + 1);
+}
+
+static void log_deleted(struct coordinator *c, uint64_t deleted_count)
+{
+    const struct record_unlisted_expired *record = &c->unlisted_expiry->record;
+    const struct topic *topic = state_topic_by_id(c->state, record->topic);
+    struct span *names =
+        arena_alloc_raw(&c->effects.arena, (size_t)record->partitions_count * sizeof *names);
+    int32_t count = 0;
+    for (int32_t i = 0; i < record->partitions_count; i++) {
+        struct shard_label label = shard_names_label(topic, (int32_t)record->partitions[i]);
+        if (label.phase == SHARD_ENDING) {
+            names[count++] = label.name;
+        }
+    }
+    effects_log(&c->effects, EFFECT_INFO,
+                "shards_expired topic=%s names=%s count=%" PRIu64 " retention_ms=%" PRId64,
+                effect_text(&c->effects, topic->name), topics_join_names(c, names, count),
+                deleted_count, record->retention_ms);
+}
+
+static void applied(struct coordinator *c,
+                    struct proposal *proposal,
+                    const struct apply_result *apply_results,
+                    int count)
+{
+    (void)proposal;
+    (void)count;
+    uint64_t deleted_count = apply_results[0].id;
+    if (deleted_count > 0) {
+        c->counters.shards_deleted += deleted_count;
+        log_deleted(c, deleted_count);
+        reclaim_start(c);
+    }
+    continue_check(c);
+}
+
+/* Unless Raft rejected the proposal, it may still be applied, and applied() continues the check. */
+static void give_up(struct coordinator *c,
+                    struct proposal *proposal,
+                    int16_t error,
+                    bool is_rejected)
+{
+    (void)proposal;
+    (void)error;
+    if (is_rejected) {
+        end_check(c);
+    }
+}
+
+/* Fills the record with as many of the topic's expired shards as it can take. */
+static void collect_expired(struct coordinator *c, const struct topic *topic)
+{
+    struct record_unlisted_expired *record = &c->unlisted_expiry->record;
+    *record = (struct record_unlisted_expired){
+        .topic = topic->id,
+        .partitions = c->unlisted_expiry->partitions,
+        .leader_time_ms = unlisted_expiry_leader_time_ms(c),
+        .retention_ms = c->limits.unlisted_retention_ms,
+    };
+    if (retirement_is_after_restore(c)) {
+        return;
+    }
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct shard_label label = shard_names_label(topic, i);
+        if (shard_names_has_expired(&label, record->leader_time_ms, record->retention_ms)) {
+            record->partitions[record->partitions_count++] = (uint64_t)i;
+        }
+        if (record->partitions_count == LIMIT_RETIRING_SHARDS) {
+            return;
+        }
+    }
+}
+
+static void propose(struct coordinator *c)
+{
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_UNLISTED_EXPIRED, &c->unlisted_expiry->record);
+    struct proposal *proposal = proposal_submit(c, NULL, &records, applied);
+    proposal->failed = give_up;
+    c->unlisted_expiry->has_recorded_time = true;
+}
+
+static void run_step(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct unlisted_expiry *expiry = c->unlisted_expiry;
+    (void)deadline;
+    for (int64_t work = 0; work < LIMIT_SCAN_BATCH; work++) {
+        uint64_t before_topic = expiry->at_topic;
+        const struct topic *topic = state_next_topic(c->state, &expiry->at_topic);
+        if (topic == NULL || state_totals(c->state)->unlisted == 0) {
+            end_check(c);
+            return;
+        }
+        if (shard_names_counts(topic).unlisted == 0) {
+            continue;
+        }
+
+        collect_expired(c, topic);
+        work += topic->partitions_count;
+        if (expiry->record.partitions_count == LIMIT_RETIRING_SHARDS) {
+            expiry->at_topic = before_topic; /* it may have more */
+        }
+        if (expiry->record.partitions_count > 0 || !expiry->has_recorded_time) {
+            propose(c);
+            return;
+        }
+    }
+    continue_check(c);
+}
+
+/* ---- Lifecycle ---- */
+
+void unlisted_expiry_init(struct coordinator *c)
+{
+    c->unlisted_expiry = memory_new(sizeof *c->unlisted_expiry);
+    deadline_init(&c->unlisted_expiry->due, run_step);
+}
+
+void unlisted_expiry_close(struct coordinator *c)
+{
+    free(c->unlisted_expiry);
+}
+
+void unlisted_expiry_start(struct coordinator *c)
+{
+    end_check(c);
+}
+
+void unlisted_expiry_stop(struct coordinator *c)
+{
+    deadline_clear(&c->deadlines, &c->unlisted_expiry->due);
+}

@@ -1,0 +1,23 @@
+/* Deletes the named shards that have been unlisted for shards.unlisted.retention.ms: R26 (names).
+ *
+ * A deletion erases offsets, so no wall clock may decide it. The retention is measured in *leader
+ * time*: each leader continues the last value in the log with its monotonic clock. It records that
+ * value when it unlists a shard, and at each check while any is unlisted. An outage does not count,
+ * and a failover loses the time since the last record, so the retention can only get longer. */
+#ifndef SERVER_CORE_TOPICS_UNLISTED_EXPIRY_H
+#define SERVER_CORE_TOPICS_UNLISTED_EXPIRY_H
+
+#include <stdint.h>
+
+struct coordinator;
+
+void unlisted_expiry_init(struct coordinator *c);
+void unlisted_expiry_close(struct coordinator *c);
+/* The node has begun to lead: checks every offsets.retention.check.interval.ms from now on. */
+void unlisted_expiry_start(struct coordinator *c);
+void unlisted_expiry_stop(struct coordinator *c);
+
+/* The current leader time. A node that does not lead returns the last recorded one. */
+int64_t unlisted_expiry_leader_time_ms(const struct coordinator *c);
+
+#endif

@@ -1,0 +1,220 @@
+"""Syncing a whole list of shards, and what becomes of those that leave it (reference/shards.md)."""
+
+import json
+import socket
+
+from tests.harness import http_api, worker_api
+from tests.harness.metrics import Metrics
+from tests.integration.workers import test_health
+
+SHARDS = "/v1/topics/bots/shards"
+STREAM_SHARDS_MAX, NAMES_MAX, BODY_BYTES_MAX = 20_000, 100_000, 16 << 20
+QUEUED_BYTES_MAX = 256 << 20
+TENANTS = [f"tenant-{i}" for i in range(50)]
+
+
+class Case(test_health.Case):
+    def version(self):
+        response = worker_api.call(self.cluster, "GET", SHARDS + "?limit=1")
+        return 0 if response.status == 404 else response.json["version"]
+
+    def sync(self, status=200, port=None, **shards):
+        body = {"if_version": self.version(), **shards}
+        response = http_api.send(port or self.port, "PUT", SHARDS, body)
+        self.assertEqual(response.status, status, str(response)[:500])
+        return response.json
+
+    def listed(self):
+        return {shard.get("name"): shard for shard in self.get(SHARDS)["shards"]}
+
+    def owner_of(self, names):
+        self.sync(names=names)
+        member = worker_api.Member(self.cluster, topics=["bots"])
+        self.settle([member], [len(names)])
+        return member
+
+
+class Unlisted(Case):
+    def test_a_short_list_erases_nothing(self):
+        self.watch()
+        member = self.owner_of(TENANTS)
+        pin = {"member": member.id}
+        http_api.send(self.cluster.admin_ports[1], "PUT", "/v1/groups/g/pins/bots/tenant-1", pin)
+        policy = self.get("/v1/groups/g/policy")
+        self.assertEqual(len(policy["pins"]), 1)
+
+        self.assertEqual(self.sync(names=TENANTS[:1])["unlisted"], TENANTS[1:])
+        self.wait(lambda: member.send_heartbeat(released={}).get("release"), 10, "no release")
+        last = {name: {"owner_epoch": epoch, "offset": 7} for name, epoch in member.release.items()}
+        self.assertNotIn("refused", member.send_heartbeat(offsets=last))
+        self.cluster.kill(1)
+        self.cluster.spawn(1)
+        self.settle([member], [1])
+
+        self.assertEqual(self.sync(names=TENANTS)["relisted"], TENANTS[1:])
+        self.settle([member], [50])
+        offsets = [member.shards[f"bots/{name}"]["offset"] for name in TENANTS]
+        self.assertEqual(offsets, [0] + [7] * 49)
+        self.assertEqual(self.get("/v1/groups/g/policy")["pins"], policy["pins"])
+
+    def test_it_is_missing_and_neither_lag_nor_unowned(self):
+        self.watch()
+        member = self.owner_of(["a", "b"])
+        member.send_heartbeat(offsets=test_health.report(member, member.shards, offset=1))
+        self.sync(names=["a"])
+        self.settle([member], [1])
+        ends = {"shards": [{"name": "a", "end": 1}, {"name": "b", "end": 500}]}
+        self.assertEqual(http_api.post(self.cluster, 1, SHARDS + "/end", ends).status, 200)
+
+        owner = worker_api.call(self.cluster, "GET", "/v1/groups/g/owners/bots/b").json
+        self.assertTrue(owner["missing"])
+        self.until(step=member.send_heartbeat)
+        page = self.get("/v1/groups/g/shards")
+        rows = [(row["shard"], row["status"], row["lag"]) for row in page["shards"]]
+        self.assertEqual(rows, [("bots/a", "running", 0), ("bots/b", "unlisted", None)])
+        self.assertEqual(self.get("/v1/groups/g")["lag"], 0)
+        self.assertEqual(self.unowned(), {})
+        ages = Metrics(self.cluster, 1).by("roster_partition_committed_offset", "shard")
+        self.assertEqual(list(ages), ["a"])
+        shard = self.listed()["b"]
+        self.assertEqual((shard["phase"], shard["unlisted"]), ("unlisted", True))
+        self.assertAlmostEqual(shard["retention_left_ms"], 86_400_000, delta=3_600_000)
+
+    def test_it_is_deleted_after_the_retention(self):
+        retention = {"shards.unlisted.retention.ms": 300}
+        self.begin(settings={**retention, "offsets.retention.check.interval.ms": 100})
+        member = self.owner_of(["a", "b"])
+        member.send_heartbeat(offsets=test_health.report(member, member.shards, offset=5))
+        self.sync(names=["a"])
+        self.settle([member], [1])
+        self.wait(lambda: "b" not in self.listed(), 10, "the shard stays")
+        self.assertEqual(self.sync(names=["a", "b"])["created"], ["b"])
+        self.settle([member], [2])
+        self.assertEqual([member.shards[f"bots/{name}"]["offset"] for name in "ab"], [5, 0])
+
+    def test_a_full_cluster_still_relists_and_unlists(self):
+        limits = {"coordinator.max.partitions": 7, "coordinator.max.percent.per.ip": 100}
+        self.begin(settings=limits)
+        self.sync(names=["a", "b", "c"])
+        self.sync(names=["a"])
+        message = self.sync(429, names=["b", "new"])["message"]
+        self.assertRegex(message, r"rest of the list applies.*Unlisted shards.*shard delete")
+        phases = {name: shard["phase"] for name, shard in self.listed().items()}
+        self.assertEqual(phases, {"a": "unlisted", "b": "live", "c": "unlisted"})
+
+
+class Limits(Case):
+    def test_the_longest_listing_on_either_port_of_a_follower(self):
+        def listing(count):
+            names = [f"{i:0249}" for i in range(count + 2)]
+            shards = [{"name": names[i + 2], "parents": names[i : i + 2]} for i in range(count)]
+            return shards[::-1]
+
+        self.begin(3)
+        follower = self.cluster.wait_leader() % 3 + 1
+        ports = self.cluster.workers_ports[follower], self.cluster.admin_ports[follower]
+        longest = listing(STREAM_SHARDS_MAX)
+
+        def is_synced():  # a busy machine may need more than one request's time
+            body = {"if_version": self.version(), "stream_shards": longest}
+            return http_api.send(ports[0], "PUT", SHARDS, body).status == 200
+
+        self.wait(is_synced, 300, "the listing is not accepted")
+        self.assertEqual(len(self.get(f"{SHARDS}?after=19990.0")["shards"]), 10)
+        version = self.version()
+        self.assertEqual(self.sync(port=ports[1], stream_shards=longest)["version"], version)
+        for port in ports:
+            rejected = self.sync(400, port, stream_shards=listing(STREAM_SHARDS_MAX + 1))
+            self.assertIn("20001 stream shards, and the limit is 20000", rejected["message"])
+        self.assertEqual(self.version(), version)
+
+    def test_the_limits_of_names_and_bytes(self):
+        self.begin()
+        self.assertEqual(self.sync(names=["a"] * NAMES_MAX)["created"], ["a"])
+        for count in NAMES_MAX + 1, 2 * NAMES_MAX:
+            self.assertIn("100000", self.sync(400, names=["b"] * count)["message"])
+        body = json.dumps({"if_version": self.version(), "names": ["a"]}).encode()
+        for size, status in (BODY_BYTES_MAX, 200), (BODY_BYTES_MAX + 1, 413):
+            response = http_api.send(self.port, "PUT", SHARDS, body.ljust(size))
+            self.assertEqual(response.status, status, response)
+        self.assertEqual(http_api.send(self.port, "POST", SHARDS, b" " * (2 << 20)).status, 413)
+        self.assertEqual(list(self.listed()), ["a"])
+
+    def test_the_admin_port_bounds_the_memory_of_long_lists(self):
+        def begin_upload():
+            link = self.enterContext(socket.create_connection(("127.0.0.1", port)))
+            head = f"PUT {SHARDS} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json"
+            link.sendall(f"{head}\r\nContent-Length: {BODY_BYTES_MAX}\r\n\r\n".encode())
+            link.sendall(b" " * (BODY_BYTES_MAX - 1))
+
+        def is_rejected():
+            begin_upload()
+            body = json.dumps({"if_version": self.version(), "names": ["a"]}).ljust(100_000)
+            return http_api.send(port, "PUT", SHARDS, body.encode()).status == 503
+
+        self.begin()
+        port = self.cluster.admin_ports[1]
+        for _ in range(QUEUED_BYTES_MAX // BODY_BYTES_MAX // 2 - 2):
+            self.assertFalse(is_rejected())
+        self.wait(is_rejected, 30, "long lists take any amount of memory")
+        self.sync(port=port, names=["a"])
+
+    def test_malformed_bodies(self):
+        self.begin()
+        for shards in (
+            {},
+            {"names": ["a"], "stream_shards": [{"name": "a"}]},
+            {"names": ["a", None]},
+            {"stream_shards": ["a"]},
+            {"stream_shards": []},
+            {"stream_shards": [{"name": "a", "parents": "b"}]},
+            {"names": ["a"], "if_version": None},
+        ):
+            self.sync(400, **shards)
+        self.assertEqual(self.version(), 0)
+
+
+class Doctor(Case):
+    def test_a_list_that_is_rejected_in_part_or_whole(self):
+        def send(status, names):
+            self.sync(status, names=names)
+            member.send_heartbeat()
+
+        self.watch()
+        member = self.owner_of(["a"])
+        found = self.until("list_rejected", step=lambda: send(200, ["a", "Acme Inc"]))
+        self.assertIn('bots: The list has 1 invalid name, such as "Acme Inc"', found["message"])
+        self.assertIn(", topic bots: ", self.doctor().stdout)
+
+        def is_reported():
+            send(400, [])
+            return "The list is empty" in self.findings()["list_rejected"]["message"]
+
+        self.wait(is_reported, 20, "an empty list is not reported")
+
+    def test_a_deploy_with_two_lists_is_no_finding(self):
+        self.watch(threshold_ms=60_000)
+        member = self.owner_of(["a", "new"])
+        for _ in range(7):
+            self.sync(names=["a"])
+            self.sync(names=["a", "new"])
+        self.settle([member], [2])
+        self.configure(max_shards=1)  # shows when the group has been checked again
+        self.wait(lambda: member.send_heartbeat() and self.unowned().get("limit"), 30, "no check")
+        self.assertNotIn("list_unstable", self.findings())
+
+    def test_a_name_that_keeps_leaving_and_returning(self):
+        def deploy():
+            self.sync(names=["a"])
+            self.sync(names=["a", "new"])
+            self.settle([member], [2])
+
+        self.watch()
+        member = self.owner_of(["a", "new"])
+        for _ in range(2):
+            deploy()
+        self.until(step=member.send_heartbeat)
+        self.wait(lambda: deploy() or "list_unstable" in self.findings(), 30, "it is not reported")
+        found = self.until("list_unstable", step=deploy)
+        self.assertEqual(found["shards"], ["bots/new"])
+        self.until(step=member.send_heartbeat)
