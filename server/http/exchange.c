@@ -189,9 +189,11 @@ static void resume_after_task(struct exchange *exchange)
 
 static void on_view_done(void *data, bool is_complete)
 {
+    struct exchange *exchange = data;
     (void)is_complete;
-    rate_limit_charge_task(data);
-    resume_after_task(data);
+    exchange->yield = NULL; /* it is freed with the task, and the access log still authorizes */
+    rate_limit_charge_task(exchange);
+    resume_after_task(exchange);
 }
 
 void exchange_run_task(struct exchange *exchange,

@@ -78,7 +78,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                     headers={"Content-Type": "text/plain"},
                 )
             if "413" in operation["responses"] and path != "/node/backup":
-                self.request(cluster, leader, method, path, b"x" * 65537)
+                limit = 16 << 20 if operation["operationId"] == "shardsSync" else 64 << 10
+                self.request(cluster, leader, method, path, b"x" * (limit + 1))
             if "409" in operation["responses"] and (method, path, 409) not in self.seen:
                 self.request(cluster, leader, method, path, body_for(method, path))
             if "404" in operation["responses"]:

@@ -162,7 +162,7 @@ class Declaration(Case):
 
     def test_a_plain_shard_becomes_a_stream_shard(self):
         self.post(create=["a"])
-        self.assertEqual(self.post(unlist=["a", "unknown"])["unlisted"], 0)
+        self.assertEqual(self.post(unlist=["a", "unknown"])["unlisted"], 1)
         self.declare("a expired")
         self.assertEqual(self.post(unlist=["a"])["unlisted"], 1)
 
@@ -177,7 +177,9 @@ class Declaration(Case):
     def test_a_deleted_shard_that_is_created_by_name_rejoins_its_stream(self):
         complete = ("a", "b a", "other", "c b other")
         self.declare(*complete)
-        self.post(delete=["b"])
+        self.post(409, delete=["b"])
+        self.request(409, "DELETE", SHARDS + "/b")
+        self.request(204, "DELETE", SHARDS + "/b?force=true")
         self.wait_deleted("b")
         self.post(create=["b"])
         self.declare(*complete)
@@ -249,7 +251,7 @@ class Deletion(Case):
 
     def test_no_child_of_a_deleted_shard_overtakes_its_grandparent(self):
         self.declare("a", "b a", "c b")
-        self.post(delete=["b"])
+        self.post(delete=["b"], force=True)
         self.wait_deleted("b")
         self.declare("a", "b a", "c b", "d b")
         self.finish(self.join("a"), "a", then="c d")
@@ -262,7 +264,7 @@ class Deletion(Case):
         self.post(delete=["b"])
         self.wait_deleted("b")
         self.assertEqual(self.shard("b")["children"], [3, 4])
-        self.assertEqual(self.post(unlist=["a", "b"])["unlisted"], 1)
+        self.assertEqual(self.post(unlist=["b"])["unlisted"], 1)
         self.assertEqual(self.shard("a")["children"], [2, 3, 4])
         self.finish(member, "a", then="c d e")
 
@@ -317,7 +319,7 @@ class Commands(Case):
         self.ctl("topic", "split", "t", "root=5", "--children", "left,right")
         self.ctl("topic", "split", "t", "left=5", "--children", "x,y")
         self.wait(lambda: self.shard("left")["state"] == "retired", 10, "it is not retired")
-        self.post(delete=["gone", "root", "left"])
+        self.post(delete=["gone", "root", "left"], force=True)
         before = self.shards("t")
 
         file = self.file(self.ctl("topic", "export", "t"))
