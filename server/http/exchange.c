@@ -287,17 +287,11 @@ struct request exchange_new_call(struct exchange *exchange, int16_t key, const v
     return req;
 }
 
-static void make_call(struct exchange *exchange,
-                      int16_t key,
-                      int16_t version,
-                      const void *request,
-                      bool is_large)
+void exchange_submit(struct exchange *exchange, const struct request *call)
 {
-    exchange->req = exchange_new_call(exchange, key, request);
-    exchange->req.api_version = version;
+    exchange->req = *call;
     exchange->req.responded = on_responded;
-    exchange->req.is_large = is_large;
-    if (is_large) {
+    if (call->is_large) {
         exchange->env->submit_write(exchange->server, &exchange->req);
     } else {
         driver_request(exchange->env->driver, &exchange->req);
@@ -312,7 +306,9 @@ static void make_call(struct exchange *exchange,
 
 void exchange_call(struct exchange *exchange, int16_t key, int16_t version, const void *request)
 {
-    make_call(exchange, key, version, request, false);
+    struct request call = exchange_new_call(exchange, key, request);
+    call.api_version = version;
+    exchange_submit(exchange, &call);
 }
 
 void exchange_call_large(struct exchange *exchange,
@@ -320,5 +316,8 @@ void exchange_call_large(struct exchange *exchange,
                          int16_t version,
                          const void *request)
 {
-    make_call(exchange, key, version, request, true);
+    struct request call = exchange_new_call(exchange, key, request);
+    call.api_version = version;
+    call.is_large = true;
+    exchange_submit(exchange, &call);
 }

@@ -133,10 +133,11 @@ void exchange_call_large(struct exchange *exchange,
                          int16_t version,
                          const void *request);
 
-/* A request in the client's name, for a handler that sets responded() and hands it to the driver
- * itself.
- */
+/* A request in the client's name, for a handler that sets further fields. It then calls
+ * exchange_submit(), or sets responded() and hands the request to the driver itself. */
 struct request exchange_new_call(struct exchange *exchange, int16_t key, const void *request);
+/* Continues as exchange_call() does, with a copy of [call]. */
+void exchange_submit(struct exchange *exchange, const struct request *call);
 
 /* Runs [view] as a task, which counts its steps in exchange->yield. If the node ends, the handler
  * is not continued. So while it yields, it may hold no memory but that of the exchange. */

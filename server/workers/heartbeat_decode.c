@@ -231,6 +231,15 @@ static bool end_items(const struct items *items, const char *name, const char *e
     return true;
 }
 
+static bool is_word(const json_t *value, const char *word)
+{
+    if (!json_is_string(value)) {
+        return false;
+    }
+    struct span text = span_of(json_string_value(value), json_string_length(value));
+    return span_equal(text, span_from_cstr(word));
+}
+
 /* Returns an error message, or NULL. */
 static const char *read_offset(const struct items *items, struct worker_offset *out)
 {
@@ -247,12 +256,20 @@ static const char *read_offset(const struct items *items, struct worker_offset *
         return "The time must be an integer in milliseconds, and the text must be a string.";
     }
 
+    const json_t *kind = find(items->value, "kind");
+    bool is_cron_status = is_word(kind, "cron");
+    bool is_cursor = kind == NULL || is_word(kind, "cursor");
+    if (!is_cron_status && !is_cursor) {
+        return "The kind must be cursor or cron.";
+    }
+
     *out = (struct worker_offset){
         .shard = items->shard,
         .owner_epoch = json_integer_value(epoch),
         .offset = json_integer_value(offset),
         .time_ms = time == NULL ? -1 : json_integer_value(time),
         .text = copy_optional_text(items->exchange, text),
+        .is_cron_status = is_cron_status,
     };
     return NULL;
 }

@@ -192,7 +192,9 @@ void heartbeat_encode(struct exchange *exchange,
     write_cluster(exchange, slot);
     write_stall_ms(exchange, slot);
     bool is_join = request->req.version == 0;
-    if (is_join) {
+    /* By the limit, a worker can tell whether its text was the reason for a rejection. A new leader
+     * may have another one than the leader of the join. */
+    if (is_join || response->rejected_count > 0) {
         json_writer_set_number(out, "max_text_bytes",
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);
     }

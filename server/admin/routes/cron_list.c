@@ -10,6 +10,7 @@
 #include "server/admin/health/report.h"
 #include "server/admin/limits.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/offsets/offset_metadata.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -37,50 +38,42 @@ static int64_t parse_time(const char *text)
     return (int64_t)timegm(&at) * 1000;
 }
 
-/* Parses the metadata "TIME RESULT next=TIME [previous=RESULT] schedule=SCHEDULE". Returns false if
- * it has another form, or [row] is NULL. */
-static bool parse(const struct offset_row *row, struct cron_record *job)
+/* Parses the status "TIME RESULT next=TIME [previous=RESULT] schedule=SCHEDULE". Any worker may
+ * have written it, so parts can be missing. They stay empty, or -1. */
+static struct cron_record parse(const struct offset_row *row)
 {
-    if (row == NULL) {
-        return false;
-    }
-    struct span saved = offset_row_metadata(row);
+    struct span status = offset_metadata_decode(offset_row_metadata(row)).text;
     char text[128] = "";
-    span_copy((uint8_t *)text, span_of(saved.data, min(saved.len, sizeof text - 1)));
-    const char *mark = strstr(text, " schedule=");
-    if (mark == NULL) {
-        return false;
-    }
+    span_copy((uint8_t *)text, span_of(status.data, min(status.len, sizeof text - 1)));
 
+    struct cron_record job = {.last_ms = parse_time(text), .next_ms = -1, .schedule = SPAN_EMPTY};
     char next[24];
-    job->previous[0] = '\0';
-    int fields = sscanf(text, "%*s %23s next=%23s previous=%23s", job->result, next, job->previous);
-    if (fields < 2) {
-        return false;
+    int fields = sscanf(text, "%*s %23s next=%23s previous=%23s", job.result, next, job.previous);
+    if (fields >= 2) {
+        job.next_ms = parse_time(next);
     }
 
     /* [text] may end in the middle of the schedule. */
-    size_t skipped = (size_t)(mark - text) + strlen(" schedule=");
-    job->schedule = span_of(saved.data + skipped, saved.len - skipped);
-    job->last_ms = parse_time(text);
-    job->next_ms = parse_time(next);
-    return job->last_ms >= 0;
+    const char *mark = strstr(text, " schedule=");
+    if (mark != NULL) {
+        size_t skipped = (size_t)(mark - text) + strlen(" schedule=");
+        job.schedule = span_of(status.data + skipped, status.len - skipped);
+    }
+    return job;
 }
 
 /* The text is as its last owner left it. Without an owner no run is in progress or will start. */
-static void write_job(struct buf *out,
-                      const struct group *group,
-                      const struct offset_row *row,
-                      const struct cron_record *job)
+static void write_job(struct buf *out, const struct group *group, const struct offset_row *row)
 {
+    struct cron_record job = parse(row);
     bool is_owned =
         group->consumer != NULL && consumer_owner(group, row->topic, row->partition) != NULL;
     bool is_paused = group_policy_pause(group, row->topic, row->partition) != NULL;
-    bool is_new = strcmp(job->result, "new") == 0;
-    bool has_begun = strcmp(job->result, "begun") == 0;
+    bool is_new = strcmp(job.result, "new") == 0;
+    bool has_begun = strcmp(job.result, "begun") == 0;
     bool is_running = has_begun && is_owned;
     bool is_scheduled = is_owned && !is_paused;
-    int64_t next_ms = is_scheduled ? job->next_ms : -1;
+    int64_t next_ms = is_scheduled ? job.next_ms : -1;
     bool is_overdue = next_ms >= 0 && clock_wall_ms() > next_ms + OVERDUE_MS;
 
     const char *state;
@@ -92,35 +85,33 @@ static void write_job(struct buf *out,
         state = is_paused ? "paused" : "unowned";
     }
 
-    const char *result = job->result;
+    const char *result = job.result;
     if (is_new) {
         result = "";
     } else if (is_running) {
         /* Next to "overrunning", the previous result would be mistaken for this run's. */
-        result = is_overdue ? "" : job->previous;
+        result = is_overdue ? "" : job.previous;
     } else if (has_begun) {
         result = "interrupted";
     }
 
-    json_writer_set_text(out, "schedule", job->schedule);
+    json_writer_set_text(out, "schedule", job.schedule);
     json_writer_set_string(out, "state", state);
-    json_writer_set_time(out, "last_run", is_new ? -1 : job->last_ms);
+    json_writer_set_time(out, "last_run", is_new ? -1 : job.last_ms);
     json_writer_set_text(out, "result", *result == '\0' ? SPAN_NULL : span_from_cstr(result));
     json_writer_set_time(out, "next_run", next_ms);
 }
 
 bool cron_list_is_job(const struct offset_row *row)
 {
-    struct cron_record job;
-    return parse(row, &job);
+    return offset_row_kind(row) == POSITION_CRON;
 }
 
 void cron_list_set_job(struct buf *out, const struct group *group, const struct offset_row *row)
 {
-    struct cron_record job;
-    if (parse(row, &job)) {
+    if (cron_list_is_job(row)) {
         json_writer_set_object(out, "cron");
-        write_job(out, group, row, &job);
+        write_job(out, group, row);
         json_writer_end_object(out);
     }
 }
@@ -131,8 +122,7 @@ static bool add_job(struct exchange *exchange,
                     const struct offset_row *row)
 {
     struct buf *out = &exchange->text;
-    struct cron_record job;
-    if (!parse(row, &job)) {
+    if (!cron_list_is_job(row)) {
         return false;
     }
 
@@ -151,7 +141,7 @@ static bool add_job(struct exchange *exchange,
     json_writer_set_string(out, "path",
                            percent_encode(&exchange->arena, "/v1/groups/", group->name));
     json_writer_set_text(out, "shard", shard_id_write(&exchange->arena, id));
-    write_job(out, group, row, &job);
+    write_job(out, group, row);
     json_writer_end_object(out);
     return true;
 }

@@ -7,7 +7,7 @@ static void set(struct buf *out,
                 const char *cursor_field,
                 const char *time_field)
 {
-    if (!position.is_cursor) {
+    if (position.kind != POSITION_CURSOR) {
         return;
     }
     struct offset_metadata decoded = offset_metadata_decode(position.metadata);

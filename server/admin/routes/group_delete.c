@@ -107,7 +107,12 @@ void group_delete_offsets_begin(struct exchange *exchange)
     }
     *request = (struct offset_delete_request){
         .group_id = exchange->parts[0], .topics = topic, .topics_count = 1};
-    exchange_call_large(exchange, API_OffsetDelete, 0, request);
+
+    struct request call = exchange_new_call(exchange, API_OffsetDelete, request);
+    call.is_large = true;
+    /* This route is about the whole topic. Its pages ascend, so the last one completes it. */
+    call.leaves_topics = first + topic->partitions_count == count;
+    exchange_submit(exchange, &call);
 }
 
 void group_delete_offsets_respond(struct exchange *exchange, const void *response)

@@ -105,7 +105,7 @@ static void copy_page(const struct group_topics *topics,
             struct item item = copy_item(exchange, slot, topic, at->partition, now_ms);
             page->items[page->count++] = item;
             /* A cursor appears a second time, in its own field. */
-            bytes += item.metadata.len * (item.position.is_cursor ? 2 : 1);
+            bytes += item.metadata.len * (item.position.kind == POSITION_CURSOR ? 2 : 1);
         }
     }
     yield_steps(exchange->yield, SCHEDULER_SLICE_STEPS);
@@ -166,6 +166,9 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
     json_writer_set_optional(out, "lag_ms", lag->time_ms);
     json_writer_set_optional(out, "leader_epoch", item->leader_epoch);
     json_writer_set_text(out, "metadata", item->metadata);
+    if (item->metadata.len > 0) {
+        json_writer_set_string(out, "kind", position_kind_name(item->position.kind));
+    }
     json_writer_set_time(out, "committed_at", item->commit_ms);
     json_writer_set_optional(out, "commit_age_ms", lag->commit_age_ms);
     if (at_ms >= 0) {

@@ -47,6 +47,45 @@ static bool read_start_time(struct exchange *exchange, const json_t *json, struc
     return true;
 }
 
+static int8_t kind_named(struct span name)
+{
+    for (enum position_kind kind = 0; kind < POSITION_KINDS; kind++) {
+        if (span_equal(name, span_from_cstr(position_kind_name(kind)))) {
+            return (int8_t)kind;
+        }
+    }
+    return POSITION_UNSTATED;
+}
+
+/* Call after the metadata has been read. */
+static bool read_kind(struct exchange *exchange,
+                      const json_t *json,
+                      struct group_seek_request_offset *item)
+{
+    item->kind = POSITION_UNSTATED;
+    if (!body_has_field(json, "kind")) {
+        return true;
+    }
+    struct span name;
+    if (!body_text(exchange, json, "kind", &name)) {
+        return false;
+    }
+
+    item->kind = kind_named(name);
+    if (item->kind == POSITION_UNSTATED) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"kind\" must be \"offset\", \"cursor\" or \"cron\".");
+        return false;
+    }
+    if (item->kind != POSITION_OFFSET && item->metadata.len == 0) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The kind \"%s\" requires \"metadata\" that is not empty.",
+                      position_kind_name((enum position_kind)item->kind));
+        return false;
+    }
+    return true;
+}
+
 /* Reads a position in the form in which it is stored, as an export or an undo has it. */
 static bool read_stored(struct exchange *exchange,
                         const json_t *json,
@@ -58,15 +97,7 @@ static bool read_stored(struct exchange *exchange,
     if (!body_optional_text(exchange, json, "metadata", &item->metadata)) {
         return false;
     }
-    if (!body_flag(exchange, json, "is_cursor", &item->is_cursor)) {
-        return false;
-    }
-    if (item->is_cursor && item->metadata.len == 0) {
-        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The field \"is_cursor\" requires \"metadata\" that is not empty.");
-        return false;
-    }
-    return true;
+    return read_kind(exchange, json, item);
 }
 
 static bool read_position(struct exchange *exchange,
@@ -79,7 +110,7 @@ static bool read_position(struct exchange *exchange,
         return read_stored(exchange, json, item);
     }
     bool has_stored = body_has_field(json, "offset") || body_has_field(json, "metadata") ||
-                      body_has_field(json, "is_cursor");
+                      body_has_field(json, "kind");
     if (has_stored || (has_cursor && has_time)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "Specify only one of \"cursor\", \"start_time_ms\", and \"offset\" with its "
@@ -88,7 +119,7 @@ static bool read_position(struct exchange *exchange,
     }
 
     item->offset = -1;
-    item->is_cursor = true;
+    item->kind = POSITION_CURSOR;
     if (has_cursor) {
         return read_cursor(exchange, json, &item->metadata);
     }
@@ -101,7 +132,7 @@ static bool read_offset(struct exchange *exchange,
 {
     if (!body_has_only(exchange, json,
                        "topic partition name offset metadata finished "
-                       "is_cursor cursor start_time_ms discard_cursor")) {
+                       "kind cursor start_time_ms discard_cursor")) {
         return false;
     }
     if (!body_text(exchange, json, "topic", &item->topic)) {
@@ -288,12 +319,18 @@ static void write_offset(struct buf *out, const struct group_seek_response_offse
         json_writer_set_text(out, "name", item->name);
     }
     json_writer_set_number(out, "offset", item->offset);
-    bool sets_cursor = item->cursor_metadata.len > 0;
-    cursor_fields_set(out, (struct position){item->offset, item->cursor_metadata, sets_cursor});
+    if (item->cursor_metadata.len > 0) {
+        cursor_fields_set(out,
+                          (struct position){item->offset, item->cursor_metadata, POSITION_CURSOR});
+    }
     json_writer_set_optional(out, "previous", item->previous);
-    struct position previous = {item->previous, item->previous_metadata, item->previous_is_cursor};
+    struct position previous = {item->previous, item->previous_metadata,
+                                (enum position_kind)item->previous_kind};
     cursor_fields_set_previous(out, previous);
     json_writer_set_text(out, "previous_metadata", item->previous_metadata);
+    if (item->previous_metadata.len > 0) {
+        json_writer_set_string(out, "previous_kind", position_kind_name(previous.kind));
+    }
     if (item->is_finished) {
         json_writer_set_bool(out, "finished", true);
     }

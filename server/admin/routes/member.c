@@ -29,7 +29,8 @@ struct member_copy {
     /* In a consumer group. */
     const char *state; /* NULL: the group is a classic one */
     struct span rack, regex, address, process;
-    int32_t capacity; /* -1: it is no worker */
+    bool is_worker;
+    int32_t capacity; /* of a worker */
     const char *role;
     int64_t failures;  /* -1: unknown */
     struct span names; /* of topics, each behind two bytes with its length */
@@ -179,7 +180,8 @@ static void copy_consumer(struct arena *arena,
     copy->is_classic = consumer->is_classic;
     copy->epoch = consumer->epoch;
     copy->state = consumer->is_away ? "away" : states[consumer->state];
-    copy->capacity = consumer_is_worker(member) ? consumer->worker->capacity : -1;
+    copy->is_worker = consumer_is_worker(member);
+    copy->capacity = copy->is_worker ? consumer->worker->capacity : 0;
     copy->rack = arena_copy(arena, consumer->subscription->rack_id);
     copy->regex = arena_copy(arena, consumer->subscription->regex);
     copy->address = arena_copy(arena, consumer_worker_of(member)->address);
@@ -215,7 +217,6 @@ const struct member_copy *member_copy(struct arena *arena,
     *copy = (struct member_copy){
         .group = group->id,
         .id = member->id,
-        .capacity = -1,
         .role = role_of(slot, member),
         .failures = member_view_failures(slot, member),
         .member_id = arena_copy(arena, member->member_id),
@@ -412,7 +413,7 @@ static const char *protocol_of(const struct member_copy *member)
     if (member->is_classic) {
         return "classic";
     }
-    return member->capacity >= 0 ? "worker" : "consumer";
+    return member->is_worker ? "worker" : "consumer";
 }
 
 static void write_health(struct exchange *exchange, const struct member_copy *member)
@@ -440,7 +441,7 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     json_writer_set_number(out, "rebalance_timeout_ms", member->rebalance_timeout_ms);
     json_writer_set_bool(out, "is_leader", member->is_leader);
     json_writer_set_string(out, "protocol", protocol_of(member));
-    if (member->capacity >= 0) {
+    if (member->is_worker) {
         json_writer_set_number(out, "capacity", member->capacity);
     }
     if (!span_is_null(member->process)) {

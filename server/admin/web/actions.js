@@ -166,7 +166,7 @@ function undoOf(result) {
   return {
     offset: result.previous ?? 0,
     metadata: result.previous_metadata,
-    is_cursor: 'previous_cursor' in result || 'previous_start_time_ms' in result,
+    kind: result.previous_kind,
     discard_cursor: cursorOf(result) !== undefined,
     finished: result.previous_finished,
   };

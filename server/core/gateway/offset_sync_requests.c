@@ -129,7 +129,7 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
         record_append(&records, RECORD_GROUP_CREATED, &created);
     }
     struct record_offsets_copied record = {.group = id,
-                                           .takes = request->takes,
+                                           .is_final = request->takes,
                                            .merges = request->merges,
                                            .topics = request->topics,
                                            .topics_count = request->topics_count};

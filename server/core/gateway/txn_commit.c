@@ -15,7 +15,7 @@ static int16_t fill_topic(struct coordinator *c,
                           struct request *req,
                           const struct group *group,
                           const struct offset_commit_request_topic *requested,
-                          struct record_topic_offsets *out,
+                          struct record_pending_topic *out,
                           int64_t *added)
 {
     if (!access_check(&c->access, req->principal, ACL_READ, ACL_TOPIC, requested->name)) {
@@ -27,8 +27,9 @@ static int16_t fill_topic(struct coordinator *c,
     }
 
     out->topic = topic->id;
-    out->offsets_count = requested->partitions_count;
-    out->offsets = response_elements(req, record_offset_schema(), requested->partitions_count);
+    out->partitions_count = requested->partitions_count;
+    out->partitions =
+        response_elements(req, record_pending_partition_schema(), requested->partitions_count);
     for (int32_t i = 0; i < requested->partitions_count; i++) {
         int32_t partition = requested->partitions[i].partition_index;
         bool exists = partition >= 0 && partition < topic->partitions_count;
@@ -36,8 +37,9 @@ static int16_t fill_topic(struct coordinator *c,
         if (!exists || !topic->is_upstream) {
             return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         }
-        out->offsets[i].partition = (uint64_t)partition;
-        out->offsets[i].offset = requested->partitions[i].committed_offset;
+        out->partitions[i].partition = (uint64_t)partition;
+        /* The gateway passes the series in place of the offset, which only Kafka stores. */
+        out->partitions[i].series = (uint64_t)requested->partitions[i].committed_offset;
 
         if (offsets_find(&group->offsets, topic->id, partition) == NULL) {
             struct request_error failure =
@@ -60,7 +62,7 @@ static int16_t fill_partitions(struct coordinator *c,
     const struct offset_commit_request *request = req->body;
     int64_t added = 0;
     record->topics_count = request->topics_count;
-    record->topics = response_elements(req, record_topic_offsets_schema(), request->topics_count);
+    record->topics = response_elements(req, record_pending_topic_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         int16_t error = fill_topic(c, req, group, &request->topics[i], &record->topics[i], &added);
         if (error != KAFKA_NONE) {

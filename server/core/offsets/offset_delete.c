@@ -38,20 +38,6 @@ static const bool *find_subscribed(struct coordinator *c,
     return subscribed;
 }
 
-/* Whether the group must also forget its start in the topic: R34 (start). Only the admin API says
- * that a group leaves a whole topic. It deletes in ascending pages, so this is the last one. */
-static bool leaves_topic(const struct request *req,
-                         const struct group *group,
-                         const struct topic *topic,
-                         const struct offset_delete_request_topic *requested)
-{
-    if (!req->is_operator || requested->partitions_count == 0) {
-        return false;
-    }
-    int32_t last = requested->partitions[requested->partitions_count - 1].partition_index;
-    return last == topic->partitions_count - 1 && group_start_is_fixed(group, topic->id);
-}
-
 static bool has_partition(const struct topic *topic, int32_t partition)
 {
     return partition >= 0 && partition < topic->partitions_count;
@@ -97,7 +83,7 @@ static void decide_topic(struct coordinator *c,
         return;
     }
 
-    record.leaves_topic = leaves_topic(req, group, topic, requested);
+    record.leaves_topic = req->leaves_topics && group_start_is_fixed(group, topic->id);
     if (record.partitions_count > 0 || record.leaves_topic) {
         record.topic = topic->id;
         /* The change's item is its number of offsets, which delete_done() counts. */

@@ -62,7 +62,7 @@ int64_t state_size_of_record(const struct record_consumer_member *record)
         bytes +=
             STATE_SIZE_PROTOCOL + record->protocols[i].name.len + record->protocols[i].metadata.len;
     }
-    bool is_worker = record->capacity != 0;
+    bool is_worker = record->is_worker;
     if (is_worker) {
         bytes += STATE_SIZE_WORKER;
     }

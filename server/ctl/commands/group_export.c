@@ -118,8 +118,9 @@ static void add_position(struct group_export *exported, const json_t *row)
 
     json_t *added = seek_plan_add(exported->plan, row, json_integer_value(committed));
     json_object_set(added, "metadata", json_object_get(row, "metadata"));
-    if (is_cursor) {
-        json_object_set_new(added, "is_cursor", json_true());
+    json_t *kind = json_object_get(row, "kind");
+    if (kind != NULL) {
+        json_object_set(added, "kind", kind);
     }
     if (is_finished) {
         json_object_set_new(added, "finished", json_true());

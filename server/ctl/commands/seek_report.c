@@ -41,10 +41,9 @@ static void add_undo(json_t *rows, const json_t *item)
     json_t *metadata = json_object_get(item, "previous_metadata");
     if (json_string_length(metadata) > 0) {
         json_object_set(row, "metadata", metadata);
+        json_object_set(row, "kind", json_object_get(item, "previous_kind"));
     }
-    if (previous_cursor(item) != NULL) {
-        json_object_set_new(row, "is_cursor", json_true());
-    } else if (sets_cursor) {
+    if (sets_cursor && previous_cursor(item) == NULL) {
         json_object_set_new(row, "discard_cursor", json_true());
     }
     if (ctl_is_true(item, "previous_finished")) {

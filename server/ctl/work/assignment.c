@@ -99,8 +99,10 @@ static json_t *offset_to_json(const struct work_task *task)
         log_limited(&error_log, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"invalid UTF-8\"",
                     task->shard);
     }
-    return json_pack("{sI sI so* so*}", "owner_epoch", (json_int_t)task->owner_epoch, "offset",
-                     (json_int_t)task->offset, "time", time, "text", text);
+    bool is_cron_status = text != NULL && task->worker->options.schedule != NULL;
+    const char *kind = is_cron_status ? "cron" : NULL;
+    return json_pack("{sI sI so* so* ss*}", "owner_epoch", (json_int_t)task->owner_epoch, "offset",
+                     (json_int_t)task->offset, "time", time, "text", text, "kind", kind);
 }
 
 static size_t report(struct work_task *task, json_t *heartbeat)
@@ -234,7 +236,8 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
     /* An offset without its cursor would erase the stored one, which is the real position. */
     bool may_drop_text = !task->has_cursor && task->releases == 0;
     bool may_run_again = is_assigned(task) && !task->worker->is_stopping;
-    if (strstr(reason.bytes, "offset.metadata.max.bytes") != NULL && may_drop_text) {
+    bool is_text_too_long = (int64_t)task->metadata.len > task->worker->max_text_bytes;
+    if (is_text_too_long && may_drop_text) {
         log_limited(&error_log, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"%s\"", task->shard,
                     reason.bytes);
         task_report(task, task->offset, SPAN_EMPTY);

@@ -113,7 +113,11 @@ class Seek(http_api.AdminTest):
 
     def test_the_undo_has_the_metadata(self):
         self.cluster.create_topic("jobs", 2)
-        before = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5, "metadata": "it's"}]}
+        before = {
+            "offsets": [
+                {"topic": "jobs", "partition": 0, "offset": 5, "metadata": "it's", "kind": "offset"}
+            ]
+        }
         self.load(json.dumps(before))
         self.assertEqual(
             json.loads(self.ctl("seek", 7, "jobs", "--execute", "-o", "json"))["undo"], before

@@ -61,6 +61,8 @@ class Cron(fixtures.WorkTest):
         )
         self.assertEqual(self.runs(worker), PAST[1:])
         self.assertRegex(self.coordinator.texts["jobs/0"], "-01T00:00:00Z status=3 next=")
+        reports = [event.body.get("offsets", {}) for event in self.coordinator.of("heartbeat")]
+        self.assertEqual({at["kind"] for report in reports for at in report.values()}, {"cron"})
 
     def test_a_new_owner_reports_that_the_last_run_has_failed(self):
         self.coordinator.texts["jobs/0"] = f"{date(PAST[-1])} status=3 next={date(NEXT)}"

@@ -107,14 +107,16 @@ class Commands(worker_api.Case):
     def test_the_states_of_cron_jobs(self):
         past, future = "2020-01-01T00:00:00Z", "2999-01-01T00:00:00Z"
 
-        def save(text):
+        def save(text, kind="cron"):
             for member in self.members:
                 ((shard, at),) = member.shards.items()
-                saved = {"owner_epoch": at["owner_epoch"], "offset": 1, "text": text}
+                saved = {"owner_epoch": at["owner_epoch"], "offset": 1, "text": text, "kind": kind}
                 member.send_heartbeat(offsets={shard: saved})
 
-        save(f"page 2 next={future} schedule=x")
+        save(f"{past} new next={future} schedule=@daily", kind="cursor")
         self.assertEqual(rows(self.ctl("cron list"))[1:], [])
+        save("unknown")
+        self.assertRegex(self.ctl("cron list"), r"\ng +jobs/0 +scheduled +- +- +-")
         for text, row in (
             (f"new next={future}", r"scheduled +- +- +in \d+d"),
             (f"begun next={future}", r"running +\d+d ago +- +in \d+d"),

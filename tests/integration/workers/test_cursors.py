@@ -14,6 +14,7 @@ CURSOR = "49" + "0" * 53 + "7"
 TIME, TIME_MS = "2020-01-01T00:00:00Z", 1_577_836_800_000
 START_TIME_MAX_MS = 253_402_300_799_999
 OLDEST = None
+CRON_STATUS = f"{TIME} status=0 next={TIME} schedule=@daily"
 
 
 def undo_in(output):
@@ -123,7 +124,7 @@ class Cursors(Case):
         self.assertEqual(member.shards["jobs/0"]["text"], CURSOR)
 
     def test_the_status_of_a_cron_job_and_the_time_of_a_record_are_no_cursors(self):
-        for fields in ({"text": f"{TIME} status=0 next={TIME} schedule=@daily"}, {"time": TIME_MS}):
+        for fields in ({"text": CRON_STATUS, "kind": "cron"}, {"time": TIME_MS}):
             self.save(**fields)
             self.change("group seek g earliest")
             self.assertEqual(self.positions(), [OLDEST, OLDEST])
@@ -156,7 +157,10 @@ class Cursors(Case):
             {"cursor": ""},
             {"cursor": "a", "offset": 1},
             {"cursor": "a", "start_time_ms": 1},
-            {"offset": 1, "is_cursor": True},
+            {"offset": 1, "kind": "cursor"},
+            {"offset": 1, "kind": "cron"},
+            {"offset": 1, "metadata": "a", "kind": "other"},
+            {"cursor": "a", "kind": "cursor"},
             {"start_time_ms": START_TIME_MAX_MS + 1},
         ):
             self.assertEqual(self.post_seek(entry).status, 400, entry)
@@ -165,6 +169,57 @@ class Cursors(Case):
                 self.post_seek({"start_time_ms": START_TIME_MAX_MS}, id="x").status, 200
             )
         self.assert_rejected(self.post_seek({"cursor": "a"}, id="x"), 409, "differs")
+
+
+class Kinds(Case):
+    def kind(self, group="g"):
+        return json.loads(self.export(group))["offsets"][0].get("kind")
+
+    def groups_with_jobs(self):
+        jobs = http_api.get(self.cluster, 1, "/v1/cron").json["jobs"]
+        return sorted(job["group"] for job in jobs)
+
+    def test_a_cursor_may_look_like_the_status_of_a_cron_job(self):
+        self.save(text=CRON_STATUS)
+        self.assertEqual(self.groups_with_jobs(), [])
+        self.ctl("group seek g earliest --execute", status=REJECTED)
+
+    def test_a_save_may_change_only_the_kind(self):
+        for kind in "cursor", "cron", "cursor":
+            self.save(text=CRON_STATUS, kind=kind)
+            self.assertEqual(self.kind(), kind)
+
+    def test_a_repeated_offset_keeps_the_kind(self):
+        self.save(text=CRON_STATUS, kind="cron")
+        self.save()
+        self.assertEqual(self.kind(), "cron")
+
+    def test_an_unknown_kind_is_not_saved(self):
+        member = self.join()
+        epoch = member.shards["jobs/0"]["owner_epoch"]
+        saved = {"owner_epoch": epoch, "offset": 3, "text": "a", "kind": "other"}
+        response = member.send_heartbeat(offsets={"jobs/0": saved})
+        self.assertIn("kind must be", response["refused"]["jobs/0"])
+
+    def test_each_kind_survives_an_export_an_undo_and_a_restart(self):
+        for kind in "offset", "cursor", "cron":
+            entry = {"offset": 3, "metadata": CRON_STATUS, "kind": kind, "discard_cursor": True}
+            self.assertEqual(self.post_seek(entry).status, 200)
+            self.load(self.export(), group=kind)
+            self.load(self.change(f"group seek {kind} earliest --discard-cursor"), group=kind)
+            self.load(self.change(f"group seek {kind} --cursor a jobs/0"), group=kind)
+            self.load(self.change(f"group delete-offsets {kind} jobs"), group=kind)
+            self.join(kind).leave()
+        self.cluster.restart(1)
+        self.cluster.wait_leader()
+        for kind in "offset", "cursor", "cron":
+            self.assertEqual(self.kind(kind), kind)
+        self.assertEqual(self.groups_with_jobs(), ["cron"])
+
+    def test_an_imported_text_without_a_kind_is_protected(self):
+        for _ in range(2):
+            self.assertEqual(self.post_seek({"offset": 3, "metadata": CURSOR}, id="x").status, 200)
+        self.ctl("group seek g earliest --execute", status=REJECTED)
 
 
 class FailsOnce(http.server.BaseHTTPRequestHandler):

@@ -79,7 +79,8 @@ class Cron(Case):
         self.settle([member], [1])
         owner = {"owner_epoch": member.shards["jobs/0"]["owner_epoch"]}
         text = "2020-01-01T00:00:00Z begun next=2020-01-02T00:00:00Z schedule=@daily"
-        member.send_heartbeat(offsets={"jobs/0": {**owner, "offset": 1000, "text": text}})
+        saved = {**owner, "offset": 1000, "text": text, "kind": "cron"}
+        member.send_heartbeat(offsets={"jobs/0": saved})
         stalled = {"jobs/0": {**owner, "silent_ms": 1000}}
         found = self.until("stalled", step=lambda: member.send_heartbeat(stalled=stalled))
         self.assertIn("--run-timeout", found["advice"])
@@ -643,7 +644,9 @@ class Workers(Case):
         member = worker_api.Member(self.watch())
         self.settle([member], [4])
         text = "2020-01-01T00:00:00Z begun next=2020-01-02T00:00:00Z schedule=@daily"
-        member.send_heartbeat(offsets=report(member, ["jobs/1"], offset=1000, text=text))
+        member.send_heartbeat(
+            offsets=report(member, ["jobs/1"], offset=1000, text=text, kind="cron")
+        )
         failures = report(member, ["jobs/0", "jobs/1"], count=1, error="connection reset")
         found = self.until("failing", step=lambda: member.send_heartbeat(failures=failures))
         self.assertEqual(found["shards"], ["jobs/1"])

@@ -47,7 +47,7 @@ class Alone(worker_api.Case):
                 wait_ms=0, offsets={name: {**at, **more, "text": "x" * size}}
             )
             self.assertEqual("refused" not in response, fits)
-            self.assertNotIn("max_text_bytes", response)
+            self.assertEqual(response.get("max_text_bytes"), None if fits else 50)
 
     def test_a_handover_carries_the_progress(self):
         held = self.one.hold()

@@ -159,6 +159,9 @@ static void run_request(struct command *cmd, int16_t key)
         } else if (parse_prefix(&cmd->p, "user=")) {
             req->req.principal = world_principal(cmd->w, parse_text(&cmd->p));
             any = true;
+        } else if (parse_prefix(&cmd->p, "leaves_topics")) {
+            req->req.leaves_topics = true;
+            any = true;
         }
     }
     req->req.is_operator = span_equal(req->req.client_id, SPAN_LITERAL("operator"));

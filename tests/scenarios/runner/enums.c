@@ -8,6 +8,7 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
 #include "server/core/state/group/group_start.h"
+#include "server/core/state/group/position.h"
 #include "server/core/state/security/acl.h"
 #include "server/core/state/topic/lineage.h"
 
@@ -29,6 +30,14 @@ static const char *cause(int value)
         return NULL;
     }
     return rebalance_cause_name((enum rebalance_cause)value);
+}
+
+static const char *position_kind(int value)
+{
+    if (value < 0 || value >= POSITION_KINDS) {
+        return NULL;
+    }
+    return position_kind_name((enum position_kind)value);
 }
 
 static const char *start(int value)
@@ -156,6 +165,9 @@ static const struct {
     {"policy_rule", "kind", policy_kind},
     {"record_consumer_current", "state", member_state},
     {"record_group_start", "at", start},
+    {"record_worker_offset", "text_kind", position_kind},
+    {"seek_shard", "kind", position_kind},
+    {"seek_shard", "previous_kind", position_kind},
     {"seek_state", "status", seek_status},
     {"shard_describe_response_shard", "state", shard_state},
     {"shard_holders_response", "state", shard_state},

@@ -285,7 +285,7 @@ static void propose(struct coordinator *c, struct group_runtime *runtime, bool h
         .protocol_type = protocols_type(runtime),
         .cause = (int8_t)runtime->cause,
         .reason = rebalance_cause_reason(runtime),
-        .awaited = rebalance_cause_awaited(runtime),
+        .awaited_member = rebalance_cause_awaited(runtime),
     };
     rebalance_cause_fill_record(c, runtime, &record);
     if (has_members) {

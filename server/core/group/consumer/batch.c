@@ -373,7 +373,7 @@ bool batch_add_join(struct coordinator *c,
 
     struct member_session *replaced = has_new_id ? old : NULL;
     /* A worker's session needs no principal, since each of its heartbeats is authorized. */
-    bool is_worker = record->capacity != 0;
+    bool is_worker = record->is_worker;
     struct principal *principal = is_worker ? NULL : req->principal;
     claim_ids(runtime, record->member_id, record->instance_id, replaced, principal);
 

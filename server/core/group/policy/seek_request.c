@@ -15,6 +15,7 @@
 #include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/group/position.h"
 
 /* ---- Checks ---- */
 
@@ -162,8 +163,8 @@ static bool is_same_seek(const struct coordinator *c,
         bool is_same_shard = span_equal(item->topic, topic->name) &&
                              shard_requests_seek_partition(item, topic) == shard->partition;
         bool is_same_offset = item->offset < 0 || item->offset == shard->offset;
-        bool is_same_metadata = item->is_cursor == shard->is_cursor &&
-                                span_compare(item->metadata, shard->metadata) == 0;
+        bool is_same_kind = item->kind == POSITION_UNSTATED || item->kind == shard->kind;
+        bool is_same_metadata = is_same_kind && span_compare(item->metadata, shard->metadata) == 0;
         bool is_same_position = is_same_offset && is_same_metadata;
         if (!is_same_shard || !is_same_position || item->is_finished != shard->is_finished) {
             return false;

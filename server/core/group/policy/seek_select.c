@@ -3,6 +3,7 @@
 #include "server/core/group/policy/seek_request.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
+#include "server/core/state/group/position.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -88,6 +89,16 @@ static int64_t offset_for_cursor(const struct group_slot *slot,
     return has_final_end ? 0 : row->offset;
 }
 
+/* A text without a kind may be some worker's only position, so it is protected as a cursor. */
+static int8_t kind_of(const struct group_seek_request_offset *item, const struct topic *topic)
+{
+    if (item->kind != POSITION_UNSTATED) {
+        return item->kind;
+    }
+    bool has_text = offset_metadata_decode(item->metadata).text.len > 0;
+    return has_text && !topic->is_upstream ? POSITION_CURSOR : POSITION_OFFSET;
+}
+
 static struct request_error add_shard(struct coordinator *c,
                                       struct request *req,
                                       const struct group_seek_request_offset *item,
@@ -104,6 +115,8 @@ static struct request_error add_shard(struct coordinator *c,
         return unknown_shard(req, item, NULL);
     }
     int32_t partition = shard_requests_seek_partition(item, topic);
+    /* A text without a kind may just as well be a note, so it must not replace a cursor. */
+    bool states_cursor = item->kind == POSITION_CURSOR;
     struct seek_shard shard = {
         .topic = topic->id,
         .partition = partition,
@@ -112,8 +125,8 @@ static struct request_error add_shard(struct coordinator *c,
         .metadata = item->metadata,
         .is_finished = item->is_finished,
         .previous_metadata = SPAN_EMPTY,
-        .is_cursor = item->is_cursor,
-        .discards_cursor = item->discards_cursor,
+        .kind = kind_of(item, topic),
+        .may_replace_cursor = states_cursor || item->discards_cursor,
     };
     if (partition < 0 || group_seek_topic(c->state, &shard) == NULL) {
         return unknown_shard(req, item, topic);
@@ -125,13 +138,13 @@ static struct request_error add_shard(struct coordinator *c,
                                      "finished. Nothing was changed.",
                                      RESPONSE_SPAN(item->topic));
     }
-    if (item->is_cursor && topic->is_upstream) {
+    if (states_cursor && topic->is_upstream) {
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
             "\"%.*s\" is a topic of Kafka, which has no cursors. Seek to an offset.",
             RESPONSE_SPAN(topic->name));
     }
-    if (item->is_cursor && item->offset < 0) {
+    if (states_cursor && item->offset < 0) {
         shard.offset =
             offset_for_cursor(state_group(c->state, request->group_id), topic, partition);
     }

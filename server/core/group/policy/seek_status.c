@@ -7,6 +7,7 @@
 #include "server/core/request/authorize.h"
 #include "server/core/request/change_set.h"
 #include "server/core/request/read_barrier.h"
+#include "server/core/state/group/position.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -38,8 +39,9 @@ static struct group_seek_response_offset describe_shard(struct arena *arena,
         .offset = shard.offset,
         .previous = shard.previous,
         .previous_metadata = arena_copy(arena, shard.previous_metadata),
-        .previous_is_cursor = shard.previous_is_cursor,
-        .cursor_metadata = arena_copy(arena, shard.is_cursor ? shard.metadata : SPAN_EMPTY),
+        .previous_kind = shard.previous_kind,
+        .cursor_metadata =
+            arena_copy(arena, shard.kind == POSITION_CURSOR ? shard.metadata : SPAN_EMPTY),
         .is_finished = shard.is_finished,
         .previous_finished = shard.was_finished,
         .owner = SPAN_NULL,

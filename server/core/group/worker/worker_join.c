@@ -19,8 +19,6 @@ static struct span null_if_empty(struct span text)
 static struct record_consumer_member record_of(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
-    /* In the record, a capacity of 0 would mean that the member is no worker. */
-    int32_t capacity = request->capacity == 0 ? STORED_CAPACITY_ZERO : request->capacity;
     struct span user = principal_is_user(hb->req->principal) ? hb->req->principal->name : SPAN_NULL;
     return (struct record_consumer_member){
         .group = hb->runtime->slot->committed->id,
@@ -34,7 +32,8 @@ static struct record_consumer_member record_of(const struct worker_heartbeat *hb
         .rebalance_timeout_ms = request->release_ms,
         .topics = request->topics,
         .topics_count = request->topics_count,
-        .capacity = capacity,
+        .is_worker = true,
+        .capacity = request->capacity,
         .address = null_if_empty(request->address),
         .process = null_if_empty(request->process),
         .user = user,

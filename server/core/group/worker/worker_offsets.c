@@ -88,30 +88,36 @@ static int64_t stored_offset(const struct offset_row *row)
     return row == NULL ? 0 : max(row->offset, 0);
 }
 
-/* The metadata to store for [entry]. A worker that only repeats its offset has not moved, so the
- * shard keeps its cursor or start time. */
-static struct span metadata_of(const struct worker_heartbeat *hb,
-                               struct shard_id id,
-                               const struct offset_row *row,
-                               const struct worker_offset *entry)
+/* The position to store for [entry]. A worker that only repeats its offset has not moved, so the
+ * shard keeps its metadata, such as a cursor or a start time. */
+static struct position reported_position(const struct worker_heartbeat *hb,
+                                         struct shard_id id,
+                                         const struct offset_row *row,
+                                         const struct worker_offset *entry)
 {
     struct span metadata = offset_metadata_encode(hb->scratch, entry->time_ms, entry->text);
-    if (metadata.len > 0 || entry->offset != stored_offset(row)) {
-        return metadata;
+    if (metadata.len == 0 && entry->offset == stored_offset(row)) {
+        return position_of(hb->group, id.topic, id.partition, hb->scratch);
     }
-    return position_of(hb->group, id.topic, id.partition, hb->scratch).metadata;
+
+    struct position position = {.offset = entry->offset, .metadata = metadata};
+    if (entry->text.len > 0) {
+        position.kind = entry->is_cron_status ? POSITION_CRON : POSITION_CURSOR;
+    }
+    return position;
 }
 
 /* Whether writing the offset would change nothing. [row] may be NULL. */
 static bool is_stored(const struct worker_heartbeat *hb,
+                      const struct topic *topic,
                       const struct offset_row *row,
                       const struct record_worker_offset *progress)
 {
-    if (row == NULL || row->offset != progress->offset) {
+    if (row == NULL || row->offset != progress->offset || has_record_in_flight(hb)) {
         return false;
     }
-    return !has_record_in_flight(hb) &&
-           span_compare(offset_row_metadata(row), progress->metadata) == 0;
+    return span_compare(offset_row_metadata(row), progress->metadata) == 0 &&
+           offset_row_kind(row) == position_kind_after_save(hb->group, topic, progress);
 }
 
 /* Returns the start of an entry for the shard, which the worker holds. */
@@ -138,11 +144,13 @@ static const char *add_offset(struct collector *collector,
         return offset_row_is_finished(row) ? NULL : "The offset is below the stored one.";
     }
 
+    struct position position = reported_position(hb, id, row, entry);
     struct record_worker_offset progress = entry_for(id, entry->owner_epoch);
     progress.offset = entry->offset;
-    progress.metadata = metadata_of(hb, id, row, entry);
+    progress.metadata = position.metadata;
+    progress.text_kind = (int8_t)position.kind;
     /* Workers repeat their offsets, and an idle one should cost no log entry. */
-    if (is_stored(hb, row, &progress)) {
+    if (is_stored(hb, id.topic, row, &progress)) {
         return NULL;
     }
 

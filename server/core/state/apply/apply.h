@@ -31,7 +31,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_shards_sealed, apply_ends_reported, apply_shards_retired, apply_shards_granted,
     apply_group_start, apply_topics_started, apply_group_upgraded, apply_consumer_member,
     apply_consumer_removed, apply_consumer_fenced, apply_consumer_target, apply_consumer_current,
-    apply_consumer_patterns, apply_group_downgraded, apply_consumer_imbalance;
+    apply_consumer_patterns, apply_group_downgraded, apply_consumer_rebalance;
 
 apply_fn apply_part, apply_group_claimed, apply_group_policy, apply_seek_begun, apply_seek_ended;
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten, apply_outage_ended;

@@ -22,11 +22,6 @@ static bool ids_are_valid(const struct group *group,
            span_equal(old->instance_id, record->instance_id);
 }
 
-static bool is_worker(const struct record_consumer_member *record)
-{
-    return record->capacity != 0; /* see STORED_CAPACITY_ZERO */
-}
-
 static struct consumer_worker worker_of(const struct record_consumer_member *record)
 {
     return (struct consumer_worker){
@@ -118,7 +113,7 @@ static void put(struct apply *apply,
     struct consumer_subscription subscription = subscription_of(&state->arena, record);
     struct consumer_worker worker = worker_of(record);
     struct consumer_member consumer = {.subscription = &subscription,
-                                       .worker = is_worker(record) ? &worker : NULL,
+                                       .worker = record->is_worker ? &worker : NULL,
                                        .is_classic = record->is_classic};
     struct member_state fields = state_of(record);
     fields.consumer = &consumer;
@@ -178,7 +173,7 @@ void apply_consumer_member(struct apply *apply, const void *body)
 
     struct group *group = state_edit_group(state, slot);
     group_edit_ext(group)->empty_since_ms = -1;
-    if (is_worker(record)) {
+    if (record->is_worker) {
         /* The note is only made for the group's first worker, so it precedes the flag. */
         lost_offsets_note_start(state, group);
         group->had_workers = true;
@@ -186,7 +181,7 @@ void apply_consumer_member(struct apply *apply, const void *body)
     put(apply, group, old, record);
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(state, group, count);
-    if (is_worker(record)) {
+    if (record->is_worker) {
         apply_start_joined(state, slot, record);
     }
 }
@@ -226,16 +221,14 @@ void apply_consumer_fenced(struct apply *apply, const void *body)
         return;
     }
 
-    int8_t cause = record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause;
-    bool is_replaced = record->cause == CAUSE_JOIN; /* another worker has taken the name */
     for (int32_t i = 0; i < record->members_count; i++) {
         const struct member *old = group_member_by_id(group, record->members[i]);
         if (old == NULL) {
             continue;
         }
         struct member_state fields = member_state_of(old);
-        rebalance_tracker_cause(apply->state, group, cause, &fields);
-        consumer_fence_member(&apply->state->cow, group, old, is_replaced);
+        rebalance_tracker_cause(apply->state, group, record->cause, &fields);
+        consumer_fence_member(&apply->state->cow, group, old, record->is_replaced);
     }
 
     /* A fenced member subscribes to nothing, yet keeps the group from being empty. Retention

@@ -125,9 +125,9 @@ void apply_consumer_target(struct apply *apply, const void *body)
     state_account_group(state, group, group->members_count);
 }
 
-void apply_consumer_imbalance(struct apply *apply, const void *body)
+void apply_consumer_rebalance(struct apply *apply, const void *body)
 {
-    const struct record_consumer_imbalance *record = body;
+    const struct record_consumer_rebalance *record = body;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
     if (slot == NULL) {
         return;
@@ -137,13 +137,12 @@ void apply_consumer_imbalance(struct apply *apply, const void *body)
     }
 
     struct group *group = state_edit_group(apply->state, slot);
-    const struct member *failing = group_member_by_id(group, record->failing_member);
-    if (failing == NULL) {
-        int8_t cause = record->cause == CAUSE_NONE ? CAUSE_LOAD : record->cause;
-        rebalance_tracker_cause(apply->state, group, cause, NULL);
+    const struct member *member = group_member_by_id(group, record->member);
+    if (member == NULL) {
+        rebalance_tracker_cause(apply->state, group, record->cause, NULL);
     } else {
-        struct member_state trigger = member_state_of(failing);
-        rebalance_tracker_cause(apply->state, group, CAUSE_FAILURE, &trigger);
+        struct member_state trigger = member_state_of(member);
+        rebalance_tracker_cause(apply->state, group, record->cause, &trigger);
     }
     apply_consumer_set_epoch(apply, group, record->epoch);
     state_account_group(apply->state, group, group->members_count);

@@ -132,7 +132,7 @@ static bool has_begun_reading(const struct group *group, const struct topic *top
     }
     for (int32_t partition = 0; partition < topic->partitions_count; partition++) {
         const struct offset_row *row = offsets_find(&group->offsets, topic->id, partition);
-        bool has_cursor = row != NULL && offset_row_is_cursor(row);
+        bool has_cursor = offset_row_kind(row) == POSITION_CURSOR;
         if (has_cursor || offset_row_is_finished(row)) {
             return true;
         }

@@ -226,9 +226,9 @@ void apply_group_routed(struct apply *apply, const void *body)
     }
 }
 
-/* Routes a group to Roster, whatever stage the import leaves it in. [takes]: this record completes
- * the import, and with it any move. Returns an error code. */
-static int16_t route_import(struct state *state, struct span name, bool takes)
+/* Routes a group to Roster, whatever stage the import leaves it in. [is_final]: this record
+ * completes the import, and with it any move. Returns an error code. */
+static int16_t route_import(struct state *state, struct span name, bool is_final)
 {
     enum group_route_kind old = group_routes_kind(state, name);
     enum group_route_kind kind = stored_kind(state, name, GROUP_ROUTE_ROSTER);
@@ -240,7 +240,7 @@ static int16_t route_import(struct state *state, struct span name, bool takes)
     }
 
     /* The route of a move must stay until the record that completes the import. */
-    bool may_replace = takes || old == GROUP_ROUTE_NONE;
+    bool may_replace = is_final || old == GROUP_ROUTE_NONE;
     if (kind != old && may_replace) {
         uint64_t id = state->next_id++;
         group_routes_put(state, id, name, kind, SPAN_EMPTY);
@@ -293,7 +293,7 @@ static void merge(struct apply *apply, const struct record_offsets_copied *recor
     each_item(item, record->topics, record->topics_count, merge_item);
 
     /* With a new [since], the group no longer counts as restored or stale. */
-    if (record->takes) {
+    if (record->is_final) {
         struct group_cutover cutover = *group_cutover_of(slot->committed);
         cutover.since = apply->state->totals.index;
         set_cutover(apply->state, slot, cutover);
@@ -318,7 +318,7 @@ void apply_offsets_copied(struct apply *apply, const void *body)
         apply->result.error = KAFKA_DUPLICATE_RESOURCE;
         return;
     }
-    apply->result.error = route_import(state, slot->committed->name, record->takes);
+    apply->result.error = route_import(state, slot->committed->name, record->is_final);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
@@ -327,7 +327,7 @@ void apply_offsets_copied(struct apply *apply, const void *body)
     each_item(item, record->topics, record->topics_count, copy_item);
 
     struct group_cutover cutover = {.stage = CUTOVER_COPIED};
-    if (record->takes) {
+    if (record->is_final) {
         cutover.stage = CUTOVER_TAKEN;
         cutover.since = state->totals.index;
         cutover.mirrored = state->totals.index; /* the copied offsets need not be written back */
@@ -424,25 +424,62 @@ static bool is_mirrored(const struct item *item)
     return !group_cutover_needs_mirror(item->slot->committed, item->row);
 }
 
-static bool is_of_series(const struct item *item)
+/* Whether each row has the series with which the commit was written to Kafka, if it was. */
+static bool has_same_series(const struct group *group, const struct record_pending_topic *topic)
 {
-    /* This record's offset field carries a series; 0: the commit was not written to Kafka yet. */
-    uint64_t series = (uint64_t)item->from->offset;
-    if (series == 0) {
-        return true;
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct record_pending_partition *pending = &topic->partitions[i];
+        if (pending->series == 0) {
+            continue;
+        }
+        const struct offset_row *row =
+            offsets_find(&group->offsets, topic->topic, ranges_bounded(pending->partition));
+        if (row == NULL || offset_row_series(row) != pending->series) {
+            return false;
+        }
     }
-    return item->row != NULL && offset_row_series(item->row) == series;
+    return true;
 }
 
 /* False if a plain commit or a deletion has intervened since the gateway's check. */
-static bool can_mark(struct item item, const struct record_offsets_pending *record)
+static bool can_mark(struct item item,
+                     const struct record_offsets_pending *record,
+                     const struct record_offsets *commit)
 {
     /* Marking an unmirrored row would keep it from Kafka, where an abort falls back to it. */
-    if (!each_item(item, record->topics, record->topics_count, is_mirrored)) {
+    if (!each_item(item, commit->topics, commit->topics_count, is_mirrored)) {
         return false;
     }
     /* With another series, the outcome in the ledger would be ignored. */
-    return each_item(item, record->topics, record->topics_count, is_of_series);
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        if (!has_same_series(item.slot->committed, &record->topics[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The transaction is validated like a commit to the same partitions. Only Kafka has its offsets. */
+static struct record_offsets as_commit(struct arena *arena,
+                                       const struct record_offsets_pending *record)
+{
+    struct record_offsets commit = {
+        .member = record->member,
+        .generation = record->generation,
+        .topics = arena_alloc(arena, (size_t)record->topics_count * sizeof *commit.topics),
+        .topics_count = record->topics_count,
+    };
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        const struct record_pending_topic *topic = &record->topics[i];
+        struct record_offset *offsets =
+            arena_alloc(arena, (size_t)topic->partitions_count * sizeof *offsets);
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            offsets[k].partition = topic->partitions[k].partition;
+        }
+        commit.topics[i] = (struct record_topic_offsets){
+            .topic = topic->topic, .offsets = offsets, .offsets_count = topic->partitions_count};
+    }
+    return commit;
 }
 
 static bool mark_item(const struct item *item)
@@ -469,21 +506,18 @@ void apply_offsets_pending(struct apply *apply, const void *body)
         return;
     }
 
-    struct record_offsets commit = {.member = record->member,
-                                    .generation = record->generation,
-                                    .topics = record->topics,
-                                    .topics_count = record->topics_count};
+    struct record_offsets commit = as_commit(&state->arena, record);
     struct item item = {.state = state, .slot = slot};
     apply->result.error = apply_validate_transaction(state, slot->committed, &commit);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
-    if (!can_mark(item, record)) {
+    if (!can_mark(item, record, &commit)) {
         apply->result.error = KAFKA_UNSTABLE_OFFSET_COMMIT; /* the gateway starts over */
         return;
     }
 
-    each_item(item, record->topics, record->topics_count, mark_item);
+    each_item(item, commit.topics, commit.topics_count, mark_item);
     if (slot->committed->members_count == 0) {
         standalone_commits_add(&slot->standalone, state->totals.stamp_ms);
     }

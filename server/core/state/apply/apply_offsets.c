@@ -146,7 +146,7 @@ static void put_row(struct state *state,
         .commit_ms = commit_ms,
         .expire_ms = expiry_of(commit_ms, record->retention_ms),
         .version = state->totals.index,
-        .is_cursor = from->is_cursor,
+        .kind = from->kind,
         .is_skipped = from->is_skipped,
         .metadata = from->metadata,
         .is_finished = is_finished,
@@ -164,7 +164,7 @@ static void put_row(struct state *state,
             .new_offset = from->offset,
             .old_ms = old.commit_ms,
             .new_ms = commit_ms,
-            .erases_cursor = old.is_cursor && !from->is_cursor,
+            .erases_cursor = old.is_cursor && from->kind != POSITION_CURSOR,
         };
         state->events.offset_replaced(state->events_ctx, &overwrite);
     }

@@ -65,7 +65,7 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
             .commit_ms = -1,
             .metadata = shard->metadata,
             .is_finished = shard->is_finished,
-            .is_cursor = shard->is_cursor,
+            .kind = shard->kind,
         };
         commit.topics[commit.topics_count++] = (struct record_topic_offsets){
             .topic = topic->id, .offsets = &offsets[i], .offsets_count = 1};

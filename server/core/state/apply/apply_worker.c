@@ -40,8 +40,7 @@ static void store(struct state *state,
     if (span_is_null(reported->metadata)) {
         saved = position_of(group, shard_topic, partition, &state->arena);
     } else {
-        saved.is_cursor = position_saves_cursor(group, shard_topic, partition, reported->offset,
-                                                reported->metadata);
+        saved.kind = position_kind_after_save(group, shard_topic, reported);
     }
     struct record_offset offset = {.partition = reported->partition,
                                    .offset = goes_back ? row->offset : reported->offset,
@@ -49,7 +48,7 @@ static void store(struct state *state,
                                    .leader_epoch = -1,
                                    .commit_ms = -1,
                                    .metadata = saved.metadata,
-                                   .is_cursor = saved.is_cursor};
+                                   .kind = (int8_t)saved.kind};
     struct record_topic_offsets topic = {
         .topic = reported->topic, .offsets = &offset, .offsets_count = 1};
     struct record_offsets commit = {

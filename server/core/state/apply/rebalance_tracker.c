@@ -237,7 +237,7 @@ void rebalance_tracker_generation(struct state *state,
         }
     }
 
-    const struct member *awaited = group_member_by_id(group, record->awaited);
+    const struct member *awaited = group_member_by_id(group, record->awaited_member);
     if (awaited != NULL) {
         rebalance_edit_set_awaited(&edit, awaited, (struct range){0});
     }

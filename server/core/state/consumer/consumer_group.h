@@ -79,9 +79,6 @@ struct consumer_worker {
     uint64_t version; /* 0: no assignment yet */
 };
 
-/* A capacity of 0 in records and snapshots, where 0 means that the member is not a worker. */
-enum { STORED_CAPACITY_ZERO = -1 };
-
 /* Stored inside the member's allocation, as is [worker] with its strings. */
 struct consumer_member {
     /* The subscription: set by the records consumer_begun and consumer_member. */

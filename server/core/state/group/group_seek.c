@@ -120,7 +120,7 @@ const struct seek_shard *group_seek_erased_cursor(const struct state *state,
 {
     for (int32_t i = 0; i < seek->shards_count; i++) {
         const struct seek_shard *shard = &seek->shards[i];
-        if (shard->is_cursor || shard->discards_cursor) {
+        if (shard->may_replace_cursor) {
             continue;
         }
         const struct topic *topic = group_seek_topic(state, shard);
@@ -139,7 +139,7 @@ void group_seek_save_previous(const struct group *group,
     struct position position = position_of(group, topic, shard->partition, arena);
     shard->previous = position.offset;
     shard->previous_metadata = position.metadata;
-    shard->previous_is_cursor = position.is_cursor;
+    shard->previous_kind = (int8_t)position.kind;
     shard->was_finished =
         offset_row_is_finished(offsets_find(&group->offsets, topic->id, shard->partition));
 }
@@ -199,9 +199,9 @@ static uint64_t hash_of(uint64_t group, const struct seek_state *seek)
         hash = hash_span(hash, shard->metadata);
         hash += (uint64_t)shard->is_finished << 1 | shard->was_finished;
         hash = hash_span(hash, shard->previous_metadata);
-        hash = hash_word(hash, shard->is_cursor);
-        hash = hash_word(hash, shard->previous_is_cursor);
-        hash = hash_word(hash, shard->discards_cursor);
+        hash = hash_word(hash, (uint8_t)shard->kind);
+        hash = hash_word(hash, (uint8_t)shard->previous_kind);
+        hash = hash_word(hash, shard->may_replace_cursor);
     }
     return hash_end(hash);
 }

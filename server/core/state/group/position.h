@@ -6,20 +6,31 @@
  * the group's start does (group_start.h). Roster cannot compute either from an offset, so an
  * operator must ask to discard them: R31 (seeks).
  *
+ * Each position has a kind (enum position_kind), which whoever saves it states. A text without a
+ * stated kind is a cursor, since that is the kind which is protected.
+ *
  * In each function, the partition must exist in the topic. */
 #ifndef SERVER_CORE_STATE_GROUP_POSITION_H
 #define SERVER_CORE_STATE_GROUP_POSITION_H
 
 #include "server/core/state/offsets/offset_metadata.h"
+#include "server/core/state/offsets/offsets.h"
+
+/* In a request for a seek, in place of a kind. It is never stored. */
+enum { POSITION_UNSTATED = -1 };
 
 struct group;
+struct record_worker_offset;
 struct topic;
 
 struct position {
     int64_t offset;       /* -1: none */
     struct span metadata; /* without an offset, it has the group's start time, if there is one */
-    bool is_cursor;       /* the metadata is a cursor or a start time that must not be erased */
+    enum position_kind kind;
 };
+
+/* The name in the HTTP APIs. */
+const char *position_kind_name(enum position_kind kind);
 
 /* The metadata is a copy in [arena]. */
 struct position position_of(const struct group *group,
@@ -27,14 +38,13 @@ struct position position_of(const struct group *group,
                             int32_t partition,
                             struct arena *arena);
 
-/* The same as position_of().is_cursor. */
+/* Whether position_of() has the kind POSITION_CURSOR. */
 bool position_is_cursor(const struct group *group, const struct topic *topic, int32_t partition);
 
-/* Whether the position is a cursor once the shard's worker has saved [metadata] at [offset]. */
-bool position_saves_cursor(const struct group *group,
-                           const struct topic *topic,
-                           int32_t partition,
-                           int64_t offset,
-                           struct span metadata);
+/* The position's kind once a worker has saved [saved], whose metadata must not be null. Its
+ * text_kind applies only if the metadata has a text. */
+enum position_kind position_kind_after_save(const struct group *group,
+                                            const struct topic *topic,
+                                            const struct record_worker_offset *saved);
 
 #endif

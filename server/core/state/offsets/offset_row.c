@@ -15,7 +15,7 @@ struct offset_ext {
     uint32_t len : LEN_BITS;
     uint32_t authority : AUTHORITY_BITS;
     uint32_t is_finished : 1;
-    bool is_cursor;
+    int8_t kind;
     bool is_skipped;
     uint8_t metadata[];
 };
@@ -54,10 +54,13 @@ struct span offset_row_metadata(const struct offset_row *row)
     return ext == NULL ? SPAN_EMPTY : span_of(ext->metadata, ext->len);
 }
 
-bool offset_row_is_cursor(const struct offset_row *row)
+enum position_kind offset_row_kind(const struct offset_row *row)
 {
+    if (row == NULL) {
+        return POSITION_OFFSET;
+    }
     const struct offset_ext *ext = ext_of(row);
-    return ext != NULL && ext->is_cursor;
+    return ext == NULL ? POSITION_OFFSET : (enum position_kind)ext->kind;
 }
 
 bool offset_row_is_skipped(const struct offset_row *row)
@@ -95,6 +98,19 @@ bool offset_row_is_finished(const struct offset_row *row)
     return ext != NULL && ext->is_finished;
 }
 
+static int8_t stored_kind(const struct offset_value *value)
+{
+    if (value->metadata.len == 0) {
+        return POSITION_OFFSET;
+    }
+    /* No correct leader writes an unknown kind. As a cursor, its text cannot be erased by mistake.
+     */
+    if (value->kind < 0 || value->kind >= POSITION_KINDS) {
+        return POSITION_CURSOR;
+    }
+    return value->kind;
+}
+
 static struct offset_ext *ext_new(const struct cow *cow, const struct offset_value *value)
 {
     size_t len = value->metadata.len;
@@ -105,7 +121,7 @@ static struct offset_ext *ext_new(const struct cow *cow, const struct offset_val
         .expire_ms =
             value->authority == AUTHORITY_ROSTER ? value->expire_ms : (int64_t)value->series,
         .leader_epoch = value->leader_epoch,
-        .is_cursor = value->is_cursor && len > 0,
+        .kind = stored_kind(value),
         .cow_epoch = cow->current,
         .len = (uint32_t)len & ((1u << LEN_BITS) - 1),
         .authority = value->authority & ((1u << AUTHORITY_BITS) - 1),
@@ -168,7 +184,7 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
     hash = hash_word(hash, (uint64_t)offset_row_commit_ms(row));
     hash += offset_row_is_skipped(row);
     hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
-    hash += offset_row_is_cursor(row);
+    hash += offset_row_kind(row);
     hash = hash_word(hash, offset_row_version(row));
     hash += offset_row_authority(row) + (offset_row_series(row) << AUTHORITY_BITS);
     hash = hash_span(hash, offset_row_metadata(row));

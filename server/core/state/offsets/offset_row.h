@@ -27,7 +27,7 @@ struct offset_value {
     struct span metadata;
     bool is_finished;
     bool is_skipped;
-    bool is_cursor; /* only with metadata */
+    int8_t kind; /* enum position_kind; ignored without metadata */
 };
 
 static inline bool offset_row_is_packed(const struct offset_row *row)

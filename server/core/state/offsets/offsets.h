@@ -35,13 +35,22 @@ enum { OFFSET_SERIES_BITS = 48 };
 /* 0: the row is AUTHORITY_ROSTER. */
 uint64_t offset_row_series(const struct offset_row *row);
 
+/* What the metadata of an offset means (group/position.h). Its writer states that, so nothing is
+ * concluded from the text. Records and snapshots store these numbers. */
+enum position_kind {
+    POSITION_OFFSET, /* The offset is the position, and any metadata is only a note. */
+    POSITION_CURSOR, /* The metadata is the position: a cursor or a start time. */
+    POSITION_CRON,   /* The offset is the position, and the metadata is a cron job's status. */
+    POSITION_KINDS,
+};
+
 int32_t offset_row_leader_epoch(const struct offset_row *row); /* -1: none */
 /* The batch timestamp, or the one given in OffsetCommit v1. */
 int64_t offset_row_commit_ms(const struct offset_row *row);
 enum offset_authority offset_row_authority(const struct offset_row *row);
 struct span offset_row_metadata(const struct offset_row *row);
-/* Whether the metadata is the position, rather than the offset (group/position.h). */
-bool offset_row_is_cursor(const struct offset_row *row);
+/* POSITION_OFFSET if [row] is NULL or has no metadata. */
+enum position_kind offset_row_kind(const struct offset_row *row);
 /* Whether a start at latest that takes several records has stored this end of a parent. Its later
  * records must tell that from an end that the group has read to: R34 (start). */
 bool offset_row_is_skipped(const struct offset_row *row);

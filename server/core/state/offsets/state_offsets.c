@@ -64,7 +64,7 @@ struct offset_before state_put_offset(struct state *state,
         row = offsets_edit(&state->cow, offsets, at);
         old = (struct offset_before){
             .was_there = true,
-            .is_cursor = offset_row_is_cursor(row),
+            .is_cursor = offset_row_kind(row) == POSITION_CURSOR,
             .offset = row->offset,
             .commit_ms = offset_row_commit_ms(row),
         };

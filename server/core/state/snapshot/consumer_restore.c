@@ -183,9 +183,8 @@ static struct member *new_member(struct cow *cow,
                                      .capacity = max(row->capacity, 0),
                                      .starts_latest = row->starts_latest,
                                      .first_version = row->first_version};
-    bool is_worker = row->capacity != 0; /* see STORED_CAPACITY_ZERO */
     struct consumer_member consumer = {.subscription = &subscription,
-                                       .worker = is_worker ? &worker : NULL,
+                                       .worker = row->is_worker ? &worker : NULL,
                                        .is_classic = row->is_classic};
     struct member_state whole = member_state_of(base);
     whole.consumer = &consumer;

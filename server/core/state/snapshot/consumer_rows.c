@@ -40,15 +40,6 @@ static struct snapshot_assigned_range *held_rows(struct assigned_ranges ranges, 
     return rows;
 }
 
-/* In a row, a capacity of 0 means that the member is not a worker. */
-static int32_t stored_capacity(const struct consumer_member *consumer)
-{
-    if (consumer->worker == NULL) {
-        return 0;
-    }
-    return consumer->worker->capacity == 0 ? STORED_CAPACITY_ZERO : consumer->worker->capacity;
-}
-
 struct snapshot_consumer_member consumer_member_row(const struct member *member,
                                                     struct arena *arena)
 {
@@ -78,7 +69,8 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
         .target_count = target.count,
         .former = ranges_write(arena, former.at, former.count),
         .former_count = former.count,
-        .capacity = stored_capacity(consumer),
+        .is_worker = consumer->worker != NULL,
+        .capacity = worker->capacity,
         .address = worker->address,
         .user = worker->user,
         .process = worker->process,

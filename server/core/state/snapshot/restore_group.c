@@ -135,11 +135,11 @@ static void restore_ext(struct cow *cow, struct group *group, const struct snaps
         struct group_cutover cutover = {
             .stage = (uint8_t)row->cutover_stage,
             .transacts = row->transacts,
-            .since = row->since,
-            .changed = row->changed,
-            .erased = row->erased,
-            .reset = row->reset,
-            .mirrored = row->mirrored,
+            .since = row->imported_index,
+            .changed = row->changed_index,
+            .erased = row->erased_index,
+            .reset = row->reset_index,
+            .mirrored = row->mirrored_index,
             .mirrored_ms = row->mirrored_ms,
         };
         group_cutover_set(group, cutover);
@@ -327,7 +327,7 @@ bool restore_offsets(struct snapshot_reader *restore, const void *body)
             .commit_ms = from->commit_ms,
             .expire_ms = from->expire_ms,
             .version = from->version,
-            .is_cursor = from->is_cursor,
+            .kind = from->kind,
             .is_skipped = from->is_skipped,
             .metadata = from->metadata,
             .authority = (enum offset_authority)from->authority,

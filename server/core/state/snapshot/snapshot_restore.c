@@ -23,7 +23,7 @@ static bool restore_header(struct snapshot_reader *restore, const void *body)
     struct state *state = restore->state;
     state->totals.index = row->index;
     state->totals.epoch_base = row->epoch_base;
-    state->totals.outage = row->outage;
+    state->totals.outage = row->outage_index;
     state->totals.leader_time_ms = min(max(row->leader_time_ms, 0), INT64_MAX / 2);
     state->totals.owner_epoch = row->owner_epoch;
     state->totals.term = row->term;

@@ -194,7 +194,7 @@ static void send_seek(struct sim *sim, struct arena *arena)
         .name = stream_shard_name(seek.shard, arena),
         .offset = seek.position.offset,
         .metadata = offset_metadata_encode(arena, seek.position.time_ms, cursor),
-        .is_cursor = cursor.len > 0 || seek.position.time_ms >= 0,
+        .kind = cursor.len > 0 || seek.position.time_ms >= 0 ? POSITION_CURSOR : POSITION_OFFSET,
         .discards_cursor = seek.discards_cursor,
         .is_finished = seek.position.is_finished,
     };

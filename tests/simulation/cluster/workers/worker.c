@@ -204,8 +204,10 @@ static void report(struct sim *sim, struct worker *worker, struct worker_heartbe
             owned_shard->stop_ms = gives_back ? sim->now_ms : owned_shard->stop_ms;
         }
         if (owned_shard->epoch != 0 && owned_shard->offset >= 0) {
-            request->offsets[request->offsets_count++] = (struct worker_offset){
-                worker_set_shard(s), owned_shard->epoch, owned_shard->offset, -1, SPAN_EMPTY};
+            request->offsets[request->offsets_count++] =
+                (struct worker_offset){worker_set_shard(s), owned_shard->epoch,
+                                       owned_shard->offset, -1,
+                                       SPAN_EMPTY,          false};
         }
         if ((worker->preparing >> s & 1) != 0 && is_busy) {
             request->ready[request->ready_count++] = worker_set_shard(s);

@@ -272,8 +272,10 @@ static void propose_move(struct coordinator *c,
         return;
     }
 
-    struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), move->from->id,
-                                             CAUSE_NONE};
+    struct record_consumer_rebalance bump = {.group = group->id,
+                                             .epoch = batch_next_epoch(runtime),
+                                             .cause = CAUSE_FAILURE,
+                                             .member = move->from->id};
     struct record_member_target targets[] = {
         edit_target(c, group, move->from, &moved, REMOVE_SHARDS),
         edit_target(c, group, move->to, &moved, ADD_SHARDS),
@@ -290,7 +292,7 @@ static void propose_move(struct coordinator *c,
     struct buf records = BUF_EMPTY;
     /* An epoch has only one target (guarantee 2), so the edit needs a new epoch. Both are in one
      * proposal, or the assignor would run for that epoch. */
-    record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
+    record_append(&records, RECORD_CONSUMER_REBALANCE, &bump);
     record_append(&records, RECORD_CONSUMER_TARGET, &target);
     if (target.pending_cause == CAUSE_WARMUP) {
         target_request(c, runtime, CAUSE_WARMUP); /* the plan may defer a move of these shards */

@@ -266,7 +266,10 @@ static void append_removed(struct coordinator *c,
                 .members = record.members,
                 .members_count = record.members_count,
                 .epoch = record.epoch,
-                .cause = record.cause == CAUSE_OPERATOR ? CAUSE_NONE : record.cause};
+                .cause = record.cause,
+                /* A join removes a member only by taking its name. */
+                .is_replaced = record.cause == CAUSE_JOIN,
+            };
             record_append(&runtime->consumer->batch.records, RECORD_CONSUMER_FENCED, &fenced);
         } else {
             record_append(&runtime->consumer->batch.records, RECORD_CONSUMER_REMOVED, &record);

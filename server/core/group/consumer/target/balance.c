@@ -168,9 +168,9 @@ void balance_on_trial_done(struct coordinator *c, struct group_runtime *runtime,
         /* The target of the new epoch makes the moves. If the proposal fails, the next round
          * retries. */
         struct buf records = BUF_EMPTY;
-        struct record_consumer_imbalance record = {.group = job->group,
-                                                   .epoch = batch_next_epoch(runtime)};
-        record_append(&records, RECORD_CONSUMER_IMBALANCE, &record);
+        struct record_consumer_rebalance record = {
+            .group = job->group, .epoch = batch_next_epoch(runtime), .cause = CAUSE_LOAD};
+        record_append(&records, RECORD_CONSUMER_REBALANCE, &record);
         pending_write_propose(c, runtime, &records, on_epoch_bumped, NULL);
     }
     job_free(job);

@@ -124,10 +124,10 @@ static void on_not_raised(struct coordinator *c,
 static void raise_epoch(struct coordinator *c, struct group_runtime *runtime)
 {
     struct buf records = BUF_EMPTY;
-    struct record_consumer_imbalance record = {.group = runtime->slot->committed->id,
+    struct record_consumer_rebalance record = {.group = runtime->slot->committed->id,
                                                .epoch = batch_next_epoch(runtime),
                                                .cause = (int8_t)runtime->consumer->requested};
-    record_append(&records, RECORD_CONSUMER_IMBALANCE, &record);
+    record_append(&records, RECORD_CONSUMER_REBALANCE, &record);
     pending_write_propose(c, runtime, &records, on_raised, on_not_raised);
 }
 

@@ -186,7 +186,7 @@ Test(committed, a_group_with_members_or_native_offsets_does_not_move_to_kafka)
 {
     cr_assert_eq(put_cluster(), KAFKA_NONE);
     uint64_t group = state_fixture_group(&t, "g");
-    struct record_offsets_copied import = {.group = group, .takes = true};
+    struct record_offsets_copied import = {.group = group, .is_final = true};
     cr_assert_eq(state_fixture_put(&t, RECORD_OFFSETS_COPIED, &import).error, KAFKA_NONE);
     state_fixture_generation(&t, group, 1, (const char *[]){"m", NULL});
     cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, t.index), KAFKA_NON_EMPTY_GROUP);

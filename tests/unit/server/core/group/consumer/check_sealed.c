@@ -160,9 +160,9 @@ static void check_scan_among_new_topics(void)
         ensure(target().count == RUNS && scans.most <= 2 * LIMIT_SCAN_BATCH);
         watched_step();
         ensure(round > 0 || scans.count == 2); /* the second has begun behind the target */
-        apply(RECORD_CONSUMER_IMBALANCE,
-              &(struct record_consumer_imbalance){group("g")->id, group("g")->generation + 1, 0,
-                                                  CAUSE_NONE});
+        apply(RECORD_CONSUMER_REBALANCE,
+              &(struct record_consumer_rebalance){group("g")->id, group("g")->generation + 1,
+                                                  CAUSE_LOAD, 0});
     }
     end();
 }

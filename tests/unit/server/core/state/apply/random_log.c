@@ -188,7 +188,7 @@ static void put_offsets(struct random_log *h,
                 random_log_random(h, 2) == 0 ? SPAN_EMPTY : make_text(&texts, "note", h->index),
         };
         rows[i].is_finished = rows[i].offset % 5 == 0;
-        rows[i].is_cursor = rows[i].metadata.len > 0 && rows[i].offset % 7 == 0;
+        rows[i].kind = (int8_t)(rows[i].offset % POSITION_KINDS);
     }
     uint64_t member = 0;
     int32_t generation = group->generation;

@@ -76,7 +76,8 @@ static void put_removed(struct random_log *h, const struct group *group, struct 
                                              .epoch = group->generation + (below(h, 8) != 0),
                                              .cause = CAUSE_LEAVE};
     if (ids[1] % 4 == 0) {
-        struct record_consumer_fenced fenced = {group->id, ids, 3, record.epoch, 0};
+        struct record_consumer_fenced fenced = {group->id,      ids,  3, record.epoch,
+                                                CAUSE_OPERATOR, false};
         record_append(out, RECORD_CONSUMER_FENCED, &fenced);
     } else {
         record_append(out, RECORD_CONSUMER_REMOVED, &record);

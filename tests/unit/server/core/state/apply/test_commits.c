@@ -59,7 +59,7 @@ Test(commits, without_topics_leave_nothing_for_the_mirror)
     uint64_t g = state_fixture_group(&t, "g");
     state_fixture_put(&t, RECORD_KAFKA_CLUSTER,
                       &(struct record_kafka_cluster){.cluster_id = text("k")});
-    struct record_offsets_copied import = {.group = g, .takes = true};
+    struct record_offsets_copied import = {.group = g, .is_final = true};
     state_fixture_put(&t, RECORD_OFFSETS_COPIED, &import);
     struct record_offsets nothing = {.group = g, .generation = -1, .retention_ms = -1};
     cr_assert_eq(state_fixture_put(&t, RECORD_OFFSETS, &nothing).error, 0);

@@ -34,6 +34,21 @@ static struct apply_result put(const struct record_consumer_member *record)
     return state_fixture_put(&t, RECORD_CONSUMER_MEMBER, record);
 }
 
+/* end() checks that a snapshot keeps both. */
+Test(consumer_member, the_capacity_does_not_say_who_is_a_worker)
+{
+    uint64_t g = consumers_group(&t, "g");
+    struct record_consumer_member idle_worker = consumers_member_record(g, 2, "a");
+    idle_worker.is_worker = true;
+    const struct consumer_worker *worker = consumers_member(&t, g, put(&idle_worker).id)->worker;
+    cr_assert_not_null(worker);
+    cr_assert_eq(worker->capacity, 0);
+
+    struct record_consumer_member consumer = consumers_member_record(g, 3, "b");
+    consumer.capacity = 1;
+    cr_assert_null(consumers_member(&t, g, put(&consumer).id)->worker);
+}
+
 Test(consumer_member, a_group_begins_with_both_epochs_equal)
 {
     uint64_t g = state_fixture_group(&t, "g");
