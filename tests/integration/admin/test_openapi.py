@@ -8,6 +8,8 @@ import threading
 from tests.harness import base, consumers, groups, http_api
 from tests.harness.openapi import OpenApiChecks, body_for, needs_security, operations
 
+ACLS_MAX = 20_000
+
 
 class Conformance(OpenApiChecks, http_api.AdminTest):
     """Causes each (method, path, status) of the document, and compares the response with its
@@ -35,6 +37,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         )
 
     def test_all(self):
+        self.limits()
         cluster = self.start(3)
         base.settled(cluster)
         leader = cluster.wait_leader()
@@ -126,6 +129,25 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         *(("POST", "/v1/gateway/groups/{group}/move", s) for s in (200, 202)),
         *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503)),
     }
+
+    def limits(self):
+        limits = {"groups": 1, "partitions": 1, "percent.per.ip": 100}
+        cluster = self.start(1, {f"coordinator.max.{name}": n for name, n in limits.items()})
+        cluster.create_topic("jobs", 1)
+        with groups.connect(cluster, 1) as client:
+            client.commit("other", {("jobs", 0): 5})
+        retired = {"shards": [{"partition": 0, "end": 9, "is_retired": True}]}
+        for method, path, body in (
+            ("PUT", "/v1/groups/{group}/start", {"at": "latest"}),
+            ("PUT", "/v1/topics/{topic}/partitions", {"partitions": 2}),
+            ("POST", "/v1/topics/{topic}/shards/seal", retired),
+        ):
+            self.assertEqual(self.request(cluster, 1, method, path, body).status, 409, path)
+
+        grant = {"allow": ["read"], "groups": [f"g{i}" for i in range(100)]}
+        for user in range(ACLS_MAX // 100 + 1):
+            last = self.request(cluster, 1, "POST", "/v1/acls", {"user": f"u{user}", **grant})
+        self.assertEqual(last.status, 409, last)
 
     def changes(self, cluster, leader, follower):
         """Returns the new leader."""
