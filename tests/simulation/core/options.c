@@ -143,5 +143,6 @@ void options_draw_streams(struct sim *sim)
     options->limits.rebalances_per_minute_max = 0;
     options->limits.consumer_assignment_interval_ms = (int32_t)rng_below(&sim->rng, 3) * 500;
     options->limits.offsets_check_interval_ms = rng_between(&sim->rng, 200, 5000);
-    sim->faults->jumps_wall = true; /* a number is reused only after an hour */
+    options->limits.unlisted_retention_ms = 0; /* it must not apply to stream shards */
+    sim->faults->jumps_wall = true;            /* a number is reused only after an hour */
 }

@@ -38,7 +38,6 @@ static const struct coordinator_limits defaults = {
     .offset_metadata_bytes_max = 4096,
     .offsets_retention_ms = INT64_C(10080) * 60 * 1000,
     .offsets_check_interval_ms = 600000,
-    .unlisted_retention_ms = 86400000,
     .percent_per_ip_max = 50,
     .groups_max = 1000000,
     .topics_max = 100000,
@@ -62,6 +61,7 @@ static void draw_limits(struct options *options, struct rng *rng)
     }
     limits->election_timeout_ms = elections[rng_below(rng, 5)];
     limits->offsets_check_interval_ms = rng_between(rng, 2, 20) * 1000;
+    limits->unlisted_retention_ms = limits->offsets_check_interval_ms / 2;
     if (rng_per_mille(rng, 400)) {
         limits->offsets_retention_ms = rng_between(rng, 1, 2) * 60000;
     }

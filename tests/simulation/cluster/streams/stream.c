@@ -106,51 +106,47 @@ static void on_listing_response(struct sim *sim, void *who, uint64_t tag, const 
 {
     (void)who;
     (void)tag;
-    const struct shard_names_response *response = body;
+    const struct shard_sync_response *response = body;
     if (response != NULL && response->error_code == KAFKA_INVALID_REQUEST) {
         sim_fail(sim, "a listing is rejected: %.*s", (int)response->error_message.len,
                  (const char *)response->error_message.data);
     }
 }
 
-static struct shard_declaration declaration_of(const struct stream_shard *shard,
-                                               struct arena *arena)
+static struct shard_sync_request_parents parents_of(const struct stream_shard *shard,
+                                                    struct arena *arena)
 {
-    struct shard_declaration declaration = {.is_stream = true,
-                                            .parents_count = shard->parents_count};
-    declaration.parents = arena_alloc(arena, 2 * sizeof *declaration.parents);
+    struct shard_sync_request_parents parents = {.names_count = shard->parents_count};
+    parents.names = arena_alloc(arena, 2 * sizeof *parents.names);
     for (int i = 0; i < shard->parents_count; i++) {
-        declaration.parents[i] = stream_shard_name(shard->parents[i], arena);
+        parents.names[i] = stream_shard_name(shard->parents[i], arena);
     }
-    return declaration;
+    return parents;
 }
 
+/* Children come before their parents, so the leader must sort the listing. */
 static void send_listing(struct sim *sim, struct arena *arena)
 {
     const struct topic *topic = state_topic(coordinator_state(sim->reference), STREAM_TOPIC);
-    struct shard_names_request request = {
+    struct shard_sync_request request = {
         .topic = STREAM_TOPIC,
-        .create = arena_alloc(arena, STREAM_SHARDS_MAX * sizeof *request.create),
-        .declarations = arena_alloc(arena, STREAM_SHARDS_MAX * sizeof *request.declarations),
-        .unlist = arena_alloc(arena, STREAM_SHARDS_MAX * sizeof *request.unlist),
-        .weight = -1,
-        .is_conditional = true,
-        .if_version = topic == NULL ? 0 : (int64_t)topic_shards_version(topic),
+        .if_version = (int64_t)topic_shards_version(topic),
+        .names = arena_alloc(arena, STREAM_SHARDS_MAX * sizeof *request.names),
+        .parents = arena_alloc(arena, STREAM_SHARDS_MAX * sizeof *request.parents),
     };
     bool is_incomplete = sim->stage == STAGE_CHAOS && rng_per_mille(&sim->rng, 400);
-    for (int s = 0; s < sim->stream->shards_count; s++) {
+    for (int s = sim->stream->shards_count - 1; s >= 0; s--) {
         struct stream_shard *shard = &sim->stream->shards[s];
         bool is_omitted = is_incomplete && rng_per_mille(&sim->rng, 300);
         if (!shard->is_dropped && !is_omitted) {
-            request.create[request.create_count++] = stream_shard_name(s, arena);
-            request.declarations[request.declarations_count++] = declaration_of(shard, arena);
+            request.names[request.names_count++] = stream_shard_name(s, arena);
+            request.parents[request.parents_count++] = parents_of(shard, arena);
         } else if (shard->partition >= 0) {
-            request.unlist[request.unlist_count++] = stream_shard_name(s, arena);
             shard->was_unlisted = true;
         }
     }
-    if (request.create_count > 0) {
-        send_to_leaders(sim, SHARD_REQUEST_ShardNames, &request, on_listing_response);
+    if (request.names_count > 0) {
+        send_to_leaders(sim, SHARD_REQUEST_ShardSync, &request, on_listing_response);
     }
 }
 

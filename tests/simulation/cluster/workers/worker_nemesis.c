@@ -26,7 +26,9 @@ void worker_nemesis_make_shards(struct sim *sim)
         struct span name = worker_set_name(s);
         struct shard_names_request request = {
             .topic = worker_set_topic(s), .create = &name, .create_count = 1, .weight = -1};
-        if (sim->worker_set->shard_models[s].topic == 0) {
+        const struct shard_model *model = &sim->worker_set->shard_models[s];
+        bool resumes = model->phase == SHARD_UNLISTED && sim->stage != STAGE_CHAOS;
+        if (model->topic == 0 || resumes) {
             send_request(sim, SHARD_REQUEST_ShardNames, 0, &request);
         }
     }
@@ -151,6 +153,31 @@ static void inject(struct sim *sim, void *who, uint64_t what)
     events_add(sim, sim->now_ms + rng_below(&sim->rng, sim->options.session_ms), inject, who, what);
 }
 
+/* Syncs one topic with a list that is often short. The network makes some stale, and two that are
+ * sent in close succession contradict each other. */
+static void send_list(struct sim *sim, void *who, uint64_t what)
+{
+    if (sim->stage != STAGE_CHAOS) {
+        return;
+    }
+    int first = WORKER_SET_NAMES * (int)rng_below(&sim->rng, WORKER_SET_TOPICS);
+    struct span names[WORKER_SET_NAMES];
+    struct shard_sync_request request = {.topic = worker_set_topic(first), .names = names};
+    const struct topic *topic = state_topic(coordinator_state(sim->reference), request.topic);
+    request.if_version = (int64_t)topic_shards_version(topic);
+
+    bool is_short = rng_per_mille(&sim->rng, 400);
+    for (int shard = first; shard < first + WORKER_SET_NAMES; shard++) {
+        if (!is_short || rng_per_mille(&sim->rng, 500)) {
+            names[request.names_count++] = worker_set_name(shard);
+        }
+    }
+    send_request(sim, SHARD_REQUEST_ShardSync, 0, &request);
+
+    int64_t pause_ms_max = rng_per_mille(&sim->rng, 300) ? 5 : sim->options.session_ms;
+    events_add(sim, sim->now_ms + rng_below(&sim->rng, pause_ms_max), send_list, who, what);
+}
+
 static void change_policy(struct sim *sim, void *who, uint64_t what)
 {
     if (sim->stage != STAGE_CHAOS) {
@@ -186,6 +213,7 @@ void worker_nemesis_lift_policy(struct sim *sim)
 void worker_nemesis_start(struct sim *sim)
 {
     events_add(sim, sim->now_ms + 3000, inject, NULL, 0);
+    events_add(sim, sim->now_ms + 3000, send_list, NULL, 0);
     if (sim->options.has_policies) {
         events_add(sim, sim->now_ms + 3000, change_policy, NULL, 0);
     }

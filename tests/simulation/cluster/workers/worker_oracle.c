@@ -25,6 +25,7 @@ static struct shard_model look_up(const struct sim *sim, int shard)
     const struct topic *topic = state_topic(state, worker_set_topic(shard));
     struct shard_model now = sim->worker_set->shard_models[shard];
     now.partition = topic == NULL ? -1 : shard_names_find(topic, worker_set_name(shard));
+    now.phase = now.partition < 0 ? SHARD_VACANT : shard_names_phase(topic, now.partition);
     now.topic = 0;
     now.epoch = now.offset = 0;
     if (now.partition < 0 || slot == NULL || slot->committed->consumer == NULL) {
@@ -34,8 +35,7 @@ static struct shard_model look_up(const struct sim *sim, int shard)
         consumer_assigned_range(slot->committed, topic->id, now.partition);
     const struct offset_row *row =
         offsets_find(&slot->committed->offsets, topic->id, now.partition);
-    now.topic =
-        range != NULL || shard_names_phase(topic, now.partition) == SHARD_LIVE ? topic->id : 0;
+    now.topic = range != NULL || shard_names_exists(topic, now.partition) ? topic->id : 0;
     now.epoch = range == NULL ? 0 : (int64_t)range->owner_epoch;
     now.offset = row == NULL ? 0 : row->offset;
     return now;
@@ -96,6 +96,25 @@ static bool check_sought(struct sim *sim, const struct seek_state *seek, int sha
     return false;
 }
 
+/* Checks the shard's change of phase, by a proposal that begins with a record of this [type]. */
+static void check_phase(struct sim *sim, int shard, const struct shard_model *was, int type)
+{
+    const struct shard_model *now = &sim->worker_set->shard_models[shard];
+    bool was_unlisted = was->phase == SHARD_UNLISTED;
+    bool existed = was_unlisted || was->phase == SHARD_LIVE;
+    bool exists = now->phase == SHARD_UNLISTED || now->phase == SHARD_LIVE;
+    bool has_expired = was_unlisted && type == RECORD_UNLISTED_EXPIRED;
+    bool is_deletion = type == RECORD_SHARDS_DELETED || type == RECORD_TOPIC_DELETED;
+    if (existed && !exists && !has_expired && !is_deletion) {
+        sim_fail(sim, "a record of type %d deletes %.3s", type, worker_set_shard(shard).data);
+    }
+    if (was_unlisted && now->phase == SHARD_UNLISTED && now->epoch > was->epoch) {
+        sim_fail(sim, "%.3s gets an owner while it is unlisted", worker_set_shard(shard).data);
+    }
+    sim->worker_set->resumptions += was_unlisted && now->phase == SHARD_LIVE;
+    sim->worker_set->expiries += has_expired && !exists;
+}
+
 void worker_oracle_applied(struct sim *sim, struct span records)
 {
     char key[TEXT];
@@ -108,6 +127,7 @@ void worker_oracle_applied(struct sim *sim, struct span records)
     for (int s = 0; s < WORKER_SET_SHARDS; s++) {
         struct shard_model was = sim->worker_set->shard_models[s];
         struct shard_model now = sim->worker_set->shard_models[s] = look_up(sim, s);
+        check_phase(sim, s, &was, type);
         bool is_seek = check_sought(sim, seek, s) || is_commit;
         bool is_same = now.topic != 0 && now.topic == was.topic && now.partition == was.partition;
         bool was_deleted =

@@ -4,6 +4,7 @@
 #define TESTS_SIMULATION_CLUSTER_WORKERS_WORKER_SET_H
 
 #include "server/core/group/worker/worker_requests.h"
+#include "server/core/state/topic/shard_names.h"
 #include "tests/simulation/cluster/runner/sim.h"
 #include "tests/simulation/cluster/world/workload.h"
 
@@ -42,9 +43,10 @@ struct worker {
 struct shard_model {
     uint64_t topic; /* 0: the shard does not exist */
     int32_t partition;
-    int64_t epoch, offset; /* in the committed state */
-    int64_t worked_epoch;  /* highest owner epoch at which it was processed */
-    int64_t worked_ms;     /* when it was last processed */
+    enum shard_phase phase; /* vacant if no shard has its name */
+    int64_t epoch, offset;  /* in the committed state */
+    int64_t worked_epoch;   /* highest owner epoch at which it was processed */
+    int64_t worked_ms;      /* when it was last processed */
 };
 
 struct worker_set {
@@ -53,7 +55,7 @@ struct worker_set {
     bool reports_load;
     int32_t backoff_max_ms;
     char done_seek[TEXT]; /* the id of the latest GroupSeek, if it is done */
-    uint64_t members, handovers, saves, fencings, seeks;
+    uint64_t members, handovers, saves, fencings, seeks, resumptions, expiries;
     int64_t idle_ms_max;
 };
 
@@ -83,8 +85,8 @@ struct span worker_member_id(const struct worker *worker, char text[TEXT]);
 
 /* ---- worker_oracle.c ---- */
 
-/* Checks an applied proposal: it frees no shard that is being processed, and only a seek lowers an
- * offset. */
+/* Checks an applied proposal: it frees no shard that is being processed, only a seek lowers an
+ * offset, and no list deletes a shard. */
 void worker_oracle_applied(struct sim *sim, struct span records);
 /* Checks that a new owner gets the offset at which its owner epoch began. */
 void worker_oracle_check_start(struct sim *sim, int shard, const struct owned_shard *owned_shard);
@@ -99,6 +101,7 @@ void worker_oracle_check_idle(struct sim *sim, int64_t since_ms);
 
 /* During the chaos stage, crashes workers and sends admin requests for the group and its shards. */
 void worker_nemesis_start(struct sim *sim);
+/* Creates the missing shards. After the chaos stage, it also resumes the unlisted ones. */
 void worker_nemesis_make_shards(struct sim *sim);
 /* Removes all pauses, drains and max_shards, so that each shard must get an owner. That also
  * clears strikes and ejections. */

@@ -172,9 +172,10 @@ static void print_stats(FILE *out)
 {
     fprintf(out,
             "members=%" PRIu64 " handovers=%" PRIu64 " saves=%" PRIu64 " fencings=%" PRIu64
-            " seeks=%" PRIu64 " idle_ms_max=%" PRId64 "\n",
+            " seeks=%" PRIu64 " resumptions=%" PRIu64 " expiries=%" PRIu64 " idle_ms_max=%" PRId64
+            "\n",
             worker_set.members, worker_set.handovers, worker_set.saves, worker_set.fencings,
-            worker_set.seeks, worker_set.idle_ms_max);
+            worker_set.seeks, worker_set.resumptions, worker_set.expiries, worker_set.idle_ms_max);
 }
 
 const struct workload workload_workers = {
