@@ -222,6 +222,11 @@ RULES = {
         "R26", "a late commit does not prolong a number's reuse delay", "scenario.names.lifecycle"
     ),
     2264: part("R26", "a member gains a shard that is ending", "scenario.names.races"),
+    2265: part("R26", "a commit to an unlisted shard is discarded", "scenario.names.sync"),
+    2266: part("R26", "a sync deletes what the list lacks", "scenario.names.sync"),
+    2267: part("R26", "a shard expires although it was listed again", "scenario.names.retention"),
+    2268: part("R26", "a list does not keep ancestors", "scenario.names.sync_lineage"),
+    2269: part("R26", "the wall clock measures the retention", "scenario.names.retention"),
     2271: part("R27", "a DENY implies what an ALLOW does", "core.request"),
     2272: part("R27", "a prefix also covers the names that it begins with", "core.request"),
     2273: part("R27", "what a principal remembers outlives a change", "scenario.access.members"),
