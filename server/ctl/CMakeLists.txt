@@ -54,6 +54,7 @@ add_executable(rosterctl
     commands/group_seek.c
     commands/group_set.c
     commands/groups.c
+    commands/list_command.c
     commands/named_shards.c
     commands/quota.c
     commands/recover.c
@@ -62,8 +63,7 @@ add_executable(rosterctl
     commands/seek_plan.c
     commands/seek_report.c
     commands/shard_describe.c
-    commands/stream_listing.c
-    commands/stream_sync.c
+    commands/shard_sync.c
     commands/topic_describe.c
     commands/topic_holders.c
     commands/topic_import.c

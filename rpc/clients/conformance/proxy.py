@@ -50,11 +50,18 @@ class Request:
         value = self.heartbeat.get(name)
         return value if isinstance(value, dict) else {}
 
+    def is_mistake(self, status):
+        """Whether the status blames the client. It must send a sync even if the list is invalid."""
+        is_sync = self.method == "PUT" and self.path.endswith("/shards")
+        if is_sync and status == 400:
+            return False
+        return 400 <= status < 500 and status not in (409, 410, 429)
+
     def forward(self):
         response = send(self.proxy.node, self.method, self.path, self.content, self.content_type)
         if self.heartbeat and response.status == 200:
             self.proxy.checker.accepted(self)
-        elif 400 <= response.status < 500 and response.status not in (409, 410, 429):
+        elif self.is_mistake(response.status):
             self.proxy.checker.fail(
                 "join" if self.member else "listing",
                 f"The node has rejected {self.method} {self.path} with "

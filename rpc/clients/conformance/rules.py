@@ -17,8 +17,8 @@ RULES = {
     "An earlier finish stands.",
     "cursor": "Save a cursor as `text`, with the offset raised by one. Start after the cursor, or "
     "else at `time`, or else at the oldest record.",
-    "listing": "Send a stream's complete listing, parents first, with `if_version`. Then `unlist` "
-    "what it newly lacks, and delete nothing. A failed or empty listing changes nothing.",
+    "listing": "Send all of a stream's listing with `if_version`, even if it is empty or invalid. "
+    "Send nothing if the listing fails. Never `delete` a stream shard.",
     "lease": "Work only until `valid_ms` after the SENDING of the last heartbeat that got 200.",
     "pause": "Ask the work to stop at two thirds of the lease, but keep heartbeating. The watchdog "
     "spares a worker in which nothing runs.",

@@ -435,20 +435,17 @@ def early(harness):
 @scenario
 def listing(harness):
     """A worker syncs a stream's listing, which is unsorted, then invalid, then incomplete."""
-    path, reads, changes = f"/v1/topics/{STREAM}/shards", [], []
+    path, reads, lists = f"/v1/topics/{STREAM}/shards", [], []
 
     def intercept(call):
         if call.method == "GET":
             reads.append(call)
-        if call.method != "POST":
-            return call.forward()
-        change = json.loads(call.content)
-        if "if_version" not in change or change.get("delete"):
-            harness.checker.fail("listing", f"A has sent the change {change}.")
-        response = call.forward()
-        if response.status == 200:
-            changes.append(change)
-        return response
+        elif call.method == "POST":
+            harness.checker.fail("listing", f"A has planned the change {call.content} itself.")
+        elif call.method == "PUT" and call.path == path:
+            body = json.loads(call.content)
+            lists.append(body.get("stream_shards", body.get("names")))
+        return call.forward()
 
     def publish(*lines, unlisted=()):
         """Waits until the worker has synced these lines, and checks which shards are unlisted."""
@@ -471,8 +468,8 @@ def listing(harness):
     publish("first second", "second first")
     publish(*descendants, unlisted=["root"])
     publish(*descendants, "root")
-    if sum(bool(change.get("unlist")) for change in changes) > 1:
-        raise Violation("listing", "A has unlisted a shard that was unlisted already.")
+    if [] not in lists:
+        raise Violation("listing", "A has not sent the empty listing, so the doctor cannot see it.")
 
     (harness.folder / "root.end").touch()
     a.await_names(["left", "right", "orphan"], "listing")

@@ -30,9 +30,6 @@ var (
 	// ErrNotOwner means that a routed call has not reached the owner, and has had no effect.
 	ErrNotOwner = errors.New("roster: no owner accepted the call")
 
-	// ErrEmptyList means that SyncShards got an empty list, and has not applied it.
-	ErrEmptyList = errors.New("roster: the list of shards is empty")
-
 	// ErrSyncConflict means that the topic's shards changed during each attempt of SyncShards.
 	ErrSyncConflict = errors.New("roster: the shards have changed meanwhile")
 

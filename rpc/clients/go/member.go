@@ -119,6 +119,7 @@ func (m *member) runSession(ctx context.Context) error {
 // heartbeatLoop returns nil when the member has handed all shards over, or was removed.
 func (m *member) heartbeatLoop() error {
 	for !m.isDone() {
+		mayLackTopic := m.firstSyncs.Load() > 0 // The first sync creates it.
 		result := m.heartbeat()
 		if result.status == http.StatusOK || result.status == http.StatusServiceUnavailable {
 			continue
@@ -131,8 +132,12 @@ func (m *member) heartbeatLoop() error {
 		if !canRecover || errors.Is(err, ErrNameTaken) {
 			return err
 		}
-		m.setLastError(err)
-		m.log.Warn("a heartbeat was rejected", "error", err)
+		if mayLackTopic && result.status == http.StatusNotFound {
+			m.log.Info("waiting for the first sync")
+		} else {
+			m.setLastError(err)
+			m.log.Warn("a heartbeat was rejected", "error", err)
+		}
 		if isRemoved {
 			return nil
 		}

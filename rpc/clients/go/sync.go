@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand"
+	"net/http"
 	"time"
 )
 
@@ -48,19 +49,35 @@ func ShardSpecs(names ...string) []ShardSpec {
 }
 
 // ListFunc returns all shards that a topic should have. It must read its source anew in each call:
-// a list from a cache or a lagging replica can delete a new shard, with its offset.
+// a list from a cache or a lagging replica can stop a new shard.
 type ListFunc func(context.Context) ([]ShardSpec, error)
 
-// SyncResult has the names of the shards that [Client.SyncShards] is known to have changed.
+// SyncResult is the cluster's response to the last attempt of [Client.SyncShards].
 type SyncResult struct {
 	Created []string
-	Deleted []string
+
+	// Relisted shards have returned to the list, and resume at their offsets.
+	Relisted []string
+
+	// Unlisted shards have left the list. They keep their offsets for now.
+	Unlisted []string
 
 	// Deferred shards are in the list, but are still being deleted. A later call creates them.
 	Deferred []string
 
-	// Unlisted stream shards have left the list. They stay until they are finished.
-	Unlisted []string
+	// Invalid entries were skipped, since they are not valid names.
+	Invalid []string
+}
+
+type syncResponse struct {
+	SyncResult
+}
+
+func (r *syncResponse) isFromRoster() bool { return r.Created != nil }
+
+type declaredShard struct {
+	Name    string   `json:"name"`
+	Parents []string `json:"parents"`
 }
 
 // ShardSync makes a [Worker] call [Client.SyncShards] when it starts, and then at an interval.
@@ -71,20 +88,23 @@ type ShardSync struct {
 	Interval time.Duration // on average; 30 seconds by default
 }
 
-// SyncShards creates and deletes shards so that the topic has those that list returns.
-// The shards that descend from a listed one by splits and merges are kept.
+// SyncShards makes a topic's shards follow a list, once.
+//
+// A shard that leaves the list is unlisted. It stops, and keeps its offsets for a day by default.
+// If its name returns in that time, it resumes there, so never give an old name to a new tenant.
+// The descendants and the unretired ancestors of a listed shard are kept. Invalid names are
+// skipped, with a warning.
 //
 // For a stream such as Kinesis, list a [StreamShard] for each of its shards, in any order. One that
-// leaves the list is deleted only after every group has finished it.
+// leaves the list is read until every group has finished it.
 //
 // Any number of processes may call it at once. If the shards change while list runs, it begins
-// again, and fails with [ErrSyncConflict] after five attempts. Nothing is deleted if list fails, or
-// if it returns no shards, which is [ErrEmptyList]. A change may take several requests, so the
-// result is valid even with an error.
+// again, and fails with [ErrSyncConflict] after five attempts. Nothing changes if list fails. Nor
+// does it after an [Error] with status 400: the list is empty, too long, or an invalid listing of
+// a stream.
 func (c *Client) SyncShards(ctx context.Context, topic string, list ListFunc) (SyncResult, error) {
-	var result SyncResult
 	for attempt := 1; ; attempt++ {
-		err := c.trySync(ctx, topic, list, &result)
+		result, err := c.trySync(ctx, topic, list)
 		if !errors.Is(err, ErrSyncConflict) || attempt == maxSyncAttempts {
 			return result, err
 		}
@@ -92,47 +112,84 @@ func (c *Client) SyncShards(ctx context.Context, topic string, list ListFunc) (S
 	}
 }
 
-func (c *Client) trySync(ctx context.Context, topic string, list ListFunc,
-	result *SyncResult) error {
+func (c *Client) trySync(ctx context.Context, topic string, list ListFunc) (SyncResult, error) {
 	// The version must be older than the list. Then a shard that the list is too old to have was
-	// created after that version, and the cluster rejects its deletion.
-	listing, err := c.readTopic(ctx, topic)
+	// created after that version, and the cluster does not unlist it.
+	page, err := c.readPage(ctx, topic, "?limit=1")
 	if err != nil {
-		return err
+		return SyncResult{}, err
 	}
 	specs, err := list(ctx)
 	if err != nil {
-		return fmt.Errorf("roster: listing the shards of %s: %w", topic, err)
+		return SyncResult{}, fmt.Errorf("roster: listing the shards of %s: %w", topic, err)
 	}
-	if len(specs) == 0 {
-		return ErrEmptyList
-	}
-
-	plan, err := planSync(listing, specs)
+	body, err := encodeList(specs)
 	if err != nil {
-		return err
+		return SyncResult{}, err
 	}
-	result.Deferred = plan.deferred
-	version := listing.version
-	for _, change := range plan.changes {
-		change.IfVersion = &version
-		version, err = c.changeShards(ctx, topic, change)
-		if err != nil {
-			return err
-		}
-		result.Created = append(result.Created, change.created...)
-		result.Unlisted = append(result.Unlisted, change.Unlist...)
-		result.Deleted = append(result.Deleted, change.Delete...)
+	body["if_version"] = page.Version
+
+	var response syncResponse
+	_, err = c.send(ctx, request{
+		method:   http.MethodPut,
+		path:     pathOf("topics", topic, "shards"),
+		body:     body,
+		response: &response,
+		wait:     maxWait,
+	})
+	if err != nil {
+		return SyncResult{}, err
+	}
+	c.logSync(topic, response.SyncResult)
+	return response.SyncResult, nil
+}
+
+// encodeList checks only what the request cannot express. The cluster judges the list, so that its
+// doctor can report it.
+func encodeList(specs []ShardSpec) (map[string]any, error) {
+	names := []string{} // In JSON, nil would be null.
+	var stream []declaredShard
+	for _, spec := range specs {
 		switch {
-		case len(change.created) > 0:
-			c.log.Info("created shards", "topic", topic, "shards", summarize(change.created))
-		case len(change.Unlist) > 0:
-			c.log.Info("unlisted shards", "topic", topic, "shards", summarize(change.Unlist))
-		case len(change.Delete) > 0:
-			c.log.Info("deleted shards", "topic", topic, "shards", summarize(change.Delete))
+		case spec.IsStream:
+			stream = append(stream, declare(spec))
+		case len(spec.Parents) > 0:
+			return nil, fmt.Errorf("roster: %s has parents, so it must be a StreamShard", spec.Name)
+		default:
+			names = append(names, spec.Name)
 		}
 	}
-	return nil
+	if len(stream) == 0 {
+		return map[string]any{"names": names}, nil
+	}
+	if len(names) > 0 {
+		return nil, errors.New("roster: the list mixes stream shards with others")
+	}
+	return map[string]any{"stream_shards": stream}, nil
+}
+
+func declare(spec ShardSpec) declaredShard {
+	shard := declaredShard{Name: spec.Name, Parents: []string{}}
+	for _, parent := range spec.Parents {
+		if parent != "" {
+			shard.Parents = append(shard.Parents, parent)
+		}
+	}
+	return shard
+}
+
+func (c *Client) logSync(topic string, result SyncResult) {
+	logChange := func(message string, names []string) {
+		if len(names) > 0 {
+			c.log.Info(message, "topic", topic, "shards", summarize(names))
+		}
+	}
+	logChange("created shards", result.Created)
+	logChange("relisted shards", result.Relisted)
+	logChange("unlisted shards", result.Unlisted)
+	if len(result.Invalid) > 0 {
+		c.log.Warn("skipped invalid shard names", "topic", topic, "names", summarize(result.Invalid))
+	}
 }
 
 func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
@@ -140,11 +197,14 @@ func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
 		config.Interval = defaultSyncInterval
 	}
 	retryDelay := minSyncBackoff
-	for ctx.Err() == nil {
+	for round := 1; ctx.Err() == nil; round++ {
 		err := catchPanic(func() error {
 			_, err := w.Client.SyncShards(ctx, config.Topic, config.List)
 			return err
 		})
+		if round == 1 {
+			w.firstSyncs.Add(-1)
+		}
 		delay := config.Interval
 		if err == nil {
 			retryDelay = minSyncBackoff

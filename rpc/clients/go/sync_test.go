@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,24 +25,6 @@ func expectBots(t *testing.T, client *roster.Client, want ...string) {
 	expect(t, got, want)
 }
 
-func TestSyncCreatesATopicInBatches(t *testing.T) {
-	node, _ := start(t)
-	var names []string
-	for i := 0; i < 4001; i++ {
-		names = append(names, fmt.Sprintf("s%04d", i))
-	}
-	calls := 0
-	list := func(context.Context) ([]roster.ShardSpec, error) {
-		calls++
-		return roster.ShardSpecs(names...), nil
-	}
-	_, err := node.Client.SyncShards(background, "new", list)
-	expect(t, err, nil)
-	expect(t, calls, 1) // Its own batches are no conflict.
-	listed, _ := node.Client.ListShards(background, "new")
-	expect(t, slices.Equal(listed, names), true)
-}
-
 func TestSyncDoesNotApplyAStaleList(t *testing.T) {
 	node, _ := start(t)
 	tenants := []string{"bob"}
@@ -55,7 +38,7 @@ func TestSyncDoesNotApplyAStaleList(t *testing.T) {
 	}
 	result, err := node.Client.SyncShards(background, "bots", list)
 	expect(t, err, nil)
-	expect(t, result, roster.SyncResult{})
+	expect(t, result.Unlisted, []string{})
 	expectBots(t, node.Client, "alice", "bob", "eve")
 }
 
@@ -71,7 +54,7 @@ func TestSyncGivesUpAfterFiveConflicts(t *testing.T) {
 	expect(t, calls, 5)
 }
 
-func TestSyncDeletesNothingForABadList(t *testing.T) {
+func TestSyncChangesNothingForABadList(t *testing.T) {
 	node, _ := start(t)
 	partial := func(context.Context) ([]roster.ShardSpec, error) {
 		return roster.ShardSpecs("bob"), io.ErrUnexpectedEOF
@@ -79,7 +62,7 @@ func TestSyncDeletesNothingForABadList(t *testing.T) {
 	_, err := node.Client.SyncShards(background, "bots", partial)
 	expectError(t, err, io.ErrUnexpectedEOF)
 	_, err = node.Client.SyncShards(background, "bots", listOf())
-	expectError(t, err, roster.ErrEmptyList)
+	expectMatch(t, err, "^400.*empty")
 	_, err = node.Client.SyncShards(background, "bots", listOf("in/valid"))
 	expectMatch(t, err, "^400")
 	expectBots(t, node.Client, "alice", "bob")
@@ -91,47 +74,41 @@ func TestSyncDefersAShardThatIsBeingDeleted(t *testing.T) {
 	expect(t, node.Client.DeleteShards(background, "bots", "alice"), nil)
 	result, err := node.Client.SyncShards(background, "bots", listOf("alice", "eve"))
 	expect(t, err, nil)
+	expect(t, result.Deferred, []string{"alice"})
+}
+
+func TestSyncReportsAndLogsItsChanges(t *testing.T) {
+	log, worker := startProxied(t)
+	_, err := worker.Client.SyncShards(background, "bots", listOf("bob"))
+	expect(t, err, nil)
+	result, err := worker.Client.SyncShards(background, "bots", listOf("alice", "eve", "a/b"))
+	expect(t, err, nil)
 	expect(t, result, roster.SyncResult{
 		Created:  []string{"eve"},
-		Deleted:  []string{"bob"},
-		Deferred: []string{"alice"},
+		Relisted: []string{"alice"},
+		Unlisted: []string{"bob"},
+		Deferred: []string{},
+		Invalid:  []string{"a/b"},
 	})
-}
-
-func TestSyncKeepsTheDescendantsOfListedShards(t *testing.T) {
-	node, _ := start(t)
-	admin := newClient(t, roster.Config{}, node.Admin)
-	change := func(operation string, parents []int, children ...string) {
-		var shards []any
-		for _, parent := range parents {
-			shards = append(shards, map[string]int{"partition": parent, "end": 5})
-		}
-		body := map[string]any{"shards": shards, "children": children}
-		expect(t, admin.Call(background, "POST", "/v1/topics/bots/shards/"+operation, body, nil), nil)
-	}
-	syncTo := func(name string) roster.SyncResult {
-		result, err := node.Client.SyncShards(background, "bots", listOf(name))
-		expect(t, err, nil)
-		return result
-	}
-
-	change("merge", []int{0, 1}, "both")
-	change("split", []int{2}, "left", "right")
-	expect(t, syncTo("bob").Deleted, []string{"alice"})
-
-	expect(t, node.Client.DeleteShardsAndWait(background, "bots", "bob", "both"), nil)
-	expect(t, syncTo("bob"), roster.SyncResult{})
-
-	expect(t, syncTo("eve").Deleted, []string{"left", "right"})
-	expect(t, syncTo("bob").Created, []string{"bob"})
-}
-
-func TestSyncLogsItsChanges(t *testing.T) {
-	log, worker := startProxied(t)
-	_, err := worker.Client.SyncShards(background, "bots", listOf("bob", "eve"))
-	expect(t, err, nil)
+	expectBots(t, worker.Client, "alice", "eve")
 	expectMatch(t, log, `"created shards" topic=bots shards=eve`)
-	expectMatch(t, log, `"deleted shards" topic=bots shards=alice`)
+	expectMatch(t, log, `"relisted shards" topic=bots shards=alice`)
+	expectMatch(t, log, `"unlisted shards" topic=bots shards=bob`)
+	expectMatch(t, log, `WARN msg="skipped invalid shard names" topic=bots names=a/b`)
+}
+
+func TestAWorkerDoesNotWarnBeforeItsFirstSync(t *testing.T) {
+	log, worker := startProxied(t)
+	hasLogged := func(text string) bool { return strings.Contains(fmt.Sprint(log), text) }
+	list := func(context.Context) ([]roster.ShardSpec, error) {
+		until(func() bool { return hasLogged("first sync") || hasLogged("WARN") })
+		return roster.ShardSpecs("eve"), nil
+	}
+	worker.Topics = []string{"new"}
+	worker.SyncShards = []roster.ShardSync{{Topic: "new", List: list}}
+	run(t, worker)
+	until(func() bool { return slices.Equal(worker.Shards(), []string{"new/eve"}) })
+	expect(t, hasLogged("WARN"), false)
 }
 
 func TestAWorkerSyncsRepeatedlyDespiteAPanic(t *testing.T) {
@@ -171,34 +148,15 @@ func syncStream(client *roster.Client, specs ...roster.ShardSpec) (roster.SyncRe
 	return client.SyncShards(background, "stream", list)
 }
 
-func TestSyncDeclaresALongChainParentsFirst(t *testing.T) {
+func TestSyncSendsAListingWithoutItsAbsentParents(t *testing.T) {
 	node, _ := start(t)
-	var names []string
-	var chain []roster.ShardSpec
-	for i := 0; i < 1001; i++ {
-		names = append(names, fmt.Sprintf("%0249d", i))
-		chain = append(chain, roster.StreamShard(names[i], fmt.Sprintf("%0249d", i+1), ""))
-	}
-	slices.Reverse(names)
-	result, err := syncStream(node.Client, append(chain, chain...)...)
+	result, err := syncStream(node.Client, roster.StreamShard("b", "a", ""), roster.StreamShard("a"))
 	expect(t, err, nil)
-	expect(t, slices.Equal(result.Created, names), true)
-}
+	expect(t, result.Created, []string{"a", "b"})
 
-func TestSyncUnlistsAStreamShardOnceAndDoesNotDeleteIt(t *testing.T) {
-	node, _ := start(t)
-	syncTo := func(specs ...roster.ShardSpec) roster.SyncResult {
-		result, err := syncStream(node.Client, specs...)
-		expect(t, err, nil)
-		return result
-	}
-	a, b := roster.StreamShard("a"), roster.StreamShard("b", "a")
-	expect(t, syncTo(a, b), roster.SyncResult{Created: []string{"a", "b"}})
-	expect(t, syncTo(b), roster.SyncResult{Unlisted: []string{"a"}})
-	expect(t, syncTo(b), roster.SyncResult{})
-	expect(t, syncTo(a, b), roster.SyncResult{})
-	expect(t, syncTo(roster.ShardSpec{Name: "plain"}),
-		roster.SyncResult{Created: []string{"plain"}, Unlisted: []string{"a", "b"}})
+	var page struct{ Shards []struct{ Parents []int } }
+	expect(t, node.Client.Call(background, "GET", "/v1/topics/stream/shards", nil, &page), nil)
+	expect(t, page.Shards[1].Parents, []int{0})
 }
 
 func TestSyncRejectsAnInvalidListing(t *testing.T) {
@@ -206,7 +164,7 @@ func TestSyncRejectsAnInvalidListing(t *testing.T) {
 	for message, specs := range map[string][]roster.ShardSpec{
 		"mixes":       {roster.StreamShard("a"), {Name: "b"}},
 		"has parents": {{Name: "b", Parents: []string{"a"}}},
-		"cycle":       {roster.StreamShard("a", "b"), roster.StreamShard("b", "a")},
+		"^400":        {roster.StreamShard("a", "b"), roster.StreamShard("b", "a")},
 	} {
 		_, err := syncStream(node.Client, specs...)
 		expectMatch(t, err, message)

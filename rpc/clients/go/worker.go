@@ -88,6 +88,7 @@ type Worker struct {
 	// Another worker may then work on them AT THE SAME TIME, so all writes must be fenced.
 	OnLeaseExpired func(shardIDs []string)
 
+	firstSyncs    atomic.Int32 // how many syncs are in their first round
 	isRunning     atomic.Bool
 	readiness     readiness
 	current       atomic.Pointer[member]
@@ -150,6 +151,7 @@ func (w *Worker) validate() error {
 func (w *Worker) startSyncs(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
+	w.firstSyncs.Store(int32(len(w.SyncShards)))
 	for _, config := range w.SyncShards {
 		running.Add(1)
 		go func(config ShardSync) {

@@ -103,16 +103,33 @@ enum ctl_status preview_deletion(struct ctl *ctl,
     return CTL_OK;
 }
 
-static bool has_shard(const json_t *shards, const char *name)
+/* Returns the shard [name], or NULL if it is unknown or already being deleted. */
+static const json_t *find_shard(const json_t *shards, const char *name)
 {
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i);
         const char *listed = json_string_value(json_object_get(shard, "name"));
         if (listed != NULL && strcmp(listed, name) == 0) {
-            return !ctl_text_is(shard, "phase", "ending");
+            return ctl_text_is(shard, "phase", "ending") ? NULL : shard;
         }
     }
-    return false;
+    return NULL;
+}
+
+/* The leader rejects such a deletion, so its preview must fail too. */
+static enum ctl_status check_not_listed(const json_t *shards, int count, char **names)
+{
+    for (int i = 0; i < count; i++) {
+        const json_t *shard = find_shard(shards, names[i]);
+        if (ctl_is_true(shard, "stream") && !ctl_is_true(shard, "unlisted")) {
+            ctl_error(
+                "the stream still lists %s, so its deletion needs --force. To read it again, use "
+                "rosterctl group seek instead.",
+                names[i]);
+            return CTL_REJECTED;
+        }
+    }
+    return CTL_OK;
 }
 
 enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int count, char **names)
@@ -122,6 +139,9 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
     char *path = client_path("/v1/topics/", topic, "/shards");
     enum ctl_status status = client_pages(ctl->client, path, "shards", &shards);
     free(path);
+    if (status == CTL_OK && !ctl->is_forced) {
+        status = check_not_listed(json_object_get(shards, "shards"), count, names);
+    }
     if (status == CTL_OK) {
         status = fetch_groups(ctl, topic, &groups);
     }
@@ -129,7 +149,7 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
         json_t *json = json_pack("{sb ss s[] s[] sO*}", "executed", false, "topic", topic, "shards",
                                  "unknown", "groups", json_object_get(groups, "groups"));
         for (int i = 0; i < count; i++) {
-            bool exists = has_shard(json_object_get(shards, "shards"), names[i]);
+            bool exists = find_shard(json_object_get(shards, "shards"), names[i]) != NULL;
             json_array_append_new(json_object_get(json, exists ? "shards" : "unknown"),
                                   json_string(names[i]));
             if (!ctl->is_json) {

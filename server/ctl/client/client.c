@@ -217,7 +217,8 @@ static enum attempt_outcome repeat_while_pending(struct client *client,
     }
 }
 
-static enum ctl_status post_repeatedly(struct client *client,
+static enum ctl_status send_repeatedly(struct client *client,
+                                       const char *method,
                                        const char *path,
                                        const json_t *body,
                                        int64_t wait_ms,
@@ -225,10 +226,10 @@ static enum ctl_status post_repeatedly(struct client *client,
                                        json_t **response)
 {
     char *text = json_dumps(body, JSON_COMPACT);
-    const struct client_request request = {.method = "POST",
+    const struct client_request request = {.method = method,
                                            .path = path,
                                            .body = text,
-                                           .is_idempotent_change = !is_dry_run("POST", path, body),
+                                           .is_idempotent_change = !is_dry_run(method, path, body),
                                            .wait_ms = wait_ms};
     json_t *pending = NULL;
     client->has_lost_write = false;
@@ -263,7 +264,7 @@ enum ctl_status client_post_until_done(struct client *client,
                                        int64_t wait_ms,
                                        json_t **response)
 {
-    return post_repeatedly(client, path, body, wait_ms, ACCEPTED_IS_PENDING, response);
+    return send_repeatedly(client, "POST", path, body, wait_ms, ACCEPTED_IS_PENDING, response);
 }
 
 enum ctl_status client_post_idempotent(struct client *client,
@@ -271,7 +272,16 @@ enum ctl_status client_post_idempotent(struct client *client,
                                        const json_t *body,
                                        json_t **response)
 {
-    return post_repeatedly(client, path, body, 0, ACCEPTED_IS_FINAL, response);
+    return send_repeatedly(client, "POST", path, body, 0, ACCEPTED_IS_FINAL, response);
+}
+
+enum ctl_status client_put_conditional(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       int64_t wait_ms,
+                                       json_t **response)
+{
+    return send_repeatedly(client, "PUT", path, body, wait_ms, ACCEPTED_IS_FINAL, response);
 }
 
 enum ctl_status client_pages(struct client *client,

@@ -58,11 +58,18 @@ enum ctl_status client_post_until_done(struct client *client,
                                        int64_t wait_ms,
                                        json_t **response);
 
-/* The same, but a 202 is final. If [body] has an "if_version" that is outdated, the result is
- * CTL_OK without a response. */
+/* The same, but a 202 is final. */
 enum ctl_status client_post_idempotent(struct client *client,
                                        const char *path,
                                        const json_t *body,
+                                       json_t **response);
+
+/* The same for a PUT whose [body] has an "if_version". If that is outdated, the result is CTL_OK
+ * without a response. [wait_ms] is how long the route may take. */
+enum ctl_status client_put_conditional(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       int64_t wait_ms,
                                        json_t **response);
 
 /* Queries the one node at [host] and [port], once, and prints nothing. Returns its response, or

@@ -40,6 +40,28 @@ json_t *named_shards_parse(const char *text)
     return names;
 }
 
+/* Takes ownership of [body], in which it sets the field [verb] to each batch in turn. */
+static enum ctl_status send_batches(struct ctl *ctl,
+                                    const char *topic,
+                                    const char *verb,
+                                    const json_t *names,
+                                    json_t *body,
+                                    int64_t *count)
+{
+    char *path = client_path("/v1/topics/", topic, "/shards");
+    enum ctl_status status = CTL_OK;
+    for (size_t at = 0; at < json_array_size(names) && status == CTL_OK;) {
+        json_t *response = NULL;
+        json_object_set_new(body, verb, named_shards_next_batch(names, &at));
+        status = client_request(ctl->client, "POST", path, body, &response);
+        *count += ctl_integer(response, "created") + ctl_integer(response, "deleted");
+        json_decref(response);
+    }
+    json_decref(body);
+    free(path);
+    return status;
+}
+
 enum ctl_status named_shards_send(struct ctl *ctl,
                                   const char *topic,
                                   const char *verb,
@@ -47,20 +69,20 @@ enum ctl_status named_shards_send(struct ctl *ctl,
                                   int64_t weight,
                                   int64_t *count)
 {
-    char *path = client_path("/v1/topics/", topic, "/shards");
-    enum ctl_status status = CTL_OK;
-    for (size_t at = 0; at < json_array_size(names) && status == CTL_OK;) {
-        json_t *part = named_shards_next_batch(names, &at);
-        json_t *response = NULL;
-        json_t *body =
-            json_pack("{so so*}", verb, part, "weight", weight < 0 ? NULL : json_integer(weight));
-        status = client_request(ctl->client, "POST", path, body, &response);
-        *count += ctl_integer(response, "created") + ctl_integer(response, "deleted");
-        json_decref(response);
-        json_decref(body);
+    json_t *body = json_object();
+    if (weight != NAMED_SHARDS_NO_WEIGHT) {
+        json_object_set_new(body, "weight", json_integer(weight));
     }
-    free(path);
-    return status;
+    return send_batches(ctl, topic, verb, names, body, count);
+}
+
+enum ctl_status named_shards_send_deletions(struct ctl *ctl,
+                                            const char *topic,
+                                            const json_t *names,
+                                            bool is_forced,
+                                            int64_t *count)
+{
+    return send_batches(ctl, topic, "delete", names, json_pack("{sb}", "force", is_forced), count);
 }
 
 static void print(const struct ctl *ctl,
@@ -86,37 +108,6 @@ static void print(const struct ctl *ctl,
     terminal_print("\n");
 }
 
-/* Other consumers of streams reset a shard when its lease is deleted. Here it would stay unread. */
-static enum ctl_status check_not_listed(struct ctl *ctl, const char *topic, int count, char **names)
-{
-    json_t *response = NULL;
-    char *path = client_path("/v1/topics/", topic, "/shards");
-    enum ctl_status status =
-        client_pages_ignoring(ctl->client, path, "shards", "UNKNOWN_TOPIC_OR_PARTITION", &response);
-    free(path);
-
-    const json_t *shards = json_object_get(response, "shards");
-    for (size_t i = 0; i < json_array_size(shards) && status == CTL_OK; i++) {
-        const json_t *shard = json_array_get(shards, i);
-        bool is_listed = ctl_is_true(shard, "stream") && !ctl_is_true(shard, "unlisted");
-        if (!is_listed || !ctl_text_is(shard, "phase", "live")) {
-            continue;
-        }
-        for (int k = 0; k < count && status == CTL_OK; k++) {
-            if (ctl_text_is(shard, "name", names[k])) {
-                ctl_error(
-                    "The stream still lists %s/%s. No listing would create it again, so no group "
-                    "would read its records. Nothing was changed. Reset it with `rosterctl group "
-                    "seek`, or add --force.",
-                    topic, names[k]);
-                status = CTL_REJECTED;
-            }
-        }
-    }
-    json_decref(response);
-    return status;
-}
-
 static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
@@ -128,12 +119,6 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
         }
     }
     bool deletes = strcmp(verb, "delete") == 0;
-    if (deletes && !ctl->is_forced) {
-        enum ctl_status status = check_not_listed(ctl, argv[0], argc - 1, argv + 1);
-        if (status != CTL_OK) {
-            return status;
-        }
-    }
     if (deletes && !ctl->executes) {
         return preview_shard_deletion(ctl, argv[0], argc - 1, argv + 1);
     }
@@ -150,7 +135,12 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
     }
 
     interrupt_set_advice("the change may be partially applied; it is safe to retry");
-    enum ctl_status status = named_shards_send(ctl, argv[0], verb, names, weight, &count);
+    enum ctl_status status;
+    if (deletes) {
+        status = named_shards_send_deletions(ctl, argv[0], names, ctl->is_forced, &count);
+    } else {
+        status = named_shards_send(ctl, argv[0], verb, names, weight, &count);
+    }
     json_decref(names);
     if (status == CTL_OK) {
         print(ctl, argv[0], verb, count, argc - 1);

@@ -6,18 +6,31 @@
 
 enum { NAMED_SHARDS_NO_WEIGHT = -1 };
 
+/* Whether an item of a topic's list of shards is deleted, or is being deleted. */
+static inline bool named_shards_is_deleted(const json_t *shard)
+{
+    return ctl_text_is(shard, "phase", "ending") || ctl_text_is(shard, "phase", "vacant");
+}
+
 /* Returns a new array of the names in [text], which are separated by commas. */
 json_t *named_shards_parse(const char *text);
 
-/* [verb] is "create", "unlist" or "delete". [names] may be many: they go in several requests. Those
+/* [verb] is "create" or "unlist". [names] may be many: they go in several requests. Those
  * to create may be objects with parents.
- * Adds to [*count] how many shards were made or deleted. */
+ * Adds to [*count] how many shards were made. */
 enum ctl_status named_shards_send(struct ctl *ctl,
                                   const char *topic,
                                   const char *verb,
                                   const json_t *names,
                                   int64_t weight,
                                   int64_t *count);
+
+/* The same for deletions. With [is_forced], the leader also deletes listed stream shards. */
+enum ctl_status named_shards_send_deletions(struct ctl *ctl,
+                                            const char *topic,
+                                            const json_t *names,
+                                            bool is_forced,
+                                            int64_t *count);
 
 /* Returns a new array with as many [items] from [*at] on as fit into one request, and advances
  * [*at]. An item is a shard's name, or an object with its name and parents. */

@@ -4,6 +4,7 @@
 
 #include "rpc/base/memory.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/named_shards.h"
 
 /* Returns a new object that maps each topic of [rows] to an object of its rows by partition. */
 static json_t *index_rows(const json_t *rows)
@@ -53,9 +54,7 @@ static bool *mark_ancestry(const json_t *shards, const json_t *sought)
 /* [position] is the group's row for the sealed [shard], or NULL if it has none. */
 static bool is_consumed(const json_t *shard, const json_t *position)
 {
-    bool is_deleted =
-        ctl_text_is(shard, "phase", "ending") || ctl_text_is(shard, "phase", "vacant");
-    if (is_deleted || ctl_text_is(shard, "state", "retired")) {
+    if (named_shards_is_deleted(shard) || ctl_text_is(shard, "state", "retired")) {
         return true;
     }
     bool has_end = json_is_integer(json_object_get(shard, "end"));

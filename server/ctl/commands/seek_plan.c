@@ -15,6 +15,7 @@
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
+#include "server/ctl/commands/named_shards.h"
 #include "server/ctl/commands/seek_ancestors.h"
 #include "server/ctl/commands/seek_report.h"
 #include "server/system/clock.h"
@@ -157,7 +158,7 @@ static enum ctl_status fetch_retired(struct ctl *ctl, const char *topic, json_t 
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i);
         is_stream |= ctl_is_true(shard, "stream");
-        if (ctl_text_is(shard, "phase", "live")) {
+        if (!named_shards_is_deleted(shard)) {
             json_object_set_new(live, seek_plan_shard(shard), json_true());
         }
         if (ctl_text_is(shard, "state", "retired")) {

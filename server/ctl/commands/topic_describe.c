@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/buf.h"
+#include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -41,10 +42,25 @@ static void state_cell(struct ctl_table *table, const json_t *shard)
         table_cell(table, "ending");
         return;
     }
+    /* Unlike an unlisted stream shard, this one has stopped. */
+    if (ctl_text_is(shard, "phase", "unlisted") && ctl_text_is(shard, "state", "active")) {
+        table_cell(table, "unlisted");
+        return;
+    }
     char text[32];
     snprintf(text, sizeof text, "%s%s", ctl_text(shard, "state"),
              ctl_is_true(shard, "unlisted") ? ",unlisted" : "");
     table_cell(table, text);
+}
+
+static bool has_deadlines(const json_t *shards)
+{
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        if (json_object_get(json_array_get(shards, i), "retention_left_ms") != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void print(const json_t *topic)
@@ -54,8 +70,15 @@ static void print(const json_t *topic)
     struct ctl_table table;
     terminal_print("TOPIC %s  PARTITIONS %s  ID %s\n\n", ctl_text(topic, "topic"),
                    ctl_text(topic, "partition_count"), ctl_text(topic, "id"));
-    table_open(&table, is_named ? "SHARD WEIGHT PARTITION STATE LOG-END-OFFSET ,PARENTS ,CHILDREN"
-                                : "PARTITION STATE LOG-END-OFFSET PARENTS CHILDREN");
+    bool shows_deadlines = has_deadlines(shards);
+    if (shows_deadlines) {
+        table_open(&table,
+                   "SHARD WEIGHT PARTITION STATE DELETED-IN LOG-END-OFFSET ,PARENTS ,CHILDREN");
+    } else if (is_named) {
+        table_open(&table, "SHARD WEIGHT PARTITION STATE LOG-END-OFFSET ,PARENTS ,CHILDREN");
+    } else {
+        table_open(&table, "PARTITION STATE LOG-END-OFFSET PARENTS CHILDREN");
+    }
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i);
         const char *phase = ctl_text(shard, "phase");
@@ -69,6 +92,9 @@ static void print(const json_t *topic)
         }
         table_cell(&table, ctl_text(shard, "partition"));
         state_cell(&table, shard);
+        if (shows_deadlines) {
+            list_cell(&table, shard, "%retention_left_ms");
+        }
         table_cell(&table, ctl_text(shard, "end"));
         relatives_cell(&table, shards, json_object_get(shard, "parents"));
         relatives_cell(&table, shards, json_object_get(shard, "children"));

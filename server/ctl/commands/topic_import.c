@@ -188,12 +188,17 @@ static void delete_placeholders(struct import *import)
     json_t *names = names_of(import, 0, json_array_size(import->shards));
     json_t *deleted = json_array();
     for (size_t p = 0; p < json_array_size(names); p++) {
-        bool is_live = ctl_text_is(json_array_get(import->shards, p), "phase", "live");
-        if (!is_live && !is_unused(import, p)) {
+        if (named_shards_is_deleted(json_array_get(import->shards, p)) && !is_unused(import, p)) {
             json_array_append(deleted, json_array_get(names, p));
         }
     }
-    send_names(import, "delete", deleted, NAMED_SHARDS_NO_WEIGHT);
+    if (import->sends && import->status == CTL_OK) {
+        /* A stream may still list a shard that was deleted with force. */
+        int64_t count = 0;
+        import->status = named_shards_send_deletions(import->ctl, import->topic, deleted,
+                                                     /*is_forced=*/true, &count);
+    }
+    json_decref(deleted);
     json_decref(names);
 }
 
@@ -529,8 +534,8 @@ static void walk(struct import *import)
     send_selected(import, needs_end, report_ends);
     if (import->is_named) {
         send_selected(import, lacks_end, hold);
-        mark_unlisted(import);
         set_weights(import);
+        mark_unlisted(import); /* after the weights, since setting one resumes its shard */
         /* This comes last, because the steps above need these shards. */
         delete_placeholders(import);
     }

@@ -185,6 +185,11 @@ static void add_shard(json_t *shards, const json_t *shard)
         return;
     }
 
+    /* An unlisted shard counts as missing. An export omits it, and creating it resumes it. */
+    if (ctl_text_is(shard, "phase", "unlisted")) {
+        return;
+    }
+
     const char *field = "weight";
     if (!ctl_text_is(shard, "phase", "live")) {
         field = "phase";

@@ -22,7 +22,6 @@ DIALER = "roster/_dialer.py"
 EXECUTION = "roster/_execution.py"
 HEALTH = "roster/_health.py"
 HEARTBEAT = "roster/_heartbeat.py"
-LINEAGE = "roster/_lineage.py"
 MEMBER = "roster/_member.py"
 SHARD = "roster/_owned_shard.py"
 TOPICS = "roster/_topics.py"
@@ -107,10 +106,8 @@ BUGS = [
     ("careless", "finish", "logs", SHARD, "log_ignored_finish(self)", "pass"),
     ("early", "finish", "is open", MEMBER, "shard.finish_seq != self.sent_seq", "False"),
     ("returned", "finish", "stopped work", MEMBER, "shard.was_paused = True", "shard.id"),
-    ("listing", "listing", "with 400", LINEAGE, "for name in order if", "for name in parents if"),
-    ("listing", "listing", "sent the change", TOPICS, 'version, "unlist"', 'version, "delete"'),
-    ("listing", "listing", "unlisted already", TOPICS, " - listing.unlisted", ""),
-    ("listing", "listing", "are unlisted", TOPICS, "if not wanted:", "if False:"),
+    ("listing", "listing", "planned the change", TOPICS, '"PUT", self.path', '"POST", self.path'),
+    ("listing", "listing", "empty listing", TOPICS, 'return {"names": names}', "raise ValueError"),
     ("late", "lease", "after the end", MEMBER, "response.body, sent_at", "response.body, now()"),
     ("outage", "lease", "makes steps", MEMBER, '["valid_ms"] / 1000', '["valid_ms"] / 10'),
     ("outage", "pause", "has exited", MEMBER, "bool(running) and ", ""),

@@ -306,7 +306,8 @@ class Commands(Case):
         self.declare("old", "open")
         self.post(unlist=["old"])
         delete = ("shard", "delete", "t", "--execute")
-        self.assertIn("still lists t/open", self.ctl(*delete, "old", "open", status=1))
+        self.assertIn("needs --force", self.ctl("shard", "delete", "t", "open", status=1))
+        self.assertIn('still lists the shard "open"', self.ctl(*delete, "old", "open", status=1))
         self.assertIn("1 shard deleted", self.ctl(*delete, "old"))
         self.assertIn("1 shard deleted", self.ctl(*delete, "open", "--force"))
 

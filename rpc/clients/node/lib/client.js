@@ -4,7 +4,7 @@
 const { RosterError } = require('./errors');
 const { Router } = require('./router');
 const { syncShards } = require('./sync');
-const { Topic, batches, toNames } = require('./topic');
+const { Topic, toNames } = require('./topic');
 const { Transport, pathOf } = require('./transport');
 
 const WATCH_WAIT_MS = 5000; // Bounds how long a watch stays at an unresponsive node.
@@ -22,17 +22,13 @@ class Client {
 
   async createShards(topicName, names, { signal } = {}) {
     const topic = new Topic(this.#transport, topicName, signal);
-    for (const batch of batches(toNames(names))) {
-      await topic.change({ create: batch });
-    }
+    await topic.change('create', toNames(names));
   }
 
   async deleteShards(topicName, iterable, { wait = false, signal } = {}) {
     const topic = new Topic(this.#transport, topicName, signal);
     const names = toNames(iterable);
-    for (const batch of batches(names)) {
-      await topic.change({ delete: batch });
-    }
+    await topic.change('delete', names);
     if (wait) {
       for (const name of names) {
         await topic.waitUntilDeleted(name);
@@ -41,7 +37,7 @@ class Client {
   }
 
   async listShards(topicName, { signal } = {}) {
-    const { live } = await new Topic(this.#transport, topicName, signal).read();
+    const live = await new Topic(this.#transport, topicName, signal).liveNames();
     return [...live].sort();
   }
 

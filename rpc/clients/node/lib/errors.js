@@ -22,10 +22,6 @@ class OffsetRejectedError extends Error {
   name = 'OffsetRejectedError';
 }
 
-class EmptyListError extends Error {
-  name = 'EmptyListError';
-}
-
 class NotOwnerError extends Error {
   name = 'NotOwnerError';
 }
@@ -50,7 +46,6 @@ function toError(thrown) {
 }
 
 module.exports = {
-  EmptyListError,
   NotOwnerError,
   OffsetRejectedError,
   RosterError,

@@ -9,6 +9,7 @@ class Events {
   #logger;
   #options;
   lastError;
+  firstSyncs = new Set(); // the entries of syncShards that are in their first round
 
   // These outlast shards and sessions, so that a broken release stays unready when its shards have
   // moved away.

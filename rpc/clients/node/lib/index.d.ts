@@ -26,9 +26,6 @@ export class ShardLostError extends Error {}
 /** The cluster has rejected a saved offset, for example because it is below the committed one. */
 export class OffsetRejectedError extends Error {}
 
-/** A sync has changed nothing, since its list was empty and would have deleted all offsets. */
-export class EmptyListError extends Error {}
-
 /** A call has not reached the shard's owner, and has had no effect. */
 export class NotOwnerError extends Error {}
 
@@ -60,18 +57,21 @@ export type ShardList = Iterable<string> | Iterable<StreamShard>;
 
 /**
  * Returns all shards that a topic should have. It must read its source anew in each call: a list
- * of names from a cache or a lagging replica can delete a new shard, with its offset.
+ * of names from a cache or a lagging replica can stop a new shard.
  */
 export type ListShards = (options: Abortable) => ShardList | Promise<ShardList>;
 
-/** The names of the shards that {@link Client.syncShards} is known to have changed. */
+/** The cluster's response to the last attempt of {@link Client.syncShards}. */
 export interface SyncResult {
   created: string[];
-  deleted: string[];
+  /** These have returned to the list, and resume at their offsets. */
+  relisted: string[];
+  /** These have left the list. They keep their offsets for now. */
+  unlisted: string[];
   /** These are in the list, but are still being deleted. A later call creates them. */
   deferred: string[];
-  /** Stream shards that have left the list. They are deleted when all groups have finished them. */
-  unlisted: string[];
+  /** These entries were skipped, since they are not valid names. */
+  invalid: string[];
 }
 
 /** Makes a worker call {@link Client.syncShards} at its start, and then at an interval. */
@@ -137,16 +137,20 @@ export class Client implements AsyncDisposable {
     names: Iterable<string>,
     options?: Abortable & { wait?: boolean },
   ): Promise<void>;
-  /** The sorted names of the topic's shards, without those that are being deleted. */
+  /** The sorted names of the topic's shards, without deleted and stopped ones. */
   listShards(topic: string, options?: Abortable): Promise<string[]>;
   /**
-   * Creates and deletes shards so that the topic has those that `list` returns.
-   * The shards that descend from a listed one by splits and merges are kept.
-   * A {@link StreamShard} that leaves the list stays until every group has finished it.
+   * Makes a topic's shards follow a list, once.
+   *
+   * A shard that leaves the list is unlisted. It stops, and keeps its offsets for a day by default.
+   * If its name returns in that time, it resumes there, so never give an old name to a new tenant.
+   * The descendants and the unretired ancestors of a listed shard are kept. Invalid names are
+   * skipped, with a warning. A {@link StreamShard} is read until every group has finished it.
    *
    * Any number of processes may call it at once. If the shards change while `list` runs, it begins
-   * again, and rejects with the code "INVALID_UPDATE_VERSION" after five attempts. Nothing is
-   * deleted if `list` throws, or if it returns no names, which is an `EmptyListError`.
+   * again, and rejects with the code "INVALID_UPDATE_VERSION" after five attempts. Nothing changes
+   * if `list` throws. Nor does it after a `RosterError` with status 400: the list is empty, too
+   * long, or an invalid listing of a stream.
    */
   syncShards(topic: string, list: ListShards, options?: Abortable): Promise<SyncResult>;
   /** The owner of the shard "topic/name", if it has one. */

@@ -122,6 +122,7 @@ class Member extends EventEmitter {
   // Resolves when the member has handed all shards over, or was removed.
   async #heartbeatLoop() {
     while (!this.#isDone()) {
+      const mayLackTopic = this.events.firstSyncs.size > 0; // The first sync creates it.
       const { status, body } = await this.#heartbeat(this.pending.batch());
       if (status === 200 || status === 503) {
         continue;
@@ -134,7 +135,11 @@ class Member extends EventEmitter {
       if (!canRecover || error.code === 'FENCED_INSTANCE_ID') {
         throw error;
       }
-      this.events.warn(`a heartbeat was rejected: ${error.message}`, error);
+      if (mayLackTopic && status === 404) {
+        this.events.info('waiting for the first sync');
+      } else {
+        this.events.warn(`a heartbeat was rejected: ${error.message}`, error);
+      }
       if (isRemoved) {
         return;
       }

@@ -1,12 +1,10 @@
 'use strict';
 // Keeps a topic's shards equal to a list.
 
-const { EmptyListError, toError } = require('./errors');
+const { toError } = require('./errors');
 const { summarize } = require('./events');
-const { namesOf, presentNames, withDescendants } = require('./lineage');
-const { toDeclarations } = require('./stream-listing');
 const { abortable, sleep } = require('./time');
-const { MAX_DECLARATIONS, batches, toArray } = require('./topic');
+const { toArray } = require('./topic');
 
 const MAX_ATTEMPTS = 5;
 const RETRY_DELAY_MS = 100;
@@ -18,11 +16,9 @@ async function syncShards(topic, list, logger) {
   if (typeof list !== 'function') {
     throw new TypeError('list must be a function that returns the shards');
   }
-  const result = { created: [], deleted: [], deferred: [], unlisted: [] };
   for (let attempt = 1; ; attempt++) {
     try {
-      await trySync(topic, list, logger, result);
-      return result;
+      return await trySync(topic, list, logger);
     } catch (error) {
       if (error?.code !== 'INVALID_UPDATE_VERSION' || attempt === MAX_ATTEMPTS) {
         throw error;
@@ -32,71 +28,50 @@ async function syncShards(topic, list, logger) {
   }
 }
 
-async function trySync(topic, list, logger, result) {
+async function trySync(topic, list, logger) {
   // The version must be older than the list. Then a shard that the list is too old to have was
-  // created after that version, and the cluster rejects its deletion.
-  const listing = await topic.read();
+  // created after that version, and the cluster does not unlist it.
+  const version = await topic.version();
   const items = toArray(await abortable(list({ signal: topic.signal }), topic.signal));
-  if (items.length === 0) {
-    throw new EmptyListError(`the list of shards for ${topic.name} is empty`);
-  }
-  const hasOnlyNames = items.every((item) => typeof item === 'string');
-  const plan = hasOnlyNames ? planNames(listing, items) : planStream(listing, items);
-  result.deferred = plan.deferred;
+  const response = await topic.sync({ if_version: version, ...encodeList(items) });
 
-  // Creation comes first, so that a list with an invalid name deletes nothing.
-  let { version } = listing;
-  for (const { body, outcome, names } of [...plan.creations, ...removals(listing, plan.wanted)]) {
-    version = await topic.change({ ...body, if_version: version });
+  const { created, relisted, unlisted, deferred, invalid } = response;
+  for (const [change, names] of Object.entries({ created, relisted, unlisted })) {
     if (names.length > 0) {
-      result[outcome].push(...names);
-      logger.info(`${outcome} shards of ${topic.name}: ${summarize(names)}`);
+      logger.info(`${change} shards of ${topic.name}: ${summarize(names)}`);
     }
   }
+  if (invalid.length > 0) {
+    const quoted = invalid.map((name) => JSON.stringify(name));
+    logger.warn(`skipped invalid shard names for ${topic.name}: ${summarize(quoted)}`);
+  }
+  return { created, relisted, unlisted, deferred, invalid };
 }
 
-// A plan has the `wanted` names, the `deferred` ones, and the changes that are its `creations`.
-// A change is the `body` of one request, and the `names` that it adds to an `outcome` of the result.
-function planNames(listing, names) {
-  const wanted = new Set(names);
-  const present = presentNames(listing.partitions);
-  const absent = [...wanted].filter((name) => !present.has(name));
-  const missing = absent.filter((name) => !listing.ending.has(name));
-  const deferred = absent.filter((name) => listing.ending.has(name));
-  return { wanted, deferred, creations: changes('create', 'created', missing) };
+// Checks only the types. The cluster judges the list, so that its doctor can report it.
+function encodeList(items) {
+  if (items.every((item) => typeof item === 'string')) {
+    return { names: items };
+  }
+  return { stream_shards: items.map(encodeStreamShard) };
 }
 
-// Existing shards are declared too, so that the cluster checks their parents and lists them again.
-function planStream(listing, items) {
-  const declarations = toDeclarations(items);
-  const known = namesOf(listing.partitions.filter(({ isLive, isStream }) => isLive || isStream));
-  const creations = [...batches(declarations, MAX_DECLARATIONS)].map((batch) => ({
-    body: { create: batch },
-    outcome: 'created',
-    names: [...namesOf(batch)].filter((name) => !known.has(name)),
-  }));
-  return { wanted: namesOf(declarations), deferred: [], creations };
-}
-
-// A stream's listing may be incomplete, so its shards are only unlisted. The cluster deletes them
-// when they are finished.
-function removals({ partitions }, wanted) {
-  const kept = withDescendants(partitions, wanted);
-  const plain = namesOf(partitions.filter(({ isLive, isStream }) => isLive && !isStream));
-  const listed = namesOf(partitions.filter(({ isStream, isUnlisted }) => isStream && !isUnlisted));
-  const surplus = [...plain].filter((name) => !kept.has(name));
-  const omitted = [...listed].filter((name) => !wanted.has(name));
-  return [...changes('unlist', 'unlisted', omitted), ...changes('delete', 'deleted', surplus)];
-}
-
-function changes(operation, outcome, allNames) {
-  return [...batches(allNames)].map((names) => ({ body: { [operation]: names }, outcome, names }));
+function encodeStreamShard(item) {
+  if (typeof item?.name !== 'string' || !Array.isArray(item.parents)) {
+    throw new TypeError('the list must have only names, or only objects like { name, parents }');
+  }
+  const parents = item.parents.filter((parent) => parent != null && parent !== '');
+  if (parents.some((parent) => typeof parent !== 'string')) {
+    throw new TypeError(`the parents of ${item.name} must be strings`);
+  }
+  return { name: item.name, parents };
 }
 
 // Runs an entry of a worker's option syncShards, until the signal is aborted.
 async function syncRepeatedly(client, entry, events, signal) {
   const { topic, list, intervalMs = DEFAULT_INTERVAL_MS } = entry;
   let backoffMs = MIN_BACKOFF_MS;
+  events.firstSyncs.add(entry);
   while (!signal.aborted) {
     let delayMs = intervalMs;
     try {
@@ -112,6 +87,7 @@ async function syncRepeatedly(client, entry, events, signal) {
       delayMs = Math.min(backoffMs, intervalMs);
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
     }
+    events.firstSyncs.delete(entry);
     await sleep(jitter(delayMs), signal);
   }
 }

@@ -3,9 +3,7 @@
 
 const { MAX_WAIT_MS, pathOf } = require('./transport');
 
-// This many items with names of the maximum length fit into a request.
-const MAX_NAMES = 4000;
-const MAX_DECLARATIONS = 1000;
+const MAX_NAMES = 4000; // This many names of the maximum length fit into a request.
 
 class Topic {
   #transport;
@@ -18,36 +16,50 @@ class Topic {
     this.signal = signal;
   }
 
-  // Resolves to the version, all `partitions`, and the sets of names that are `live` and `ending`.
-  async read() {
-    const listing = { version: undefined, partitions: [], live: new Set(), ending: new Set() };
-    let after;
-    do {
-      const page = await this.#readPage(after);
-      // A later page's version would hide a change to the pages before it.
-      listing.version ??= page.version;
-      for (const shard of page.shards) {
-        const partition = toPartition(shard);
-        listing.partitions.push(partition);
-        if (partition.isLive) {
-          listing.live.add(partition.name);
-        } else if (shard.phase === 'ending') {
-          listing.ending.add(partition.name);
-        }
-      }
-      after = page.next;
-    } while (after);
-    return listing;
+  async version() {
+    const page = await this.#readPage('?limit=1');
+    return page.version;
   }
 
-  // Resolves to the new version.
-  async change(body) {
-    const response = await this.#transport.send('POST', this.#path, {
+  async liveNames() {
+    const names = new Set();
+    let query = '';
+    for (;;) {
+      const page = await this.#readPage(query);
+      for (const { phase, name, partition } of page.shards) {
+        if (phase === undefined) {
+          names.add(String(partition)); // The topic's shards are numbered.
+        } else if (phase === 'live') {
+          names.add(name);
+        }
+      }
+      if (!page.next) {
+        return names;
+      }
+      query = `?after=${encodeURIComponent(page.next)}`;
+    }
+  }
+
+  // The action is 'create' or 'delete'.
+  async change(action, names) {
+    for (let start = 0; start < names.length; start += MAX_NAMES) {
+      await this.#transport.send('POST', this.#path, {
+        body: { [action]: names.slice(start, start + MAX_NAMES) },
+        signal: this.signal,
+        isFromRoster: (result) => 'created' in result,
+      });
+    }
+  }
+
+  // Sends a whole list, and resolves to the response.
+  async sync(body) {
+    const response = await this.#transport.send('PUT', this.#path, {
       body,
+      waitMs: MAX_WAIT_MS,
       signal: this.signal,
       isFromRoster: (result) => 'created' in result,
     });
-    return response.body.version;
+    return response.body;
   }
 
   async waitUntilDeleted(name) {
@@ -62,8 +74,8 @@ class Topic {
     } while (response.status !== 204);
   }
 
-  async #readPage(after) {
-    const query = after ? `?after=${encodeURIComponent(after)}` : '';
+  // A missing topic has version 0 and no shards.
+  async #readPage(query) {
     try {
       const response = await this.#transport.send('GET', this.#path + query, {
         signal: this.signal,
@@ -77,22 +89,6 @@ class Topic {
       throw error;
     }
   }
-}
-
-function toPartition(shard) {
-  const { partition: number, phase, parents } = shard;
-  if (phase === undefined) {
-    // The topic's shards are numbered.
-    return { number, name: String(number), isLive: true, parents };
-  }
-  return {
-    number,
-    name: shard.name ?? shard.former_name,
-    isLive: phase === 'live',
-    parents,
-    isStream: shard.stream,
-    isUnlisted: shard.unlisted,
-  };
 }
 
 // A string is iterable too, but is always a mistake.
@@ -111,10 +107,4 @@ function toNames(iterable) {
   return names;
 }
 
-function* batches(items, size = MAX_NAMES) {
-  for (let start = 0; start < items.length; start += size) {
-    yield items.slice(start, start + size);
-  }
-}
-
-module.exports = { MAX_DECLARATIONS, Topic, batches, toArray, toNames };
+module.exports = { Topic, toArray, toNames };

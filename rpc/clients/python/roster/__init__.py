@@ -20,7 +20,6 @@ shards and a real server for tests. All durations and times are in seconds.
 
 from ._client import Client, Owner
 from ._errors import (
-    EmptyListError,
     NotOwnerError,
     OffsetRejectedError,
     RequestError,
@@ -28,10 +27,9 @@ from ._errors import (
     ShardLostError,
     SyncConflictError,
 )
-from ._lineage import StreamShard
 from ._router import Router, shard_for
 from ._shard import AsyncShard, BaseShard, Position, Shard
-from ._topics import SyncResult
+from ._topics import StreamShard, SyncResult
 from ._warmup import IncomingShard
 from ._worker import Status, Worker
 
@@ -54,7 +52,6 @@ __all__ = [
     "RequestError",
     "ShardLostError",
     "OffsetRejectedError",
-    "EmptyListError",
     "SyncConflictError",
     "NotOwnerError",
 ]

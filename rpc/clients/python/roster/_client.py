@@ -117,39 +117,40 @@ class Client:
                 shards.await_deletion(name, began + timeout)
 
     def list_shards(self, topic: str) -> list[str]:
-        """Returns the sorted names of a topic's shards, without those being deleted.
+        """Returns the sorted names of a topic's shards, without deleted and stopped ones.
 
         Args:
             topic: The topic. An unknown one has no shards.
         """
-        return sorted(Topic(self._transport, topic).read().live)
+        return sorted(Topic(self._transport, topic).live_names())
 
     def sync_shards(self, topic: str, list_names: Callable[[], ShardList]) -> SyncResult:
-        """Makes a topic's shards equal to a list, once. Deleted shards lose their offsets.
+        """Makes a topic's shards follow a list, once.
 
-        Any number of processes may do this at the same time: a stale list never deletes a newer
-        shard. A name that is still being deleted is left for a later call. To repeat the call at
-        an interval, use the option `sync_shards` of `Worker`.
+        A shard that leaves the list is unlisted. It stops, and keeps its offsets for a day by
+        default. If its name returns in that time, it resumes there, so never give an old name to
+        a new tenant. The descendants and the unretired ancestors of a listed shard are kept.
 
-        The shards that descend from a listed one by splits and merges are kept.
+        Any number of processes may do this at the same time: a stale list never unlists a newer
+        shard. To repeat the call at an interval, use the option `sync_shards` of `Worker`.
 
         For a stream such as Kinesis, list a `StreamShard` for each of its shards, in any order.
-        One that leaves the list is deleted only after every group has finished it.
+        One that leaves the list is read until every group has finished it.
 
         Args:
             topic: The topic, which is created if needed.
             list_names: Returns all names, or all stream shards. It must read them anew, and not
                 from a cache. It is called again if the shards change meanwhile. If it raises an
-                exception or returns nothing, nothing is deleted.
+                exception, nothing changes. Invalid names are skipped, with a warning.
 
         Returns:
-            The changes that the cluster has confirmed.
+            The cluster's response to the last attempt.
 
         Raises:
-            EmptyListError: `list_names` has returned no names.
+            RequestError: With status 400, the list is empty, too long, or an invalid listing of a
+                stream. Nothing was changed.
             SyncConflictError: The shards have changed during each of five attempts.
             TypeError: The list mixes names and stream shards.
-            ValueError: The parents of the stream shards form a cycle.
         """
         if not callable(list_names):
             raise TypeError("list_names must be a function that returns the names")

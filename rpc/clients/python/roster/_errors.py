@@ -45,10 +45,6 @@ class OffsetRejectedError(RosterError):
     """The cluster has rejected a saved offset, for example one below the stored offset."""
 
 
-class EmptyListError(RosterError):
-    """A sync has changed nothing, since its list was empty and would have deleted all offsets."""
-
-
 class SyncConflictError(RosterError):
     """A sync has given up, since others kept changing the topic's shards."""
 

@@ -64,6 +64,7 @@ class History:
     has_succeeded: bool = False
     last_error: BaseException | None = None
     former_cluster: str | None = None  # the last one on which the group had offsets
+    unsynced_topics: set[str] = dataclasses.field(default_factory=set)  # in their first sync
 
     def is_ready(self) -> bool:
         has_only_failed = self.has_failed and not self.has_succeeded
@@ -125,6 +126,7 @@ class Member:
     def send_heartbeats(self) -> None:
         """Returns when the member has left or was removed. An exception ends the worker."""
         while not self.is_done():
+            may_lack_topic = bool(self.history.unsynced_topics)  # The first sync creates it.
             response = self.heartbeat()
             if response.status == HTTPStatus.OK:
                 self.is_rejoin = True
@@ -133,7 +135,10 @@ class Member:
                 continue  # The transport has paused, and chosen another node.
             if self.is_fatal(response):
                 raise response.error()
-            log.warning("a heartbeat was rejected: %s", response.error().message)
+            if may_lack_topic and response.status == HTTPStatus.NOT_FOUND:
+                log.info("waiting for the first sync")
+            else:
+                log.warning("a heartbeat was rejected: %s", response.error().message)
             if response.status == HTTPStatus.GONE:
                 break
             time.sleep(BACKOFF_S)

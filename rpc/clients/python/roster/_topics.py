@@ -5,48 +5,48 @@ from __future__ import annotations
 import dataclasses
 import random
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Sequence
 from http import HTTPStatus
 from typing import Union
 from urllib.parse import quote
 
-from ._errors import EmptyListError, RequestError, SyncConflictError
+from ._errors import RequestError, SyncConflictError
 from ._events import summary
-from ._lineage import Partition, StreamShard, parents_first, present_names, with_descendants
 from ._runtime import log
 from ._transport import MAX_WAIT_S, Json, Transport
 
 NAMES_PER_REQUEST = 4000  # This many names of the maximum length fit into a request of 1 MiB.
-STREAM_SHARDS_PER_REQUEST = 1000  # Each has up to three names.
 MAX_SYNC_ATTEMPTS = 5
 SYNC_BACKOFF_S = 0.05  # It doubles with each conflict.
+
+
+@dataclasses.dataclass(frozen=True)
+class StreamShard:
+    """A shard as a stream such as Kinesis lists it, for `Client.sync_shards`."""
+
+    name: str
+    """The shard's name in the topic. The stream must never use it for another shard."""
+    parents: Sequence[str | None] = ()
+    """The names of at most two shards that must be finished first. None and "" are left out."""
+
 
 ShardList = Union[Iterable[str], Iterable[StreamShard]]
 
 
 @dataclasses.dataclass(frozen=True)
 class SyncResult:
-    """What `Client.sync_shards` has changed."""
+    """The cluster's response to the last attempt of `Client.sync_shards`."""
 
     created: list[str]
     """The names of the new shards."""
-    deleted: list[str]
-    """The names of the deleted shards. Their owners may still be stopping."""
+    relisted: list[str]
+    """The names that have returned to the list. Their shards resume at their offsets."""
+    unlisted: list[str]
+    """The names that have left the list. Their shards keep their offsets for now."""
     deferred: list[str]
     """The names left for a later call, since their previous shards are still being deleted."""
-    unlisted: list[str] = dataclasses.field(default_factory=list)
-    """The names of the stream shards that have left the list. They stay until they are finished."""
-
-
-@dataclasses.dataclass
-class Listing:
-    version: int = 0  # 0: the topic does not exist
-    live: set[str] = dataclasses.field(default_factory=set)
-    ending: set[str] = dataclasses.field(default_factory=set)
-    # The names of the stream shards, also of deleted ones that the cluster remembers.
-    stream: set[str] = dataclasses.field(default_factory=set)
-    unlisted: set[str] = dataclasses.field(default_factory=set)
-    partitions: list[Partition] = dataclasses.field(default_factory=list)
+    invalid: list[str]
+    """The entries that were skipped, since they are not valid names."""
 
 
 class Topic:
@@ -55,52 +55,34 @@ class Topic:
         self.name = name
         self.path = f"/v1/topics/{quote(name, '')}/shards"
 
-    def read(self) -> Listing:
+    def read_page(self, query: str) -> Json:
+        """A missing topic has version 0 and no shards."""
         try:
-            return self.read_pages()
+            path = self.path + query
+            return self.transport.call("GET", path, required=("shards", "version")).body
         except RequestError as error:
             if error.code == "UNKNOWN_TOPIC_OR_PARTITION":
-                return Listing()
+                return {"version": 0, "shards": [], "next": None}
             raise
 
-    def read_pages(self) -> Listing:
-        page = self.transport.call("GET", self.path, required=("shards", "version")).body
-        # The first page's version also reveals a change while the other pages are read.
-        listing = Listing(page["version"])
+    def live_names(self) -> set[str]:
+        names = set()
+        page = self.read_page("")
         while True:
             for shard in page["shards"]:
-                number = shard["partition"]
-                if "phase" in shard:
-                    phase = shard["phase"]
-                    name = shard.get("name") or shard.get("former_name", "")
-                else:  # The topic's shards are numbered.
-                    phase = "live"
-                    name = str(number)
-                partition = Partition(number, name, phase == "live", shard["parents"])
-                listing.partitions.append(partition)
-                if phase == "live":
-                    listing.live.add(name)
-                elif phase == "ending":
-                    listing.ending.add(name)
-                if name and shard.get("stream"):
-                    listing.stream.add(name)
-                    if shard.get("unlisted"):
-                        listing.unlisted.add(name)
+                if "phase" not in shard:  # The topic's shards are numbered.
+                    names.add(str(shard["partition"]))
+                elif shard["phase"] == "live":
+                    names.add(shard["name"])
             if page["next"] is None:
-                return listing
-            path = f"{self.path}?after={quote(page['next'], '')}"
-            page = self.transport.call("GET", path, required=("shards",)).body
+                return names
+            page = self.read_page(f"?after={quote(page['next'], '')}")
 
     def change(self, action: str, names: list[str]) -> None:
         """`action` is "create" or "delete"."""
-        for batch in batches(names):
+        for first in range(0, len(names), NAMES_PER_REQUEST):
+            batch = names[first : first + NAMES_PER_REQUEST]
             self.transport.call("POST", self.path, {action: batch})
-
-    def change_if(self, version: int, action: str, batch: list[str] | list[Json]) -> int:
-        """Changes the shards if they still have `version`. Returns their new version."""
-        request = {action: batch, "if_version": version}
-        response = self.transport.call("POST", self.path, request, required=("version",))
-        return int(response.body["version"])
 
     def await_deletion(self, name: str, deadline: float) -> None:
         """`deadline` is a value of time.monotonic()."""
@@ -113,11 +95,9 @@ class Topic:
         raise TimeoutError(f"{self.name}/{name} is deleted, but its owner may still work on it")
 
     def sync(self, list_names: Callable[[], ShardList]) -> SyncResult:
-        result = SyncResult(created=[], deleted=[], deferred=[])
         for attempt in range(1, MAX_SYNC_ATTEMPTS + 1):
             try:
-                self.try_sync(list_names, result)
-                return result
+                return self.try_sync(list_names)
             except RequestError as error:
                 if error.code != "INVALID_UPDATE_VERSION":
                     raise
@@ -125,74 +105,40 @@ class Topic:
             time.sleep(random.uniform(0, SYNC_BACKOFF_S * 2**attempt))
         raise SyncConflictError(f"the shards of {self.name} changed during each attempt to sync")
 
-    def try_sync(self, list_names: Callable[[], ShardList], result: SyncResult) -> None:
-        """Adds each confirmed change to `result`."""
+    def try_sync(self, list_names: Callable[[], ShardList]) -> SyncResult:
         # The version comes before the names. A shard that is newer than the names has then changed
-        # the version, and cannot be deleted for being absent from them.
-        listing = self.read()
-        names, stream = split_list(list_names())
-        wanted = names | stream.keys()
-        if not wanted:
-            raise EmptyListError(f"the list of shards for {self.name} is empty")
+        # the version, and cannot be unlisted for being absent from them.
+        version = self.read_page("?limit=1")["version"]
+        request = {"if_version": version, **encode_list(list_names())}
+        fields = tuple(field.name for field in dataclasses.fields(SyncResult))
+        body = self.transport.call("PUT", self.path, request, MAX_WAIT_S, required=fields).body
 
-        if stream:
-            version = self.declare_stream(listing, stream, result)
-        else:
-            version = self.create_absent(listing, names, result)
-
-        # A stream's listing may be incomplete, so only the cluster deletes its shards.
-        for batch in batches(sorted(listing.stream - listing.unlisted - wanted)):
-            version = self.change_if(version, "unlist", batch)
-            result.unlisted.extend(batch)
-            log.info("unlisted shards of %s: %s", self.name, summary(batch))
-        surplus = listing.live - listing.stream - with_descendants(listing.partitions, wanted)
-        for batch in batches(sorted(surplus)):
-            version = self.change_if(version, "delete", batch)
-            result.deleted.extend(batch)
-            log.info("deleted shards of %s: %s", self.name, summary(batch))
-
-    def create_absent(self, listing: Listing, names: set[str], result: SyncResult) -> int:
-        """Returns the new version."""
-        absent = names - present_names(listing.partitions)
-        result.deferred[:] = sorted(absent & listing.ending)
-        version = listing.version
-        for batch in batches(sorted(absent - listing.ending)):
-            version = self.change_if(version, "create", batch)
-            self.note_created(batch, result)
-        return version
-
-    def declare_stream(
-        self, listing: Listing, parents: dict[str, list[str]], result: SyncResult
-    ) -> int:
-        """Also sends the known shards, whose parents the cluster checks. Returns the version."""
-        known = listing.live | listing.stream
-        version = listing.version
-        for batch in batches(list(parents), STREAM_SHARDS_PER_REQUEST):
-            items: list[Json] = [{"name": name, "parents": parents[name]} for name in batch]
-            version = self.change_if(version, "create", items)
-            if created := [name for name in batch if name not in known]:
-                self.note_created(created, result)
-        return version
-
-    def note_created(self, names: list[str], result: SyncResult) -> None:
-        result.created.extend(names)
-        log.info("created shards of %s: %s", self.name, summary(names))
+        for change in "created", "relisted", "unlisted":
+            if body[change]:
+                log.info("%s shards of %s: %s", change, self.name, summary(body[change]))
+        if body["invalid"]:
+            names = summary([repr(name) for name in body["invalid"]])
+            log.warning("skipped invalid shard names for %s: %s", self.name, names)
+        return SyncResult(*(body[field] for field in fields))
 
 
-def batches(names: list[str], size: int = NAMES_PER_REQUEST) -> Iterator[list[str]]:
-    for first in range(0, len(names), size):
-        yield names[first : first + size]
-
-
-def split_list(shards: ShardList) -> tuple[set[str], dict[str, list[str]]]:
-    """Returns the plain names, and the stream shards with their parents. One of them is empty."""
+def encode_list(shards: ShardList) -> Json:
+    """Checks only the types. The cluster judges the list, so that its doctor can report it."""
     items: list[object] = list(shards)
     names = [item for item in items if isinstance(item, str)]
     stream = [item for item in items if isinstance(item, StreamShard)]
     is_of_one_kind = len(items) in (len(names), len(stream))
     if isinstance(shards, str) or not is_of_one_kind:
         raise TypeError(f"expected a list of strings or a list of StreamShard, not {shards!r:.80}")
-    return set(names), parents_first(stream)
+    if stream:
+        return {"stream_shards": [encode_stream_shard(shard) for shard in stream]}
+    return {"names": names}
+
+
+def encode_stream_shard(shard: StreamShard) -> Json:
+    if isinstance(shard.parents, str):
+        raise TypeError(f"the parents of {shard.name} must be a list, not a string")
+    return {"name": shard.name, "parents": [parent for parent in shard.parents if parent]}
 
 
 def name_list(names: Iterable[str]) -> list[str]:

@@ -142,7 +142,7 @@ class Worker:
         self._events = Events(
             on_assigned, on_revoked, on_leader_lost, on_lease_expired, prepare, discard
         )
-        self._history = History()
+        self._history = History(unsynced_topics=set(self._synced_topics))
         self._member = self._new_member()
         self._stopping = threading.Event()
         self._error: Exception | None = None
@@ -337,5 +337,6 @@ class Worker:
             else:
                 delay_s = self._sync_interval
                 backoff_s = BACKOFF_S
+            self._history.unsynced_topics.discard(topic)
             # The jitter spreads the rounds of workers that have started together.
             self._stopping.wait(delay_s * random.uniform(0.9, 1.1))

@@ -8,8 +8,7 @@ from support import LONG_S, new_worker, wait_until
 
 import roster
 from roster import StreamShard
-from roster._lineage import Partition, present_names, with_descendants
-from roster._topics import MAX_SYNC_ATTEMPTS, NAMES_PER_REQUEST, STREAM_SHARDS_PER_REQUEST
+from roster._topics import MAX_SYNC_ATTEMPTS
 
 
 def test_a_sync_creates_the_topic(client):
@@ -18,15 +17,32 @@ def test_a_sync_creates_the_topic(client):
     assert client.list_shards("new") == ["a"]
 
 
-def test_a_sync_of_several_batches_does_not_conflict_with_itself(client):
-    many = [f"n{i:04}" for i in range(NAMES_PER_REQUEST + 1)]
-    list_names = mock.Mock(return_value=["bob", *many])
-    assert client.sync_shards("bots", list_names) == roster.SyncResult(many, ["alice"], [])
-    assert client.list_shards("bots") == ["bob", *many]
-    list_names.assert_called_once()
+def test_a_sync_reports_and_logs_its_changes(client, caplog):
+    caplog.set_level("INFO", "roster")
+    client.sync_shards("bots", lambda: ["bob"])
+    result = client.sync_shards("bots", lambda: ["alice", "eve", "no name"])
+    assert result == roster.SyncResult(["eve"], ["alice"], ["bob"], [], ["no name"])
+    assert client.list_shards("bots") == ["alice", "eve"]
+    assert [(each.levelname, each.message) for each in caplog.records][-4:] == [
+        ("INFO", "created shards of bots: eve"),
+        ("INFO", "relisted shards of bots: alice"),
+        ("INFO", "unlisted shards of bots: bob"),
+        ("WARNING", "skipped invalid shard names for bots: 'no name'"),
+    ]
 
 
-def test_a_stale_list_does_not_delete_a_new_shard(client):
+def test_a_worker_does_not_warn_before_its_first_sync(client, caplog):
+    def list_names():
+        wait_until(lambda: caplog.records)
+        return ["eve"]
+
+    caplog.set_level("INFO", "roster")
+    with new_worker(client, topic="new", sync_shards={"new": list_names}) as worker:
+        wait_until(lambda: worker.shards() == ["new/eve"])
+        assert {each.levelname for each in caplog.records} == {"INFO"}
+
+
+def test_a_stale_list_does_not_unlist_a_new_shard(client):
     tenants = ["alice"]
 
     def list_tenants():
@@ -38,7 +54,7 @@ def test_a_stale_list_does_not_delete_a_new_shard(client):
         return names
 
     spy = mock.Mock(wraps=list_tenants)
-    assert client.sync_shards("bots", spy).deleted == ["bob"]
+    assert client.sync_shards("bots", spy).unlisted == ["bob"]
     assert client.list_shards("bots") == ["alice", "carol"]
     assert spy.call_count == 2
 
@@ -55,7 +71,7 @@ def test_a_sync_gives_up_after_repeated_conflicts(client):
     assert "bob" in client.list_shards("bots")
 
 
-def test_an_error_or_an_empty_list_deletes_nothing(client):
+def test_an_error_or_an_empty_list_changes_nothing(client):
     def interrupted_query():
         yield "alice"
         raise ConnectionError
@@ -64,7 +80,7 @@ def test_an_error_or_an_empty_list_deletes_nothing(client):
         client.sync_shards("bots", interrupted_query)
     with pytest.raises(TypeError):
         client.sync_shards("bots", lambda: "bob")
-    with pytest.raises(roster.EmptyListError):
+    with pytest.raises(roster.RequestError, match="empty"):
         client.sync_shards("bots", lambda: [])
     assert client.list_shards("bots") == ["alice", "bob"]
 
@@ -109,57 +125,17 @@ def test_workers_follow_a_list_that_changes(client, kind):
     wait_until(lambda: all(each.name != "roster-sync-tenants" for each in threading.enumerate()))
 
 
-def test_a_sync_keeps_the_descendants_of_listed_shards(node, client):
-    def change(operation, parents, children):
-        body = {"shards": [{"partition": each, "end": 5} for each in parents], "children": children}
-        roster.Client(node.admin).call("POST", f"/v1/topics/bots/shards/{operation}", body)
-
-    change("merge", [0, 1], ["both"])
-    change("split", [2], ["left", "right"])
-    assert client.sync_shards("bots", lambda: ["bob"]).deleted == ["alice"]
-
-    client.delete_shards("bots", ["bob", "both"], timeout=LONG_S)
-    assert client.sync_shards("bots", lambda: ["bob"]) == roster.SyncResult([], [], [])
-    assert client.sync_shards("bots", lambda: ["both"]) == roster.SyncResult([], [], [])
-
-    assert client.sync_shards("bots", lambda: ["eve"]).deleted == ["left", "right"]
-    assert client.sync_shards("bots", lambda: ["bob"]).created == ["bob"]
-
-
-def test_a_sync_logs_its_changes(client, caplog):
-    caplog.set_level("INFO", "roster")
-    client.sync_shards("bots", lambda: ["bob", "eve"])
-    assert "created shards of bots: eve" in caplog.messages
-    assert "deleted shards of bots: alice" in caplog.messages
-
-
 def test_a_failed_sync_is_retried_before_the_interval(client):
     lists = {"new": mock.Mock(side_effect=[ConnectionError, ["eve"]])}
     with new_worker(client, topic="new", sync_shards=lists, sync_interval=86400) as worker:
         wait_until(lambda: worker.shards() == ["new/eve"])
 
 
-def test_a_parent_may_have_a_higher_number_than_its_child():
-    partitions = [Partition(0, "child", True, [1]), Partition(1, "parent", False, [])]
-    assert with_descendants(partitions, {"parent"}) == {"child"}
-    assert present_names(partitions) == {"child", "parent"}
-
-
-def test_a_long_chain_is_declared_parents_first(client):
-    names = [f"{i:0249}" for i in range(STREAM_SHARDS_PER_REQUEST + 1)]
-    chain = [StreamShard(name, [parent, None]) for name, parent in zip(names, [*names[1:], "gone"])]
-    assert client.sync_shards("stream", lambda: chain + chain).created == names[::-1]
-    assert client.sync_shards("stream", lambda: chain) == roster.SyncResult([], [], [])
-
-
-def test_a_stream_shard_is_unlisted_once_and_not_deleted(client):
-    both = [StreamShard("a"), StreamShard("b", ["a"])]
-    client.sync_shards("stream", lambda: both)
-    assert client.sync_shards("stream", lambda: both[1:]).unlisted == ["a"]
-    assert client.sync_shards("stream", lambda: both[1:]).unlisted == []
-    assert client.sync_shards("stream", lambda: both).created == []
-    assert client.sync_shards("stream", lambda: ["plain"]).unlisted == ["a", "b"]
-    assert client.list_shards("stream") == ["a", "b", "plain"]
+def test_a_listing_is_sent_without_its_absent_parents(client):
+    listing = [StreamShard("b", ["a", None]), StreamShard("a", [""])]
+    assert client.sync_shards("stream", lambda: listing).created == ["a", "b"]
+    shards = client.call("GET", "/v1/topics/stream/shards")["shards"]
+    assert [shard["parents"] for shard in shards] == [[], [0]]
 
 
 @pytest.mark.parametrize(
@@ -167,7 +143,7 @@ def test_a_stream_shard_is_unlisted_once_and_not_deleted(client):
     [
         ([StreamShard("a"), "b"], TypeError),
         ([StreamShard("a", "parent")], TypeError),
-        ([StreamShard("a", ["b"]), StreamShard("b", ["a"])], ValueError),
+        ([StreamShard("a", ["b"]), StreamShard("b", ["a"])], roster.RequestError),
     ],
 )
 def test_an_invalid_listing_changes_nothing(client, shards, error):

@@ -68,24 +68,26 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Returns the sorted names of the topic's shards, without those that are being deleted. A missing
+   * Returns the sorted names of the topic's shards, without deleted and stopped ones. A missing
    * topic has none.
    */
   public List<String> listShards(String topic) {
-    return List.copyOf(new TopicShards(nodes, topic).list().names());
+    return List.copyOf(new TopicShards(nodes, topic).liveNames());
   }
 
   /**
-   * Creates and deletes shards, so that the topic has those that the source names. The shards that
-   * descend from a listed one by splits and merges are kept.
+   * Makes a topic's shards follow a list, once.
+   *
+   * <p>A shard that leaves the list is unlisted. It stops, and keeps its offsets for a day by
+   * default. If its name returns in that time, it resumes there, so never give an old name to a new
+   * tenant. The descendants and the unretired ancestors of a listed shard are kept. Invalid names
+   * are skipped, with a warning.
    *
    * <p>Any number of processes may do this at once. If the shards change after the source was
-   * called, the cluster rejects the outdated list, and the source is called again. The changes are
-   * applied in batches, so others can see a part of them. A name whose old shard is still being
-   * deleted is left to a later call.
+   * called, the cluster rejects the outdated list, and the source is called again.
    *
-   * @throws E if the source throws it, in which case nothing is deleted
-   * @throws EmptyListException if the source returns no names, which deletes nothing either
+   * @throws E if the source throws it, in which case nothing is changed
+   * @throws ApiException with status 400 if the list is empty or too long, which changes nothing
    * @throws VersionConflictException if the list was outdated five times in a row
    * @see Worker.Builder#syncShards
    */
@@ -96,11 +98,10 @@ public final class Client implements AutoCloseable {
 
   /**
    * Like {@link #syncShards}, for the complete listing of a stream in any order. A stream shard
-   * that leaves the listing stays until every group has finished it.
+   * that leaves the listing is read until every group has finished it.
    *
    * @throws E if the source throws it, in which case nothing is changed
-   * @throws IllegalArgumentException if a shard is its own ancestor
-   * @throws ApiException if an existing shard has other parents
+   * @throws ApiException with status 400 if the listing is invalid, which changes nothing
    * @see Worker.Builder#syncStreamShards
    */
   public <E extends Exception> SyncResult syncStreamShards(

@@ -161,6 +161,7 @@ final class Member {
 
   private void sendHeartbeats() throws InterruptedException {
     while (!isDone()) {
+      boolean mayLackTopic = !context.unsyncedTopics.isEmpty(); // The first sync creates it.
       var response = heartbeat();
       var outcome = outcomeOf(response);
       if (outcome == Outcome.ACCEPTED || outcome == Outcome.UNANSWERED) {
@@ -170,8 +171,12 @@ final class Member {
       if (outcome == Outcome.FATAL || response.isFenced()) {
         throw response.toException();
       }
-      events.lastError = response.toException();
-      events.warn("a heartbeat was rejected: " + response);
+      if (mayLackTopic && response.status() == Response.NOT_FOUND) {
+        events.info("waiting for the first sync");
+      } else {
+        events.lastError = response.toException();
+        events.warn("a heartbeat was rejected: " + response);
+      }
       if (outcome == Outcome.REMOVED) {
         return;
       }

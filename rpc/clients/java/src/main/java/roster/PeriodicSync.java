@@ -32,6 +32,7 @@ record PeriodicSync(String topic, long intervalMs, Round round) {
         delayMs = Math.min(backoffMs, intervalMs);
         backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
       }
+      context.unsyncedTopics.remove(topic);
       try {
         Thread.sleep(delayMs);
       } catch (InterruptedException ignored) {

@@ -12,7 +12,7 @@ import java.util.Collection;
 public interface ShardSource<T, E extends Exception> {
   /**
    * Returns all shards. Read them anew in each call, and not from a cache or a lagging replica: a
-   * plain name that is missing deletes its shard and that shard's offsets.
+   * plain name that is missing stops its shard.
    *
    * @throws E if the shards cannot be read
    */

@@ -2,6 +2,8 @@ package roster;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** A worker's settings, and the state that outlasts each of its memberships. */
 final class WorkerContext {
@@ -15,6 +17,7 @@ final class WorkerContext {
   final Worker.WarmupStep discard; // may be null
   final ApplicationThreads threads = new ApplicationThreads();
   final Events events;
+  final Set<String> unsyncedTopics = ConcurrentHashMap.newKeySet(); // in their first sync
 
   volatile long maxMetadataBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
   volatile String formerCluster; // the last one on which the group had offsets, or null
@@ -37,6 +40,7 @@ final class WorkerContext {
     prepare = builder.prepare;
     discard = builder.discard;
     events = new Events(builder, threads);
+    unsyncedTopics.addAll(builder.syncs.keySet());
   }
 
   void heartbeatAccepted(Map<String, Object> response) {

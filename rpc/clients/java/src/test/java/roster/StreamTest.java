@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -21,8 +20,6 @@ import roster.testing.FakeShard;
 
 /** Reading a stream: its listing, cursors and the end of a shard. */
 class StreamTest extends ServerFixture {
-  private static final SyncResult UNCHANGED =
-      new SyncResult(List.of(), List.of(), List.of(), List.of());
 
   @Test
   void cursorRaisesTheOffsetAndReplacesTheStartTime() throws Exception {
@@ -82,46 +79,19 @@ class StreamTest extends ServerFixture {
   }
 
   @Test
-  void longChainIsDeclaredParentsFirstAndCanBeRepeated() {
-    var listing = new ArrayList<>(chain(TopicShards.DECLARATIONS_PER_REQUEST + 1));
-    Collections.reverse(listing);
+  void listingIsSentWithoutItsAbsentParents() {
+    syncTo(List.of(StreamShard.of("b", "a", null), StreamShard.of("a", "")));
 
-    assertEquals(listing.size(), syncTo(listing).created().size());
-    assertEquals(UNCHANGED, syncTo(listing));
-  }
-
-  @Test
-  void duplicatesAreMergedAndAbsentParentsDropped() {
-    var listing =
-        List.of(
-            StreamShard.of("both", "a"),
-            StreamShard.of("a", null, ""),
-            StreamShard.of("both", "b"));
-
-    assertEquals(
-        List.of(StreamShard.of("a"), StreamShard.of("both", "a", "b")),
-        StreamListing.parentsFirst(listing));
+    var shards = (List<?>) client.call("GET", "/v1/topics/orders/shards", null).get("shards");
+    assertEquals(List.of(0L), Json.object(shards.get(1)).get("parents"));
   }
 
   @Test
   void cycleChangesNothing() {
     var listing = List.of(StreamShard.of("a", "b"), StreamShard.of("b", "a"), StreamShard.of("c"));
 
-    assertThrows(IllegalArgumentException.class, () -> syncTo(listing));
+    assertThrows(ApiException.class, () -> syncTo(listing));
     assertEquals(List.of(), client.listShards("orders"));
-  }
-
-  @Test
-  void streamShardIsUnlistedOnceAndNeverDeleted() {
-    syncTo(chain(2));
-    assertEquals(List.of("s2"), syncTo(chain(1)).unlisted());
-    assertEquals(UNCHANGED, syncTo(chain(1)));
-
-    assertEquals(UNCHANGED, syncTo(chain(2)));
-    assertEquals(List.of("s2"), syncTo(chain(1)).unlisted());
-
-    client.syncShards("orders", () -> List.of("plain"));
-    assertEquals(List.of("plain", "s1", "s2"), client.listShards("orders"));
   }
 
   @Test

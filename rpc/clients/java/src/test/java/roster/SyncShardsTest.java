@@ -1,14 +1,13 @@
 package roster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -17,31 +16,39 @@ import org.junit.jupiter.api.Test;
 /** Keeping a topic equal to a list. */
 class SyncShardsTest extends ServerFixture {
   @Test
-  void createsAndDeletesTheDifference() {
-    client.createShards("bots", List.of("bob"));
+  void reportsAndLogsItsChanges() {
+    client.syncShards("bots", () -> List.of("bob"));
 
-    var result = client.syncShards("bots", () -> List.of("bob", "carol"));
-    assertEquals(new SyncResult(List.of("carol"), List.of("alice"), List.of(), List.of()), result);
-    assertEquals(List.of("bob", "carol"), client.listShards("bots"));
+    try (var transcript = new Transcript()) {
+      var result = client.syncShards("bots", () -> List.of("alice", "eve", "no name"));
+      assertEquals(
+          new SyncResult(
+              List.of("eve"), List.of("alice"), List.of("bob"), List.of(), List.of("no name")),
+          result);
+      assertTrue(
+          transcript.contains("created shards of bots: eve.*relisted shards of bots: alice"));
+      assertTrue(transcript.contains("unlisted shards of bots: bob.*WARNING.*\"no name\""));
+    }
+    assertEquals(List.of("alice", "eve"), client.listShards("bots"));
   }
 
   @Test
-  void createsAMissingTopicInBatchesWithoutAConflict() {
-    var names = names(TopicShards.NAMES_PER_REQUEST + 1);
-    var calls = new AtomicInteger();
-
-    client.syncShards(
-        "new",
-        () -> {
-          calls.incrementAndGet();
-          return names;
-        });
-    assertEquals(names, client.listShards("new"));
-    assertEquals(1, calls.get());
+  void workerDoesNotWarnBeforeItsFirstSync() throws InterruptedException {
+    try (var transcript = new Transcript()) {
+      ShardSource<String, InterruptedException> slow =
+          () -> {
+            await(() -> transcript.contains("first sync|WARNING"));
+            return List.of("eve");
+          };
+      var builder = worker(ServerFixture::idle).topics("new");
+      var worker = start(builder.syncShards("new", Duration.ofDays(1), slow));
+      await(() -> worker.shards().equals(List.of("new/eve")));
+      assertFalse(transcript.contains("WARNING"));
+    }
   }
 
   @Test
-  void outdatedListIsReadAgainAndDeletesNothing() {
+  void outdatedListIsReadAgainAndUnlistsNothing() {
     var calls = new AtomicInteger();
     ShardSource<String, RuntimeException> overtakenOnce =
         () -> {
@@ -54,7 +61,8 @@ class SyncShardsTest extends ServerFixture {
         };
 
     var result = client.syncShards("bots", overtakenOnce);
-    assertEquals(new SyncResult(List.of("bob"), List.of(), List.of(), List.of()), result);
+    assertEquals(List.of("bob"), result.created());
+    assertEquals(List.of(), result.unlisted());
     assertEquals(2, calls.get());
   }
 
@@ -64,7 +72,7 @@ class SyncShardsTest extends ServerFixture {
     client.deleteShards("bots", List.of("alice"));
 
     var result = client.syncShards("bots", () -> List.of("alice", "bob"));
-    assertEquals(new SyncResult(List.of("bob"), List.of(), List.of("alice"), List.of()), result);
+    assertEquals(List.of("alice"), result.deferred());
   }
 
   @Test
@@ -82,14 +90,14 @@ class SyncShardsTest extends ServerFixture {
   }
 
   @Test
-  void errorOrEmptyListOrInvalidNameDeletesNothing() {
+  void errorOrEmptyListOrOnlyInvalidNamesChangeNothing() {
     ShardSource<String, IOException> failing =
         () -> {
           throw new IOException("the database is down");
         };
 
     assertThrows(IOException.class, () -> client.syncShards("bots", failing));
-    assertThrows(EmptyListException.class, () -> client.syncShards("bots", List::of));
+    assertThrows(ApiException.class, () -> client.syncShards("bots", List::of));
     assertThrows(ApiException.class, () -> client.syncShards("bots", () -> List.of("no name")));
     assertEquals(List.of("alice"), client.listShards("bots"));
   }
@@ -128,52 +136,5 @@ class SyncShardsTest extends ServerFixture {
     var builder = worker(ServerFixture::idle).topics("new");
     var worker = start(builder.syncShards("new", Duration.ofDays(1), lists::next));
     await(() -> worker.shards().equals(List.of("new/eve")));
-  }
-
-  @Test
-  void logsItsChanges() {
-    try (var transcript = new Transcript()) {
-      syncTo("eve");
-      assertTrue(transcript.contains("created shards of bots: eve.*deleted shards of bots: alice"));
-    }
-  }
-
-  @Test
-  void keepsTheDescendantsOfListedShards() {
-    client.createShards("bots", List.of("bob"));
-    change("merge", List.of(0, 1), List.of("both"));
-    change("split", List.of(2), List.of("left", "right"));
-    assertEquals(List.of("alice"), syncTo("bob").deleted());
-
-    assertTrue(client.deleteShards("bots", List.of("bob", "both"), LONG_SESSION));
-    assertEquals(new SyncResult(List.of(), List.of(), List.of(), List.of()), syncTo("bob"));
-
-    assertEquals(List.of("left", "right"), syncTo("eve").deleted());
-    assertEquals(List.of("bob"), syncTo("bob").created());
-  }
-
-  @Test
-  void followsALineageWhoseParentsHaveTheHigherNumbers() {
-    var lineage =
-        new Lineage(
-            List.of(
-                new Lineage.Partition(0, "grandchild", true, Lineage.Kind.PLAIN, List.of(1L)),
-                new Lineage.Partition(1, "child", false, Lineage.Kind.PLAIN, List.of(2L)),
-                new Lineage.Partition(2, "alice", false, Lineage.Kind.PLAIN, List.of())));
-
-    assertEquals(Set.of("grandchild"), lineage.withDescendants(Set.of("alice")));
-    assertEquals(Set.of("alice", "child", "grandchild"), lineage.presentNames());
-  }
-
-  private SyncResult syncTo(String name) {
-    return client.syncShards("bots", () -> List.of(name));
-  }
-
-  private void change(String operation, List<Integer> parents, List<String> children) {
-    var shards = parents.stream().map(parent -> Map.of("partition", parent, "end", 5)).toList();
-    var body = Map.of("shards", shards, "children", children);
-    try (var admin = Client.create(node.admin())) {
-      admin.call("POST", "/v1/topics/bots/shards/" + operation, body);
-    }
   }
 }

@@ -1,4 +1,4 @@
-"""`rosterctl shard sync-stream`, where the conformance scenario `listing` does not reach."""
+"""`rosterctl shard sync` and `sync-stream`, where the scenario `listing` does not reach."""
 
 import json
 import signal
@@ -9,7 +9,7 @@ from tests.harness.programs import OK, REJECTED, ROSTERCTL, UNREACHABLE, USAGE
 from tests.integration.work.fixtures import LIST_DESCRIPTORS
 
 
-class SyncStream(worker_api.Case):
+class Case(worker_api.Case):
     def setUp(self):
         super().setUp()
         self.begin(shards=1)
@@ -28,24 +28,58 @@ class SyncStream(worker_api.Case):
         self.assertEqual(done.returncode, status, done)
         return done
 
-    def sync(self, script, **options):
-        return self.ctl("shard", "sync-stream", "clicks", "--", "sh", "-c", script, **options)
-
     def shards(self):
         return json.loads(self.ctl("shard", "list", "clicks", "-o", "json").stdout)["shards"]
+
+
+class SyncNames(Case):
+    def sync(self, *names):
+        return self.ctl("shard", "sync", "clicks", "cat", text="\n".join(names))
+
+    def phases(self):
+        return {shard["name"]: shard["phase"] for shard in self.shards()}
+
+    def test_it_reports_its_changes_and_the_invalid_names(self):
+        self.assertEqual(self.sync("a", "", " b\r").stderr, "")
+        self.sync("a")
+        done = self.sync("b", "c", "two words")
+        self.assertIn("1 shard created, 1 relisted, 1 unlisted", done.stdout)
+        self.assertRegex(done.stderr, "invalid shard names.*\n  'two words'")
+        self.assertRegex(self.ctl("shard", "list", "clicks").stdout, r"\na .* unlisted +\d\S+[hd] ")
+
+    def test_an_import_restores_an_unlisted_shard(self):
+        self.ctl("shard", "create", "clicks", "a", "b", "--weight", "3")
+        self.sync("a")
+        export = self.ctl("topic", "export", "clicks").stdout
+        self.ctl("topic", "delete", "clicks", "--execute")
+        self.ctl("topic", "import", "clicks", "-", "--execute", text=export)
+        self.assertEqual(self.phases(), {"a": "live", "b": "unlisted"})
+        self.assertEqual([shard["weight"] for shard in self.shards()], [3, 3])
+
+    def test_a_manifest_omits_an_unlisted_shard_and_can_resume_it(self):
+        self.sync("kept", "stopped")
+        manifest = self.ctl("export").stdout
+        self.sync("kept")
+        self.assertNotIn("stopped", self.ctl("export").stdout)
+        self.ctl("apply", "-f", "-", text=manifest)
+        self.assertEqual(self.phases(), {"kept": "live", "stopped": "live"})
+
+
+class SyncStream(Case):
+    def sync(self, script, **options):
+        return self.ctl("shard", "sync-stream", "clicks", "--", "sh", "-c", script, **options)
 
     def test_command_gets_only_its_streams(self):
         script = f"{LIST_DESCRIPTORS} >open; echo a"
         self.ctl("shard", "sync-stream", "clicks", "--", "sh", "-c", script)
         self.assertEqual((self.cluster.directory / "open").read_text(), "0 1 2\n")
 
-    def test_a_long_listing_is_sorted_across_requests(self):
-        names = [f"{i:0249}" for i in range(252)]
-        text = "\n".join("\t".join(names[i : i + 3]) for i in range(250))
-        self.assertIn("250 shards created, 0 unlisted", self.sync("cat", text=text).stdout)
-        self.assertEqual([len(shard["parents"]) for shard in self.shards()], [0, 1] + [2] * 248)
-        self.assertIn(" 0 shards created, 0 unlisted", self.sync("cat", text=text).stdout)
-        self.assertIn("1 shard created, 250 unlisted", self.sync("echo new").stdout)
+    def test_a_listing_of_more_than_a_megabyte_is_sent_whole(self):
+        names = [f"{i:0249}" for i in range(2002)]
+        text = "\n".join("\t".join(names[i : i + 3]) for i in range(2000))
+        self.assertIn("2000 shards created", self.sync("cat", text=text).stdout)
+        self.assertEqual([len(shard["parents"]) for shard in self.shards()], [0, 1] + [2] * 1998)
+        self.assertIn("1 shard created, 0 relisted, 2000 unlisted", self.sync("echo new").stdout)
 
     def test_long_names_of_relatives_are_abbreviated_separately(self):
         first, second, child = (f"1700000000-shardId-{i:012}" for i in (1, 2, 3))
@@ -66,10 +100,11 @@ class SyncStream(worker_api.Case):
         before = self.shards()
         for script, status, message in [
             ("echo c; exit 1", USAGE, "has failed"),
-            ("echo", USAGE, "is empty"),
-            ("echo c/d", USAGE, "invalid shard name"),
-            ("echo c d e f", USAGE, "more than 2 parents"),
-            ("echo c d; echo d e; echo e d", USAGE, "its own ancestor"),
+            ("echo", REJECTED, "empty"),
+            ("echo c/d", REJECTED, "c/d"),
+            ("printf 'c\\377'", REJECTED, "name"),
+            ("echo c d e f", REJECTED, "parents"),
+            ("echo c d; echo d e; echo e d", REJECTED, "cycle"),
             ("echo b x", REJECTED, "parents"),
         ]:
             self.assertIn(message, self.sync(script, status=status).stderr)

@@ -1,0 +1,147 @@
+#include "server/ctl/commands/list_command.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "rpc/base/ensure.h"
+#include "server/ctl/cli/interrupt.h"
+#include "server/ctl/cli/terminal.h"
+#include "server/ctl/cli/time_limit.h"
+#include "server/ctl/ctl.h"
+
+static const char separators[] = " \t\r\n";
+
+/* ---- Parsing ---- */
+
+/* JSON cannot hold all bytes. Escaping changes only names that are invalid anyway. */
+static json_t *to_json(struct span name)
+{
+    char *text = terminal_escape(name);
+    json_t *json = json_string(text);
+    free(text);
+    return json;
+}
+
+static json_t *parse_name(const char *line)
+{
+    size_t len = strlen(line);
+    while (len > 0 && strchr(separators, line[len - 1]) != NULL) {
+        len--;
+    }
+    return to_json(span_of(line, len));
+}
+
+static json_t *parse_stream_shard(char *line)
+{
+    char *rest;
+    const char *name = strtok_r(line, separators, &rest);
+    json_t *parents = json_array();
+    const char *parent;
+    while ((parent = strtok_r(NULL, separators, &rest)) != NULL) {
+        json_array_append_new(parents, to_json(span_from_cstr(parent)));
+    }
+    return json_pack("{so so}", "name", to_json(span_from_cstr(name)), "parents", parents);
+}
+
+/* Returns false after printing an error. */
+static bool add_lines(json_t *items, FILE *file, enum list_format format)
+{
+    char *line = NULL;
+    size_t capacity = 0;
+    while (getline(&line, &capacity, file) >= 0) {
+        char *text = line + strspn(line, separators);
+        if (*text == '\0') {
+            continue;
+        }
+        if (format == LIST_OF_NAMES) {
+            json_array_append_new(items, parse_name(text));
+        } else {
+            json_array_append_new(items, parse_stream_shard(text));
+        }
+    }
+    bool is_complete = feof(file) != 0;
+    if (!is_complete) {
+        ctl_error("cannot read the list: %s", strerror(errno));
+    }
+    free(line);
+    return is_complete;
+}
+
+/* ---- The command ---- */
+
+/* With --timeout the command gets its own process group, so that its children can be killed too.
+ * Returns 0 or an error number. */
+static int spawn(char **argv, const posix_spawn_file_actions_t *actions, pid_t *pid)
+{
+    if (!time_limit_is_set()) {
+        return posix_spawnp(pid, argv[0], actions, NULL, argv, environ);
+    }
+    posix_spawnattr_t attributes;
+    ensure(posix_spawnattr_init(&attributes) == 0);
+    ensure(posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP) == 0);
+    int error = posix_spawnp(pid, argv[0], actions, &attributes, argv, environ);
+    posix_spawnattr_destroy(&attributes);
+    if (error == 0) {
+        interrupt_set_child_group(*pid);
+    }
+    return error;
+}
+
+/* Returns the command's standard output, or NULL after printing an error. */
+static FILE *start_command(char **argv, pid_t *pid)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        ctl_error("cannot create a pipe: %s", strerror(errno));
+        return NULL;
+    }
+    signal(SIGCHLD, SIG_DFL); /* if our caller ignores it, the exit status would be lost */
+
+    posix_spawn_file_actions_t actions;
+    ensure(posix_spawn_file_actions_init(&actions) == 0);
+    ensure(posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO) == 0);
+    /* libcurl opens sockets without FD_CLOEXEC. */
+    ensure(posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1) == 0);
+    int error = spawn(argv, &actions, pid);
+    posix_spawn_file_actions_destroy(&actions);
+    close(ends[1]);
+    if (error != 0) {
+        ctl_error("cannot run %s: %s", argv[0], strerror(error));
+        close(ends[0]);
+        return NULL;
+    }
+    FILE *output = fdopen(ends[0], "r");
+    ensure(output != NULL);
+    return output;
+}
+
+json_t *list_command_run(char **argv, enum list_format format)
+{
+    pid_t pid;
+    FILE *output = start_command(argv, &pid);
+    if (output == NULL) {
+        return NULL;
+    }
+    json_t *items = json_array();
+    bool is_complete = add_lines(items, output, format);
+    fclose(output);
+
+    int status;
+    ensure(waitpid(pid, &status, 0) == pid);
+    interrupt_set_child_group(0);
+    if (status != 0) {
+        ctl_error("%s has failed, so its list is ignored", argv[0]);
+    }
+    if (!is_complete || status != 0) {
+        json_decref(items);
+        return NULL;
+    }
+    return items;
+}
