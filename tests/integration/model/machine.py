@@ -28,13 +28,14 @@ from tests.integration.model.model import (
     Model,
     topic_of,
 )
-from tests.integration.model.node import wait_until
+from tests.integration.model.node import DAY_MS, wait_until
 
 NAMED, NUMBERED = "bots", "jobs"
 TOPICS = (NAMED, NUMBERED)
 GROUPS = ("g", "h")
 NAMES = "abcdefgh"
 DECLARED = {NAMED: ["a", "b"], NUMBERED: ["0", "1"]}  # the shards of the manifest
+INVALID_NAME = "two words"
 MAX_PARTITIONS = 8
 MAX_WORKERS = 3
 MONTH_S = 30 * 86400  # longer than the retention time, also after a restore
@@ -197,6 +198,21 @@ class Machine(stateful.RuleBasedStateMachine):
     def active_shards(self):
         return [shard.id for shard in self.model.shards() if shard.state == ACTIVE]
 
+    def stopped_shards(self):
+        return [shard.id for shard in self.model.shards() if shard.is_stopped]
+
+    def name_lists(self):
+        """A third are complete. The others have only one name, lack one, or have a new one."""
+        names = tuple(shard.name for shard in self.model.shards(NAMED))
+        short = [(name,) for name in (*names, *DECLARED[NAMED])]
+        lacking = [names[:i] + names[i + 1 :] for i in range(len(names))]
+        longer = [(*names, name) for name in self.new_names(NAMED)[:1]]
+        others = short + lacking + longer
+        return [listed for listed in [names] * (len(others) // 2) + others if listed]
+
+    def new_named_shards(self):
+        return [f"{NAMED}/{name}" for name in self.new_names(NAMED)[:1]]
+
     def new_names(self, topic):
         """The names that the topic's next shards can get."""
         used = [shard.name for shard in self.model.shards(topic)]
@@ -205,8 +221,9 @@ class Machine(stateful.RuleBasedStateMachine):
         return [str(number) for number in range(len(used), MAX_PARTITIONS)]
 
     def new_shards(self):
-        named = [f"{NAMED}/{name}" for name in self.new_names(NAMED)]
-        return named[:2] + [f"{NUMBERED}/{name}" for name in self.new_names(NUMBERED)[:1]]
+        """Creating an unlisted shard resumes it."""
+        named = [f"{NAMED}/{name}" for name in self.new_names(NAMED)[:2]] + self.stopped_shards()
+        return named + [f"{NUMBERED}/{name}" for name in self.new_names(NUMBERED)[:1]]
 
     def splittable_shards(self):
         return [shard for shard in self.active_shards() if len(self.new_names(topic_of(shard))) > 1]
@@ -270,6 +287,9 @@ class Machine(stateful.RuleBasedStateMachine):
             for name, member in self.model.groups[group].members.items()
             if topic_of(shard) in member.topics
         ]
+
+    def named_moves(self):
+        return [move for move in self.moves() if topic_of(move[0]) == NAMED]
 
     def can_join(self, topics):
         """A node rejects a worker if none of its topics exists."""
@@ -363,6 +383,47 @@ class Machine(stateful.RuleBasedStateMachine):
         else:
             self.node.call("POST", "/v1/topics", {"topic": topic, "partitions": 1})
         self.model.create_shard(topic, name)
+
+    @operation(weight=7, names=name_lists, has_invalid=RARELY)
+    def sync_names(self, names, has_invalid):
+        invalid = [INVALID_NAME] if has_invalid else []
+        expected = {**self.model.sync_names(NAMED, names), "deferred": [], "invalid": invalid}
+        response = self.node.sync(NAMED, names=[*invalid, *names])
+        assert response.status == 200, response
+        actual = {key: sorted(response.json[key]) for key in expected}
+        assert actual == expected, f"the sync responds with {actual} instead of {expected}"
+
+    @operation(weight=2, old=name_lists, new=name_lists)
+    def sync_in_turns(self, old, new):
+        """Workers of two releases contradict each other during a deploy."""
+        for names in new, old, new:
+            self.sync_names(names=names, has_invalid=False)
+
+    @operation(weight=1, names=name_lists, newer=new_named_shards)
+    def sync_stale_names(self, names, newer):
+        version = self.node.version(NAMED)
+        self.create_shard(shard=newer)
+        response = self.node.sync(NAMED, version, names=names)
+        assert (response.status, response.json["error"]) == (409, "INVALID_UPDATE_VERSION")
+
+    @operation(weight=1, names=[(), (INVALID_NAME,)])
+    def sync_no_valid_name(self, names):
+        response = self.node.sync(NAMED, names=names)
+        assert response.status == 400, response
+
+    @operation(weight=1)
+    def expire_unlisted(self):
+        """Retirement goes first, since it would race with the deletions."""
+        self.restart(is_scanning=True, rewind_policy=self.node.rewind_policy)
+        self.model.expire_unlisted()
+        self.restart_with_unlisted_retention(0)
+        self.check()
+        self.restart_with_unlisted_retention(DAY_MS)
+
+    def restart_with_unlisted_retention(self, retention_ms):
+        self.kill_node()
+        self.node.set_unlisted_retention(retention_ms)
+        self.node.start()
 
     @operation(weight=6, shard=active_shards, end=ENDS)
     def report_end(self, shard, end):
@@ -482,6 +543,22 @@ class Machine(stateful.RuleBasedStateMachine):
         self.node.call("PUT", target, {"member": member.id})
         self.check()
         assert shard in member.positions, f"{name} does not get its pinned shard"
+        self.node.call("DELETE", target)
+
+    @operation(weight=2, move=named_moves)
+    def unlist_while_pinned(self, move):
+        shard, name = move
+        member = self.members[name]
+        target = f"/v1/groups/{member.group}/pins/{shard}"
+        self.node.call("PUT", target, {"member": member.id})
+        names = [one.name for one in self.model.shards(NAMED)]
+        others = [other for other in names if f"{NAMED}/{other}" != shard]
+        self.sync_names(names=others or self.new_names(NAMED)[:1], has_invalid=False)
+        self.sync_names(names=names, has_invalid=False)
+        assert shard in member.positions, f"{name} does not get its pinned shard back"
+        # The member may also have got it by chance.
+        policy = self.node.call("GET", f"/v1/groups/{member.group}/policy")
+        assert [pin["shard"] for pin in policy["pins"]] == [shard], policy
         self.node.call("DELETE", target)
 
     def owner(self, group, shard):
@@ -613,6 +690,7 @@ class Machine(stateful.RuleBasedStateMachine):
 
     @operation(weight=2)
     def pass_retention_time(self):
+        """Unlisted shards stay, since their time passes only while the cluster has a leader."""
         self.model.pass_retention_time()
         self.kill_node()
         self.node.advance_clocks(MONTH_S)

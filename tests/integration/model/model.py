@@ -48,6 +48,11 @@ class Shard:
     def id(self):
         return f"{self.topic}/{self.name}"
 
+    @property
+    def is_stopped(self):
+        """A stream's shards are still read when they are unlisted."""
+        return self.is_unlisted and not self.is_stream
+
     def scopes(self):
         """The names that select it. A deleted shard's own name may belong to a new shard."""
         return [self.topic] if self.is_deleted else [self.topic, self.id]
@@ -113,6 +118,17 @@ class Topic:
 
     def former_names(self):
         return {shard.name for shard in self.shards if shard.has_former_name}
+
+    def kept_by(self, names):
+        """The shards that a list of names keeps, including deleted ones."""
+        named = {
+            shard
+            for shard in self.shards
+            if shard.name in names and (shard.has_former_name or not shard.is_deleted)
+        }
+        family = {one for one in self.shards if not named.isdisjoint([one, *one.ancestors()])}
+        ancestors = {ancestor for shard in family for ancestor in shard.ancestors()}
+        return family | {ancestor for ancestor in ancestors if ancestor.state != RETIRED}
 
     def deleted_parent_states(self):
         return sorted(one.state for one in self.shards if one.is_deleted and not one.is_stream)
@@ -197,7 +213,7 @@ class Group:
         return self.has_consumed(parent)
 
     def must_run(self, shard):
-        if shard.is_deleted or not self.subscribers(shard.topic):
+        if shard.is_deleted or shard.is_stopped or not self.subscribers(shard.topic):
             return False
         if self.is_paused(shard) or self.waits_for_parents(shard):
             return False
@@ -293,12 +309,19 @@ class Model:
 
     def create_shard(self, topic_name, name, parents=()):
         topic = self.topics.setdefault(topic_name, Topic())
-        if self.shard(f"{topic_name}/{name}") is None:
+        if shard := self.shard(f"{topic_name}/{name}"):
+            self._relist(shard)
+        else:
             for deleted in topic.shards:
                 if deleted.name == name:
                     deleted.has_former_name = False
             topic.shards.append(Shard(topic_name, name, parents))
             topic.unlink_deleted()
+
+    def _relist(self, shard):
+        if shard.is_unlisted and any(shard in group.offsets for group in self.groups.values()):
+            self.events["unlisted shard resumed at an offset"] += 1
+        shard.is_unlisted = False
 
     def apply_shards(self, topic_name, names):
         """Creates the shards of a manifest. Returns the names that it skips."""
@@ -308,6 +331,30 @@ class Model:
             if name not in skipped:
                 self.create_shard(topic_name, name)
         return skipped
+
+    def sync_names(self, topic_name, names):
+        """Takes a list of valid names. Returns the sorted lists that the response must have."""
+        topic = self.topics.setdefault(topic_name, Topic())
+        known = {shard.name for shard in self.shards(topic_name)} | topic.former_names()
+        changes = {"created": sorted(set(names) - known), "relisted": [], "unlisted": []}
+        for name in changes["created"]:
+            self.create_shard(topic_name, name)
+        kept = topic.kept_by(names)
+        for shard in sorted(self.shards(topic_name), key=lambda shard: shard.name):
+            if shard in kept and shard.is_unlisted:
+                self._relist(shard)
+                changes["relisted"].append(shard.name)
+            elif shard not in kept and not shard.is_unlisted:
+                shard.is_unlisted = True
+                changes["unlisted"].append(shard.name)
+        return changes
+
+    def expire_unlisted(self):
+        """Their retention time is over. After a restore, nothing is deleted for a while."""
+        for shard in self.shards():
+            if shard.is_stopped and not self.is_retirement_suspended:
+                self.events["unlisted shard expired"] += 1
+                self.delete_shard(shard.id)
 
     def sync(self, topic_name, listing):
         """Takes a stream's listing: {name: the names of its parents}. A deleted shard that is

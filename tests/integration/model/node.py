@@ -13,6 +13,7 @@ from tests.harness.programs import CRASH_REPORT, OK, ROSTERCTL
 from tests.integration.model.model import topic_of
 
 ELECTION_S = 60
+DAY_MS = 86_400_000
 NEVER_MS = 2**31 - 1
 SCAN_INTERVAL_MS = 100  # the shortest that a node accepts
 CLUSTER_ID = "roster-test"
@@ -66,6 +67,7 @@ class Node:
         self.wipe()
         self.cluster.log(1).unlink(missing_ok=True)
         self.clock_offset_s = None
+        self.set_unlisted_retention(DAY_MS)
 
     def configure(self, is_scanning, rewind_policy):
         """Applies from the next start on. [is_scanning]: whether the node looks for shards to
@@ -76,6 +78,10 @@ class Node:
             self.cluster.settings["offsets.rewind.policy"] = rewind_policy
         interval_ms = SCAN_INTERVAL_MS if is_scanning else NEVER_MS
         self.cluster.reconfigure({"offsets.retention.check.interval.ms": interval_ms})
+
+    def set_unlisted_retention(self, retention_ms):
+        """Applies from the next start on."""
+        self.cluster.reconfigure({"shards.unlisted.retention.ms": retention_ms})
 
     def start(self):
         self.cluster.spawn(1, env=self._environment())
@@ -185,6 +191,16 @@ class Node:
         """{shard id: its row in the listing}, with the shards that are still being deleted."""
         rows = self.call("GET", f"/v1/topics/{topic}/shards?limit=500")["shards"]
         return {shard_id(topic, row): row for row in rows if row.get("phase") != "vacant"}
+
+    def version(self, topic):
+        """The version of the topic's shards, as a sync reads it."""
+        response = self.request("GET", f"/v1/topics/{topic}/shards?limit=1")
+        return 0 if response.status == 404 else response.json["version"]
+
+    def sync(self, topic, version=None, **fields):
+        """Sends a list, by default for the current version. Returns the response."""
+        body = {"if_version": self.version(topic) if version is None else version, **fields}
+        return self.request("PUT", f"/v1/topics/{topic}/shards", body)
 
     def deleted_parent_states(self, topic):
         """The sorted states of the deleted shards that have children, outside a stream."""

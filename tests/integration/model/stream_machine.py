@@ -20,6 +20,8 @@ class StreamMachine(Machine):
         *("apply", "create_shard", "delete_shard", "report_end", "seal", "split", "merge"),
         *("start_consumer", "save", "save_end", "seek", "commit_without_member"),
     )
+    # These send lists of names.
+    EXCLUDED += ("sync_names", "sync_in_turns", "sync_stale_names", "unlist_while_pinned")
 
     def __init__(self, node):
         super().__init__(node)
@@ -62,6 +64,14 @@ class StreamMachine(Machine):
             return [None] * len(names)
         return [None] * len(names) + names
 
+    def stored_children(self):
+        """Those with a parent that Roster still has, so that it notices a contradiction."""
+        return [
+            shard.name
+            for shard in self.model.shards(NAMED)
+            if any(not parent.is_deleted for parent in shard.parents)
+        ]
+
     def running_closed(self):
         return [work for work in self.running() if self.is_closed(self.model.shard(work[1]).name)]
 
@@ -96,20 +106,38 @@ class StreamMachine(Machine):
             self.omitted.add(omitted)
         self.send_listing([name for name in self.listed() if name != omitted])
 
+    @operation(weight=2, name=listed)
+    def sync_only(self, name):
+        self.omitted.update(other for other in self.listed() if other != name)
+        self.send_listing([name])
+
+    @operation(weight=2, child=stored_children)
+    def sync_other_parents(self, child):
+        """The listing is rejected whole: it creates nothing, and unlists nothing."""
+        items = [{"name": "new", "parents": []}, {"name": child, "parents": ["new"]}]
+        response = self.node.sync(NAMED, stream_shards=items)
+        assert response.status == 400, response
+
+    @operation(weight=2, change=reshardings)
+    def sync_stale_listing(self, change):
+        version, items = self.node.version(NAMED), self.items(self.listed())
+        self.reshard(change=change, syncs=True)
+        response = self.node.sync(NAMED, version, stream_shards=items)
+        assert (response.status, response.json["error"]) == (409, "INVALID_UPDATE_VERSION")
+
+    def items(self, names):
+        """Children come first, since the node must sort them."""
+        return [{"name": name, "parents": self.parents[name]} for name in reversed(names)]
+
     def send_listing(self, names):
         self.model.sync(NAMED, {name: self.parents[name] for name in names})
-        target = f"/v1/topics/{NAMED}/shards"
-        items = [{"name": name, "parents": self.parents[name]} for name in names]
-        self.node.call("POST", target, {"create": items})
-        missing = []
-        for row in self.node.call("GET", f"{target}?limit=500")["shards"]:
+        response = self.node.sync(NAMED, stream_shards=self.items(names))
+        assert response.status == 200, response
+        for row in self.node.call("GET", f"/v1/topics/{NAMED}/shards?limit=500")["shards"]:
             name = row.get("name") or row.get("former_name")
-            if name and name not in names and not row.get("unlisted"):
-                missing.append(name)
             if self.former_names.get(row["partition"], name) != name:
                 del self.former_names[row["partition"]]
                 self.model.events["number reused"] += 1
-        self.node.call("POST", target, {"unlist": missing})
 
     @operation(weight=4)
     def pass_retention_time(self):

@@ -45,6 +45,44 @@ class Sequences(node.Case):
         state.seek(group="g", to="earliest", scope="bots", skips_retired=False)
         state.seek(group="g", to=2, scope="bots", skips_retired=True)
 
+    def test_a_short_list_keeps_offsets_and_pauses_for_any_time_without_a_leader(self):
+        state = self.install(is_scanning=True)
+        state.create_shard(shard="bots/c")
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.save(work=("g", "bots/b"), records=4)
+        state.pause(group="g", scope="bots/c")
+        state.sync_names(names=("a",), has_invalid=True)
+        state.pass_retention_time()
+        state.sync_in_turns(old=("a", "c"), new=("a", "b", "c"))
+        self.assertEqual(state.members["w1"].positions, {"bots/a": 0, "bots/b": 4})
+
+    def test_an_unlisted_shard_keeps_its_pin(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.unlist_while_pinned(move=("bots/a", "w2"))
+
+    def test_an_expired_shard_starts_anew(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.save(work=("g", "bots/b"), records=4)
+        state.sync_stale_names(names=("a",), newer="bots/c")
+        state.sync_names(names=("a",), has_invalid=False)
+        state.expire_unlisted()
+        state.sync_names(names=("a", "b"), has_invalid=False)
+        self.assertEqual(state.members["w1"].positions, {"bots/a": 0, "bots/b": 0})
+
+    def test_a_list_keeps_the_relatives_of_its_names_also_after_an_import(self):
+        state = self.install(is_scanning=False)
+        state.split(shard="bots/a", end=4)
+        state.merge(shards=("bots/b", "bots/c"), ends=(4, 4))
+        state.sync_names(names=("d",), has_invalid=False)
+        state.export_topic(topic="bots")
+        state.lose_disks()
+        state.import_topic(topic="bots")
+        state.sync_names(names=("b",), has_invalid=False)
+        state.apply(topics=BOTS, group=None, prunes=False)
+
     def test_apply_does_not_create_a_deleted_parent(self):
         state = self.install(is_scanning=False)
         state.split(shard="bots/a", end=0)
