@@ -224,7 +224,7 @@ RULES = {
     2264: part("R26", "a member gains a shard that is ending", "scenario.names.races"),
     2265: part("R26", "a commit to an unlisted shard is discarded", "scenario.names.sync"),
     2266: part("R26", "a sync deletes what the list lacks", "scenario.names.sync"),
-    2267: part("R26", "a shard expires although it was listed again", "scenario.names.retention"),
+    2267: part("R26", "a parent expires under a relisted child", "scenario.names.retention"),
     2268: part("R26", "a list does not keep ancestors", "scenario.names.sync_lineage"),
     2269: part("R26", "the wall clock measures the retention", "scenario.names.retention"),
     2271: part("R27", "a DENY implies what an ALLOW does", "core.request"),

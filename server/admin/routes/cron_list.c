@@ -11,6 +11,7 @@
 #include "server/admin/limits.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/offsets/offset_metadata.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -63,7 +64,10 @@ static struct cron_record parse(const struct offset_row *row)
 }
 
 /* The text is as its last owner left it. Without an owner no run is in progress or will start. */
-static void write_job(struct buf *out, const struct group *group, const struct offset_row *row)
+static void write_job(struct buf *out,
+                      const struct group *group,
+                      const struct topic *topic,
+                      const struct offset_row *row)
 {
     struct cron_record job = parse(row);
     bool is_owned =
@@ -81,6 +85,8 @@ static void write_job(struct buf *out, const struct group *group, const struct o
         state = is_overdue ? "overrunning" : "running";
     } else if (is_scheduled) {
         state = is_overdue ? "overdue" : "scheduled";
+    } else if (shard_names_phase(topic, row->partition) == SHARD_UNLISTED) {
+        state = "unlisted";
     } else {
         state = is_paused ? "paused" : "unowned";
     }
@@ -107,11 +113,14 @@ bool cron_list_is_job(const struct offset_row *row)
     return offset_row_kind(row) == POSITION_CRON;
 }
 
-void cron_list_set_job(struct buf *out, const struct group *group, const struct offset_row *row)
+void cron_list_set_job(struct buf *out,
+                       const struct group *group,
+                       const struct topic *topic,
+                       const struct offset_row *row)
 {
     if (cron_list_is_job(row)) {
         json_writer_set_object(out, "cron");
-        write_job(out, group, row);
+        write_job(out, group, topic, row);
         json_writer_end_object(out);
     }
 }
@@ -141,7 +150,7 @@ static bool add_job(struct exchange *exchange,
     json_writer_set_string(out, "path",
                            percent_encode(&exchange->arena, "/v1/groups/", group->name));
     json_writer_set_text(out, "shard", shard_id_write(&exchange->arena, id));
-    write_job(out, group, row);
+    write_job(out, group, id.topic, row);
     json_writer_end_object(out);
     return true;
 }

@@ -8,6 +8,9 @@
 /* [row] may be NULL. */
 bool cron_list_is_job(const struct offset_row *row);
 /* Adds the member "cron" if [row] is the offset of a cron job. [row] may be NULL. */
-void cron_list_set_job(struct buf *out, const struct group *group, const struct offset_row *row);
+void cron_list_set_job(struct buf *out,
+                       const struct group *group,
+                       const struct topic *topic,
+                       const struct offset_row *row);
 
 #endif

@@ -393,7 +393,7 @@ static void write_row(struct buf *out,
     }
     json_writer_set_number(out, "strikes",
                            shard_view_strikes(row->slot, row->topic->id, entry->partition).count);
-    cron_list_set_job(out, row->slot->committed, row->offset);
+    cron_list_set_job(out, row->slot->committed, row->topic, row->offset);
     json_writer_end_object(out);
 }
 

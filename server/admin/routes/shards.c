@@ -39,7 +39,7 @@ static bool is_unused(const struct topic *topic, int32_t partition)
 static int64_t retention_left_ms(const struct exchange *exchange, const struct shard_label *label)
 {
     const struct coordinator *c = exchange->server->driver.coordinator;
-    int64_t unlisted_ms = coordinator_leader_time_ms(c) - max(label->from_ms, 0);
+    int64_t unlisted_ms = coordinator_leader_time_ms(c) - label->unlisted_ms;
     return max(coordinator_limits(c)->unlisted_retention_ms - max(unlisted_ms, 0), 0);
 }
 

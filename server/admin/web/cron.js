@@ -10,6 +10,7 @@ const STATES = {
   overrunning: ['bad', 'Overrunning'],
   overdue: ['bad', 'Overdue'],
   paused: ['busy', 'Paused'],
+  unlisted: ['idle', 'Unlisted'],
   unowned: ['bad', 'Unowned'],
 };
 

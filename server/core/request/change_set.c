@@ -61,8 +61,8 @@ static void add(struct change_set *change_set,
                                             sizeof *change_set->changes * (size_t)change_set->cap);
     }
     change_set->changes[change_set->count++] = (struct change_set_entry){.item = item};
-    if (change_set->records.len <=
-        LIMIT_PROPOSAL_BYTES) { /* a longer proposal is rejected anyway */
+    /* A longer proposal is rejected anyway. */
+    if (change_set->records.len <= LIMIT_PROPOSAL_BYTES) {
         record_append(&change_set->records, type, record);
     }
 }

@@ -13,8 +13,8 @@
 enum {
     STATE_SIZE_TOPIC = 256,
     STATE_SIZE_PARTITION = 56, /* including a lineage, which it may get at any time */
-    STATE_SIZE_LABELS = 1280,  /* extra per named topic */
-    STATE_SIZE_LABEL = 48,     /* extra per partition of a named topic */
+    STATE_SIZE_LABELS = 1792,  /* extra per named topic */
+    STATE_SIZE_LABEL = 56,     /* extra per partition of a named topic */
     STATE_SIZE_ACL = 160,
     STATE_SIZE_QUOTA = 192, /* an entity with its quotas */
     STATE_SIZE_GROUP = 384,

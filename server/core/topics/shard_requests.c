@@ -93,6 +93,14 @@ struct request_error shard_requests_find_active(struct request *req,
                                      "The shard \"%.*s\" of partition %" PRId32 " was deleted.",
                                      RESPONSE_SPAN(name), *partition);
     }
+    bool adds_children =
+        req->api_key == SHARD_REQUEST_ShardSplit || req->api_key == SHARD_REQUEST_ShardMerge;
+    if (adds_children && shard_names_phase(topic, *partition) == SHARD_UNLISTED) {
+        return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                     "The shard %.*s is unlisted, so its children would wait for "
+                                     "it. List or create it again first.",
+                                     RESPONSE_SPAN(name));
+    }
     if (shard->state == SHARD_ACTIVE) {
         return REQUEST_ERROR_NONE;
     }

@@ -28,6 +28,7 @@ struct shard_sync {
     struct request_error failure;
     enum sync_step step; /* SYNC_STEPS: nothing is left to do */
     int32_t done;        /* how many shards of that step have been applied */
+    int32_t batch_max;   /* LIMIT_SYNC_BATCH, or less near a limit */
     uint64_t version;    /* that the topic's shards must have */
 };
 
@@ -45,6 +46,7 @@ static const void *make_plan(struct coordinator *c, struct request *req)
     const struct shard_sync_request *request = req->body;
     struct shard_sync *sync = arena_alloc(req->arena, sizeof *sync);
     sync->version = (uint64_t)request->if_version;
+    sync->batch_max = LIMIT_SYNC_BATCH;
     sync->failure = sync_list_read(req, &sync->list);
     if (sync->failure.error == KAFKA_NONE) {
         sync->failure = sync_plan_make(c, req, &sync->list, &sync->plan);
@@ -77,7 +79,7 @@ static struct shard_batch next_batch(const struct request *req)
     const struct sync_shards *shards = &sync->plan.steps[sync->step];
     batch.kind = sync->step == SYNC_UNLIST ? SHARD_BATCH_UNLIST : SHARD_BATCH_CREATE;
     batch.names = shards->names + sync->done;
-    batch.count = min(shards->count - sync->done, LIMIT_SYNC_BATCH);
+    batch.count = min(shards->count - sync->done, sync->batch_max);
     if (shards->declarations != NULL) {
         batch.declarations = shards->declarations + sync->done;
     }
@@ -141,6 +143,7 @@ static void skip_creations(struct request *req, struct request_error failure)
         req, failure.error,
         "Not all new shards were created, but the rest of the list applies. %.*s",
         (int)failure.text.len, (const char *)failure.text.data);
+    sync->batch_max = LIMIT_SYNC_BATCH;
     sync->step = SYNC_UNLIST;
     sync->done = 0;
     skip_finished_steps(sync);
@@ -165,12 +168,15 @@ static void propose_batch(struct coordinator *c,
     if (read_barrier_delays(c, req)) {
         return;
     }
-    if (topic == NULL) {
+    if (batch->count > 1) {
+        req->sync->batch_max = batch->count / 2; /* some of them may fit */
+        request_dispatch(c, req);
+    } else if (topic != NULL) {
+        skip_creations(req, failure);
+        request_dispatch(c, req);
+    } else {
         shard_requests_reject(c, req, failure);
-        return;
     }
-    skip_creations(req, failure);
-    request_dispatch(c, req);
 }
 
 /* handlers.def has checked WRITE. A missing topic also needs CREATE. */

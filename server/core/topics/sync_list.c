@@ -1,13 +1,73 @@
 #include "server/core/topics/sync_list.h"
 
 #include "rpc/kafka/errors.h"
+#include "server/core/containers/sort.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/shard_parents.h"
+
+/* ---- Finding a name in the request ----
+ *
+ * Tenants may choose their names, and one that was mistaken for another would stop that one's
+ * shard. So this compares the names themselves, and not their hashes. */
+
+struct sync_list_entry {
+    struct span name;
+    int32_t position;
+};
+
+/* Any total order will do. */
+static bool is_before(struct span a, struct span b)
+{
+    if (a.len != b.len || a.len == 0) {
+        return a.len < b.len;
+    }
+    return memcmp(a.data, b.data, a.len) < 0;
+}
+
+static bool is_entry_before(const void *a, const void *b, struct yield *yield)
+{
+    const struct sync_list_entry *x = a;
+    const struct sync_list_entry *y = b;
+    yield_step(yield, x->name.len);
+    return is_before(x->name, y->name);
+}
+
+static void sort_names(struct request *req, struct sync_list *list)
+{
+    const struct shard_sync_request *request = req->body;
+    size_t count = (size_t)request->names_count;
+    struct sync_list_entry *entries = arena_alloc_raw(req->arena, count * sizeof *entries);
+    for (int32_t i = 0; i < request->names_count; i++) {
+        entries[i] = (struct sync_list_entry){request->names[i], i};
+    }
+    /* The sort is stable, so the first position of a name comes first. */
+    list->sorted =
+        sort_items(entries, count, sizeof *entries, is_entry_before, req->arena, req->yield);
+    list->sorted_count = request->names_count;
+}
 
 /* The first position of [name] in the request, or -1. */
 static int32_t position_of(const struct sync_list *list, struct span name)
 {
-    return declaration_index_find(&list->index, declaration_key(name));
+    int32_t low = 0;
+    int32_t high = list->sorted_count;
+    while (low < high) {
+        int32_t middle = (low + high) / 2;
+        if (is_before(list->sorted[middle].name, name)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    bool is_found = low < list->sorted_count && span_equal(list->sorted[low].name, name);
+    return is_found ? list->sorted[low].position : -1;
+}
+
+/* Counts the steps of [searches] calls of position_of(), and may yield. */
+static void count_searches(struct request *req, int32_t searches, struct span name)
+{
+    enum { COMPARISONS = 16 };
+    yield_steps(req->yield, searches * COMPARISONS * (1 + (int64_t)name.len / YIELD_STEP_BYTES));
 }
 
 /* ---- A list of names ---- */
@@ -18,7 +78,7 @@ static struct request_error read_names(struct request *req, struct sync_list *li
     list->invalid = arena_alloc_raw(req->arena, (size_t)request->names_count * sizeof(struct span));
     for (int32_t i = 0; i < request->names_count; i++) {
         struct span name = request->names[i];
-        yield_step(req->yield, name.len);
+        count_searches(req, 1, name);
         if (position_of(list, name) != i) {
             continue;
         }
@@ -82,7 +142,7 @@ static struct request_error merge_item(struct request *req,
     }
 
     struct listed_shard *shard = &shards[position_of(list, name)];
-    yield_step(req->yield, name.len);
+    count_searches(req, 1, name);
     for (int32_t k = 0; k < parents->names_count; k++) {
         if (!add_parent(shard, parents->names[k])) {
             return shard_parents_reject(req, name, SHARD_PARENTS_TOO_MANY);
@@ -121,7 +181,7 @@ static struct request_error append_with_ancestors(struct request *req,
         struct span name = request->names[stack[depth - 1]];
         struct listed_shard *shard = &shards[stack[depth - 1]];
         shard->visit = ON_STACK;
-        yield_step(req->yield, SHARD_PARENTS * name.len);
+        count_searches(req, SHARD_PARENTS, name);
 
         int32_t parent = find_pending_parent(list, shards, shard);
         if (parent < 0) {
@@ -156,7 +216,7 @@ static struct request_error read_stream(struct request *req, struct sync_list *l
     list->declarations = arena_alloc_raw(req->arena, count * sizeof *list->declarations);
     int32_t *stack = arena_alloc_raw(req->arena, count * sizeof *stack);
     for (int32_t i = 0; i < request->names_count; i++) {
-        yield_step(req->yield, request->names[i].len);
+        count_searches(req, 1, request->names[i]);
         bool is_duplicate = position_of(list, request->names[i]) != i;
         if (is_duplicate || shards[i].visit == VISITED) {
             continue;
@@ -206,8 +266,7 @@ struct request_error sync_list_read(struct request *req, struct sync_list *list)
 
     *list = (struct sync_list){0};
     list->names = arena_alloc_raw(req->arena, (size_t)request->names_count * sizeof *list->names);
-    list->index =
-        declaration_index_build(request->names, request->names_count, req->arena, req->yield);
+    sort_names(req, list);
     if (request->parents_count > 0) {
         return read_stream(req, list);
     }

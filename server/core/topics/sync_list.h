@@ -10,9 +10,11 @@ struct sync_list {
     struct span *names; /* legal and distinct; a parent comes before its children */
     struct shard_declaration *declarations; /* of a stream's listing, one for each name; or NULL */
     int32_t count;
-    struct declaration_index index; /* says whether a name is listed, but not where */
-    struct span *invalid;           /* the names that were skipped */
+    struct span *invalid; /* the names that were skipped */
     int32_t invalid_count;
+
+    struct sync_list_entry *sorted; /* for sync_list.c: all items of the request, by name */
+    int32_t sorted_count;
 };
 
 /* Fills [list] in the request's arena, and yields. Returns INVALID_REQUEST if the list is too long

@@ -106,22 +106,37 @@ static void plan_name(struct planner *planner, int32_t i)
     }
 }
 
-static struct request_error plan_names(struct planner *planner)
+static struct request_error check_parents(struct planner *planner)
 {
     const struct sync_list *list = planner->list;
+    struct request *req = planner->req;
+    struct declaration_index index =
+        declaration_index_build(list->names, list->count, req->arena, req->yield);
+    if (!find_topic(planner)) {
+        return shard_batch_version_conflict(req);
+    }
     for (int32_t i = 0; i < list->count; i++) {
-        bool is_contradicted = list->declarations != NULL &&
-                               shard_parents_contradict(planner->topic, list->names[i],
-                                                        &list->declarations[i], &list->index, true);
-        if (is_contradicted) {
-            return shard_parents_reject(planner->req, list->names[i], SHARD_PARENTS_CONTRADICT);
+        if (shard_parents_contradict(planner->topic, list->names[i], &list->declarations[i], &index,
+                                     /*is_conditional=*/true)) {
+            return shard_parents_reject(req, list->names[i], SHARD_PARENTS_CONTRADICT);
         }
-        plan_name(planner, i);
         if (!step(planner, (1 + SHARD_PARENTS) * list->names[i].len)) {
-            return shard_batch_version_conflict(planner->req);
+            return shard_batch_version_conflict(req);
         }
     }
     return REQUEST_ERROR_NONE;
+}
+
+/* Returns false if step() does. */
+static bool plan_names(struct planner *planner)
+{
+    for (int32_t i = 0; i < planner->list->count; i++) {
+        plan_name(planner, i);
+        if (!step(planner, (1 + SHARD_PARENTS) * planner->list->names[i].len)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- The shards that the list keeps without naming them ----
@@ -189,7 +204,10 @@ static bool mark_kept(struct planner *planner)
     /* The descendants come first, since those of an ancestor are not kept. */
     planner->kept = lineage_mark_descendants(topic, planner->named, planner->req->arena);
     for (int32_t partition = 0; partition < topic->partitions_count; partition++) {
-        if (lineage_has(planner->named, partition)) {
+        /* A stream shard is read even if the list lacks it, so it needs its ancestors too. */
+        bool is_read = lineage_shard(topic, partition)->is_stream &&
+                       shard_names_phase(topic, partition) == SHARD_LIVE;
+        if (is_read || lineage_has(planner->named, partition)) {
             lineage_mark(planner->kept, partition);
         }
     }
@@ -279,9 +297,17 @@ struct request_error sync_plan_make(struct coordinator *c,
         planner.named = lineage_new_bits(planner.topic, req->arena);
     }
 
-    struct request_error failure = plan_names(&planner);
-    if (failure.error != KAFKA_NONE || planner.topic == NULL) {
-        return failure;
+    if (list->declarations != NULL) {
+        struct request_error failure = check_parents(&planner);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
+    }
+    if (!plan_names(&planner)) {
+        return shard_batch_version_conflict(req);
+    }
+    if (planner.topic == NULL) {
+        return REQUEST_ERROR_NONE;
     }
     if (!plan_shards(&planner)) {
         return shard_batch_version_conflict(req);

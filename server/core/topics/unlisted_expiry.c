@@ -4,6 +4,7 @@
 
 #include "rpc/base/memory.h"
 #include "server/core/state/records/record.h"
+#include "server/core/state/topic/lineage_walk.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
@@ -45,17 +46,14 @@ static void log_deleted(struct coordinator *c, uint64_t deleted_count)
     const struct topic *topic = state_topic_by_id(c->state, record->topic);
     struct span *names =
         arena_alloc_raw(&c->effects.arena, (size_t)record->partitions_count * sizeof *names);
-    int32_t count = 0;
     for (int32_t i = 0; i < record->partitions_count; i++) {
-        struct shard_label label = shard_names_label(topic, (int32_t)record->partitions[i]);
-        if (label.phase == SHARD_ENDING) {
-            names[count++] = label.name;
-        }
+        names[i] = shard_names_label(topic, (int32_t)record->partitions[i]).name;
     }
     effects_log(&c->effects, EFFECT_INFO,
                 "shards_expired topic=%s names=%s count=%" PRIu64 " retention_ms=%" PRId64,
-                effect_text(&c->effects, topic->name), topics_join_names(c, names, count),
-                deleted_count, record->retention_ms);
+                effect_text(&c->effects, topic->name),
+                topics_join_names(c, names, record->partitions_count), deleted_count,
+                c->limits.unlisted_retention_ms);
 }
 
 static void applied(struct coordinator *c,
@@ -87,6 +85,38 @@ static void give_up(struct coordinator *c,
     }
 }
 
+static bool is_retention_over(const struct coordinator *c,
+                              const struct topic *topic,
+                              int32_t partition)
+{
+    struct shard_label label = shard_names_label(topic, partition);
+    int64_t unlisted_for_ms = unlisted_expiry_leader_time_ms(c) - label.unlisted_ms;
+    return label.phase == SHARD_UNLISTED && unlisted_for_ms >= c->limits.unlisted_retention_ms;
+}
+
+/* Returns a bitmap of the unretired shards that have a descendant which stays. A deleted parent
+ * counts as read, so that descendant would otherwise skip its records: R21 (lineage). */
+static const uint64_t *mark_awaited(struct coordinator *c, const struct topic *topic)
+{
+    uint64_t *awaited = lineage_new_bits(topic, &c->effects.arena);
+    if (topic->lineage == NULL) {
+        return awaited;
+    }
+    struct lineage_walk walk = lineage_walk_begin(topic, NULL, &c->effects.arena);
+    for (int32_t child = 0; child < topic->partitions_count; child++) {
+        if (!shard_names_exists(topic, child) || is_retention_over(c, topic, child)) {
+            continue;
+        }
+        int32_t ancestor;
+        while ((ancestor = lineage_walk_next_ancestor(&walk, topic, child)) >= 0) {
+            if (lineage_shard(topic, ancestor)->state != SHARD_RETIRED) {
+                lineage_mark(awaited, ancestor);
+            }
+        }
+    }
+    return awaited;
+}
+
 /* Fills the record with as many of the topic's expired shards as it can take. */
 static void collect_expired(struct coordinator *c, const struct topic *topic)
 {
@@ -95,14 +125,14 @@ static void collect_expired(struct coordinator *c, const struct topic *topic)
         .topic = topic->id,
         .partitions = c->unlisted_expiry->partitions,
         .leader_time_ms = unlisted_expiry_leader_time_ms(c),
-        .retention_ms = c->limits.unlisted_retention_ms,
+        .if_version = topic->shards_version,
     };
     if (retirement_is_after_restore(c)) {
         return;
     }
+    const uint64_t *awaited = mark_awaited(c, topic);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        struct shard_label label = shard_names_label(topic, i);
-        if (shard_names_has_expired(&label, record->leader_time_ms, record->retention_ms)) {
+        if (is_retention_over(c, topic, i) && !lineage_has(awaited, i)) {
             record->partitions[record->partitions_count++] = (uint64_t)i;
         }
         if (record->partitions_count == LIMIT_RETIRING_SHARDS) {

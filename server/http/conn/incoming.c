@@ -217,11 +217,6 @@ static void read_json(struct exchange *exchange, const void *response)
     exchange->json = json_body_parse(exchange, &error);
     if (!exchange_charge(exchange)) {
         reject_memory_limit(exchange);
-    } else if (exchange->json == NULL && exchange->route->kind == ROUTE_SYNC) {
-        respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The body must be a JSON object with at most %d names or %d stream shards: "
-                      "%s. Nothing was changed.",
-                      LIMIT_SYNC_NAMES, LIMIT_SYNC_STREAM_SHARDS, error.text);
     } else if (exchange->json == NULL) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                       "The body is not a JSON object: %s.", error.text);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/minmax.h"
+#include "server/core/limits.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 
@@ -52,7 +53,10 @@ static bool scan_outside_string(struct scan *scan, uint8_t ch, json_error_t *err
         scan->values++;
     }
     if (scan->is_sync && scan->values > HTTP_SYNC_JSON_VALUES) {
-        return reject(error, "it has", HTTP_SYNC_JSON_VALUES, "values");
+        snprintf(error->text, sizeof error->text,
+                 "it is longer than a list of %d names or %d stream shards", LIMIT_SYNC_NAMES,
+                 LIMIT_SYNC_STREAM_SHARDS);
+        return false;
     }
 
     if (ch == '[' || ch == '{') {

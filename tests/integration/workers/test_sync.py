@@ -2,6 +2,7 @@
 
 import json
 import socket
+import time
 
 from tests.harness import http_api, worker_api
 from tests.harness.metrics import Metrics
@@ -80,6 +81,29 @@ class Unlisted(Case):
         self.assertEqual((shard["phase"], shard["unlisted"]), ("unlisted", True))
         self.assertAlmostEqual(shard["retention_left_ms"], 86_400_000, delta=3_600_000)
 
+    def test_its_offset_history_survives(self):
+        self.begin()
+        member = self.owner_of(["a", "b"])
+        member.send_heartbeat(offsets=test_health.report(member, ["bots/b"], offset=5))
+        time.sleep(0.01)
+        then_ms = int(time.time() * 1000)
+        time.sleep(0.01)
+        member.send_heartbeat(offsets=test_health.report(member, ["bots/b"], offset=9))
+        for names in ["a"], ["a", "b"]:
+            self.sync(names=names)
+            rows = self.get(f"/v1/groups/g/offsets?at={then_ms}&shard=b")["offsets"]
+            self.assertEqual([row["committed_then"] for row in rows], [5])
+
+    def test_a_cron_job_shows_as_unlisted(self):
+        self.begin()
+        member = self.owner_of(["a", "b"])
+        status = "2020-01-01T00:00:00Z status=0 next=2020-01-02T00:00:00Z schedule=@daily"
+        saved = test_health.report(member, ["bots/b"], offset=1, text=status, kind="cron")
+        member.send_heartbeat(offsets=saved)
+        self.sync(names=["a"])
+        self.settle([member], [1])
+        self.assertEqual([job["state"] for job in self.get("/v1/cron")["jobs"]], ["unlisted"])
+
     def test_it_is_deleted_after_the_retention(self):
         retention = {"shards.unlisted.retention.ms": 300}
         self.begin(settings={**retention, "offsets.retention.check.interval.ms": 100})
@@ -92,15 +116,18 @@ class Unlisted(Case):
         self.settle([member], [2])
         self.assertEqual([member.shards[f"bots/{name}"]["offset"] for name in "ab"], [5, 0])
 
-    def test_a_full_cluster_still_relists_and_unlists(self):
-        limits = {"coordinator.max.partitions": 7, "coordinator.max.percent.per.ip": 100}
+    def test_a_full_cluster_does_all_that_fits(self):
+        limits = {"coordinator.max.partitions": 10, "coordinator.max.percent.per.ip": 100}
         self.begin(settings=limits)
         self.sync(names=["a", "b", "c"])
         self.sync(names=["a"])
-        message = self.sync(429, names=["b", "new"])["message"]
+        message = self.sync(429, names=["b", "n1", "n2", "n3", "n4"])["message"]
         self.assertRegex(message, r"rest of the list applies.*Unlisted shards.*shard delete")
         phases = {name: shard["phase"] for name, shard in self.listed().items()}
-        self.assertEqual(phases, {"a": "unlisted", "b": "live", "c": "unlisted"})
+        self.assertEqual(
+            phases,
+            {"a": "unlisted", "c": "unlisted", **dict.fromkeys(["b", "n1", "n2", "n3"], "live")},
+        )
 
 
 class Limits(Case):

@@ -19,6 +19,12 @@ static struct topic *edit_named(struct apply *apply, uint64_t id)
     return state_edit_topic(apply->state, topic);
 }
 
+static bool has_phase(const struct topic *topic, uint64_t partition, enum shard_phase phase)
+{
+    return partition < (uint64_t)topic->partitions_count &&
+           shard_names_phase(topic, (int32_t)partition) == phase;
+}
+
 /* ---- Creation ---- */
 
 static bool is_new(const struct topic *topic, struct span name)
@@ -364,16 +370,14 @@ void apply_unlisted_expired(struct apply *apply, const void *body)
     }
     advance_leader_time(state, record->leader_time_ms);
 
+    /* One of the shards, or a descendant that waits for it, may have been listed again since the
+     * leader's check: R5 (conditional decisions). */
+    if (record->if_version != topic->shards_version) {
+        return;
+    }
     for (int32_t i = 0; i < record->partitions_count; i++) {
-        if (record->partitions[i] >= (uint64_t)topic->partitions_count) {
-            continue;
-        }
-        /* The shard may have been listed again since the leader's check: R5 (conditional
-         * decisions). */
-        int32_t partition = (int32_t)record->partitions[i];
-        struct shard_label label = shard_names_label(topic, partition);
-        if (shard_names_has_expired(&label, state->totals.leader_time_ms, record->retention_ms)) {
-            shard_edit_delete(state, topic, partition);
+        if (has_phase(topic, record->partitions[i], SHARD_UNLISTED)) {
+            shard_edit_delete(state, topic, (int32_t)record->partitions[i]);
             apply->result.id++;
         }
     }
@@ -409,12 +413,6 @@ void apply_shards_deleted(struct apply *apply, const void *body)
     publish_changes(apply, topic);
 }
 
-static bool is_ending(const struct topic *topic, uint64_t partition)
-{
-    return partition < (uint64_t)topic->partitions_count &&
-           shard_names_phase(topic, (int32_t)partition) == SHARD_ENDING;
-}
-
 void apply_shards_cleared(struct apply *apply, const void *body)
 {
     const struct record_shards_cleared *record = body;
@@ -429,7 +427,7 @@ void apply_shards_cleared(struct apply *apply, const void *body)
 
     struct group *group = state_edit_group(apply->state, slot);
     for (int32_t i = 0; i < record->partitions_count; i++) {
-        if (!is_ending(topic, record->partitions[i])) {
+        if (!has_phase(topic, record->partitions[i], SHARD_ENDING)) {
             continue;
         }
         int32_t partition = (int32_t)record->partitions[i];
@@ -499,7 +497,7 @@ void apply_shards_freed(struct apply *apply, const void *body)
     }
     bool has_links = false;
     for (int32_t i = 0; i < record->partitions_count; i++) {
-        if (is_ending(topic, record->partitions[i])) {
+        if (has_phase(topic, record->partitions[i], SHARD_ENDING)) {
             int32_t partition = (int32_t)record->partitions[i];
             free_shard(state, topic, partition);
             has_links = has_links || lineage_is_linked(lineage_shard(topic, partition));

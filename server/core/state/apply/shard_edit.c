@@ -101,7 +101,7 @@ void shard_edit_unlist(struct state *state, struct topic *topic, int32_t partiti
     }
     struct shard_label label = shard_names_label(topic, partition);
     label.phase = SHARD_UNLISTED;
-    label.from_ms = state->totals.leader_time_ms;
+    label.unlisted_ms = state->totals.leader_time_ms;
     shard_edit_label(state, topic, partition, label);
 }
 
@@ -116,7 +116,6 @@ bool shard_edit_relist(struct state *state, struct topic *topic, int32_t partiti
         return false;
     }
     label.phase = SHARD_LIVE;
-    label.from_ms = shard_edit_now_ms(state);
     shard_edit_label(state, topic, partition, label);
     if (state->events.shard_resumed != NULL) {
         state->events.shard_resumed(state->events_ctx, topic, partition);

@@ -115,6 +115,7 @@ static void fill_labels(struct encoding *encoding,
             .name = label.name,
             .weight = (uint64_t)label.weight,
             .from_ms = label.from_ms,
+            .unlisted_ms = label.unlisted_ms,
             .former_name = label.former_name,
         };
     }

@@ -149,7 +149,7 @@ static bool is_new_name(const struct topic *topic, struct span name)
 
 static bool is_valid_label(const struct topic *topic, const struct snapshot_label *label)
 {
-    if (label->phase < 0 || label->phase >= SHARD_PHASES) {
+    if (label->phase < 0 || label->phase >= SHARD_PHASES || label->unlisted_ms < 0) {
         return false;
     }
     if (label->phase != SHARD_VACANT) {
@@ -178,6 +178,7 @@ static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, st
             .name = from->name,
             .weight = (int32_t)from->weight,
             .from_ms = from->from_ms,
+            .unlisted_ms = from->unlisted_ms,
             .former_name = from->former_name,
         };
         shard_labels_set(cow, topic, i, &label);

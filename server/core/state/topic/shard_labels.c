@@ -41,6 +41,9 @@ static uint64_t hash_of(const struct topic *topic,
     hash = hash_word(hash, (uint64_t)partition << 8 | label->phase);
     hash = hash_word(hash, (uint32_t)label->weight);
     hash = hash_word(hash, (uint64_t)label->from_ms);
+    if (label->phase == SHARD_UNLISTED) {
+        hash = hash_word(hash, (uint64_t)label->unlisted_ms);
+    }
     hash = hash_span(hash, text_of(label));
     return hash_end(hash);
 }
@@ -163,6 +166,7 @@ uint64_t shard_labels_set(struct cow *cow,
     packed->phase = (uint8_t)label->phase;
     packed->weight = label->weight;
     packed->from_ms = label->from_ms;
+    packed->unlisted_ms = label->phase == SHARD_UNLISTED ? label->unlisted_ms : 0;
 
     /* These summaries let searches skip whole pages. */
     ref->reusable_ms = find_reusable_ms(ref->page);

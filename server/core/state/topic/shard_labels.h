@@ -16,6 +16,7 @@ struct label_page {
     uint32_t text_len;
     struct packed_label {
         int64_t from_ms;
+        int64_t unlisted_ms;
         int32_t weight;
         uint16_t at; /* offset in [text] of the name, or if vacant of the former name */
         uint8_t len;

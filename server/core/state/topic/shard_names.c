@@ -54,6 +54,7 @@ struct shard_label shard_names_label(const struct topic *topic, int32_t partitio
         .name = SPAN_EMPTY,
         .weight = label->weight,
         .from_ms = label->from_ms,
+        .unlisted_ms = label->unlisted_ms,
         .former_name = SPAN_EMPTY,
     };
     if (label->phase == SHARD_VACANT) {

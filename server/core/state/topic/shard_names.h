@@ -35,22 +35,11 @@ struct shard_label {
     enum shard_phase phase;
     struct span name; /* empty while it is vacant, and in a numbered topic */
     int32_t weight;   /* set by an operator; 0: none */
-    /* If live, when it was created or resumed. If unlisted, the leader time at which that happened
-     * (state_totals). If vacant, the earliest time of reuse; INT64_MAX: it is reserved. */
+    /* The creation time. If vacant, the earliest time of reuse; INT64_MAX: it is reserved. */
     int64_t from_ms;
+    int64_t unlisted_ms;     /* if unlisted, the leader time (state_totals) since when; else 0 */
     struct span former_name; /* empty unless it is vacant, and was a parent or a stream shard */
 };
-
-/* Whether the shard has been unlisted for [retention_ms]. [leader_time_ms] is not negative. */
-static inline bool shard_names_has_expired(const struct shard_label *label,
-                                           int64_t leader_time_ms,
-                                           int64_t retention_ms)
-{
-    if (label->phase != SHARD_UNLISTED || retention_ms < 0) {
-        return false;
-    }
-    return label->from_ms <= leader_time_ms - retention_ms;
-}
 
 struct shard_counts {
     int32_t live;

@@ -392,7 +392,7 @@ static void put_removal(struct random_log *h,
             .partitions = partitions,
             .partitions_count = 4,
             .leader_time_ms = leader_time_ms,
-            .retention_ms = (int64_t)random_log_random(h, 2),
+            .if_version = topic->shards_version + random_log_random(h, 4) / 3,
         };
         record_append(out, RECORD_UNLISTED_EXPIRED, &record);
     }
