@@ -51,7 +51,8 @@ async function trySync(topic, list, logger) {
 // Checks only the types. The cluster judges the list, so that its doctor can report it.
 function encodeList(items) {
   if (items.every((item) => typeof item === 'string')) {
-    return { names: items };
+    // A lone surrogate would make the whole request invalid JSON. UTF-8 replaces it.
+    return { names: items.map((name) => Buffer.from(name).toString()) };
   }
   return { stream_shards: items.map(encodeStreamShard) };
 }

@@ -132,7 +132,8 @@ def encode_list(shards: ShardList) -> Json:
         raise TypeError(f"expected a list of strings or a list of StreamShard, not {shards!r:.80}")
     if stream:
         return {"stream_shards": [encode_stream_shard(shard) for shard in stream]}
-    return {"names": names}
+    # A lone surrogate, as from os.listdir(), would make the whole request invalid JSON.
+    return {"names": [name.encode(errors="replace").decode() for name in names]}
 
 
 def encode_stream_shard(shard: StreamShard) -> Json:
