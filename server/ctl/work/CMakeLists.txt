@@ -20,6 +20,7 @@ add_library(ctlwork STATIC
     output.c
     probe_port.c
     shim.c
+    signals.c
     stall.c
     stats.c
     task.c

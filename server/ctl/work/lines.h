@@ -73,6 +73,8 @@ struct control_line lines_parse_control(struct span line);
 
 /* Whether the line would report an offset if it had the prefix. */
 bool lines_is_bare_offset(struct span line);
+/* Whether a valid control line follows other text, such as a progress bar. */
+bool lines_ends_with_control(struct span line);
 
 /* The parts of an offset's metadata, which has the form "[ts=TIME] [CURSOR]". */
 struct stream_position {

@@ -12,6 +12,7 @@
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
+#include "server/ctl/work/signals.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
@@ -23,7 +24,6 @@ enum { POLL_MS = 10 };
  * and a closed terminal sends SIGHUP twice. */
 enum { SIGNAL_DEBOUNCE_MS = 1000 };
 
-static const int signal_numbers[WORKER_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 static const char *const signal_names[] =
     {[SIGTERM] = "SIGTERM", [SIGINT] = "SIGINT", [SIGHUP] = "SIGHUP"};
 
@@ -116,9 +116,9 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
 
 /* ---- Shutdown ---- */
 
-static void on_signal(uv_signal_t *handle, int number)
+static void on_signal(void *ctx, int number)
 {
-    struct worker *worker = handle->data;
+    struct worker *worker = ctx;
     int64_t now_ms = clock_boottime_ms();
     if (worker->signalled_at_ms == 0) {
         worker->signalled_at_ms = now_ms;
@@ -157,14 +157,6 @@ static int64_t tick_shutdown(struct worker *worker, int64_t now_ms)
     return worker->stop_deadline_ms;
 }
 
-static void close_handle(uv_handle_t *handle, void *ctx)
-{
-    (void)ctx;
-    if (!uv_is_closing(handle)) {
-        uv_close(handle, NULL);
-    }
-}
-
 static void close_worker(struct worker *worker)
 {
     member_close(worker);
@@ -173,9 +165,7 @@ static void close_worker(struct worker *worker)
     probe_port_free(worker->probe_port);
     uv_close((uv_handle_t *)&worker->prepare, NULL);
     uv_close((uv_handle_t *)&worker->timer, NULL);
-    for (size_t i = 0; i < WORKER_SIGNALS; i++) {
-        close_handle((uv_handle_t *)&worker->signals[i], NULL);
-    }
+    signals_close();
 }
 
 /* ---- The loop ---- */
@@ -232,11 +222,7 @@ static void open_worker(struct worker *worker)
     uv_timer_init(&worker->loop, &worker->timer);
     worker->prepare.data = worker;
     uv_prepare_start(&worker->prepare, tick);
-    for (size_t i = 0; i < WORKER_SIGNALS; i++) {
-        uv_signal_init(&worker->loop, &worker->signals[i]);
-        worker->signals[i].data = worker;
-        uv_signal_start(&worker->signals[i], on_signal, signal_numbers[i]);
-    }
+    signals_open(&worker->loop, on_signal, worker);
     worker->transport =
         transport_new(&worker->loop, &worker->options.nodes,
                       max(TIMEOUT_MIN_MS, min(worker->options.session_ms / 10, TIMEOUT_MAX_MS)));

@@ -10,6 +10,7 @@
 #include "server/ctl/work/cron_job.h"
 #include "server/ctl/work/environment.h"
 #include "server/ctl/work/lines.h"
+#include "server/ctl/work/signals.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
@@ -157,6 +158,16 @@ static bool store_position(struct work_task *task, struct span line, struct cont
     return true;
 }
 
+/* Whoever has sent our signal may have sent it to the running commands too, as systemd does. */
+static bool may_have_got_signal(const struct work_task *task)
+{
+    if (!signals_has_arrived()) {
+        return false;
+    }
+    int64_t handled_ms = task->worker->signalled_at_ms;
+    return handled_ms == 0 || task->started_ms <= handled_ms;
+}
+
 static void store_finish(struct work_task *task)
 {
     static struct log_rate rate;
@@ -171,10 +182,9 @@ static void store_finish(struct work_task *task)
 
     /* A loop that ends on SIGTERM reaches the same line as one that has read everything. A pipe
      * does not tell when a line was written, so one that is read after the stop is ignored too:
-     * that only costs another run, while a wrong finish leaves records unread. During a shutdown,
-     * the command may have got the signal from whoever has sent ours. */
+     * that only costs another run, while a wrong finish leaves records unread. */
     int64_t now_ms = clock_boottime_ms();
-    if (is_stopped(task, now_ms) || task->worker->is_stopping) {
+    if (is_stopped(task, now_ms) || task->worker->is_stopping || may_have_got_signal(task)) {
         log_limited(&rate, LOG_LEVEL_WARN, "finish_ignored shard=%s reason=\"%s\"", task->shard,
                     "the command had been told to stop; its next run must find the end again");
         return;
@@ -211,13 +221,20 @@ static void hint_at_prefix(const struct work_task *task, struct span line)
 {
     struct worker *worker = task->worker;
     bool needs_hint = !worker->has_hinted_prefix && worker->options.schedule == NULL;
-    if (!needs_hint || !lines_is_bare_offset(line)) {
+    if (!needs_hint) {
+        return;
+    }
+    const char *hint;
+    if (lines_is_bare_offset(line)) {
+        hint = "a line 'offset N' is only output; to save an offset, print 'roster::offset N'";
+    } else if (lines_ends_with_control(line)) {
+        hint = "'roster::' counts only at the start of a line; end other output with a newline";
+    } else {
         return;
     }
     worker->has_hinted_prefix = true;
     worker->has_checked_offsets = true; /* no_offset would suggest another cause */
-    log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s hint=\"%s\"", task->shard,
-              "a line 'offset N' is only output; to save an offset, print 'roster::offset N'");
+    log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s hint=\"%s\"", task->shard, hint);
 }
 
 /* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */

@@ -18,7 +18,6 @@
 #include "server/ctl/work/transport.h"
 #include "server/ctl/work/watchdog.h"
 
-enum { WORKER_SIGNALS = 3 };
 enum { WORKER_STDOUT, WORKER_STDERR, WORKER_OUTPUTS };
 
 /* Time allowed for the final commit and the release after a command has exited. */
@@ -28,7 +27,6 @@ struct worker {
     uv_loop_t loop;
     uv_prepare_t prepare;
     uv_timer_t timer;
-    uv_signal_t signals[WORKER_SIGNALS];
     struct options options;
     struct work_transport *transport;
     struct probe_port *probe_port; /* NULL without --metrics-address */

@@ -1,5 +1,6 @@
 """Control lines, cursors and finishing, where the conformance scenarios do not reach."""
 
+import os
 import signal
 
 from tests.integration.work import fixtures
@@ -50,6 +51,25 @@ class Streams(fixtures.WorkTest):
         self.assertEqual(self.heartbeats_with("failures"), [])
         self.assertEqual(self.coordinator.texts[SHARD], "last")
         self.assertIn("finish_ignored shard=jobs/0", worker.log())
+
+    def test_a_finish_is_ignored_if_it_is_read_before_the_signal_is_handled(self):
+        worker = self.work(
+            "trap 'echo roster::finish; echo >$T/printed; exit' TERM; echo $$ >$T/pid; " + FOREVER
+        )
+        worker.wait_trace("pid")
+        worker.signal(signal.SIGSTOP)
+        worker.signal(signal.SIGTERM)
+        os.kill(int((worker.traces / "pid").read_text()), signal.SIGTERM)
+        worker.wait_trace("printed")
+        worker.signal(signal.SIGCONT)
+        self.assertEqual(worker.wait(), 0)
+        self.assertEqual(self.heartbeats_with("finished"), [])
+
+    def test_a_control_line_may_end_with_crlf_and_gets_a_hint_after_other_text(self):
+        worker = self.work(r"printf '[== ]roster::offset 9\nroster::cursor c\r\n'; " + FOREVER)
+        saved = self.await_heartbeat_with("offsets")["offsets"][SHARD]
+        self.assertEqual((saved["offset"], saved["text"]), (1, "c"))
+        self.assertIn("only at the start of a line", worker.log())
 
     def test_a_finish_before_the_shutdown_stands_and_keeps_the_cursor(self):
         self.coordinator.texts[SHARD] = "old"
