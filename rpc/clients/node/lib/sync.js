@@ -50,9 +50,11 @@ async function trySync(topic, list, logger) {
 
 // Checks only the types. The cluster judges the list, so that its doctor can report it.
 function encodeList(items) {
-  if (items.every((item) => typeof item === 'string')) {
+  // A NULL in a table of tenants is one invalid name, which must not block the others.
+  const names = items.map((item) => (item === null ? '' : item));
+  if (names.every((name) => typeof name === 'string')) {
     // A lone surrogate would make the whole request invalid JSON. UTF-8 replaces it.
-    return { names: items.map((name) => Buffer.from(name).toString()) };
+    return { names: names.map((name) => Buffer.from(name).toString()) };
   }
   return { stream_shards: items.map(encodeStreamShard) };
 }

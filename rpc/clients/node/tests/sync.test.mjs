@@ -79,10 +79,10 @@ test('sync reports and logs its changes', async (t) => {
   ]);
 });
 
-test('a name that is not Unicode is only invalid', async (t) => {
+test('a name that is null or not Unicode is only invalid', async (t) => {
   const { client } = await startProxy(t);
-  const { created, invalid } = await client.syncShards('bots', () => ['eve', 'a\udce9']);
-  assert.deepEqual([created, invalid], [['eve'], ['a\ufffd']]);
+  const { created, invalid } = await client.syncShards('bots', () => ['eve', 'a\udce9', null]);
+  assert.deepEqual([created, invalid], [['eve'], ['a\ufffd', '']]);
 });
 
 test('a worker does not warn before its first sync', async (t) => {

@@ -124,7 +124,8 @@ class Topic:
 
 def encode_list(shards: ShardList) -> Json:
     """Checks only the types. The cluster judges the list, so that its doctor can report it."""
-    items: list[object] = list(shards)
+    # A NULL in a table of tenants is one invalid name, which must not block the others.
+    items: list[object] = ["" if item is None else item for item in shards]
     names = [item for item in items if isinstance(item, str)]
     stream = [item for item in items if isinstance(item, StreamShard)]
     is_of_one_kind = len(items) in (len(names), len(stream))

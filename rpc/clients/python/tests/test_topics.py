@@ -31,9 +31,9 @@ def test_a_sync_reports_and_logs_its_changes(client, caplog):
     ]
 
 
-def test_a_name_that_is_not_unicode_is_only_invalid(client):
-    result = client.sync_shards("bots", lambda: ["eve", "a\udce9"])
-    assert (result.created, result.invalid) == (["eve"], ["a?"])
+def test_a_name_that_is_null_or_not_unicode_is_only_invalid(client):
+    result = client.sync_shards("bots", lambda: ["eve", "a\udce9", None])
+    assert (result.created, result.invalid) == (["eve"], ["a?", ""])
 
 
 def test_a_worker_does_not_warn_before_its_first_sync(client, caplog):

@@ -1,6 +1,7 @@
 package roster;
 
 import java.lang.System.Logger.Level;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
@@ -19,7 +20,8 @@ final class ShardSync {
   }
 
   <E extends Exception> SyncResult syncNames(ShardSource<String, E> source) throws E {
-    return run(source, "names", name -> name);
+    // A NULL in a table of tenants is one invalid name, which must not block the others.
+    return run(source, "names", name -> name == null ? "" : name);
   }
 
   <E extends Exception> SyncResult syncStream(ShardSource<StreamShard, E> source) throws E {
@@ -34,7 +36,7 @@ final class ShardSync {
       // The version must be older than the list. If somebody creates a shard that the list lacks,
       // the cluster then rejects this attempt, which would unlist that shard.
       long version = shards.version();
-      var items = List.copyOf(source.list()).stream().map(toJson).toList();
+      var items = new ArrayList<T>(source.list()).stream().map(toJson).toList();
       try {
         return report(shards.sync(version, field, items));
       } catch (VersionConflictException conflict) {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -30,6 +31,13 @@ class SyncShardsTest extends ServerFixture {
       assertTrue(transcript.contains("unlisted shards of bots: bob.*WARNING.*\"no name\""));
     }
     assertEquals(List.of("alice", "eve"), client.listShards("bots"));
+  }
+
+  @Test
+  void nameThatIsNullOrNotUnicodeIsOnlyInvalid() {
+    var result = client.syncShards("bots", () -> Arrays.asList("eve", "a" + (char) 0xdce9, null));
+    assertEquals(List.of("eve"), result.created());
+    assertEquals(List.of("a?", ""), result.invalid());
   }
 
   @Test
