@@ -85,8 +85,8 @@ static void number_cell(struct ctl_table *table, int64_t number)
 /* Adds "statuses", which maps "TOPIC/SHARD" to the status of each shard that is not advancing. */
 static enum ctl_status add_statuses(struct client *client, const char *name, json_t *group)
 {
-    static const char *const wanted[] = {"failing", "backing_off", "stalled",
-                                         "paused",  "waiting",     "finished"};
+    static const char *const wanted[] = {"failing", "backing_off", "stalled", "paused",
+                                         "waiting", "finished",    "unlisted"};
     enum ctl_status status = CTL_OK;
     json_t *statuses = json_object();
     char *route = client_path("/v1/groups/", name, "/shards?status=");

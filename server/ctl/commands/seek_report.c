@@ -235,8 +235,8 @@ static void print_unfinished_ancestors(const json_t *ancestors)
         terminal_print("  %s/%s\n", ctl_text(row, "topic"), seek_plan_shard(row));
     }
     terminal_print(
-        "To skip one that was processed elsewhere, import a row with \"finished\": true for "
-        "it.\n");
+        "To skip one that was processed elsewhere, import a row for it with \"offset\": 0 and "
+        "\"finished\": true.\n");
 }
 
 static void print_text(const struct ctl *ctl, const struct seek_report *report, json_t *owners)

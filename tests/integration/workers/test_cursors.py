@@ -220,6 +220,9 @@ class Kinds(Case):
         for _ in range(2):
             self.assertEqual(self.post_seek({"offset": 3, "metadata": CURSOR}, id="x").status, 200)
         self.ctl("group seek g earliest --execute", status=REJECTED)
+        # A repeated import has a new id. It erases nothing, unless its text is another.
+        self.assertEqual(self.post_seek({"offset": 3, "metadata": CURSOR}).status, 200)
+        self.assertEqual(self.post_seek({"offset": 3, "metadata": "other"}).status, 409)
 
 
 class FailsOnce(http.server.BaseHTTPRequestHandler):

@@ -2,10 +2,10 @@
 
 import json
 import socket
-import time
 
 from tests.harness import http_api, worker_api
 from tests.harness.metrics import Metrics
+from tests.harness.programs import rosterctl
 from tests.integration.workers import test_health
 
 SHARDS = "/v1/topics/bots/shards"
@@ -75,24 +75,15 @@ class Unlisted(Case):
         self.assertEqual(rows, [("bots/a", "running", 0), ("bots/b", "unlisted", None)])
         self.assertEqual(self.get("/v1/groups/g")["lag"], 0)
         self.assertEqual(self.unowned(), {})
+        node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        self.assertRegex(
+            rosterctl("-b", node, "group", "describe", "g").stdout, r"b +1 .* unlisted"
+        )
         ages = Metrics(self.cluster, 1).by("roster_partition_committed_offset", "shard")
         self.assertEqual(list(ages), ["a"])
         shard = self.listed()["b"]
         self.assertEqual((shard["phase"], shard["unlisted"]), ("unlisted", True))
         self.assertAlmostEqual(shard["retention_left_ms"], 86_400_000, delta=3_600_000)
-
-    def test_its_offset_history_survives(self):
-        self.begin()
-        member = self.owner_of(["a", "b"])
-        member.send_heartbeat(offsets=test_health.report(member, ["bots/b"], offset=5))
-        time.sleep(0.01)
-        then_ms = int(time.time() * 1000)
-        time.sleep(0.01)
-        member.send_heartbeat(offsets=test_health.report(member, ["bots/b"], offset=9))
-        for names in ["a"], ["a", "b"]:
-            self.sync(names=names)
-            rows = self.get(f"/v1/groups/g/offsets?at={then_ms}&shard=b")["offsets"]
-            self.assertEqual([row["committed_then"] for row in rows], [5])
 
     def test_a_cron_job_shows_as_unlisted(self):
         self.begin()

@@ -114,6 +114,16 @@ bool group_seek_rewinds_retired(const struct state *state, const struct seek_sta
     return false;
 }
 
+/* Whether the seek stores the very cursor that the shard has, as when an import is repeated. */
+static bool keeps_cursor(const struct group *group, const struct seek_shard *shard)
+{
+    const struct offset_row *row = offsets_find(&group->offsets, shard->topic, shard->partition);
+    if (row == NULL || shard->kind != POSITION_CURSOR) {
+        return false;
+    }
+    return span_equal(offset_row_metadata(row), shard->metadata);
+}
+
 const struct seek_shard *group_seek_erased_cursor(const struct state *state,
                                                   const struct group *group,
                                                   const struct seek_state *seek)
@@ -124,7 +134,10 @@ const struct seek_shard *group_seek_erased_cursor(const struct state *state,
             continue;
         }
         const struct topic *topic = group_seek_topic(state, shard);
-        if (topic != NULL && position_is_cursor(group, topic, shard->partition)) {
+        if (topic == NULL || !position_is_cursor(group, topic, shard->partition)) {
+            continue;
+        }
+        if (!keeps_cursor(group, shard)) {
             return shard;
         }
     }

@@ -142,6 +142,18 @@ Test(sync, ends_if_the_topic_changes_at_any_pause)
 
 /* ---- Retention ---- */
 
+/* The offset history before that time belongs to an earlier shard with the number. */
+Test(sync, an_unlisted_shard_keeps_its_creation_time)
+{
+    sync_with(list_of(0, 2));
+    int64_t created_ms = shard_names_label(topic(), 1).from_ms;
+    for (int32_t count = 1; count <= 2; count++) {
+        fixture_wait(MINUTE_MS);
+        sync_with(list_of(0, count));
+        cr_assert_eq(shard_names_label(topic(), 1).from_ms, created_ms);
+    }
+}
+
 Test(sync, one_check_deletes_all_that_have_expired_but_not_after_a_restore)
 {
     enum { COUNT = 2 * LIMIT_RETIRING_SHARDS + 1 };
