@@ -226,7 +226,8 @@ class Machine(stateful.RuleBasedStateMachine):
         return named + [f"{NUMBERED}/{name}" for name in self.new_names(NUMBERED)[:1]]
 
     def splittable_shards(self):
-        return [shard for shard in self.active_shards() if len(self.new_names(topic_of(shard))) > 1]
+        listed = [shard for shard in self.active_shards() if shard not in self.stopped_shards()]
+        return [shard for shard in listed if len(self.new_names(topic_of(shard))) > 1]
 
     def mergeable_pairs(self):
         return [

@@ -350,9 +350,12 @@ class Model:
         return changes
 
     def expire_unlisted(self):
-        """Their retention time is over. After a restore, nothing is deleted for a while."""
+        """Their retention time is over. After a restore, nothing is deleted for a while. An
+        unretired ancestor of a shard that stays is kept."""
+        staying = [shard for shard in self.shards() if not shard.is_stopped]
+        awaited = [one for shard in staying for one in shard.ancestors() if one.state != RETIRED]
         for shard in self.shards():
-            if shard.is_stopped and not self.is_retirement_suspended:
+            if shard.is_stopped and shard not in awaited and not self.is_retirement_suspended:
                 self.events["unlisted shard expired"] += 1
                 self.delete_shard(shard.id)
 

@@ -72,6 +72,15 @@ class Sequences(node.Case):
         state.sync_names(names=("a", "b"), has_invalid=False)
         self.assertEqual(state.members["w1"].positions, {"bots/a": 0, "bots/b": 0})
 
+    def test_an_unread_parent_does_not_expire_before_its_child(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.split(shard="bots/a", end=4)
+        state.sync_names(names=("b",), has_invalid=False)
+        state.create_shard(shard="bots/c")
+        state.expire_unlisted()
+        self.assertEqual(state.stopped_shards(), ["bots/a"])
+
     def test_a_list_keeps_the_relatives_of_its_names_also_after_an_import(self):
         state = self.install(is_scanning=False)
         state.split(shard="bots/a", end=4)
