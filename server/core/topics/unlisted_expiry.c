@@ -117,6 +117,17 @@ static const uint64_t *mark_awaited(struct coordinator *c, const struct topic *t
     return awaited;
 }
 
+static const int32_t *list_parents_first(struct coordinator *c, const struct topic *topic)
+{
+    struct arena *arena = &c->effects.arena;
+    int32_t *order = arena_alloc_raw(arena, (size_t)topic->partitions_count * sizeof *order);
+    struct lineage_walk walk = lineage_walk_begin(topic, NULL, arena);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        order[i] = lineage_walk_next(&walk, topic);
+    }
+    return order;
+}
+
 /* Fills the record with as many of the topic's expired shards as it can take. */
 static void collect_expired(struct coordinator *c, const struct topic *topic)
 {
@@ -131,9 +142,13 @@ static void collect_expired(struct coordinator *c, const struct topic *topic)
         return;
     }
     const uint64_t *awaited = mark_awaited(c, topic);
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (is_retention_over(c, topic, i) && !lineage_has(awaited, i)) {
-            record->partitions[record->partitions_count++] = (uint64_t)i;
+    const int32_t *order = list_parents_first(c, topic);
+
+    /* Children come first. One that was left for the next record could be listed again before it,
+     * and would find its parent gone. */
+    for (int32_t i = topic->partitions_count - 1; i >= 0; i--) {
+        if (is_retention_over(c, topic, order[i]) && !lineage_has(awaited, order[i])) {
+            record->partitions[record->partitions_count++] = (uint64_t)order[i];
         }
         if (record->partitions_count == LIMIT_RETIRING_SHARDS) {
             return;

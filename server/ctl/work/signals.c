@@ -5,7 +5,8 @@
 
 static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
 
-static volatile sig_atomic_t last_number; /* 0: none has arrived */
+static volatile sig_atomic_t last_number;
+static volatile sig_atomic_t count;
 static uv_async_t wakeup;
 static signals_fn *callback;
 
@@ -13,6 +14,7 @@ static void catch_signal(int number)
 {
     int saved_errno = errno;
     last_number = number;
+    count++;
     uv_async_send(&wakeup); /* it is async-signal-safe */
     errno = saved_errno;
 }
@@ -45,7 +47,7 @@ void signals_close(void)
     uv_close((uv_handle_t *)&wakeup, NULL);
 }
 
-bool signals_has_arrived(void)
+int signals_count(void)
 {
-    return last_number != 0;
+    return count;
 }

@@ -158,16 +158,6 @@ static bool store_position(struct work_task *task, struct span line, struct cont
     return true;
 }
 
-/* Whoever has sent our signal may have sent it to the running commands too, as systemd does. */
-static bool may_have_got_signal(const struct work_task *task)
-{
-    if (!signals_has_arrived()) {
-        return false;
-    }
-    int64_t handled_ms = task->worker->signalled_at_ms;
-    return handled_ms == 0 || task->started_ms <= handled_ms;
-}
-
 static void store_finish(struct work_task *task)
 {
     static struct log_rate rate;
@@ -180,11 +170,16 @@ static void store_finish(struct work_task *task)
         return; /* an earlier finish stands */
     }
 
+    /* Whoever has sent us a signal may have sent it to the command too, as systemd does. */
+    int64_t now_ms = clock_boottime_ms();
+    if (signals_count() != task->signals_before) {
+        task_stop(task, now_ms);
+    }
+
     /* A loop that ends on SIGTERM reaches the same line as one that has read everything. A pipe
      * does not tell when a line was written, so one that is read after the stop is ignored too:
      * that only costs another run, while a wrong finish leaves records unread. */
-    int64_t now_ms = clock_boottime_ms();
-    if (is_stopped(task, now_ms) || task->worker->is_stopping || may_have_got_signal(task)) {
+    if (is_stopped(task, now_ms) || task->worker->is_stopping) {
         log_limited(&rate, LOG_LEVEL_WARN, "finish_ignored shard=%s reason=\"%s\"", task->shard,
                     "the command had been told to stop; its next run must find the end again");
         return;
@@ -227,13 +222,13 @@ static void hint_at_prefix(const struct work_task *task, struct span line)
     const char *hint;
     if (lines_is_bare_offset(line)) {
         hint = "a line 'offset N' is only output; to save an offset, print 'roster::offset N'";
+        worker->has_checked_offsets = true; /* no_offset would suggest another cause */
     } else if (lines_ends_with_control(line)) {
         hint = "'roster::' counts only at the start of a line; end other output with a newline";
     } else {
         return;
     }
     worker->has_hinted_prefix = true;
-    worker->has_checked_offsets = true; /* no_offset would suggest another cause */
     log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s hint=\"%s\"", task->shard, hint);
 }
 
@@ -510,6 +505,7 @@ static void handle_start_failure(struct work_task *task, int error, int64_t now_
 static void start(struct work_task *task, int64_t now_ms)
 {
     int error;
+    task->signals_before = signals_count();
     task->command = spawn(task, &error);
     task->has_reported = false;
     task->position_error = NULL;
