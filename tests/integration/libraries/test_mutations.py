@@ -107,7 +107,7 @@ BUGS = [
     ("early", "finish", "is open", MEMBER, "shard.finish_seq != self.sent_seq", "False"),
     ("returned", "finish", "stopped work", MEMBER, "shard.was_paused = True", "shard.id"),
     ("listing", "listing", "planned the change", TOPICS, '"PUT", self.path', '"POST", self.path'),
-    ("listing", "listing", "empty listing", TOPICS, 'return {"names": names}', "raise ValueError"),
+    ("listing", "listing", "empty listing", TOPICS, 'return {"names"', 'raise {"names"'),
     ("late", "lease", "after the end", MEMBER, "response.body, sent_at", "response.body, now()"),
     ("outage", "lease", "makes steps", MEMBER, '["valid_ms"] / 1000', '["valid_ms"] / 10'),
     ("outage", "pause", "has exited", MEMBER, "bool(running) and ", ""),
