@@ -19,7 +19,7 @@ public class Example {
     }
   }
 
-  /** Serves /readyz and /livez, if PROBE_PORT is set. */
+  /** Serves /readyz, /livez and /metrics, if PROBE_PORT is set. */
   static Optional<HttpServer> serveProbes(Worker worker) throws IOException {
     var port = System.getenv().getOrDefault("PROBE_PORT", "");
     if (port.isEmpty()) {

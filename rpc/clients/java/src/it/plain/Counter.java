@@ -1,10 +1,12 @@
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ForkJoinPool;
 import roster.Client;
+import roster.HealthHandler;
 import roster.IncomingShard;
 import roster.Shard;
 import roster.StreamShard;
@@ -115,6 +117,30 @@ public class Counter {
     }
   }
 
+  static Void serveScrapes() throws Exception {
+    for (var scrape = Path.of(System.getenv("SCENARIO"), "scrape"); ; Thread.sleep(10)) {
+      if (!Files.exists(scrape)) {
+        continue;
+      }
+      Files.writeString(scrape, new HealthHandler(worker).metricsText());
+      Files.move(scrape, scrape.resolveSibling("metrics"), StandardCopyOption.ATOMIC_MOVE);
+    }
+  }
+
+  static void failOnRequest(Shard shard) throws Exception {
+    if (shard.name().equals("carol")) {
+      shard.save(shard.offset());
+    } else {
+      step(shard);
+    }
+    var request = Path.of(System.getenv("SCENARIO"), shard.name() + ".fail");
+    while (shard.sleep(Duration.ofMillis(10))) {
+      if (Files.deleteIfExists(request)) {
+        throw new Exception("it fails");
+      }
+    }
+  }
+
   /** The shard's name says how its work ends, which decides the worker's readiness. */
   static void endAsNamed(Shard shard) throws Exception {
     shard.save(shard.offset());
@@ -172,6 +198,7 @@ public class Counter {
               .prepareTimeout(Duration.ofMinutes(5));
       case "careless" -> builder.work(Counter::finishAfterStop);
       case "early" -> builder.work(Counter::finishBeforeStop);
+      case "flaky" -> builder.work(Counter::failOnRequest);
       case "stream" -> builder.work(Counter::readStream);
       case "listing" ->
           builder
@@ -182,6 +209,9 @@ public class Counter {
     worker = builder.build();
     if (mode.equals("probed")) {
       ForkJoinPool.commonPool().submit(Counter::serveProbes);
+    }
+    if (mode.equals("flaky")) {
+      ForkJoinPool.commonPool().submit(Counter::serveScrapes);
     }
     worker.run();
   }

@@ -6,6 +6,7 @@ import java.util.Map;
 final class Failures {
   private static final long MAX_BACKOFF_MS = 10_000;
   private static final long RECOVERY_MS = 60_000; // Work that runs this long counts as a success.
+  private static final long PROGRESS_RECOVERY_MS = 5000; // the same, if it has raised its offset
   private static final int MAX_DOUBLINGS = 16; // More could overflow.
   private static final int MAX_ERROR_LENGTH = 512;
 
@@ -13,21 +14,40 @@ final class Failures {
   private int count;
   private String lastError;
   private long startedAtMs = Clock.NEVER;
+  private long startOffset; // at which the current call of the work began
+  private boolean hasProgressed; // The current call has saved an offset above startOffset.
   private long resetSeq; // the last heartbeat that carried a count of 0
 
-  void started() {
+  void started(long offset) {
     startedAtMs = Clock.nowMs();
+    startOffset = offset;
+    hasProgressed = false;
   }
 
-  boolean hasRunLong() {
-    return Clock.nowMs() - startedAtMs >= RECOVERY_MS;
+  void saved(long offset) {
+    if (offset > startOffset) {
+      hasProgressed = true;
+    }
+  }
+
+  /**
+   * Whether the running call has ended the run of failures. Progress alone does not, since work
+   * that saves once and then fails at once must still move to another worker.
+   */
+  boolean hasRecovered() {
+    long requiredMs = hasProgressed ? PROGRESS_RECOVERY_MS : RECOVERY_MS;
+    return Clock.nowMs() - startedAtMs >= requiredMs;
+  }
+
+  boolean isFailing() {
+    return count > 0 && !hasRecovered();
   }
 
   /** The error is null if the work has returned. Returns the back-off in milliseconds. */
   long ended(Throwable error, boolean isFinished) {
     // A finish may still be rejected, and repeated rejections must add up.
     boolean hasSucceeded = error == null && !isFinished;
-    if (hasSucceeded || hasRunLong()) {
+    if (hasSucceeded || hasRecovered()) {
       count = 0;
     }
     startedAtMs = Clock.NEVER;
@@ -59,7 +79,7 @@ final class Failures {
 
   /** Returns the shard's entry for the heartbeat with the number seq. */
   Map<String, Object> report(long ownerEpoch, long seq) {
-    if (count == 0 || hasRunLong()) {
+    if (!isFailing()) {
       count = 0;
       lastError = "";
       resetSeq = seq;

@@ -1,12 +1,15 @@
 package roster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpHandler;
 import java.io.IOException;
+import java.util.Locale;
 import java.util.Objects;
 
 /**
- * Serves a worker's probes with the JDK's HTTP server.
+ * Serves a worker's probes and metrics with the JDK's HTTP server.
  *
  * <pre>{@code
  * HttpServer server = HttpServer.create(new InetSocketAddress(8080), 0);
@@ -15,9 +18,13 @@ import java.util.Objects;
  * }</pre>
  *
  * <p>A path that ends in {@code /readyz} gets 200 if {@link Status#ready} is true, and otherwise
- * 503. {@code /livez} does the same for {@link Status#live}. Other paths get 404.
+ * 503. {@code /livez} does the same for {@link Status#live}. {@code /metrics} gets the {@link
+ * #metricsText}. Other paths get 404.
  */
 public final class HealthHandler implements HttpHandler {
+  /** The content type of {@link #metricsText}. */
+  public static final String METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
   private static final int NO_BODY = -1;
 
   private final Worker worker;
@@ -35,13 +42,41 @@ public final class HealthHandler implements HttpHandler {
     if (path.endsWith("/livez")) {
       return worker.status().live() ? Response.OK : Response.UNAVAILABLE;
     }
-    return Response.NOT_FOUND;
+    return isMetrics(path) ? Response.OK : Response.NOT_FOUND;
+  }
+
+  /**
+   * Returns the worker's metrics in Prometheus's text format, for use with any other HTTP server.
+   */
+  public String metricsText() {
+    var group = worker.group().replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", "\\n");
+    var status = worker.status(); // All values are of the same moment.
+    var text = new StringBuilder();
+    for (var metric : worker.metrics()) {
+      var type = metric.type().name().toLowerCase(Locale.ROOT);
+      text.append("# HELP " + metric.name() + " " + metric.help() + "\n");
+      text.append("# TYPE " + metric.name() + " " + type + "\n");
+      text.append(metric.name() + "{group=\"" + group + "\"} " + metric.valueIn(status) + "\n");
+    }
+    return text.toString();
   }
 
   @Override
   public void handle(HttpExchange exchange) throws IOException {
     try (exchange) {
-      exchange.sendResponseHeaders(statusCode(exchange.getRequestURI().getPath()), NO_BODY);
+      var path = exchange.getRequestURI().getPath();
+      if (!isMetrics(path) || "HEAD".equals(exchange.getRequestMethod())) {
+        exchange.sendResponseHeaders(statusCode(path), NO_BODY);
+        return;
+      }
+      var body = metricsText().getBytes(UTF_8);
+      exchange.getResponseHeaders().set("Content-Type", METRICS_CONTENT_TYPE);
+      exchange.sendResponseHeaders(Response.OK, body.length);
+      exchange.getResponseBody().write(body);
     }
+  }
+
+  private static boolean isMetrics(String path) {
+    return path.endsWith("/metrics");
   }
 }

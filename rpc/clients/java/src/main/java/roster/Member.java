@@ -43,6 +43,13 @@ final class Member {
     FATAL
   }
 
+  /** The part of a worker's status that belongs to its current membership. */
+  record Snapshot(Status.State state, boolean leaseValid, int shards, int failing, int stalled) {
+    static Snapshot withoutMember(Status.State state) {
+      return new Snapshot(state, false, 0, 0, 0);
+    }
+  }
+
   final WorkerContext context;
 
   private final Events events;
@@ -64,6 +71,7 @@ final class Member {
   private boolean isLeaving;
   private boolean isUrgent; // The next heartbeat must not be a long poll.
   private boolean hasLeader;
+  private boolean hasLostContact; // The lease was not renewed in time, and that has been counted.
   private boolean hasJoined; // as this or an earlier member
 
   /** Starts the watchdog, which must know the member before the cluster does. */
@@ -128,7 +136,18 @@ final class Member {
     return Optional.of(shard);
   }
 
-  synchronized Status.State state() {
+  synchronized Snapshot snapshot() {
+    int failing =
+        (int) shards.values().stream().filter(shard -> shard.failures.isFailing()).count();
+    int stalled = Stalls.count(shards, running, stallThresholdMs());
+    return new Snapshot(state(), lease.permitsWork(), shards.size(), failing, stalled);
+  }
+
+  private long stallThresholdMs() {
+    return (Long) lastResponse.getOrDefault("stall_ms", Stalls.DEFAULT_THRESHOLD_MS);
+  }
+
+  private Status.State state() {
     if (isLeaving) {
       return Status.State.LEAVING;
     }
@@ -261,6 +280,7 @@ final class Member {
     while (!Threads.isInterrupted()) {
       synchronized (this) {
         long nowMs = Clock.nowMs();
+        countContactLoss();
         reportOverdueWork(nowMs);
         if (nowMs >= drainEndMs && !isLeaving) {
           leave();
@@ -272,6 +292,15 @@ final class Member {
       }
       Threads.pause(MONITOR_INTERVAL_MS);
     }
+  }
+
+  /** Counts each pause of the lease once. */
+  private synchronized void countContactLoss() {
+    boolean isPaused = state() == Status.State.PAUSED;
+    if (isPaused && !hasLostContact) {
+      context.contactLosses.increment();
+    }
+    hasLostContact = isPaused;
   }
 
   private void reportOverdueWork(long nowMs) {
@@ -291,13 +320,19 @@ final class Member {
   private Response heartbeat() {
     long sentAtMs = Clock.nowMs();
     var response = send(sentAtMs).join();
+    // The response may end a pause that the monitor has not seen yet.
+    countContactLoss();
     if (response.status() == Response.OK) {
       applyResponse(response.body(), sentAtMs);
       return response;
     }
     // The lease was not renewed, so the next heartbeat has no time for a long poll.
     wakeup();
-    if (response.status() == Response.UNAVAILABLE && !ABANDONED.equals(response)) {
+    if (ABANDONED.equals(response)) {
+      return response;
+    }
+    context.requestFailures.increment();
+    if (response.status() == Response.UNAVAILABLE) {
       events.lastError = response.toException();
       if (hasLeader) {
         events.leaderLost(response);
@@ -314,8 +349,7 @@ final class Member {
     var report = new ShardReport(shards.values(), running.keySet(), sentSeq);
     report.addTo(heartbeat, Json.object(lastResponse.get("release")));
     warmup.report(heartbeat);
-    long thresholdMs = (Long) lastResponse.getOrDefault("stall_ms", Stalls.DEFAULT_THRESHOLD_MS);
-    var stalled = stalls.report(shards, running, thresholdMs);
+    var stalled = stalls.report(shards, running, stallThresholdMs());
     if (!stalled.isEmpty()) {
       heartbeat.put("stalled", stalled);
     }
@@ -402,7 +436,7 @@ final class Member {
   /** Records what became of the shard's part of the last heartbeat. */
   private void acknowledge(OwnedShard shard) {
     shard.acknowledged(sentSeq);
-    if (shard.failures.hasRunLong()) {
+    if (shard.failures.hasRecovered()) {
       context.hasSucceeded = true;
     }
     var reason = (String) Json.object(lastResponse.get("refused")).get(shard.id());
@@ -437,6 +471,7 @@ final class Member {
     shard.isFinished = false;
     // If the shard has left, that is no fault of the work, and the next owner finds the end again.
     if (isListed(shard, assignment)) {
+      context.failures.increment();
       shard.restartAtMs = Clock.nowMs() + shard.failures.add(error);
       wakeup();
     }
@@ -486,7 +521,8 @@ final class Member {
     if (!warmup.claim(shard.id())) {
       return;
     }
-    shard.failures.started();
+    context.starts.increment();
+    shard.failures.started(shard.offset());
     shard.activity.reset();
     var thread = context.threads.spawn(shard.id(), () -> runWork(shard));
     running.put(shard.id(), thread);
@@ -532,10 +568,13 @@ final class Member {
         context.hasFailed = true;
       }
     }
-    if (shard.failures.hasRunLong()) {
+    if (shard.failures.hasRecovered()) {
       context.hasSucceeded = true;
     }
 
+    if (failure != null) {
+      context.failures.increment();
+    }
     long backoffMs = shard.failures.ended(failure, shard.isFinished);
     if (!wasStopped) {
       shard.restartAtMs = Clock.nowMs() + backoffMs;

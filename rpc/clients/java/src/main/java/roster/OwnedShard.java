@@ -178,6 +178,7 @@ final class OwnedShard implements Shard {
       if (checkpoint.offset() > offset()) {
         member.context.hasSucceeded = true;
       }
+      failures.saved(checkpoint.offset());
       saved = entry;
       savedSeq = member.nextSeq();
       if (!equals(member.heldShard(id))) {

@@ -63,12 +63,18 @@ public interface Shard {
    */
   boolean sleep(Duration duration) throws InterruptedException;
 
-  /** Saves an offset without text or time. See {@link #save(Checkpoint)}. */
+  /**
+   * Saves an offset without text or time, which says that everything before it is done. See {@link
+   * #save(Checkpoint)}.
+   */
   default void save(long offset) {
     save(Checkpoint.of(offset));
   }
 
-  /** Saves an offset with a text. See {@link #save(Checkpoint)}. */
+  /**
+   * Saves an offset with a text, which says that everything before it is done. See {@link
+   * #save(Checkpoint)}.
+   */
   default void save(long offset, String text) {
     save(Checkpoint.of(offset).withText(text));
   }
@@ -76,6 +82,11 @@ public interface Shard {
   /**
    * Sets the position to resume from, without waiting. The next heartbeat commits it, before any
    * handover.
+   *
+   * <p><strong>A save says that everything before it is done.</strong> If several threads process
+   * one shard's records, save only the end of the finished prefix. If each thread saved after its
+   * own record, a crash would skip a slower, earlier one. The guide {@code docs/guides/records.md}
+   * has a recipe.
    *
    * @throws IllegalArgumentException if the text exceeds the cluster's limit
    */
@@ -85,11 +96,17 @@ public interface Shard {
    * Saves the cursor of the last processed record as the text, and raises the offset by one. See
    * {@link #save(Checkpoint)}.
    *
+   * <p><strong>This says that all earlier records are done, too.</strong> With concurrent threads,
+   * save only the cursor at the end of the finished prefix, as in {@code docs/guides/records.md}.
+   *
    * @throws IllegalArgumentException if the cursor is empty, or exceeds the cluster's limit
    */
   void saveCursor(String cursor);
 
-  /** Saves a cursor with the time of its record. See {@link #saveCursor(String)}. */
+  /**
+   * Saves a cursor with the time of its record, which says that all earlier records are done, too.
+   * See {@link #saveCursor(String)}.
+   */
   void saveCursor(String cursor, Instant time);
 
   /**

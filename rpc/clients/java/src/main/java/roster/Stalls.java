@@ -36,11 +36,23 @@ final class Stalls {
     applicationPackage = rootPackage(context.work.getClass().getName());
   }
 
-  /** Returns a heartbeat's "stalled". A threshold of 0 disables the report. */
+  /** Returns a heartbeat's "stalled". */
   Map<String, Object> report(
       Map<String, OwnedShard> shards, Map<String, Thread> running, long thresholdMs) {
+    var stalled = find(shards, running, thresholdMs);
+    locateNewStalls(stalled, thresholdMs);
+    return toEntries(stalled.stream().filter(Silence::isLocated).toList());
+  }
+
+  static int count(Map<String, OwnedShard> shards, Map<String, Thread> running, long thresholdMs) {
+    return find(shards, running, thresholdMs).size();
+  }
+
+  /** With a threshold of 0, no work is stalled. */
+  private static List<Silence> find(
+      Map<String, OwnedShard> shards, Map<String, Thread> running, long thresholdMs) {
     if (thresholdMs == 0) {
-      return Map.of();
+      return List.of();
     }
     var stalled = new ArrayList<Silence>();
     for (var entry : running.entrySet()) {
@@ -50,8 +62,7 @@ final class Stalls {
         stalled.add(silence);
       }
     }
-    locateNewStalls(stalled, thresholdMs);
-    return toEntries(stalled.stream().filter(Silence::isLocated).toList());
+    return stalled;
   }
 
   private void locateNewStalls(List<Silence> stalled, long thresholdMs) {

@@ -3,14 +3,36 @@ package roster;
 import java.util.Optional;
 
 /**
- * Describes a worker for health checks.
+ * Describes a worker for health checks and {@linkplain Worker#metrics metrics}. The counters count
+ * since the worker was built, across its memberships. A warm-up is not work.
  *
  * @param state where the worker is in its life cycle
  * @param ready for a readiness probe: the worker has joined and not failed, and its work has not
  *     only ever failed
  * @param lastError the latest error of a heartbeat, a sync or the work; it is kept after a recovery
+ * @param leaseValid whether the lease permits work, which it may also do while the worker leaves
+ * @param shards how many shards the worker holds, including those that it is handing over
+ * @param shardsFailing on how many of them the work has failed and not recovered since
+ * @param shardsStalled on how many of them the work is stalled
+ * @param starts how often work on a shard was started
+ * @param failures how often work on a shard has failed
+ * @param heartbeats how many heartbeats the cluster has accepted
+ * @param requestFailures how many heartbeats got no successful response
+ * @param contactLosses how often the lease was not renewed in time
  */
-public record Status(State state, boolean ready, Optional<Throwable> lastError) {
+public record Status(
+    State state,
+    boolean ready,
+    Optional<Throwable> lastError,
+    boolean leaseValid,
+    int shards,
+    int shardsFailing,
+    int shardsStalled,
+    long starts,
+    long failures,
+    long heartbeats,
+    long requestFailures,
+    long contactLosses) {
   /** The life cycle of a worker. */
   public enum State {
     /** It has not been started. */
@@ -35,8 +57,8 @@ public record Status(State state, boolean ready, Optional<Throwable> lastError) 
   }
 
   /**
-   * Returns whether the lease permits work. Do not probe this, since an outage of Roster makes it
-   * false on all workers at once.
+   * Returns whether the worker is {@linkplain State#ACTIVE active}. Do not probe this, since an
+   * outage of Roster makes it false on all workers at once.
    */
   public boolean healthy() {
     return state == State.ACTIVE;

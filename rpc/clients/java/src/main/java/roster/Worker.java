@@ -63,6 +63,7 @@ public final class Worker implements AutoCloseable {
 
   private final WorkerContext context;
   private final List<PeriodicSync> syncs;
+  private final List<Metric> metrics = Metric.allOf(this::status);
   private final CountDownLatch shutdownRequested = new CountDownLatch(1);
   private final CountDownLatch terminated = new CountDownLatch(1);
   private final Object lifecycleLock = new Object();
@@ -207,9 +208,38 @@ public final class Worker implements AutoCloseable {
 
   /** Returns the worker's current status. {@link HealthHandler} serves it over HTTP. */
   public Status status() {
-    var state = Optional.ofNullable(member).map(Member::state).orElse(stateWithoutMember);
-    boolean isReady = context.isReady() && state != Status.State.FAILED;
-    return new Status(state, isReady, Optional.ofNullable(context.events.lastError));
+    var membership =
+        Optional.ofNullable(member)
+            .map(Member::snapshot)
+            .orElseGet(() -> Member.Snapshot.withoutMember(stateWithoutMember));
+    boolean isReady = context.isReady() && membership.state() != Status.State.FAILED;
+    return new Status(
+        membership.state(),
+        isReady,
+        Optional.ofNullable(context.events.lastError),
+        membership.leaseValid(),
+        membership.shards(),
+        membership.failing(),
+        membership.stalled(),
+        context.starts.sum(),
+        context.failures.sum(),
+        context.heartbeats.sum(),
+        context.requestFailures.sum(),
+        context.contactLosses.sum());
+  }
+
+  /**
+   * Returns the worker's metrics, for the application's own registry. Register them once, with the
+   * label {@code group}: each reads its current value from {@link #status}. {@link HealthHandler}
+   * serves them without a registry.
+   */
+  public List<Metric> metrics() {
+    return metrics;
+  }
+
+  /** Returns the name of the worker's group. */
+  public String group() {
+    return context.group;
   }
 
   private boolean isShutdown() {

@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
 
 /** A worker's settings, and the state that outlasts each of its memberships. */
 final class WorkerContext {
@@ -18,6 +19,13 @@ final class WorkerContext {
   final ApplicationThreads threads = new ApplicationThreads();
   final Events events;
   final Set<String> unsyncedTopics = ConcurrentHashMap.newKeySet(); // in their first sync
+
+  // The counters of Status.
+  final LongAdder starts = new LongAdder();
+  final LongAdder failures = new LongAdder();
+  final LongAdder heartbeats = new LongAdder();
+  final LongAdder requestFailures = new LongAdder();
+  final LongAdder contactLosses = new LongAdder();
 
   volatile long maxMetadataBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
   volatile String formerCluster; // the last one on which the group had offsets, or null
@@ -44,6 +52,7 @@ final class WorkerContext {
   }
 
   void heartbeatAccepted(Map<String, Object> response) {
+    heartbeats.increment();
     hasJoined = true;
     if (response.get("max_text_bytes") instanceof Long limit) {
       maxMetadataBytes = limit;

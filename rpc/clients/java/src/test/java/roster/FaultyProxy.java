@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.util.HashMap;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -27,6 +28,9 @@ final class FaultyProxy implements AutoCloseable {
 
   /** Gives each finish of bots/alice a wrong owner epoch, so that the node rejects it. */
   volatile boolean rejectsFinishOfAlice;
+
+  /** Tells the worker that a millisecond of silence is a stall. */
+  volatile boolean hastensStalls;
 
   private final String node;
   private final Transcript transcript;
@@ -83,7 +87,13 @@ final class FaultyProxy implements AutoCloseable {
     }
     int code = upstream.getResponseCode();
     var content = code < 400 ? upstream.getInputStream() : upstream.getErrorStream();
-    respond(exchange, code, content.readAllBytes());
+    var text = new String(content.readAllBytes(), UTF_8);
+    if (hastensStalls && text.contains("valid_ms")) {
+      var response = new HashMap<>(Json.parse(text));
+      response.put("stall_ms", 1);
+      text = Json.write(response);
+    }
+    respond(exchange, code, text.getBytes(UTF_8));
   }
 
   private static void respond(HttpExchange exchange, int code, byte[] content) throws IOException {

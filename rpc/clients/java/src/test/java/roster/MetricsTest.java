@@ -1,0 +1,144 @@
+package roster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The values of a worker's status, and their exposition. */
+class MetricsTest extends ServerFixture {
+  @AutoClose private final Transcript transcript = new Transcript();
+  @AutoClose private FaultyProxy proxy;
+  @AutoClose private Client proxied;
+
+  @BeforeEach
+  void startProxy() throws IOException {
+    proxy = new FaultyProxy(node.workers(), transcript);
+    proxied = Client.create(proxy.url());
+  }
+
+  @Test
+  void handlerServesTheMetricsWithAnEscapedGroup() throws IOException {
+    var worker =
+        Worker.builder(client, "a\"\\\né").topics("bots").work(ServerFixture::idle).build();
+    var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.createContext("/", new HealthHandler(worker));
+    server.start();
+    try {
+      var url = "http://127.0.0.1:" + server.getAddress().getPort() + "/metrics";
+      var response = URI.create(url).toURL().openConnection();
+      var text = new String(response.getInputStream().readAllBytes(), UTF_8);
+
+      assertEquals("text/plain; version=0.0.4; charset=utf-8", response.getContentType());
+      assertEquals(30, text.lines().count());
+      var last =
+          """
+          # HELP roster_work_contact_losses_total Times that the lease was not renewed in time.
+          # TYPE roster_work_contact_losses_total counter
+          roster_work_contact_losses_total{group="a\\"\\\\\\né"} 0
+          """;
+      assertTrue(text.endsWith(last), text);
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  @Test
+  void countersOutlastARecoveryAndAMembership() throws Exception {
+    var calls = new AtomicInteger();
+    Worker.Work failsOnce =
+        shard -> {
+          if (calls.incrementAndGet() == 1) {
+            throw new IOException("a test");
+          }
+          flushOften(shard);
+        };
+    var worker = start(worker(restartedPromptly(failsOnce)));
+    await(() -> calls.get() == 2);
+
+    var failing = worker.status();
+    assertTrue(failing.leaseValid());
+    assertEquals(2, failing.shards());
+    assertEquals(1, failing.shardsFailing());
+    assertEquals(3, failing.starts());
+    assertEquals(1, failing.failures());
+    assertTrue(failing.heartbeats() > 1);
+
+    node.expire(client.owner(GROUP, ALICE).orElseThrow().member());
+    await(() -> worker.status().starts() == 5);
+    assertEquals(0, worker.status().shardsFailing());
+    assertEquals(1, worker.status().failures());
+    assertTrue(worker.status().requestFailures() > 0);
+  }
+
+  @Test
+  void progressEndsTheFailureWhileTheWorkRuns() throws Exception {
+    var calls = new AtomicInteger();
+    Worker.Work failsOnce =
+        shard -> {
+          shard.save(shard.offset() + 1);
+          if (calls.incrementAndGet() == 1) {
+            throw new IOException("a test");
+          }
+          // Without the rule for progress, this fails again before it has run for a minute.
+          if (shard.sleep(Duration.ofSeconds(50))) {
+            throw new IOException("a test");
+          }
+        };
+    var worker = start(worker(restartedPromptly(failsOnce)));
+
+    await(() -> calls.get() >= 2 && worker.status().shardsFailing() == 0);
+    assertEquals(1, worker.status().failures());
+  }
+
+  @Test
+  void workIsStalledUntilItsNextCall() throws Exception {
+    var resumed = new CountDownLatch(1);
+    Worker.Work hangs =
+        shard -> {
+          shard.isMine();
+          resumed.await();
+          idle(shard);
+        };
+    proxy.hastensStalls = true;
+    var worker = start(worker(proxied, hangs));
+
+    await(() -> worker.status().shardsStalled() == 1);
+    resumed.countDown();
+    await(() -> worker.status().shardsStalled() == 0);
+  }
+
+  @Test
+  void outageIsOneLossOfContact() throws Exception {
+    var builder = worker(proxied, ServerFixture::idle).sessionTimeout(Duration.ofSeconds(4));
+    var worker = start(builder.onLeaseExpired(ids -> {}));
+    await(() -> worker.status().leaseValid());
+
+    proxy.status = 503;
+    awaitFailedHeartbeats(worker);
+    await(() -> !worker.status().leaseValid());
+    awaitFailedHeartbeats(worker);
+    long losses = worker.status().contactLosses();
+    awaitFailedHeartbeats(worker);
+
+    assertTrue(losses > 0);
+    assertEquals(losses, worker.status().contactLosses());
+    assertTrue(worker.status().ready());
+    proxy.status = FaultyProxy.FORWARD;
+  }
+
+  private static void awaitFailedHeartbeats(Worker worker) throws InterruptedException {
+    long before = worker.status().requestFailures();
+    await(() -> worker.status().requestFailures() >= before + 2);
+  }
+}
