@@ -52,6 +52,10 @@ type Shard interface {
 
 	// Save sets the offset to resume from, and does not wait. A heartbeat commits it, before any
 	// handover. If it fails with ErrInvalidOffset, nothing has changed.
+	//
+	// A save says that everything before it is done. Goroutines that work on one shard concurrently
+	// must therefore save only the finished prefix. If each saves after its own record, a crash
+	// skips the records that were still in progress. See the recipe in docs/guides/records.md.
 	Save(OffsetAndMetadata) error
 
 	// Cursor returns the cursor after which to resume, or "". It is the saved text.
@@ -63,6 +67,9 @@ type Shard interface {
 
 	// SaveCursor is like Save, for a stream whose positions are not integers. It saves the cursor,
 	// which must not be empty, and raises the offset by one.
+	//
+	// It says that every record up to the cursor is done. So concurrent goroutines must save only
+	// the cursor at the end of the finished prefix, as with Save.
 	SaveCursor(cursor string) error
 
 	// Flush waits until the saved offset is committed. It fails with ErrOffsetRejected, ErrShardLost
