@@ -49,6 +49,12 @@ func (m *member) announce(event string, ids []string, callback func([]string)) {
 	}
 }
 
+func (m *member) announceFailure(id string, err error) {
+	m.counters.failures.Add(1)
+	m.setLastError(err)
+	m.log.Error("the work failed", "shard", id, "error", err)
+}
+
 func (m *member) reachLeader() {
 	if m.ackedSeq == 0 {
 		m.readiness.hasJoined.Store(true)

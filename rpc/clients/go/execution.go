@@ -51,7 +51,7 @@ func (m *member) startIfIdle(s *ownedShard) {
 		return
 	}
 	s.ctx, m.running[s.id] = context.WithCancel(m.ctx)
-	s.failures.startedAt = now()
+	s.failures.started(s.saved.Offset)
 	s.activity = activity{}
 	go m.run(s) // It waits for the lock, so the watchdog is told first.
 }
@@ -71,6 +71,7 @@ func (m *member) run(s *ownedShard) {
 	if !isMine {
 		return
 	}
+	m.counters.starts.Add(1)
 	pprof.Do(s.ctx, pprof.Labels(groupLabel, m.Group, shardLabel, s.id), func(ctx context.Context) {
 		err = catchPanic(func() error { return m.Work(ctx, s) })
 	})
@@ -82,8 +83,7 @@ func (m *member) onWorkDone(s *ownedShard, err error) {
 		failure = nil
 	}
 	if failure != nil {
-		m.setLastError(failure)
-		m.log.Error("the work failed", "shard", s.id, "error", failure)
+		m.announceFailure(s.id, failure)
 	} else if err != nil && s.IsMine() {
 		// It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
 		m.log.Warn("the work reports a lost shard, but still owns its own", "shard", s.id, "error", err)
@@ -91,7 +91,7 @@ func (m *member) onWorkDone(s *ownedShard, err error) {
 
 	m.Lock()
 	defer m.Unlock()
-	if s.failures.hasRunLong() {
+	if s.failures.hasRecovered() {
 		m.readiness.hasSucceeded.Store(true)
 	}
 	delay := s.failures.ended(failure)

@@ -10,9 +10,14 @@ import (
 const (
 	backoff       = time.Second // after an error, and before work that has returned is called again
 	maxBackoff    = 10 * time.Second
-	recoveryTime  = time.Minute // Work that runs for this long counts as a success.
 	maxErrorBytes = 512
 	maxFailures   = 100 // per heartbeat, to bound its size
+)
+
+// A call of the work ends a run of failures once it has lasted this long.
+const (
+	recoveryTime         = time.Minute
+	progressRecoveryTime = 5 * time.Second // if it has also saved a higher offset
 )
 
 // catchPanic calls the application's code, and turns a panic into an error.
@@ -31,12 +36,38 @@ type failures struct {
 	lastError  string
 	mustReport bool // until the cluster has acknowledged a count of 0
 	resetSeq   int  // the last heartbeat that carried a count of 0
-	startedAt  time.Duration
 
 	rejectedFinishes int
+
+	// These describe the current call of the work.
+	startedAt     time.Duration
+	startOffset   int64
+	hasProgressed bool
 }
 
-func (f *failures) hasRunLong() bool { return now()-f.startedAt >= recoveryTime }
+func (f *failures) started(offset int64) {
+	f.startedAt = now()
+	f.startOffset = offset
+	f.hasProgressed = false
+}
+
+func (f *failures) saved(offset int64) {
+	if offset > f.startOffset {
+		f.hasProgressed = true
+	}
+}
+
+// hasRecovered reports whether the current call of the work ends the run of failures.
+// Progress alone does not: work that saves once and then fails at once must still move.
+func (f *failures) hasRecovered() bool {
+	age := now() - f.startedAt
+	if f.hasProgressed {
+		return age >= progressRecoveryTime
+	}
+	return age >= recoveryTime
+}
+
+func (f *failures) isFailing() bool { return f.count > 0 && !f.hasRecovered() }
 
 func (f *failures) reset() {
 	f.count = 0
@@ -45,7 +76,11 @@ func (f *failures) reset() {
 
 // ended records the result of the work, and returns the back-off.
 func (f *failures) ended(err error) time.Duration {
-	if err == nil || f.hasRunLong() {
+	hasRecovered := f.hasRecovered()
+	if hasRecovered {
+		f.rejectedFinishes = 0
+	}
+	if err == nil || hasRecovered {
 		f.reset()
 	}
 	f.startedAt = never
@@ -71,7 +106,7 @@ func (f *failures) finishRejected(err error) time.Duration {
 
 // report returns the shard's entry for the heartbeat with the number seq.
 func (f *failures) report(ownerEpoch int64, seq int) failureReport {
-	if f.count == 0 || f.hasRunLong() {
+	if !f.isFailing() {
 		f.reset()
 		f.resetSeq = seq
 	}

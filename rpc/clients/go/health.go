@@ -6,25 +6,32 @@ import (
 	"path"
 )
 
-// HealthHandler serves the probes /readyz and /livez, under any prefix, with 200 or 503.
-// A worker is ready as its [Status] says, and live unless Run has failed. An outage of Roster
-// changes neither. Other paths get 404.
+// HealthHandler serves /readyz, /livez and /metrics, under any prefix. Other paths get 404.
+//
+// The two probes respond with 200 or 503. A worker is ready as its [Status] says, and live unless
+// Run has failed. An outage of Roster changes neither.
+//
+// /metrics has the [Worker.Metrics] in the text format of Prometheus.
 func (w *Worker) HealthHandler() http.Handler {
 	return http.HandlerFunc(func(response http.ResponseWriter, r *http.Request) {
-		status := w.Status()
-		var passes bool
 		switch path.Base(r.URL.Path) {
 		case "readyz":
-			passes = status.Ready
+			status := w.Status()
+			writeProbe(response, status.State, status.Ready)
 		case "livez":
-			passes = status.State != StateFailed
+			state := w.Status().State
+			writeProbe(response, state, state != StateFailed)
+		case "metrics":
+			writeMetrics(response, w.Group, w.Metrics())
 		default:
 			http.NotFound(response, r)
-			return
 		}
-		if !passes {
-			response.WriteHeader(http.StatusServiceUnavailable)
-		}
-		fmt.Fprintln(response, status.State)
 	})
+}
+
+func writeProbe(response http.ResponseWriter, state State, passes bool) {
+	if !passes {
+		response.WriteHeader(http.StatusServiceUnavailable)
+	}
+	fmt.Fprintln(response, state)
 }

@@ -57,11 +57,16 @@ func (m *member) heartbeat() outcome {
 	r := request{method: http.MethodPut, path: m.path, body: body, response: &response, wait: wait}
 	result, isAbandoned := m.sendUnlocked(r, timeout)
 	if result.status == http.StatusOK {
+		m.counters.heartbeats.Add(1)
 		m.applyResponse(response, sentAt)
 		return result
 	}
 	m.wakeup() // The lease was not renewed, so the retry must not be a long poll.
-	if result.status == http.StatusServiceUnavailable && !isAbandoned {
+	if isAbandoned {
+		return result
+	}
+	m.counters.requestFailures.Add(1)
+	if result.status == http.StatusServiceUnavailable {
 		m.loseLeader(result.asError())
 	}
 	return result
@@ -209,7 +214,7 @@ func (m *member) applyResponse(response heartbeatResponse, sentAt time.Duration)
 func (m *member) ackFailures() {
 	for id, s := range m.shards {
 		s.failures.acknowledged(m.ackedSeq)
-		if m.running[id] != nil && s.failures.hasRunLong() {
+		if m.running[id] != nil && s.failures.hasRecovered() {
 			m.readiness.hasSucceeded.Store(true)
 		}
 	}

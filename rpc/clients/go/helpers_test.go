@@ -217,11 +217,10 @@ func assignment(fields ...string) string {
 
 func alwaysAssign(heartbeat) (int, string) { return 200, assignment() }
 
-// runScripted runs a worker against a scripted node, until work on a shard returns.
-func runScripted(t *testing.T, config roster.Config, node func(heartbeat) (int, string),
-	work func(context.Context, roster.Shard)) {
+// serveScript starts a scripted node, which handles one heartbeat at a time.
+func serveScript(t *testing.T, node func(heartbeat) (int, string)) (url string) {
 	var mu sync.Mutex
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return serve(t, func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		var request heartbeat
@@ -236,11 +235,14 @@ func runScripted(t *testing.T, config roster.Config, node func(heartbeat) (int, 
 		time.Sleep(5 * time.Millisecond)
 		w.WriteHeader(status)
 		io.WriteString(w, body)
-	}))
-	defer server.Close()
+	})
+}
 
+// runScripted runs a worker against a scripted node, until work on a shard returns.
+func runScripted(t *testing.T, config roster.Config, node func(heartbeat) (int, string),
+	work func(context.Context, roster.Shard)) {
 	ctx, stop := context.WithCancel(background)
-	worker := newWorker(newClient(t, config, server.URL))
+	worker := newWorker(newClient(t, config, serveScript(t, node)))
 	worker.Work = func(ctx context.Context, shard roster.Shard) error {
 		defer stop()
 		work(ctx, shard)

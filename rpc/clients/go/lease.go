@@ -10,6 +10,7 @@ func (m *member) renewLease(sentAt, valid time.Duration) {
 	if !m.leasePermitsWork() {
 		m.pause()
 	}
+	m.hasContact = true
 	m.stopAt = sentAt + valid*2/3
 	m.leaseEnd = sentAt + valid
 	m.stopGrace = min(valid/6, maxStopGrace)
@@ -41,6 +42,11 @@ func (m *member) stopTimers() {
 }
 
 func (m *member) pause() {
+	// Both the timer and the next renewal may notice the same lapse.
+	if m.hasContact {
+		m.hasContact = false
+		m.counters.contactLosses.Add(1)
+	}
 	for _, stop := range m.running {
 		stop()
 	}

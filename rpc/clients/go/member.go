@@ -36,10 +36,11 @@ type member struct {
 	hasBacklog   bool          // Some offsets did not fit into the last heartbeat.
 	urgent       chan struct{} // has an item if the next heartbeat must not wait
 
-	stopAt   time.Duration // when work is asked to stop, unless the lease is renewed
-	leaseEnd time.Duration // when work that still runs is killed
-	timers   []*time.Timer
-	watchdog watchdog
+	stopAt     time.Duration // when work is asked to stop, unless the lease is renewed
+	leaseEnd   time.Duration // when work that still runs is killed
+	hasContact bool          // from a renewal until the next pause
+	timers     []*time.Timer
+	watchdog   watchdog
 
 	shards  map[string]*ownedShard
 	running map[string]context.CancelFunc // stops the work on each shard that has any
@@ -176,7 +177,8 @@ func (m *member) drain() {
 
 func (m *member) stopAllWork() {
 	m.leave()
-	m.stopAt = 0 // No heartbeat is sent during this wait, so Flush must not wait for one.
+	m.stopAt = 0         // No heartbeat is sent during this wait, so Flush must not wait for one.
+	m.hasContact = false // The lease is given up, which is no loss of contact.
 	m.changed.Broadcast()
 	for len(m.running) > 0 {
 		m.changed.Wait()

@@ -101,8 +101,7 @@ func (m *member) rejectFinish(s *ownedShard, reason string) {
 		return
 	}
 	err := fmt.Errorf("roster: the finish of %s was rejected: %s", s.id, reason)
-	m.setLastError(err)
-	m.log.Error("the work failed", "shard", s.id, "error", err)
+	m.announceFailure(s.id, err)
 	s.restartAt = now() + s.failures.finishRejected(err)
 	m.wakeup()
 }

@@ -139,6 +139,7 @@ func (s *ownedShard) save(next OffsetAndMetadata) error {
 	if next.Offset > s.saved.Offset {
 		m.readiness.hasSucceeded.Store(true)
 	}
+	s.failures.saved(next.Offset)
 	s.saved = next
 	s.savedSeq = m.sentSeq + 1
 	if m.shards[s.id] != s {

@@ -35,11 +35,15 @@ func (s *ownedShard) silence() time.Duration {
 	return time.Since(s.calledAt)
 }
 
-func (m *member) stallReports() map[string]stallReport {
-	threshold := defaultStallThreshold
+func (m *member) stallThreshold() time.Duration {
 	if ms := m.lastResponse.StallMs; ms != nil {
-		threshold = time.Duration(*ms) * time.Millisecond
+		return time.Duration(*ms) * time.Millisecond
 	}
+	return defaultStallThreshold
+}
+
+func (m *member) stalledShards() []*ownedShard {
+	threshold := m.stallThreshold()
 	if threshold == 0 {
 		return nil // The group has turned the check off.
 	}
@@ -50,8 +54,13 @@ func (m *member) stallReports() map[string]stallReport {
 			stalled = append(stalled, s)
 		}
 	}
+	return stalled
+}
+
+func (m *member) stallReports() map[string]stallReport {
+	stalled := m.stalledShards()
 	if started := m.locateNewStalls(stalled); len(started) > 0 {
-		m.log.Warn("stalled", "threshold", threshold, "shards", summarize(started))
+		m.log.Warn("stalled", "threshold", m.stallThreshold(), "shards", summarize(started))
 	}
 
 	reports := map[string]stallReport{}

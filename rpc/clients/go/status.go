@@ -18,12 +18,28 @@ const (
 	StateFailed  State = "failed" // Run has returned an error.
 )
 
-// Status describes a worker for health checks.
+// Status describes a worker for health checks. It has the values of [Worker.Metrics].
 type Status struct {
 	Healthy   bool // The state is StateActive.
 	Ready     bool // The worker has joined and not failed, and its work has not only ever failed.
 	State     State
 	LastError error // of a heartbeat, a sync or the work; it is kept after recovery
+
+	LeaseValid    bool // The lease permits work.
+	Shards        int  // that the worker holds, including those that it is releasing
+	ShardsFailing int  // whose work has failed, and has not recovered since
+	ShardsStalled int  // whose work has not called its shard for the group's threshold
+
+	// These count since the worker was created, across memberships.
+	Starts          int64 // calls of Work
+	Failures        int64 // of Work, including rejected finishes
+	Heartbeats      int64 // that the cluster has accepted
+	RequestFailures int64 // heartbeats without a successful response
+	ContactLosses   int64 // times that the lease was not renewed in time
+}
+
+type counters struct {
+	starts, failures, heartbeats, requestFailures, contactLosses atomic.Int64
 }
 
 // readiness outlasts shards and sessions, so that a broken release stays unready when its shards
@@ -39,11 +55,18 @@ func (r *readiness) isReady() bool {
 
 // Status returns the worker's current status. See also [Worker.HealthHandler].
 func (w *Worker) Status() Status {
-	status := Status{State: StateJoining}
+	status := Status{
+		State:           StateJoining,
+		Starts:          w.counters.starts.Load(),
+		Failures:        w.counters.failures.Load(),
+		Heartbeats:      w.counters.heartbeats.Load(),
+		RequestFailures: w.counters.requestFailures.Load(),
+		ContactLosses:   w.counters.contactLosses.Load(),
+	}
 	if state := w.endState.Load(); state != nil {
 		status.State = *state
 	} else if m := w.current.Load(); m != nil {
-		status.State = m.state()
+		m.describe(&status)
 	}
 	if err := w.lastError.Load(); err != nil {
 		status.LastError = *err
@@ -56,11 +79,14 @@ func (w *Worker) Status() Status {
 // Shards returns the sorted ids of the shards on which this process may work now.
 func (w *Worker) Shards() []string {
 	m := w.current.Load()
-	if m == nil || m.state() != StateActive {
+	if m == nil {
 		return nil
 	}
 	m.Lock()
 	defer m.Unlock()
+	if m.state() != StateActive {
+		return nil
+	}
 	return slices.DeleteFunc(sortedKeys(m.shards), func(id string) bool {
 		s := m.shards[id]
 		return s.isFinished || !m.isAssigned(s)
@@ -84,9 +110,22 @@ func (w *Worker) Shard(id string, ownerEpoch int64) (Shard, error) {
 	return s, nil
 }
 
-func (m *member) state() State {
+// describe fills in the fields that belong to one membership.
+func (m *member) describe(status *Status) {
 	m.Lock()
 	defer m.Unlock()
+	status.State = m.state()
+	status.LeaseValid = m.leasePermitsWork()
+	status.Shards = len(m.shards)
+	status.ShardsStalled = len(m.stalledShards())
+	for _, s := range m.shards {
+		if s.failures.isFailing() {
+			status.ShardsFailing++
+		}
+	}
+}
+
+func (m *member) state() State {
 	switch {
 	case m.isLeaving():
 		return StateLeaving

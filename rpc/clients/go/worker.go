@@ -91,6 +91,7 @@ type Worker struct {
 	firstSyncs    atomic.Int32 // how many syncs are in their first round
 	isRunning     atomic.Bool
 	readiness     readiness
+	counters      counters
 	current       atomic.Pointer[member]
 	endState      atomic.Pointer[State]
 	lastError     atomic.Pointer[error]

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net/http/httptest"
 	"os"
 	"os/signal"
 	"strconv"
@@ -116,6 +117,20 @@ func work(ctx context.Context, shard roster.Shard) error {
 	return nil
 }
 
+func failOnRequest(ctx context.Context, shard roster.Shard) error {
+	if shard.Name() == "carol" {
+		must(shard.Save(shard.Saved()))
+	} else {
+		step(shard)
+	}
+	for shard.Sleep(ctx, 10*time.Millisecond) == nil {
+		if os.Remove(os.Getenv("SCENARIO")+"/"+shard.Name()+".fail") == nil {
+			return errors.New("this work fails")
+		}
+	}
+	return nil
+}
+
 func readStream(_ context.Context, shard roster.Shard) error {
 	start := "oldest"
 	if cursor := shard.Cursor(); cursor != "" {
@@ -179,6 +194,17 @@ func serveProbes(folder string) {
 	}
 }
 
+func serveMetrics(folder string) {
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		if _, err := os.Stat(folder + "/scrape"); err == nil {
+			response := httptest.NewRecorder()
+			worker.HealthHandler().ServeHTTP(response, httptest.NewRequest("GET", "/metrics", nil))
+			must(os.WriteFile(folder+"/scrape", response.Body.Bytes(), 0o600))
+			must(os.Rename(folder+"/scrape", folder+"/metrics"))
+		}
+	}
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -200,6 +226,9 @@ func main() {
 		worker.DrainTimeout = 500 * time.Millisecond
 	case "probed":
 		go serveProbes(os.Getenv("SCENARIO"))
+	case "flaky":
+		worker.Work = failOnRequest
+		go serveMetrics(os.Getenv("SCENARIO"))
 	case "careless":
 		worker.Work = finishAfterStop
 	case "early":
