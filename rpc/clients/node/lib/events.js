@@ -1,5 +1,5 @@
 'use strict';
-// What a worker tells the application: logs, callbacks, readiness and the last error.
+// What a worker tells the application: logs, callbacks, readiness, counters and the last error.
 
 const { inspect } = require('node:util');
 
@@ -16,6 +16,8 @@ class Events {
   hasJoined = false;
   hasFailed = false;
   hasSucceeded = false;
+
+  counters = { starts: 0, failures: 0, heartbeats: 0, requestFailures: 0, contactLosses: 0 };
 
   constructor(logger, options) {
     this.#logger = logger;

@@ -52,13 +52,14 @@ class Execution {
     stopper.signal.addEventListener('abort', () => this.#warnIfOverdue(shard, stopper));
     shard.stopper = stopper;
     shard.activity = new Activity();
-    shard.failures.started();
+    shard.failures.started(shard.saved.offset);
     this.running.add(shard);
     this.#updateWatchdog();
 
     let error;
     try {
       if (shard.mayRun()) {
+        this.#member.events.counters.starts++;
         await work(shard.handle);
       }
     } catch (thrown) {
@@ -77,6 +78,7 @@ class Execution {
     const { events } = this.#member;
     const failure = isInterruption(error, shard.stopper.signal) ? undefined : error;
     if (failure) {
+      events.counters.failures++;
       events.warn(`the work on ${shard.id} failed: ${inspect(failure)}`, failure);
     } else if (error && shard.mayRun()) {
       // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.

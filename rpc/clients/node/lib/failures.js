@@ -7,6 +7,7 @@ const { now } = require('./time');
 const BACKOFF_MS = 1000; // after an error, and before work that has returned is called again
 const MAX_BACKOFF_MS = 10000;
 const RECOVERY_MS = 60000; // Work that runs for this long counts as a success.
+const PROGRESS_MS = 5000; // This is long enough for work that has saved a higher offset.
 const MAX_ERROR_LENGTH = 512;
 
 // Includes the chain of causes: the message of fetch(), for example, is only "fetch failed".
@@ -21,14 +22,29 @@ function describe(error) {
 class Failures {
   #report; // It is repeated until the cluster has acknowledged a count of 0.
   #sent; // what the last heartbeat carried
-  #startedAt = Infinity;
+  #startedAt = Infinity; // of the current call of the work
+  #startOffset = 0;
+  #hasProgressed = false;
 
-  started() {
+  started(offset) {
     this.#startedAt = now();
+    this.#startOffset = offset;
+    this.#hasProgressed = false;
   }
 
+  saved(offset) {
+    this.#hasProgressed ||= offset > this.#startOffset;
+  }
+
+  // Whether the current call ends a run of failures. Progress alone does not: work that saves once
+  // and then fails at once must still back off, and move to another worker.
   hasRunLong() {
-    return now() - this.#startedAt >= RECOVERY_MS;
+    const requiredMs = this.#hasProgressed ? PROGRESS_MS : RECOVERY_MS;
+    return now() - this.#startedAt >= requiredMs;
+  }
+
+  isFailing() {
+    return this.#report?.count > 0 && !this.hasRunLong();
   }
 
   // `error` is undefined if the work has returned. Returns the back-off in milliseconds.

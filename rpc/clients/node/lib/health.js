@@ -1,19 +1,37 @@
 'use strict';
-// The HTTP handler for a worker's probes.
+// The HTTP endpoints for the probes and metrics of workers.
 
-const PROBES = new Map([
-  ['readyz', (status) => status.ready],
-  ['livez', (status) => status.state !== 'failed'],
+const { CONTENT_TYPE, formatMetrics } = require('./metrics');
+
+// Each function takes the workers, and returns a response as { status, contentType, body }.
+const ENDPOINTS = new Map([
+  ['readyz', (workers) => probe(workers, (status) => status.ready)],
+  ['livez', (workers) => probe(workers, (status) => status.state !== 'failed')],
+  ['metrics', scrape],
 ]);
+
+function probe(workers, passes) {
+  const statuses = workers.map((worker) => worker.status());
+  return {
+    status: statuses.every(passes) ? 200 : 503,
+    contentType: 'text/plain',
+    body: statuses.map(({ state }) => `${state}\n`).join(''),
+  };
+}
+
+function scrape(workers) {
+  const metrics = workers.flatMap((worker) => worker.metrics());
+  return { status: 200, contentType: CONTENT_TYPE, body: formatMetrics(metrics) };
+}
 
 function healthHandler(worker) {
   return (request, response, next) => {
     const [path] = request.url.split('?');
-    const passes = PROBES.get(path.split('/').at(-1));
-    if (passes) {
-      const status = worker.status();
-      response.writeHead(passes(status) ? 200 : 503, { 'Content-Type': 'text/plain' });
-      response.end(`${status.state}\n`);
+    const respond = ENDPOINTS.get(path.split('/').at(-1));
+    if (respond) {
+      const { status, contentType, body } = respond([worker]);
+      response.writeHead(status, { 'Content-Type': contentType });
+      response.end(body);
     } else if (next) {
       next();
     } else {
@@ -23,4 +41,4 @@ function healthHandler(worker) {
   };
 }
 
-module.exports = { healthHandler };
+module.exports = { ENDPOINTS, healthHandler };

@@ -263,7 +263,10 @@ export interface WorkerOptions {
    * logged, and retried after a back-off.
    */
   syncShards?: readonly ShardSync[];
-  /** The address that owner lookups return. */
+  /**
+   * The address that owner lookups return. A worker that has one stops no earlier than a second
+   * after it has released its last shard, so that late calls can still be rejected.
+   */
   address?: string;
   /** The session timeout, after which an unresponsive worker's shards are reassigned. */
   sessionTimeoutMs?: number;
@@ -303,7 +306,7 @@ export interface WorkerOptions {
   onLeaseExpired?: (shards: string[]) => void;
 }
 
-/** Describes a worker for health checks. */
+/** Describes a worker for health checks and metrics. Counts run from its creation. */
 export interface Status {
   /** The state is "active": the worker is a member, and its lease permits work. */
   healthy: boolean;
@@ -312,6 +315,34 @@ export interface Status {
   state: 'joining' | 'active' | 'paused' | 'leaving' | 'stopped' | 'failed';
   /** The latest error of a heartbeat, a sync or the work. It is kept after recovery. */
   lastError?: Error;
+  /** The lease permits work. Unlike `healthy`, this stays true while the worker leaves. */
+  leaseValid: boolean;
+  /** How many shards the worker holds. */
+  shards: number;
+  /** How many of them have work that has failed, and has not recovered since. */
+  shardsFailing: number;
+  /** How many of them have stalled work. */
+  shardsStalled: number;
+  /** How often `work` was called. */
+  starts: number;
+  /** How often `work` has failed. A rejected finish counts, too. */
+  failures: number;
+  /** How many heartbeats the cluster has accepted. */
+  heartbeats: number;
+  /** How many heartbeats have got an error, or no response. */
+  requestFailures: number;
+  /** How often the lease was not renewed in time, so that all work had to stop. */
+  contactLosses: number;
+}
+
+/** A value of the {@link Status} as a metric for Prometheus. */
+export interface Metric {
+  /** Such as "roster_work_failures_total". */
+  name: string;
+  type: 'gauge' | 'counter';
+  help: string;
+  labels: { group: string };
+  value: number;
 }
 
 /** A request listener for node:http, which is also a middleware for Express. */
@@ -349,10 +380,12 @@ export class Worker implements AsyncDisposable {
   shard(id: string, ownerEpoch: number): Shard | undefined;
   /** The worker's current status. */
   status(): Status;
+  /** The current values of all metrics, always in the same order. */
+  metrics(): Metric[];
   /**
    * Serves the probes /readyz and /livez, under any prefix, with 200 or 503. A worker is ready as
    * its status says, and live unless run() has failed. An outage of Roster changes neither.
-   * Other paths go to `next`, or get 404.
+   * It also serves /metrics, in Prometheus's text format. Other paths go to `next`, or get 404.
    */
   healthHandler(): HealthHandler;
 }

@@ -8,10 +8,12 @@ class Lease {
   stopAt = 0; // when work is asked to stop
   endsAt = 0; // when work that still runs is killed
   #timers = [];
+  #onLapse;
   #onPause;
   #onExpiry;
 
-  constructor({ onPause, onExpiry }) {
+  constructor({ onLapse, onPause, onExpiry }) {
+    this.#onLapse = onLapse;
     this.#onPause = onPause;
     this.#onExpiry = onExpiry;
   }
@@ -20,13 +22,13 @@ class Lease {
   renew(sentAt, validMs) {
     // The timer may be late. Work that has seen the pause in isMine() must remain stopped.
     if (!this.permitsWork()) {
-      this.pause();
+      this.#lapse();
     }
     this.validMs = validMs;
     this.stopAt = sentAt + (validMs * 2) / 3;
     this.endsAt = sentAt + validMs;
     this.clearTimers();
-    this.#timers = [runAt(this.stopAt, () => this.pause()), runAt(this.endsAt, this.#onExpiry)];
+    this.#timers = [runAt(this.stopAt, () => this.#lapse()), runAt(this.endsAt, this.#onExpiry)];
   }
 
   pause() {
@@ -49,6 +51,15 @@ class Lease {
 
   clearTimers() {
     this.#timers.forEach(clearTimeout);
+  }
+
+  // The lease was not renewed in time. Both the timer and the late renewal may notice that.
+  #lapse() {
+    const isPaused = this.stopAt === 0;
+    if (!isPaused) {
+      this.#onLapse();
+      this.pause();
+    }
   }
 }
 

@@ -11,6 +11,7 @@ const { buildHeartbeat } = require('./heartbeat');
 const { Lease } = require('./lease');
 const { OffsetQueue } = require('./offsets');
 const { OwnedShard } = require('./owned-shard');
+const { stalledShards } = require('./stalls');
 const { MAX_TIMER_MS, now, sleep } = require('./time');
 const { MAX_WAIT_MS, RETRY_MS, TIMEOUT_MS, pathOf } = require('./transport');
 const { DEFAULT_MAX_TEXT_BYTES } = require('./values');
@@ -27,18 +28,24 @@ class Member extends EventEmitter {
   pending = new OffsetQueue();
   execution = new Execution(this);
   warmup = new Warmup(this);
-  lease = new Lease({ onPause: () => this.#onPause(), onExpiry: () => this.#onLeaseExpired() });
+  lease = new Lease({
+    onLapse: () => this.events.counters.contactLosses++,
+    onPause: () => this.#onPause(),
+    onExpiry: () => this.#onLeaseExpired(),
+  });
   maxTextBytes = DEFAULT_MAX_TEXT_BYTES;
   hasJoined = false; // as this member or an earlier one
   formerCluster; // the last cluster on which the group had offsets
   isDraining = false;
   isLeaving = false;
+  releasedAt = -Infinity; // when this member or an earlier one last gave up a shard
 
   #transport;
   #path; // It contains the member's secret.
   #watchdog = new Watchdog();
   #hasLeader = false;
   #isUrgent = false; // The next heartbeat must not wait.
+  #leavesWithShards = false;
   #abandonLongPoll;
   #drainTimer;
 
@@ -55,6 +62,7 @@ class Member extends EventEmitter {
     const next = new Member(this.#transport, this.options, this.events);
     next.hasJoined = true;
     next.formerCluster = this.formerCluster;
+    next.releasedAt = this.releasedAt;
     return next;
   }
 
@@ -78,6 +86,16 @@ class Member extends EventEmitter {
       return 'joining';
     }
     return this.lease.permitsWork() ? 'active' : 'paused';
+  }
+
+  gauges() {
+    const shards = [...this.shards.values()];
+    return {
+      leaseValid: this.lease.permitsWork(),
+      shards: shards.length,
+      shardsFailing: shards.filter((shard) => shard.failures.isFailing()).length,
+      shardsStalled: stalledShards(this.execution.running, this.latest.stallMs).length,
+    };
   }
 
   workableShardIds() {
@@ -162,6 +180,7 @@ class Member extends EventEmitter {
   #leave() {
     clearTimeout(this.#drainTimer);
     this.isLeaving = true;
+    this.#leavesWithShards ||= this.shards.size > 0;
     this.execution.stopAll();
     this.wakeup();
   }
@@ -181,6 +200,9 @@ class Member extends EventEmitter {
       this.lease.pause(); // A final heartbeat may have renewed it.
       this.#forget([...this.shards.keys()]);
       await this.#watchdog.close(Math.max(this.lease.endsAt - now(), BACKOFF_MS));
+      if (this.#leavesWithShards) {
+        this.releasedAt = performance.now(); // The cluster may have freed them only now.
+      }
       await this.warmup.close();
       this.events.info('left');
     }
@@ -229,11 +251,16 @@ class Member extends EventEmitter {
       this.#transport.attempt('PUT', this.#path, options).then(resolve, reject);
     });
     if (response.status === 200) {
+      this.events.counters.heartbeats++;
       this.#applyResponse(response.body, sentAt, batch, body.finished);
       return response;
     }
     this.wakeup(); // The lease was not renewed, so the retry must not be a long poll.
-    if (response.status === 503 && response !== ABANDONED) {
+    if (response === ABANDONED) {
+      return response;
+    }
+    this.events.counters.requestFailures++;
+    if (response.status === 503) {
       this.#loseLeader(new RosterError(response.status, response.body));
     }
     return response;
@@ -308,6 +335,7 @@ class Member extends EventEmitter {
   #forget(ids) {
     for (const id of ids) {
       this.shards.delete(id);
+      this.releasedAt = performance.now();
     }
     this.events.announce('revoked', 'onRevoked', ids);
   }

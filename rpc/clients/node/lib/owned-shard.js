@@ -50,6 +50,7 @@ class OwnedShard {
     if (offset > this.saved.offset) {
       member.events.hasSucceeded = true;
     }
+    this.failures.saved(offset);
     this.saved = next;
     this.savedSeq++;
     if (member.shards.get(this.id) === this) {
@@ -128,6 +129,7 @@ class OwnedShard {
     this.isFinished = false;
     // If the shard has left, that is no fault of the work, and the next owner finds the end again.
     if (this.isAssigned()) {
+      this.#member.events.counters.failures++;
       this.restartAt = now() + this.failures.ended(error);
       this.#member.wakeup();
     }

@@ -52,18 +52,19 @@ class Activity {
   }
 }
 
-// Returns the entries of a heartbeat's field `stalled`, and logs the stalls that are new.
-function stallReports(shards, events, stallMs = DEFAULT_STALL_MS) {
+function stalledShards(running, stallMs = DEFAULT_STALL_MS) {
   if (stallMs === 0) {
     return []; // The group has turned the check off.
   }
+  return [...running].filter((shard) => shard.activity.silentMs() > stallMs);
+}
+
+// Returns the entries of a heartbeat's field `stalled`, and logs the stalls that are new.
+function stallReports(running, events, stallMs = DEFAULT_STALL_MS) {
   const entries = [];
   const started = [];
-  for (const { id, activity, ownerEpoch } of shards) {
+  for (const { id, activity, ownerEpoch } of stalledShards(running, stallMs)) {
     const silentMs = activity.silentMs();
-    if (silentMs <= stallMs) {
-      continue;
-    }
     const location = activity.location();
     entries.push([id, { owner_epoch: ownerEpoch, silent_ms: silentMs, location }]);
     if (!activity.isLogged) {
@@ -77,4 +78,4 @@ function stallReports(shards, events, stallMs = DEFAULT_STALL_MS) {
   return entries;
 }
 
-module.exports = { Activity, stallReports };
+module.exports = { Activity, stallReports, stalledShards };

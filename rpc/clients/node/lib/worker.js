@@ -8,9 +8,13 @@ const { Events } = require('./events');
 const { BACKOFF_MS } = require('./failures');
 const { healthHandler } = require('./health');
 const { Member } = require('./member');
+const { metricsOf } = require('./metrics');
 const { workerOptions } = require('./options');
 const { syncRepeatedly } = require('./sync');
 const { sleep } = require('./time');
+
+// A worker with an address ends no earlier than this after it has released its last shard.
+const LINGER_MS = 1000;
 
 class Worker {
   #options;
@@ -19,7 +23,7 @@ class Worker {
   #stopper = new AbortController();
   #awaitedCalls = new AwaitedCalls();
   #running;
-  #endState;
+  #endState; // replaces the member's state after the last session
 
   constructor(options) {
     this.#options = workerOptions(options);
@@ -81,7 +85,13 @@ class Worker {
       ready: this.#events.isReady() && state !== 'failed',
       state,
       lastError: this.#events.lastError,
+      ...this.#member.gauges(),
+      ...this.#events.counters,
     };
+  }
+
+  metrics() {
+    return metricsOf(this.status(), this.#options.group);
   }
 
   healthHandler() {
@@ -98,6 +108,8 @@ class Worker {
         this.#member = this.#member.successor();
         await sleep(BACKOFF_MS, signal);
       }
+      this.#endState = 'leaving';
+      await this.#linger();
       this.#endState = 'stopped';
     } catch (error) {
       this.#endState = 'failed';
@@ -107,6 +119,15 @@ class Worker {
       this.#stopper.abort();
       this.#awaitedCalls.close();
       await Promise.all(syncs);
+    }
+  }
+
+  // Routers learn of a new owner a moment after the handover. Until then the application must keep
+  // its port open and reject their calls, since a call that is reset cannot safely be retried.
+  async #linger() {
+    const leftMs = this.#member.releasedAt + LINGER_MS - performance.now();
+    if (this.#options.address && leftMs > 0) {
+      await sleep(Math.ceil(leftMs));
     }
   }
 }

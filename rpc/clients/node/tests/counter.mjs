@@ -1,6 +1,6 @@
 // The program that the conformance suite tests.
 
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, Worker } from 'roster-client';
 
@@ -92,6 +92,31 @@ function listStream() {
     .map(([name, ...parents]) => ({ name, parents }));
 }
 
+async function failOnRequest(shard) {
+  if (shard.name === 'carol') {
+    shard.save(shard.offset);
+  } else {
+    await step(shard);
+  }
+  const request = `${process.env.SCENARIO}/${shard.name}.fail`;
+  while (await shard.sleep(10)) {
+    if (existsSync(request)) {
+      rmSync(request);
+      throw new Error('this step fails');
+    }
+  }
+}
+
+function scrapeOnRequest() {
+  const request = `${process.env.SCENARIO}/scrape`;
+  if (!existsSync(request)) {
+    return;
+  }
+  const response = { writeHead() {}, end: (body) => writeFileSync(request, body) };
+  worker.healthHandler()({ url: '/metrics' }, response);
+  renameSync(request, `${process.env.SCENARIO}/metrics`);
+}
+
 const discard = (shard) => writeFileSync(`${process.env.SCENARIO}/${shard.name}.discarded`, '');
 const options = {
   drain: { drainTimeoutMs: 300000 },
@@ -100,6 +125,7 @@ const options = {
   prepare: { prepare, discard, prepareTimeoutMs: 300000 },
   careless: { work: finishAfterStop },
   early: { work: finishBeforeStop },
+  flaky: { work: failOnRequest },
   stream: { work: readStream },
   listing: { work: readStream, syncShards: [{ topic, list: listStream, intervalMs: 100 }] },
 }[mode];
@@ -151,6 +177,9 @@ if (mode === 'probed') {
     }
     renameSync(`${folder}/probe`, `${folder}/${worker.status().ready ? 'ready' : 'unready'}`);
   }, 10).unref();
+}
+if (mode === 'flaky') {
+  setInterval(scrapeOnRequest, 10).unref();
 }
 process.on('SIGTERM', () => worker.stop());
 await worker.run();

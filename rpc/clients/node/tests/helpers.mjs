@@ -9,6 +9,7 @@ import { Client, Worker } from 'roster-client';
 import { Throwaway } from 'roster-client/testing';
 
 export const GROUP = 'night crew'; // The space must be escaped in paths.
+export const SILENT = { info() {}, warn() {} };
 
 // Resolves to a node with the shards bots/alice and bots/bob.
 export async function start(t) {
@@ -108,7 +109,7 @@ export async function startProxy(t, clientOptions) {
 
 // Runs a worker on `count` shards of a scripted node, and rejects if the work throws.
 // `respond` may replace a heartbeat's response with { status, body }.
-export async function runScripted(t, { count = 1, respond, logger }, work) {
+export async function runScripted(t, { count = 1, respond, logger, ...options }, work) {
   const ids = Array.from({ length: count }, (_, i) => `bots/${i}`);
   const forAll = (value) => Object.fromEntries(ids.map((id) => [id, value]));
   const usualResponse = ({ leaving }) => {
@@ -136,6 +137,7 @@ export async function runScripted(t, { count = 1, respond, logger }, work) {
 
   let failure;
   const worker = newWorker(new Client({ nodes: [url], logger }), {
+    ...options,
     async work(shard) {
       try {
         await work(shard, worker);

@@ -4,9 +4,8 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { FakeShard } from 'roster-client/testing';
-import { idle, newWorker, runScripted, start, until, whileRunning } from './helpers.mjs';
+import { SILENT, idle, newWorker, runScripted, start, until, whileRunning } from './helpers.mjs';
 
-const SILENT = { info() {}, warn() {} };
 const ASSIGNED = { 'bots/0': { owner_epoch: 1, offset: 0, text: '', time: 1700 } };
 
 function streamShard(name, ...parents) {

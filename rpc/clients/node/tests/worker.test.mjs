@@ -247,3 +247,10 @@ test('prepare and discard can await stop()', async (t) => {
   await worker.run();
   assert.equal(stop.mock.callCount(), 2);
 });
+
+test('a worker with an address stays for a second after its last release', async (t) => {
+  let revokedAt;
+  const onRevoked = () => (revokedAt = performance.now());
+  await runScripted(t, { address: 'a:80', onRevoked }, (_, worker) => worker.stop());
+  assert.ok(performance.now() - revokedAt > 990); // A timer may be slightly early.
+});
