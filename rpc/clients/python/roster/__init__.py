@@ -14,8 +14,9 @@ client.create_shards("bots", ["alice", "bob"])
 roster.Worker(client, "crew", ["bots"], work).run()
 ```
 
-Begin with `Worker` and `Shard`. `roster.probes` serves health checks, and `roster.testing` has fake
-shards and a real server for tests. All durations and times are in seconds.
+Begin with `Worker` and `Shard`. `roster.probes` serves health checks and metrics, and
+`roster.testing` has fake shards and a real server for tests. All durations and times are in
+seconds.
 """
 
 from ._client import Client, Owner
@@ -29,14 +30,16 @@ from ._errors import (
 )
 from ._router import Router, shard_for
 from ._shard import AsyncShard, BaseShard, Position, Shard
+from ._status import Metric, Status
 from ._topics import StreamShard, SyncResult
 from ._warmup import IncomingShard
-from ._worker import Status, Worker
+from ._worker import Worker
 
 # The API reference has this order.
 __all__ = [
     "Worker",
     "Status",
+    "Metric",
     "BaseShard",
     "Shard",
     "AsyncShard",

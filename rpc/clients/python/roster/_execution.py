@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 Frames = list[tuple[FrameType, int]]
 STANDARD_LIBRARY = os.path.dirname(inspect.__file__) + os.sep
 THIS_LIBRARY = os.path.dirname(__file__) + os.sep
+RECOVERED_S = 60  # Work that has run this long no longer counts as failing.
+RECOVERED_WITH_PROGRESS_S = 5  # This is enough if it has also saved a higher offset.
 
 
 class Execution:
@@ -31,6 +33,7 @@ class Execution:
         self.member = member
         self.shard = shard
         self.started_at = now()
+        self.first_offset = shard.offset
 
         self.permitted_at = self.started_at  # when the monitor last saw that the work may run
         self.is_overdue = False
@@ -48,6 +51,15 @@ class Execution:
             member.loop.call_soon_threadsafe(self.start_task)
         else:
             spawn(shard.id, self.run_thread)
+
+    def has_recovered(self) -> bool:
+        """Whether this call ends a run of failures, even if it fails later.
+
+        Progress alone is not enough: work that saves once and then fails at once must still move.
+        """
+        has_progressed = self.shard.offset > self.first_offset
+        needed_s = RECOVERED_WITH_PROGRESS_S if has_progressed else RECOVERED_S
+        return now() - self.started_at >= needed_s
 
     def run_thread(self) -> None:
         _signals.is_in_work.set(True)

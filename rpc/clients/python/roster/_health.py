@@ -20,7 +20,7 @@ LOCATE_INTERVAL_S = 1
 
 
 class Health:
-    """Callers hold the member's lock."""
+    """Callers hold the member's lock, except for count_stalled()."""
 
     def __init__(self, member: Member) -> None:
         self.member = member
@@ -40,7 +40,8 @@ class Health:
         return {name: field for name, field in fields.items() if field}
 
     def stalls(self) -> Json:
-        blocked_ms = self.probe_loop()
+        blocked_ms = self.loop_blocked_ms()
+        self.probe_loop()
         is_loop_blocked = blocked_ms > self.stall_ms / 2
         # Collecting the stacks is costly, so it happens at most once, and only for a stall.
         current_frames = functools.cache(sys._current_frames)
@@ -50,7 +51,7 @@ class Health:
             shard = execution.shard
             called_at = shard.called_at
             silent_ms = silence_ms(shard, blocked_ms)
-            if not 0 < self.stall_ms < silent_ms:
+            if not self.is_stall(silent_ms):
                 execution.stalled_since = 0
                 continue
 
@@ -68,15 +69,26 @@ class Health:
         self.member.events.stalled(new_stalls, self.stall_ms)
         return stalls
 
-    def probe_loop(self) -> int:
-        """Returns for how many ms the event loop has been blocked, so that no sleep can end."""
+    def count_stalled(self) -> int:
+        blocked_ms = self.loop_blocked_ms()
+        executions = list(self.member.running.values())
+        return sum(self.is_stall(silence_ms(each.shard, blocked_ms)) for each in executions)
+
+    def is_stall(self, silent_ms: int) -> bool:
+        return 0 < self.stall_ms < silent_ms
+
+    def loop_blocked_ms(self) -> int:
+        """Returns for how long the event loop has been blocked, so that no sleep can end."""
         if probed_at := self.probed_at:
             return int((now() - probed_at) * 1000)
-        if self.member.loop and self.member.running:
+        return 0
+
+    def probe_loop(self) -> None:
+        is_probing = self.probed_at > 0
+        if self.member.loop and self.member.running and not is_probing:
             self.probed_at = now()
             with contextlib.suppress(RuntimeError):  # A closed loop counts as blocked.
                 self.member.loop.call_soon_threadsafe(self.end_probe)
-        return 0
 
     def end_probe(self) -> None:
         self.probed_at = 0

@@ -32,13 +32,13 @@ from ._owned_shard import OwnedShard, TaskShard, ThreadShard
 from ._priority import Priority
 from ._runtime import log, now, spawn
 from ._shard import DEFAULT_MAX_TEXT_BYTES
+from ._status import Counters
 from ._transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Json, Response, Transport
 from ._warmup import Warmup
 from ._watchdog import Watchdog
 
 BACKOFF_S = 1  # after an error, and before work that has ended by itself is called again
 MAX_BACKOFF_S = 10  # The back-off doubles with each consecutive failure of the work.
-RECOVERED_S = 60  # Work that has run this long no longer counts as failing.
 RESTART_MARGIN_S = 0.01  # A long poll ends this long after a back-off, and never before it.
 TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the previous token.
 
@@ -65,6 +65,8 @@ class History:
     last_error: BaseException | None = None
     former_cluster: str | None = None  # the last one on which the group had offsets
     unsynced_topics: set[str] = dataclasses.field(default_factory=set)  # in their first sync
+    owned_at: float | None = None  # the last time at which a router may have been sent here
+    counters: Counters = dataclasses.field(default_factory=Counters)
 
     def is_ready(self) -> bool:
         has_only_failed = self.has_failed and not self.has_succeeded
@@ -91,6 +93,7 @@ class Member:
         self.valid_s = 0.0
         self.stop_at = 0.0
         self.lease_end = 0.0
+        self.has_lost_contact = False
 
         # Heartbeats are numbered from 1.
         self.sent_seq = 0
@@ -167,6 +170,7 @@ class Member:
             # The watchdog deletes the member, as it does after a crash.
             self.watchdog.close(max(self.lease_end - now(), BACKOFF_S))
         with self.changed:
+            self.note_ownership()
             self.changed.wait_for(lambda: not self.warmup.incoming)
         if self.acked_seq:
             log.info("left the group %s", self.config.group)
@@ -240,6 +244,8 @@ class Member:
         responses: queue.SimpleQueue[Response] = queue.SimpleQueue()
         with self.changed:
             sent_at = now()
+            for execution in self.running.values():
+                self.note_recovery(execution)
             self.batch, deferred = _heartbeat.next_batch(self.shards.values())
             wait_s, timeout_s = self.plan_wait(sent_at, self.is_urgent or bool(deferred))
             self.is_urgent = bool(deferred)
@@ -260,6 +266,7 @@ class Member:
                 self.update_watchdog()  # The token may have changed.
         if response is not ABANDONED:
             if response.status != HTTPStatus.OK:
+                self.history.counters.request_failures += 1
                 self.history.last_error = response.error()
             took_s = now() - sent_at
             log.debug(
@@ -303,12 +310,12 @@ class Member:
 
     def apply_response(self, body: Json, sent_at: float) -> None:
         """Renews the lease, stops work on revoked shards, and starts work on assigned ones."""
+        self.note_ownership()
         self.store_response(body, sent_at)
         if self.drain_end and body.get("drained"):
             self.leave()
         # Commits come before revocations, since a shard stays until its last offset is sent.
         self.acknowledge_offsets(body.get("refused", {}))
-        self.note_recoveries(sent_at)
         revoked = self.revoke_shards()
 
         assigned = []
@@ -323,7 +330,13 @@ class Member:
         self.events.assigned(assigned)
         for shard_id in starting:
             self.running[shard_id] = Execution(self, self.shards[shard_id])
+        self.history.counters.starts += len(starting)
         self.wake_flushes()
+
+    def note_ownership(self) -> None:
+        """Call it when a request has ended. Until then, the cluster may have named this owner."""
+        if self.shards or self.release:
+            self.history.owned_at = now()
 
     def store_response(self, body: Json, sent_at: float) -> None:
         if not self.acked_seq:
@@ -333,6 +346,7 @@ class Member:
         if body.get("has_offsets"):
             self.history.former_cluster = body["cluster"]
 
+        self.history.counters.heartbeats += 1
         self.renew_lease(sent_at, body["valid_ms"] / 1000)
 
         self.acked_seq = self.sent_seq
@@ -344,6 +358,7 @@ class Member:
         self.max_text_bytes = body.get("max_text_bytes", self.max_text_bytes)
 
     def renew_lease(self, sent_at: float, valid_s: float) -> None:
+        self.note_contact_loss()  # The monitor misses a short one.
         old_stop_at = self.stop_at
         self.valid_s = valid_s
         self.stop_at = sent_at + valid_s * 2 / 3
@@ -352,6 +367,15 @@ class Member:
         if now() >= old_stop_at:
             for execution in self.running.values():
                 execution.shard.was_paused = True
+        if now() < self.stop_at:
+            self.has_lost_contact = False
+
+    def note_contact_loss(self) -> None:
+        """Counts once for each time that the work has to pause."""
+        is_paused = 0 < self.stop_at <= now()
+        if is_paused and not self.has_lost_contact and not self.is_leaving:
+            self.has_lost_contact = True
+            self.history.counters.contact_losses += 1
 
     def is_assigned(self, shard: OwnedShard) -> bool:
         entry = self.assignment.get(shard.id)
@@ -388,12 +412,6 @@ class Member:
         self.add_failure(shard, error)
         self.delay_restart(shard)
         self.wakeup()
-
-    def note_recoveries(self, sent_at: float) -> None:
-        for execution in self.running.values():
-            if sent_at >= execution.started_at + RECOVERED_S:
-                self.history.has_succeeded = True
-                self.clear_failures(execution.shard)
 
     def revoke_shards(self) -> list[str]:
         """Stops the work on shards that must go. Forgets and returns those that are done."""
@@ -451,8 +469,7 @@ class Member:
 
             was_stopped = not shard.may_run() and not shard.is_finished
             ended_by_itself = not was_stopped and not is_lost
-            if now() - execution.started_at >= RECOVERED_S:
-                self.history.has_succeeded = True
+            self.note_recovery(execution)  # It may have recovered since the last heartbeat.
             if error is None:
                 self.clear_failures(shard)
                 self.history.has_succeeded |= ended_by_itself
@@ -467,6 +484,11 @@ class Member:
                 self.wakeup()
             shard.was_paused = False
             self.changed.notify_all()
+
+    def note_recovery(self, execution: Execution) -> None:
+        if execution.has_recovered():
+            self.history.has_succeeded = True
+            self.clear_failures(execution.shard)
 
     def delay_restart(self, shard: OwnedShard) -> None:
         backoff_s = BACKOFF_S * 2 ** max(shard.failures - 1, 0)
@@ -485,6 +507,7 @@ class Member:
         text = "".join(traceback.format_exception_only(type(error), error)).strip()
         shard.last_failure = text.replace("\0", " ").encode(errors="replace")
         shard.failures += 1
+        self.history.counters.failures += 1
 
     def clear_failures(self, shard: OwnedShard) -> None:
         if shard.failures:

@@ -38,6 +38,7 @@ class Monitor:
     def check_leader(self) -> None:
         member = self.member
         with member.changed:
+            member.note_contact_loss()
             is_in_session = member.stop_at > 0
             is_paused = member.stop_at <= now()
         have_all_nodes_failed = member.transport.failures > len(member.transport.nodes)

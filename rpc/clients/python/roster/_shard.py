@@ -84,6 +84,10 @@ class BaseShard(abc.ABC):
     def save(self, offset: int, text: str = "", *, timestamp: float | None = None) -> None:
         """Sets where to resume. It does not wait: a heartbeat commits it, before any handover.
 
+        **A save says that everything before it is done.** If several threads or tasks work on one
+        shard, save only the finished prefix: the position up to which all records are done.
+        Otherwise the next owner skips a slow record after a crash. The guide on records shows how.
+
         Args:
             offset: From 0 to 2**63 - 1. The cluster rejects one below the stored offset.
             text: Any further state, such as a cursor. It may have no NUL, and at most the
@@ -98,6 +102,9 @@ class BaseShard(abc.ABC):
 
     def save_cursor(self, cursor: str, *, timestamp: float | None = None) -> None:
         """Like `save`, for a stream whose positions are not integers. It raises the offset by one.
+
+        **It says that this record and all before it are done.** As with `save`, concurrent threads
+        or tasks must save only the finished prefix. The guide on records shows how.
 
         Args:
             cursor: The stream's own position, such as the last processed sequence number.

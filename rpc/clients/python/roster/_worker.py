@@ -7,6 +7,7 @@ import dataclasses
 import os
 import random
 import threading
+import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from functools import partial
 from typing import Literal, Union
@@ -18,26 +19,13 @@ from ._execution import is_async
 from ._member import BACKOFF_S, MAX_BACKOFF_S, Config, History, Member
 from ._runtime import log, now, spawn, to_ms
 from ._shard import AsyncShard, BaseShard, Shard
+from ._status import Metric, State, Status, to_metrics
 from ._topics import ShardList, name_list
 from ._transport import Json
 
-State = Literal["joining", "active", "paused", "leaving", "stopped", "failed"]
 ListNames = Callable[[], Union[ShardList, Awaitable[ShardList]]]
 SIGNAL_POLL_S = 0.5
-
-
-@dataclasses.dataclass(frozen=True)
-class Status:
-    """The result of `Worker.status`."""
-
-    healthy: bool
-    """The worker has a lease, with or without shards. An outage makes it false on all workers."""
-    ready: bool
-    """The worker has joined and not failed, and its work has not only ever failed."""
-    state: State
-    """It is `"paused"` while the lease is not renewed, and `"failed"` after a fatal error."""
-    last_error: BaseException | None
-    """The latest error of a heartbeat, a sync or the work. It is kept after recovery."""
+LINGER_S = 1  # Routers learn of a handover within this time.
 
 
 class Worker:
@@ -59,7 +47,9 @@ class Worker:
         topics: The topics whose shards to work on.
         work: Runs in a thread with a `Shard`, or in a task with an `AsyncShard`.
         name: Identifies the worker across restarts. A new worker with this name replaces it.
-        address: Where callers reach this worker. They get it as `Owner.address`.
+        address: Where callers reach this worker. They get it as `Owner.address`. Such a worker
+            ends no earlier than a second after it has released its last shard, so that late calls
+            are rejected, and not cut off.
         rack: The worker's rack or zone.
         capacity: Its share of the shards, relative to the other workers. With 0 it gets only
             pinned shards.
@@ -226,12 +216,26 @@ class Worker:
         if self._warn_if_forked():
             return Status(healthy=False, ready=False, state="stopped", last_error=None)
         state = self._state()
+        member = self._member
+        shards = list(member.shards.values())  # Copying is atomic, so it needs no lock.
         return Status(
             healthy=state == "active",
             ready=self._history.is_ready() and state != "failed",
             state=state,
             last_error=self._error or self._history.last_error,
+            lease_valid=now() < member.stop_at,
+            shards=len(shards),
+            shards_failing=sum(shard.failures > 0 for shard in shards),
+            shards_stalled=member.health.count_stalled(),
+            **dataclasses.asdict(self._history.counters),
         )
+
+    def metrics(self) -> list[Metric]:
+        """Returns the numbers of `status` as Prometheus metrics, for a registry of your own.
+
+        It does not block. `roster.probes` serves them at `/metrics`.
+        """
+        return to_metrics(self.status(), self._config.group)
 
     def __enter__(self) -> Worker:
         self.start()
@@ -274,7 +278,7 @@ class Worker:
         if member.is_leaving:
             return "leaving"
         if not member.acked_seq:
-            return "joining"
+            return "leaving" if self._stopping.is_set() else "joining"
         return "active" if now() < member.stop_at else "paused"
 
     def _new_member(self) -> Member:
@@ -310,16 +314,28 @@ class Worker:
                 spawn(f"sync-{topic}", partial(self._keep_synced, topic, list_names))
             is_rejoin = False
             while not self._stopping.is_set():
-                self._member.run_session(is_rejoin, work_loop)
-                self._member = self._new_member()
+                try:
+                    self._member.run_session(is_rejoin, work_loop)
+                finally:
+                    self._member = self._new_member()
                 is_rejoin = True
                 self._stopping.wait(BACKOFF_S)
+            self._linger()
         except Exception as error:
             log.error("the worker stopped: %s", error)
             self._error = error
             self._stopping.set()
         self._events.close()
         callbacks.join()
+
+    def _linger(self) -> None:
+        """Keeps the application's port open until routers know the new owners.
+
+        A caller retries a rejected call, but not one that was reset by a closing port.
+        """
+        owned_at = self._history.owned_at
+        if "address" in self._config.join_fields and owned_at is not None:
+            time.sleep(max(owned_at + LINGER_S - now(), 0))
 
     def _keep_synced(self, topic: str, list_names: ListNames) -> None:
         backoff_s = BACKOFF_S

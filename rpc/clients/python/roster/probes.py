@@ -1,11 +1,11 @@
-"""Serves a worker's `/readyz` and `/livez`, for Kubernetes and load balancers.
+"""Serves a worker's `/readyz`, `/livez` and `/metrics`, for Kubernetes and Prometheus.
 
 - `/livez` fails only after the worker has ended with an error, and so needs a restart.
 - `/readyz` also fails until the worker has joined, and if its work has only ever failed. A broken
   release therefore stops its own rollout.
 
 An outage of Roster fails neither. The status is 200 or 503, and the body is the worker's state.
-The paths may have any prefix.
+`/metrics` has `Worker.metrics` in Prometheus's text format. The paths may have any prefix.
 """
 
 from __future__ import annotations
@@ -14,14 +14,17 @@ import socket
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._runtime import spawn
+from ._status import Metric
 from ._worker import Worker
 
 __all__ = ["start_http_server", "make_asgi_app", "make_wsgi_app"]
 
 _IDLE_TIMEOUT_S = 10
+_METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+_LABEL_ESCAPES = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
 
 
 def start_http_server(worker: Worker, port: int, host: str = "") -> ThreadingHTTPServer:
@@ -40,9 +43,9 @@ def start_http_server(worker: Worker, port: int, host: str = "") -> ThreadingHTT
         timeout = _IDLE_TIMEOUT_S
 
         def do_GET(self) -> None:
-            status, body = _check(worker, self.path.partition("?")[0])
+            status, body, content_type = _respond(worker, self.path.partition("?")[0])
             self.send_response_only(status)
-            self.send_header("Content-Type", "text/plain")
+            self.send_header("Content-Type", content_type)
             self.end_headers()
             self.wfile.write(body)
 
@@ -61,8 +64,8 @@ def make_asgi_app(worker: Worker) -> Callable[[Any, Any, Any], Awaitable[None]]:
     async def app(scope: Any, _receive: Any, send: Any) -> None:
         if scope["type"] != "http":
             return
-        status, body = _check(worker, scope["path"])
-        headers = [(b"content-type", b"text/plain")]
+        status, body, content_type = _respond(worker, scope["path"])
+        headers = [(b"content-type", content_type.encode())]
         await send({"type": "http.response.start", "status": status.value, "headers": headers})
         await send({"type": "http.response.body", "body": body})
 
@@ -78,8 +81,8 @@ def make_wsgi_app(worker: Worker) -> Callable[[Any, Any], list[bytes]]:
 
     def app(environ: Any, start_response: Any) -> list[bytes]:
         path = environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")
-        status, body = _check(worker, path)
-        start_response(f"{status.value} {status.phrase}", [("Content-Type", "text/plain")])
+        status, body, content_type = _respond(worker, path)
+        start_response(f"{status.value} {status.phrase}", [("Content-Type", content_type)])
         return [body]
 
     return app
@@ -100,13 +103,34 @@ class _Server(ThreadingHTTPServer):
         super().server_bind()
 
 
-def _check(worker: Worker, path: str) -> tuple[HTTPStatus, bytes]:
+class _Response(NamedTuple):
+    status: HTTPStatus
+    body: bytes
+    content_type: str = "text/plain"
+
+
+def _respond(worker: Worker, path: str) -> _Response:
+    if path.endswith("/metrics"):
+        text = "".join(map(_format_metric, worker.metrics()))
+        return _Response(HTTPStatus.OK, text.encode(), _METRICS_TYPE)
+
     status = worker.status()
     if path.endswith("/livez"):
         is_ok = status.state != "failed"
     elif path.endswith("/readyz"):
         is_ok = status.ready
     else:
-        return HTTPStatus.NOT_FOUND, b"not found\n"
+        return _Response(HTTPStatus.NOT_FOUND, b"not found\n")
     code = HTTPStatus.OK if is_ok else HTTPStatus.SERVICE_UNAVAILABLE
-    return code, f"{status.state}\n".encode()
+    return _Response(code, f"{status.state}\n".encode())
+
+
+def _format_metric(metric: Metric) -> str:
+    labels = ",".join(
+        f'{name}="{value.translate(_LABEL_ESCAPES)}"' for name, value in metric.labels.items()
+    )
+    return (
+        f"# HELP {metric.name} {metric.help}\n"
+        f"# TYPE {metric.name} {metric.type}\n"
+        f"{metric.name}{{{labels}}} {metric.value}\n"
+    )

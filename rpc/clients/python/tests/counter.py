@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 import roster
+from roster import probes
 
 nodes, group, topic, session_ms, mode = sys.argv[1:]
 
@@ -46,6 +47,28 @@ def serve_probes():
         if probe.exists():
             probe.rename(probe.with_name("ready" if worker.status().ready else "unready"))
         time.sleep(0.01)
+
+
+def serve_scrapes():
+    scrape = Path(os.environ["SCENARIO"], "scrape")
+    app = probes.make_wsgi_app(worker)
+    while True:
+        if scrape.exists():
+            scrape.write_bytes(b"".join(app({"PATH_INFO": "/metrics"}, lambda *_: None)))
+            scrape.rename(scrape.with_name("metrics"))
+        time.sleep(0.01)
+
+
+def fail_on_request(shard):
+    if shard.name == "carol":
+        shard.save(shard.offset)
+    else:
+        step(shard)
+    request = Path(os.environ["SCENARIO"], f"{shard.name}.fail")
+    while shard.sleep(0.01):
+        if request.exists():
+            request.unlink()
+            raise RuntimeError("this work fails")
 
 
 def read_stream(shard):
@@ -92,6 +115,9 @@ def list_stream():
 def work(shard):
     if mode in ("stream", "listing"):
         read_stream(shard)
+        return
+    if mode == "flaky":
+        fail_on_request(shard)
         return
     if mode == "careless":
         finish_after_stop(shard)
@@ -146,4 +172,6 @@ worker = roster.Worker(
 )
 if mode == "probed":
     threading.Thread(target=serve_probes, daemon=True).start()
+if mode == "flaky":
+    threading.Thread(target=serve_scrapes, daemon=True).start()
 worker.run()

@@ -1,6 +1,9 @@
 """Helpers for the library's tests, which cover what the conformance suite does not reach."""
 
+import json
+import re
 import time
+from pathlib import Path
 from unittest import mock
 
 import roster
@@ -29,6 +32,16 @@ def new_worker(client, work=idle, topic="bots", **options):
 def spy_on_requests(client):
     """The first arguments of each recorded call are the method, path, content and timeout."""
     return mock.patch.object(client._transport, "attempt", wraps=client._transport.attempt)
+
+
+def heartbeats(requests):
+    return [json.loads(call.args[2]) for call in requests.call_args_list if call.args[0] == "PUT"]
+
+
+def readme_file(name):
+    """Returns the code that the README introduces with this file name."""
+    page = (Path(__file__).parents[1] / "README.md").read_text()
+    return dict(re.findall(r"`([\w.]+)`:\n\n```python\n(.*?)```", page, re.S))[name]
 
 
 class Holder:

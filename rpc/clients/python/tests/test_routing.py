@@ -12,7 +12,8 @@ from concurrent import futures
 from pathlib import Path
 from unittest import mock
 
-from support import LONG_S, wait_until
+import pytest
+from support import LONG_S, new_worker, wait_until
 
 import roster
 from roster.testing import Throwaway
@@ -170,3 +171,27 @@ class Routing(unittest.TestCase):
         durations = calls.result()
         print(f"{len(durations)} calls, the slowest took {max(durations) * 1000:.0f} ms")
         self.assertEqual([s.cold_starts for s in new], [[]] * WORKERS)
+
+
+@pytest.mark.parametrize(
+    "options, lingers",
+    [
+        ({"address": "here:80"}, True),
+        ({"address": "here:80", "capacity": 0}, False),
+        ({}, False),
+    ],
+)
+def test_a_worker_with_an_address_outlasts_its_last_shard(client, options, lingers):
+    states = []
+    worker = new_worker(client, **options)
+    with mock.patch("roster._worker.time") as clock, mock.patch("roster._worker.LINGER_S", 9000):
+        clock.sleep.side_effect = lambda _: states.append(worker.status().state)
+        with worker:
+            wait_until(lambda: worker.status().ready)
+            if "capacity" not in options:
+                wait_until(worker.shards)
+    if lingers:
+        assert states == ["leaving"]
+        assert 8000 < clock.sleep.call_args.args[0] <= 9000
+    else:
+        assert states == []

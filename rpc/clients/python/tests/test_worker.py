@@ -15,14 +15,10 @@ import time
 from unittest import mock
 
 import pytest
-from support import GROUP, LONG_S, Holder, idle, new_worker, spy_on_requests, wait_until
+from support import GROUP, LONG_S, Holder, heartbeats, idle, new_worker, spy_on_requests, wait_until
 
 import roster
 from roster._errors import is_shard_lost
-
-
-def heartbeats(requests):
-    return [json.loads(call.args[2]) for call in requests.call_args_list if call.args[0] == "PUT"]
 
 
 def test_durations_are_in_seconds(client):
