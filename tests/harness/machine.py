@@ -1,6 +1,7 @@
 """What differs between the machines that run the tests. A test that needs more than every Linux
 has asks here, and is skipped with the reason."""
 
+import contextlib
 import os
 import resource
 import socket
@@ -23,6 +24,15 @@ def allows(prefix):
     """Whether a command can run under [prefix], such as unshare with its options. Unprivileged
     containers forbid namespaces, and Ubuntu forbids them to ordinary users."""
     return subprocess.run([*prefix, "true"], capture_output=True, check=False).returncode == 0
+
+
+def free_ports(count):
+    """Different ports of 127.0.0.1 on which nothing listens at present."""
+    with contextlib.ExitStack() as stack:
+        listeners = [
+            stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)
+        ]
+        return [listener.getsockname()[1] for listener in listeners]
 
 
 def raise_open_files():

@@ -9,7 +9,6 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -17,6 +16,7 @@ import unittest
 
 import pytest
 
+from tests.harness.machine import free_ports
 from tests.harness.programs import ROOT, ROSTERD, need
 from tests.integration.deploy import commands
 
@@ -30,14 +30,6 @@ LISTINGS = {
 }
 KEY = "job/single.job/leader"
 RIVALS = 8
-
-
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [
-            stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-            for _ in range(count)
-        ]
 
 
 def setUpModule():

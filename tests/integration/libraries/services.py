@@ -1,0 +1,31 @@
+"""Builds the web service that each library's README shows, from the README's own code.
+
+Each function of SERVICES gets an empty directory. It returns the command that starts the service
+there, as a single process or with `exec`. The service reads ROSTER, PORT and REDIS_URL.
+"""
+
+import re
+
+from tests.harness.programs import ROOT
+
+SERVICES = {}
+
+
+def service(function):
+    SERVICES[function.__name__] = function
+    return function
+
+
+def copy_section(language, heading, directory):
+    """Writes each block of a README's section that follows "`NAME`:" to the file of that name.
+
+    Returns the text of the section.
+    """
+    page = (ROOT / "rpc/clients" / language / "README.md").read_text()
+    section = page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = re.sub("/?PATH/TO", str(ROOT), section)
+    for name, code in re.findall(r"`([\w./-]+)`:\n\n```\w+\n(.*?)```", section, re.S):
+        path = directory / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(code)
+    return section
