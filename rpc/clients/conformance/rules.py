@@ -32,11 +32,13 @@ RULES = {
     "a slow connection attempt or DNS lookup.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "
     "FENCED_INSTANCE_ID, end with an error instead of joining.",
-    "report": "Send `process`. List failing work in `failures`, and send count 0 after a success. "
+    "report": "Send `process`. List failing work in `failures`, and send count 0 after a success, "
+    "or once a run has saved a higher offset and lasted five seconds. "
     "List work in `stalled` while it has been silent for `stall_ms`, and send its `lag` "
     "and `time_lag_ms` in every heartbeat.",
     "ready": "Be ready after the first 200, also without shards and in an outage, "
     "unless work has failed and none has ever succeeded.",
+    "metrics": "Export the metrics of `rosterctl work` under their names, with the label `group`.",
     "leave": "To end, stop all work, send the last offset, and only then DELETE the member.",
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, or at a deadline.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "

@@ -1,6 +1,7 @@
 """The test scenarios. Each may return a measurement, which is printed but not checked."""
 
 import contextlib
+import itertools
 import json
 import pathlib
 import re
@@ -22,6 +23,18 @@ STREAM = "clicks"  # a topic whose shards are declared with their parents
 # If the machine stalls beyond a lease, the work may resume before whatever stops it. It is then
 # allowed this many steps. Unlike seconds, steps do not accumulate during a stall.
 STEPS_UNTIL_STOPPED, STEPS_UNTIL_KILLED = 10, 50
+METRICS = {
+    "roster_work_ready": "gauge",
+    "roster_work_lease_valid": "gauge",
+    "roster_work_shards": "gauge",
+    "roster_work_shards_failing": "gauge",
+    "roster_work_shards_stalled": "gauge",
+    "roster_work_starts_total": "counter",
+    "roster_work_failures_total": "counter",
+    "roster_work_heartbeats_total": "counter",
+    "roster_work_request_failures_total": "counter",
+    "roster_work_contact_losses_total": "counter",
+}
 
 
 def scenario(function):
@@ -851,6 +864,108 @@ def failing(harness):
             raise Violation("report", f"{shard} failed twice, but the reports are {reports}.")
         if not any(process.endswith(f":{a.process.pid}") for process in processes):
             raise Violation("report", f"A has pid {a.process.pid}, but `process` is {processes}.")
+
+
+def failure_counts(worker, name):
+    """The counts that the worker has reported for the shard, without repetitions."""
+    shard = f"{TOPIC}/{name}"
+    counts = [sent[shard].get("count") for sent in worker.sent("failures") if shard in sent]
+    return [count for count, _ in itertools.groupby(counts)]
+
+
+def fail_once(harness, name):
+    """Makes the present or the next call of the work in mode `flaky` fail."""
+    (harness.folder / f"{name}.fail").touch()
+
+
+@scenario
+def progress(harness):
+    """A run ends a series of failures if it has saved a higher offset and lasted five seconds."""
+
+    def await_counts(name, *counts):
+        harness.wait(
+            lambda: tuple(failure_counts(a, name)[: len(counts)]) == counts,
+            "report",
+            f"A reports the failures of {name} with the counts {counts}",
+        )
+
+    def has_bob_failed_thrice():
+        fail_once(harness, "bob")
+        return any(count >= 3 for count in failure_counts(a, "bob"))
+
+    a = harness.worker().start("flaky")
+    for name in "carol", "alice":
+        fail_once(harness, name)
+        await_counts(name, 1)
+    harness.wait(
+        has_bob_failed_thrice,
+        "report",
+        "A reports three failures of bob, whose work saves once and then fails at once",
+    )
+
+    await_counts("alice", 1, 0)
+    if failure_counts(a, "carol") != [1]:
+        raise Violation("report", "The count of carol was reset, although her offset is the same.")
+    fail_once(harness, "alice")
+    await_counts("alice", 1, 0, 1)
+    a.stop()
+
+
+def scrape(harness):
+    """Returns the worker's metrics as {name: (type, value)}."""
+    request = harness.folder / "scrape"
+    request.touch()
+    harness.wait(lambda: not request.exists(), "metrics", "the worker writes its metrics")
+    text = (harness.folder / "metrics").read_text()
+    types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, re.M))
+    values = re.findall(rf'^(\w+){{group="{GROUP}"}} (\d+)$', text, re.M)
+    return {name: (types.get(name), int(value)) for name, value in values}
+
+
+def await_metrics(harness, when, **expected):
+    """Waits until the gauges have these values, and the counters have at least these."""
+
+    def is_reached(name, value):
+        kind, actual = found[f"roster_work_{name}"]
+        return actual >= value if kind == "counter" else actual == value
+
+    deadline = time.monotonic() + harness.timeout_s
+    while True:  # In harness.wait(), scrapes would block the proxy.
+        found = scrape(harness)
+        types = {name: kind for name, (kind, _) in found.items()}
+        if types != METRICS:
+            raise Violation("metrics", f"The metrics with a group are {types}, not {METRICS}.")
+        if all(is_reached(name, value) for name, value in expected.items()):
+            return {name.removeprefix("roster_work_"): value for name, (_, value) in found.items()}
+        if time.monotonic() > deadline:
+            raise Violation("metrics", f"{when}, the metrics are {found}, instead of {expected}.")
+
+
+@scenario
+def metrics(harness):
+    """A worker is scraped before it joins, while it works, after a failure and in an outage."""
+
+    def shorten_lease(call):
+        response = call.forward()
+        response.body["valid_ms"] = PAUSED_LEASE_MS
+        a.proxy.intercept = no_leader
+        return response
+
+    a = harness.worker(no_leader).start("flaky")
+    await_metrics(harness, "Before the join", ready=0, lease_valid=0, request_failures_total=1)
+    a.proxy.intercept = Request.forward
+    await_metrics(harness, "After the join", ready=1, lease_valid=1, shards=4, heartbeats_total=1)
+    fail_once(harness, "carol")
+    found = await_metrics(harness, "After a failure", shards_failing=1, starts_total=5)
+    expected = {"starts_total": 5, "failures_total": 1, "contact_losses_total": 0}
+    if not expected.items() <= found.items():
+        raise Violation("metrics", f"After one failure, the metrics are {found}.")
+
+    a.proxy.intercept = shorten_lease
+    await_metrics(harness, "In an outage", ready=1, lease_valid=0, contact_losses_total=1)
+    a.proxy.intercept = Request.forward
+    await_metrics(harness, "After the outage", lease_valid=1, starts_total=9)
+    a.stop()
 
 
 def is_ready(harness):

@@ -7,20 +7,25 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/view/shard_view.h"
 #include "server/server.h"
+#include "server/system/clock.h"
 
-/* A worker withdraws its report when the work has run for a minute. This leaves another minute for
- * the retry's back-off and for a long poll. */
+/* A worker withdraws its report at the latest when the work has run for a minute. This leaves
+ * another minute for the retry's back-off and for a long poll. */
 enum { WITHDRAWAL_MS = 120000 };
 
 bool shard_status_has_resumed(const struct failure_view *failure,
                               const struct offset_row *row,
-                              int64_t now_ms)
+                              int64_t now_ms,
+                              int64_t wall_ms)
 {
     /* A failed cron run is not repeated until the next one is due. */
     if (failure->count > 1 || cron_list_is_job(row)) {
         return false;
     }
-    return now_ms - failure->failed_ms < WITHDRAWAL_MS;
+    /* Work may recover and fail again between two heartbeats, so that each of them reports one
+     * failure. Its commits show that it runs. */
+    bool is_committing = row != NULL && wall_ms - offset_row_commit_ms(row) < WITHDRAWAL_MS;
+    return is_committing || now_ms - failure->failed_ms < WITHDRAWAL_MS;
 }
 
 static bool is_failing(const struct health *health,
@@ -38,7 +43,8 @@ static bool is_failing(const struct health *health,
         return true;
     }
     const struct offset_row *row = offsets_find(&slot->committed->offsets, topic, partition);
-    return !shard_status_has_resumed(&failure, row, driver_now_ms(&health->server->driver));
+    int64_t now_ms = driver_now_ms(&health->server->driver);
+    return !shard_status_has_resumed(&failure, row, now_ms, clock_wall_ms());
 }
 
 /* Whether the leader grants the topic's children to the group as soon as they are ready. */

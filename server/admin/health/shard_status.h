@@ -34,10 +34,11 @@ static inline bool shard_status_is_running(enum shard_status status)
 }
 
 /* Whether a failure is the only one, and the work has been running again since. [row] is the
- * shard's offset, or NULL. */
+ * shard's offset, or NULL. [now_ms] is on the coordinator's clock. */
 bool shard_status_has_resumed(const struct failure_view *failure,
                               const struct offset_row *row,
-                              int64_t now_ms);
+                              int64_t now_ms,
+                              int64_t wall_ms);
 
 /* [owner]: the member that holds the shard, or NULL. Only the leader knows the last three
  * statuses. Does not yield. */

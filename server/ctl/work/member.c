@@ -214,7 +214,8 @@ static void on_response(void *ctx, const struct transport_response *response)
     struct work_member *member = &worker->member;
     member->is_in_flight = false;
     member->has_failed = response->status / 100 != 2;
-    if (member->has_failed) {
+    bool is_heartbeat = member->state != MEMBER_LEAVING && member->state != MEMBER_CREATING;
+    if (member->has_failed && is_heartbeat) {
         worker->stats.request_failures++;
     }
     member->retry_at_ms = clock_boottime_ms() + response->pause_ms;

@@ -9,7 +9,7 @@ const char *stats_unready_reason(const struct worker *worker)
     if (!worker->has_ever_joined) {
         return "the worker has not joined its group; see its log";
     }
-    if (worker->stats.command_failures > 0 && !worker->stats.has_succeeded) {
+    if (worker->stats.failures > 0 && !worker->stats.has_succeeded) {
         return "the command has failed and never succeeded; see the worker's log";
     }
     return NULL;
@@ -42,20 +42,27 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
         {"gauge", "roster_work_lease_valid", "1 if the lease permits work.",
          lease_is_valid(&worker->lease, clock_boottime_ms())},
         {"gauge", "roster_work_shards", "Shards that the worker holds.", shards},
-        {"gauge", "roster_work_shards_failing", "Shards whose command is failing.", failing},
-        {"gauge", "roster_work_shards_stalled", "Shards whose command is stalled.", stalled},
-        {"counter", "roster_work_command_starts_total", "Commands started.", stats->command_starts},
-        {"counter", "roster_work_command_failures_total",
-         "Commands that failed or could not start.", stats->command_failures},
+        {"gauge", "roster_work_shards_failing", "Shards whose work is failing.", failing},
+        {"gauge", "roster_work_shards_stalled", "Shards whose work is stalled.", stalled},
+        {"counter", "roster_work_starts_total", "Times that work on a shard was started.",
+         stats->starts},
+        {"counter", "roster_work_failures_total", "Times that work on a shard failed.",
+         stats->failures},
         {"counter", "roster_work_heartbeats_total", "Accepted heartbeats.", stats->heartbeats},
-        {"counter", "roster_work_request_failures_total", "Requests without a successful response.",
-         stats->request_failures},
+        {"counter", "roster_work_request_failures_total",
+         "Heartbeats without a successful response.", stats->request_failures},
         {"counter", "roster_work_contact_losses_total",
          "Times that the lease was not renewed in time.", stats->contact_losses},
     };
+
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    const char *group = exposition_escape(&arena, span_from_cstr(worker->options.group));
+    const char *labels = exposition_print(&arena, "group=\"%s\"", group);
     struct exposition out = {.text = text};
     for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
         exposition_family(&out, metrics[i].type, metrics[i].name, metrics[i].help);
-        exposition_whole(&out, "", metrics[i].value);
+        exposition_whole(&out, labels, metrics[i].value);
     }
+    arena_close(&arena);
 }

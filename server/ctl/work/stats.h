@@ -1,4 +1,5 @@
-/* A worker's readiness and Prometheus metrics (docs/reference/work.md). */
+/* A worker's readiness and Prometheus metrics (docs/reference/work.md). The libraries have the same
+ * metrics, and the conformance suite compares them. */
 #ifndef SERVER_CTL_WORK_STATS_H
 #define SERVER_CTL_WORK_STATS_H
 
@@ -14,8 +15,8 @@ struct work_stats {
     uint64_t heartbeats;
     uint64_t request_failures;
     uint64_t contact_losses;
-    uint64_t command_starts;
-    uint64_t command_failures;
+    uint64_t starts;
+    uint64_t failures;
     bool has_succeeded; /* a command has exited with 0, advanced its offset, or kept running */
 };
 

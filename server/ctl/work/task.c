@@ -21,8 +21,10 @@ enum { RESTART_FIRST_MS = 500, SHIM_LATE_MS = 100 };
 /* Time budget for starting commands in one loop iteration, so that heartbeats are not delayed. */
 enum { STARTS_MS = 50 };
 
-/* A command that has run this long is no longer failing. */
-enum { HEALTHY_MS = 60000 };
+/* A command that has run this long is no longer failing. It takes less time if the command has
+ * raised its offset. An offset alone is not enough: a command that commits one record at each start
+ * and then fails would never move to another worker. */
+enum { HEALTHY_MS = 60000, HEALTHY_WITH_PROGRESS_MS = 5000 };
 
 static struct log_rate warning_rate;
 
@@ -72,7 +74,7 @@ void task_fail_finish(struct work_task *task, struct span reason, int64_t now_ms
 {
     failures_note_line(&task->failures, reason);
     failures_add(&task->failures, "finish refused");
-    task->worker->stats.command_failures++;
+    task->worker->stats.failures++;
     task->is_at_end = false;
     task->restart_at_ms = now_ms + backoff_next(&task->restarts);
 }
@@ -353,14 +355,36 @@ static struct ending ending_of(const struct work_task *task, int status, int64_t
     return ending;
 }
 
-static void count_result(struct work_task *task, const struct ending *ending)
+/* When the present run ends the series of failures before it, if it lasts that long. */
+static int64_t healthy_at_ms(const struct work_task *task)
 {
+    /* A cron job raises its offset with each run, so only its result tells. */
+    if (task->worker->options.schedule != NULL) {
+        return INT64_MAX;
+    }
+    bool has_progress = task->offset > task->started_offset;
+    return task->started_ms + (has_progress ? HEALTHY_WITH_PROGRESS_MS : HEALTHY_MS);
+}
+
+static void note_healthy_run(struct work_task *task)
+{
+    task->failures.count = 0;
+    task->worker->stats.has_succeeded = true;
+    backoff_reset(&task->restarts);
+}
+
+static void count_result(struct work_task *task, const struct ending *ending, int64_t now_ms)
+{
+    /* The last offset may arrive together with the exit, so that check_health() never saw it. */
+    if (now_ms >= healthy_at_ms(task)) {
+        note_healthy_run(task);
+    }
     if (task->position_error != NULL) {
         failures_note_line(&task->failures, span_from_cstr(task->position_error));
     }
     if (ending->has_failed) {
         failures_add(&task->failures, ending->how);
-        task->worker->stats.command_failures++;
+        task->worker->stats.failures++;
     } else if (ending->was_stopped) {
         /* A shard may move before its command has had time to print anything. */
         if (task->worker->is_stopping) {
@@ -395,7 +419,7 @@ static void on_end(void *ctx, int status, int leftovers)
     bool has_cron = task->worker->options.schedule != NULL;
     int64_t now_ms = clock_boottime_ms();
     struct ending ending = ending_of(task, status, now_ms);
-    count_result(task, &ending);
+    count_result(task, &ending, now_ms);
 
     /* A restart does not end a stall, since the command may hang at the same record again. */
     bool was_stopped_while_stalled =
@@ -492,7 +516,7 @@ static void handle_start_failure(struct work_task *task, int error, int64_t now_
 {
     failures_add(&task->failures, uv_strerror(error));
     if (!task->is_warmup) {
-        task->worker->stats.command_failures++;
+        task->worker->stats.failures++;
     }
     task->may_finish = false; /* a release must not wait for a run that cannot start */
 
@@ -510,6 +534,7 @@ static void start(struct work_task *task, int64_t now_ms)
     task->has_reported = false;
     task->position_error = NULL;
     task->started_ms = now_ms;
+    task->started_offset = task->offset;
     task->failures.last_line[0] = '\0';
     if (task->command == NULL) {
         handle_start_failure(task, error, now_ms);
@@ -521,7 +546,7 @@ static void start(struct work_task *task, int64_t now_ms)
         log_event(LOG_LEVEL_INFO, "preparing shard=%s offset=%lld", task->shard,
                   (long long)task->offset);
     } else {
-        task->worker->stats.command_starts++;
+        task->worker->stats.starts++;
         log_event(LOG_LEVEL_INFO, "started shard=%s shim=%d offset=%lld owner_epoch=%lld",
                   task->shard, (int)command_shim_pid(task->command), (long long)task->offset,
                   (long long)task->owner_epoch);
@@ -577,12 +602,10 @@ static int64_t check_health(struct work_task *task, int64_t now_ms)
     if (task->worker->options.schedule != NULL) {
         return cron_job_check_run(task, now_ms, clock_wall_ms());
     }
-    if (now_ms < task->started_ms + HEALTHY_MS) {
-        return task->started_ms + HEALTHY_MS;
+    if (now_ms < healthy_at_ms(task)) {
+        return healthy_at_ms(task);
     }
-    task->failures.count = 0;
-    task->worker->stats.has_succeeded = true;
-    backoff_reset(&task->restarts);
+    note_healthy_run(task);
     warn_if_no_offset(task);
     return INT64_MAX;
 }

@@ -70,7 +70,8 @@ struct work_task {
     struct failures failures;
     struct stall stall;
     int64_t started_ms;
-    int signals_before; /* signals_count() when the command was started */
+    int64_t started_offset; /* [offset] when the command was started */
+    int signals_before;     /* signals_count() when the command was started */
     int64_t stop_kill_at_ms;
     int64_t restart_at_ms;
     struct backoff restarts;

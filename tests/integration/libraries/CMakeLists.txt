@@ -19,7 +19,8 @@ set_tests_properties(libraries.page libraries.python libraries.processes librari
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
 # tests/integration/work covers the other rules for `rosterctl work`.
 set(scenarios removed ousted denied proxy failing late killed dns token empty final drain deadline
-    prepare pinned stalled rebuilt finish cursor timed behind ended reopened refused careless returned early listing)
+    prepare pinned stalled rebuilt finish cursor timed behind ended reopened refused careless returned early listing
+    progress metrics)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.work COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)

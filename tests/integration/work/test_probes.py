@@ -42,7 +42,7 @@ class Probes(fixtures.WorkTest):
         return self.send(f"GET {path} HTTP/1.1\r\nHost: pod\r\n\r\n")
 
     def metric(self, name):
-        return metrics.parse(self.get("/metrics")[1])[f"roster_work_{name}"][()]
+        return metrics.parse(self.get("/metrics")[1])[f"roster_work_{name}"][(("group", "g"),)]
 
     def wait_increase(self, name):
         before = self.metric(name)
@@ -100,7 +100,7 @@ class Probes(fixtures.WorkTest):
         self.check(503, "never succeeded")
         self.coordinator.assign({"jobs/0": 1, "jobs/1": 1})
         self.wait(lambda: self.metric("ready"), "not ready", seconds)
-        self.wait_increase("command_failures_total")
+        self.wait_increase("failures_total")
         self.check(200)
 
     def test_an_offset_is_a_success(self):

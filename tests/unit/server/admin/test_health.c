@@ -4,6 +4,7 @@
 #include "server/admin/health/check.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/offsets/offset_row.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/view/shard_view.h"
 #include "server/server.h"
@@ -165,8 +166,19 @@ Test(health, a_blocked_consumer_leaves_at_the_end_of_its_poll_interval)
 Test(health, a_single_failure_counts_if_it_is_never_withdrawn)
 {
     struct failure_view failure = {.is_failing = true, .count = 1, .failed_ms = NOW_MS};
-    cr_assert(shard_status_has_resumed(&failure, NULL, NOW_MS + 2 * MINUTE_MS - 1));
-    cr_assert_not(shard_status_has_resumed(&failure, NULL, NOW_MS + 2 * MINUTE_MS));
+    cr_assert(shard_status_has_resumed(&failure, NULL, NOW_MS + 2 * MINUTE_MS - 1, 0));
+    cr_assert_not(shard_status_has_resumed(&failure, NULL, NOW_MS + 2 * MINUTE_MS, 0));
+}
+
+Test(health, a_single_failure_does_not_count_while_the_work_commits)
+{
+    struct failure_view failure = {.is_failing = true, .count = 1};
+    struct offset_row row = {0};
+    struct offset_value value = {.offset = 1, .commit_ms = NOW_MS, .expire_ms = -1};
+    offset_row_set(&fixture.state->cow, &row, &value);
+    cr_assert(shard_status_has_resumed(&failure, &row, NOW_MS, NOW_MS + 2 * MINUTE_MS - 1));
+    cr_assert_not(shard_status_has_resumed(&failure, &row, NOW_MS, NOW_MS + 2 * MINUTE_MS));
+    offset_row_drop(&fixture.state->cow, &row);
 }
 
 /* Whether the verdict is unknown while a new leader has seen no progress of the shard. */
