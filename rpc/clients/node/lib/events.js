@@ -1,7 +1,7 @@
 'use strict';
 // What a worker tells the application: logs, callbacks, readiness, counters and the last error.
 
-const { inspect } = require('node:util');
+const { toError } = require('./errors');
 
 const MAX_LOGGED_SHARDS = 10;
 
@@ -29,13 +29,14 @@ class Events {
     return this.hasJoined && !hasOnlyFailed;
   }
 
-  // Runs the callback of that name, if there is one, and logs its failure.
-  async notify(name, ...values) {
+  // Runs the callback of that name, if there is one, and logs its failure with the fields.
+  async notify(name, values = [], fields = {}) {
     const callback = this.#options[name];
     try {
       await callback?.(...values);
     } catch (error) {
-      this.warn(`${name} failed: ${inspect(error)}`);
+      const subject = fields.shard ? `${name} of ${fields.shard}` : name;
+      this.warn({ ...fields, err: toError(error) }, `${subject} failed`);
     }
   }
 
@@ -44,20 +45,28 @@ class Events {
       return;
     }
     ids.sort();
-    this.info(`${event} ${summarize(ids)}`);
-    this.notify(callbackName, ids);
+    this.info(shardFields(ids), `${event} ${summarize(ids)}`);
+    this.notify(callbackName, [ids]);
   }
 
-  info(message) {
-    this.#logger.info(`group ${this.#options.group}: ${message}`);
+  info(fields, message) {
+    this.#logger.info({ group: this.#options.group, ...fields }, message);
   }
 
-  warn(message, error) {
-    this.#logger.warn(`group ${this.#options.group}: ${message}`);
-    if (error) {
-      this.lastError = error;
-    }
+  warn(fields, message) {
+    this.#logger.warn({ group: this.#options.group, ...fields }, message);
   }
+
+  // Logs a warning, and keeps its error for the status.
+  reportError(fields, message) {
+    this.warn(fields, message);
+    this.lastError = fields.err;
+  }
+}
+
+// The fields of a message about several shards. There may be thousands.
+function shardFields(ids) {
+  return { shards: ids.slice(0, MAX_LOGGED_SHARDS), shardCount: ids.length };
 }
 
 function summarize(ids) {
@@ -66,4 +75,4 @@ function summarize(ids) {
   return rest > 0 ? `${listed} and ${rest} more` : listed;
 }
 
-module.exports = { Events, MAX_LOGGED_SHARDS, summarize };
+module.exports = { Events, MAX_LOGGED_SHARDS, shardFields, summarize };

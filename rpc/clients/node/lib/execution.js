@@ -1,7 +1,6 @@
 'use strict';
 // Runs the work on a member's shards.
 
-const { inspect } = require('node:util');
 const { isInterruption, toError } = require('./errors');
 const { MAX_LOGGED_SHARDS } = require('./events');
 const { Activity } = require('./stalls');
@@ -77,12 +76,13 @@ class Execution {
   #recordOutcome(shard, error) {
     const { events } = this.#member;
     const failure = isInterruption(error, shard.stopper.signal) ? undefined : error;
+    const fields = { shard: shard.id, err: error };
     if (failure) {
       events.counters.failures++;
-      events.warn(`the work on ${shard.id} failed: ${inspect(failure)}`, failure);
+      events.reportError(fields, `the work on ${shard.id} failed`);
     } else if (error && shard.mayRun()) {
       // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.
-      events.warn(`the work reports a lost shard, but still owns ${shard.id}: ${inspect(error)}`);
+      events.warn(fields, `the work reports a lost shard, but still owns ${shard.id}`);
     }
     if (shard.failures.hasRunLong()) {
       events.hasSucceeded = true;
@@ -127,7 +127,10 @@ class Execution {
       this.#overdue.add(shard);
       if (this.#overdue.size <= MAX_LOGGED_SHARDS) {
         const { stack } = shard.activity.lastCall;
-        events.warn(`the work on ${shard.id} has not stopped within ${graceMs} ms; ${stack}`);
+        events.warn(
+          { shard: shard.id },
+          `the work on ${shard.id} has not stopped within ${graceMs} ms; ${stack}`,
+        );
       }
     }, graceMs).unref();
   }

@@ -7,14 +7,15 @@
  */
 
 /// <reference lib="esnext.disposable" />
+/// <reference types="node" />
 
 /** A request has failed. */
 export class RosterError extends Error {
-  constructor(status: number, body?: { message?: string; error?: string });
+  constructor(status: number, body?: { message?: string | undefined; error?: string | undefined });
   /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
   readonly status: number;
   /** Roster's name for the error, such as "FENCED_INSTANCE_ID". */
-  readonly code?: string;
+  readonly code?: string | undefined;
 }
 
 /**
@@ -32,7 +33,7 @@ export class NotOwnerError extends Error {}
 /** The options of a call that waits. */
 export interface Abortable {
   /** Makes the call reject with the signal's reason. What was sent may still take effect. */
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
 }
 
 /** The member that has a shard. */
@@ -41,8 +42,8 @@ export interface Owner {
   readonly ownerEpoch: number;
   /** The member's public id. */
   readonly member: string;
-  readonly name?: string;
-  readonly address?: string;
+  readonly name?: string | undefined;
+  readonly address?: string | undefined;
 }
 
 /** A shard as a stream lists it. It is assigned when the group has finished its parents. */
@@ -79,7 +80,7 @@ export interface ShardSync {
   topic: string;
   list: ListShards;
   /** The average interval; 30,000 by default. */
-  intervalMs?: number;
+  intervalMs?: number | undefined;
 }
 
 /** Returns "topic/N", where N is the partition that Kafka's Java producer chooses for the key. */
@@ -95,10 +96,31 @@ export interface Router extends AsyncDisposable {
   call<T>(
     shardId: string,
     send: (owner: Owner) => T | Promise<T>,
-    options?: Abortable & { timeoutMs?: number },
+    options?: Abortable & { timeoutMs?: number | undefined },
   ): Promise<T>;
   /** Ends the watch. */
   close(): Promise<void>;
+}
+
+/** What a log message is about. A message has only the fields that apply. */
+export interface LogFields {
+  group?: string | undefined;
+  /** The topic of a sync. */
+  topic?: string | undefined;
+  /** A shard's id, "topic/name". */
+  shard?: string | undefined;
+  /** The first ten ids, if the message can be about several shards. */
+  shards?: string[] | undefined;
+  /** The number of all these shards. */
+  shardCount?: number | undefined;
+  /** The error. The message does not repeat it. */
+  err?: Error | undefined;
+}
+
+/** A logger with pino's arguments, such as Fastify's. A `console` gets one string instead. */
+export interface Logger {
+  info(fields: LogFields, message: string): void;
+  warn(fields: LogFields, message: string): void;
 }
 
 /** Credentials default to ROSTER_TOKEN_FILE, ROSTER_USER and so on. They imply https. */
@@ -109,17 +131,17 @@ export interface ClientOptions {
    * A bearer token, or a provider that is called for each request and should cache. While a call
    * takes longer than 250 ms, requests use the previous token.
    */
-  token?: string | (() => string | Promise<string>);
-  tokenFile?: string;
-  user?: string;
-  password?: string;
-  passwordFile?: string;
+  token?: string | (() => string | Promise<string>) | undefined;
+  tokenFile?: string | undefined;
+  user?: string | undefined;
+  password?: string | undefined;
+  passwordFile?: string | undefined;
   /** PEM files. The key may be in `certFile`. */
-  caFile?: string;
-  certFile?: string;
-  keyFile?: string;
-  /** Such as `console`, pino or winston. The client's workers use it, too. */
-  logger?: { info(message: string): void; warn(message: string): void };
+  caFile?: string | undefined;
+  certFile?: string | undefined;
+  keyFile?: string | undefined;
+  /** The client's workers use it, too. By default, warnings go to `process.emitWarning`. */
+  logger?: Logger | undefined;
 }
 
 /** Manages shards and looks up owners. A call tries the nodes for ten seconds. */
@@ -135,7 +157,7 @@ export class Client implements AsyncDisposable {
   deleteShards(
     topic: string,
     names: Iterable<string>,
-    options?: Abortable & { wait?: boolean },
+    options?: Abortable & { wait?: boolean | undefined },
   ): Promise<void>;
   /** The sorted names of the topic's shards, without deleted and stopped ones. */
   listShards(topic: string, options?: Abortable): Promise<string[]>;
@@ -163,7 +185,7 @@ export class Client implements AsyncDisposable {
   call<T = unknown>(
     method: string,
     path: string,
-    options?: Abortable & { body?: object },
+    options?: Abortable & { body?: object | undefined },
   ): Promise<T>;
   /** Closes the idle connections. Stop the client's workers, watches and routers first. */
   close(): Promise<void>;
@@ -173,9 +195,9 @@ export class Client implements AsyncDisposable {
 /** What is stored with an offset. */
 export interface OffsetMetadata {
   /** Any text, such as a cursor. */
-  text?: string;
+  text?: string | undefined;
   /** The time of the record at the offset, as from Date.now(). */
-  timeMs?: number;
+  timeMs?: number | undefined;
 }
 
 /** A shard under one owner epoch. */
@@ -189,11 +211,11 @@ export interface Shard {
   /** The last offset saved by this or an earlier owner. */
   readonly offset: number;
   readonly text: string;
-  readonly timeMs?: number;
+  readonly timeMs?: number | undefined;
   /** The text, unless it is empty. A reader of a stream continues after it. */
-  readonly cursor?: string;
+  readonly cursor?: string | undefined;
   /** Where a reader begins if there is no cursor. Without either, it begins at the oldest record. */
-  readonly startTimeMs?: number;
+  readonly startTimeMs?: number | undefined;
   /** It is aborted when the work must stop. */
   readonly signal: AbortSignal;
   /** Check before each unit of work. If it is false, save and return. */
@@ -203,11 +225,18 @@ export interface Shard {
   /**
    * Sets the offset to resume from. A heartbeat commits it, before any handover. Throws if `text`
    * exceeds the cluster's limit, by default 4,096 bytes of UTF-8.
+   *
+   * A save says that EVERYTHING BEFORE the offset is done. If concurrent tasks each save after
+   * their own record, a crash skips the records of the slower ones. Save only the finished prefix,
+   * as docs/guides/records.md shows.
    */
   save(offset: number, metadata?: OffsetMetadata): void;
   /**
    * Saves the cursor of the last processed record as the text, and raises the offset by one.
    * Throws if the cursor is empty, or too long for {@link save}.
+   *
+   * This says that ALL EARLIER RECORDS are done, too. With concurrent tasks, save only the cursor
+   * of the finished prefix, as docs/guides/records.md shows.
    */
   saveCursor(cursor: string, metadata?: Pick<OffsetMetadata, 'timeMs'>): void;
   /**
@@ -241,7 +270,7 @@ export interface IncomingShard
   /** As committed when the shard was announced. The work may begin at a later offset. */
   readonly offset: number;
   readonly text: string;
-  readonly ownerAddress?: string;
+  readonly ownerAddress?: string | undefined;
   /** It is aborted when the move no longer waits for `prepare`, which should then settle soon. */
   readonly signal: AbortSignal;
 }
@@ -262,48 +291,48 @@ export interface WorkerOptions {
    * Keeps the shards of topics equal to lists. Every worker of a group may do so. A failure is
    * logged, and retried after a back-off.
    */
-  syncShards?: readonly ShardSync[];
+  syncShards?: readonly ShardSync[] | undefined;
   /**
    * The address that owner lookups return. A worker that has one stops no earlier than a second
    * after it has released its last shard, so that late calls can still be rejected.
    */
-  address?: string;
+  address?: string | undefined;
   /** The session timeout, after which an unresponsive worker's shards are reassigned. */
-  sessionTimeoutMs?: number;
+  sessionTimeoutMs?: number | undefined;
   /** How much load this worker takes, compared with the others. 0: only pinned shards. */
-  capacity?: number;
+  capacity?: number | undefined;
   /** How long the work may take to stop in an ordinary handover. */
-  releaseTimeoutMs?: number;
+  releaseTimeoutMs?: number | undefined;
   /** Where the group starts in a topic that is new to it; "earliest" by default. */
-  startPosition?: 'earliest' | 'latest';
+  startPosition?: 'earliest' | 'latest' | undefined;
   /** As for a Kafka consumer. */
-  rack?: string;
+  rack?: string | undefined;
   /** A static name that is stable across restarts. */
-  name?: string;
+  name?: string | undefined;
   /** How long the shards wait for the next worker of that name, once this one has ended. */
-  restartTimeoutMs?: number;
+  restartTimeoutMs?: number | undefined;
   /** How long the work may continue after stop(), while the cluster moves the shards. */
-  drainTimeoutMs?: number;
+  drainTimeoutMs?: number | undefined;
   /**
    * Loads a shard's state before it moves here. An error is logged, and counts as ready. It never
    * overlaps with the shard's work. A shard without a live owner is assigned without it.
    */
-  prepare?: (shard: IncomingShard) => unknown;
+  prepare?: ((shard: IncomingShard) => unknown) | undefined;
   /** Follows `prepare` if the shard is not assigned after all. Both are awaited. */
-  discard?: (shard: IncomingShard) => unknown;
+  discard?: ((shard: IncomingShard) => unknown) | undefined;
   /** How long a move waits for `prepare`; 60,000 by default. */
-  prepareTimeoutMs?: number;
+  prepareTimeoutMs?: number | undefined;
   /** Gets the ids of new shards. This and the following callbacks are not awaited. */
-  onAssigned?: (shards: string[]) => void;
+  onAssigned?: ((shards: string[]) => void) | undefined;
   /** Gets the ids of shards that were given up, after their work has stopped. */
-  onRevoked?: (shards: string[]) => void;
+  onRevoked?: ((shards: string[]) => void) | undefined;
   /** Called once per outage, when a heartbeat reaches no leader. */
-  onLeaderLost?: () => void;
+  onLeaderLost?: (() => void) | undefined;
   /**
    * Replaces the kill, and gets the shards whose work has outlived the lease. Another worker may
    * then work on them AT THE SAME TIME, so all writes must be fenced with the owner epoch.
    */
-  onLeaseExpired?: (shards: string[]) => void;
+  onLeaseExpired?: ((shards: string[]) => void) | undefined;
 }
 
 /** Describes a worker for health checks and metrics. Counts run from its creation. */
@@ -314,7 +343,7 @@ export interface Status {
   ready: boolean;
   state: 'joining' | 'active' | 'paused' | 'leaving' | 'stopped' | 'failed';
   /** The latest error of a heartbeat, a sync or the work. It is kept after recovery. */
-  lastError?: Error;
+  lastError?: Error | undefined;
   /** The lease permits work. Unlike `healthy`, this stays true while the worker leaves. */
   leaseValid: boolean;
   /** How many shards the worker holds. */
@@ -347,7 +376,7 @@ export interface Metric {
 
 /** A request listener for node:http, which is also a middleware for Express. */
 export type HealthHandler = (
-  request: { url?: string },
+  request: { url?: string | undefined },
   response: {
     writeHead(status: number, headers?: Record<string, string>): unknown;
     end(body?: string): unknown;
@@ -365,7 +394,7 @@ export class Worker implements AsyncDisposable {
    * @throws {@link RosterError} if the worker's settings or first credentials are rejected, or if
    * another worker takes its name.
    */
-  run(options?: { signal?: AbortSignal }): Promise<void>;
+  run(options?: { signal?: AbortSignal | undefined }): Promise<void>;
   /**
    * Hands all shards over, and resolves when the worker has stopped. An error of the worker rejects
    * only {@link run}. Within `work`, `prepare` and `discard` it resolves at once, because the worker

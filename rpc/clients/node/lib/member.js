@@ -4,7 +4,7 @@
 const { randomUUID } = require('node:crypto');
 const { EventEmitter, once } = require('node:events');
 const { RosterError } = require('./errors');
-const { summarize } = require('./events');
+const { shardFields, summarize } = require('./events');
 const { Execution } = require('./execution');
 const { BACKOFF_MS } = require('./failures');
 const { buildHeartbeat } = require('./heartbeat');
@@ -154,9 +154,9 @@ class Member extends EventEmitter {
         throw error;
       }
       if (mayLackTopic && status === 404) {
-        this.events.info('waiting for the first sync');
+        this.events.info({}, 'waiting for the first sync');
       } else {
-        this.events.warn(`a heartbeat was rejected: ${error.message}`, error);
+        this.events.reportError({ err: error }, 'a heartbeat was rejected');
       }
       if (isRemoved) {
         return;
@@ -204,7 +204,7 @@ class Member extends EventEmitter {
         this.releasedAt = performance.now(); // The cluster may have freed them only now.
       }
       await this.warmup.close();
-      this.events.info('left');
+      this.events.info({}, 'left');
     }
   }
 
@@ -229,7 +229,7 @@ class Member extends EventEmitter {
     }
     const ids = [...this.pending].map(({ id }) => id);
     if (ids.length > 0) {
-      this.events.warn(`the final offsets of ${summarize(ids)} are unconfirmed`);
+      this.events.warn(shardFields(ids), `the final offsets of ${summarize(ids)} are unconfirmed`);
     }
   }
 
@@ -342,7 +342,7 @@ class Member extends EventEmitter {
 
   #reachLeader(isFirst) {
     if (!this.#hasLeader) {
-      this.events.info(isFirst ? 'joined' : 'reached a leader again');
+      this.events.info({}, isFirst ? 'joined' : 'reached a leader again');
     }
     this.#hasLeader = true;
     this.hasJoined = true;
@@ -355,7 +355,7 @@ class Member extends EventEmitter {
       return;
     }
     this.#hasLeader = false;
-    this.events.warn(`lost the leader: ${error.message}`);
+    this.events.warn({ err: error }, 'lost the leader');
     this.events.notify('onLeaderLost');
   }
 
@@ -367,7 +367,7 @@ class Member extends EventEmitter {
   #onLeaseExpired() {
     const ids = this.execution.runningIds();
     if (ids.length > 0) {
-      this.events.notify('onLeaseExpired', ids.sort());
+      this.events.notify('onLeaseExpired', [ids.sort()]);
     }
   }
 }

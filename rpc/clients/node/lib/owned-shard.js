@@ -87,6 +87,7 @@ class OwnedShard {
       this.isFinished = true;
     } else if (!this.isFinished) {
       this.#member.events.warn(
+        { shard: this.id },
         `the finish of ${this.id} is ignored: its work has ended or was told to stop; ` +
           'the next call must find the end again',
       );
@@ -113,7 +114,7 @@ class OwnedShard {
 
     if (seq !== undefined) {
       const message = `the offset of ${this.id} was rejected: ${refusal}`;
-      events.warn(message);
+      events.warn({ shard: this.id }, message);
       const isOwned = this.isAssigned() || latest.release[this.id] === this.ownerEpoch;
       const Rejection = isOwned ? OffsetRejectedError : ShardLostError;
       this.#rejection = { seq, error: new Rejection(message) };
@@ -125,7 +126,10 @@ class OwnedShard {
 
   #rejectFinish(refusal) {
     const error = new OffsetRejectedError(`the finish of ${this.id} was rejected: ${refusal}`);
-    this.#member.events.warn(error.message, error);
+    this.#member.events.reportError(
+      { shard: this.id, err: error },
+      `the work on ${this.id} cannot finish`,
+    );
     this.isFinished = false;
     // If the shard has left, that is no fault of the work, and the next owner finds the end again.
     if (this.isAssigned()) {

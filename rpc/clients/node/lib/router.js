@@ -64,7 +64,7 @@ class Router {
         if (signal.aborted) {
           return;
         }
-        logger.warn(`group ${group}: the watch was rejected: ${error.message}`);
+        logger.warn({ group, err: error }, 'the watch was rejected');
         this.#watchError = error;
         await sleep(WATCH_BACKOFF_MS, signal);
       }

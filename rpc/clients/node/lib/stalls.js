@@ -2,7 +2,7 @@
 // Tracks the calls of a shard, to report stalled work in heartbeats.
 
 const { basename } = require('node:path');
-const { summarize } = require('./events');
+const { shardFields, summarize } = require('./events');
 
 const DEFAULT_STALL_MS = 60000;
 // A line of a stack is "at function (file:line:column)" or "at file:line:column".
@@ -62,18 +62,19 @@ function stalledShards(running, stallMs = DEFAULT_STALL_MS) {
 // Returns the entries of a heartbeat's field `stalled`, and logs the stalls that are new.
 function stallReports(running, events, stallMs = DEFAULT_STALL_MS) {
   const entries = [];
-  const started = [];
+  const started = new Map(); // a description for each id
   for (const { id, activity, ownerEpoch } of stalledShards(running, stallMs)) {
     const silentMs = activity.silentMs();
     const location = activity.location();
     entries.push([id, { owner_epoch: ownerEpoch, silent_ms: silentMs, location }]);
     if (!activity.isLogged) {
-      started.push(`${id} (${location ?? 'location unknown'})`);
+      started.set(id, `${id} (${location ?? 'location unknown'})`);
       activity.isLogged = true;
     }
   }
-  if (started.length > 0) {
-    events.warn(`stalled for more than ${stallMs} ms: ${summarize(started)}`);
+  if (started.size > 0) {
+    const message = `stalled for more than ${stallMs} ms: ${summarize([...started.values()])}`;
+    events.warn(shardFields([...started.keys()]), message);
   }
   return entries;
 }

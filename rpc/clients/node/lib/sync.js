@@ -36,14 +36,15 @@ async function trySync(topic, list, logger) {
   const response = await topic.sync({ if_version: version, ...encodeList(items) });
 
   const { created, relisted, unlisted, deferred, invalid } = response;
+  const fields = { topic: topic.name };
   for (const [change, names] of Object.entries({ created, relisted, unlisted })) {
     if (names.length > 0) {
-      logger.info(`${change} shards of ${topic.name}: ${summarize(names)}`);
+      logger.info(fields, `${change} shards of ${topic.name}: ${summarize(names)}`);
     }
   }
   if (invalid.length > 0) {
     const quoted = invalid.map((name) => JSON.stringify(name));
-    logger.warn(`skipped invalid shard names for ${topic.name}: ${summarize(quoted)}`);
+    logger.warn(fields, `skipped invalid shard names for ${topic.name}: ${summarize(quoted)}`);
   }
   return { created, relisted, unlisted, deferred, invalid };
 }
@@ -84,8 +85,7 @@ async function syncRepeatedly(client, entry, events, signal) {
       if (signal.aborted) {
         return;
       }
-      const error = toError(thrown);
-      events.warn(`the shards of ${topic} were not synced: ${error}`, error);
+      events.reportError({ topic, err: toError(thrown) }, `the shards of ${topic} were not synced`);
       // The worker cannot join until a sync has created its topic.
       delayMs = Math.min(backoffMs, intervalMs);
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);

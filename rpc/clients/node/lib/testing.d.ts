@@ -14,15 +14,15 @@ export interface SavedOffset extends OffsetMetadata {
 /** The settings of a {@link FakeShard}. `text` is its cursor, or else `timeMs` its start time. */
 export interface FakeShardOptions extends OffsetMetadata {
   /** "test/0" by default. */
-  id?: string;
+  id?: string | undefined;
   /** 1 by default. */
-  ownerEpoch?: number;
+  ownerEpoch?: number | undefined;
   /** What the previous owner has committed; 0 by default. */
-  offset?: number;
+  offset?: number | undefined;
   /** Ends a work loop: the shard is revoked by this call of save(), counted from 1. */
-  revokeAfterSaves?: number;
+  revokeAfterSaves?: number | undefined;
   /** The same for sleep(). */
-  revokeAfterSleeps?: number;
+  revokeAfterSleeps?: number | undefined;
 }
 
 export interface FakeShard extends Shard {}
@@ -41,9 +41,9 @@ export class FakeShard {
   readonly sleeps: readonly number[];
   /** Whether the work has called finish() before the shard was revoked or lost. */
   readonly finished: boolean;
-  readonly load?: number;
-  readonly lag?: number;
-  readonly timeLagMs?: number;
+  readonly load?: number | undefined;
+  readonly lag?: number | undefined;
+  readonly timeLagMs?: number | undefined;
   /** Begins an orderly handover: the work must stop, but flush() still succeeds. */
   revoke(): void;
   /** Ends the lease: the work must stop, and flush() rejects with ShardLostError. */
@@ -54,7 +54,7 @@ export class FakeShard {
 export class Throwaway implements AsyncDisposable {
   private constructor();
   /** The program is `rosterd`, else $ROSTERD, else it is looked for on the PATH. */
-  static start(options?: { rosterd?: string }): Promise<Throwaway>;
+  static start(options?: { rosterd?: string | undefined }): Promise<Throwaway>;
   readonly client: Client;
   /** The address of the workers' port. */
   readonly workers: string;

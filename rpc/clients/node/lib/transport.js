@@ -1,10 +1,10 @@
 'use strict';
 // Sends requests to the leader, with failover.
 
-const { debuglog } = require('node:util');
 const { Credentials, CredentialsError } = require('./credentials');
 const { Endpoint } = require('./endpoint');
 const { RosterError } = require('./errors');
+const { toLogger } = require('./logger');
 const { sleep } = require('./time');
 
 const DEFAULT_PORT = 9095;
@@ -13,10 +13,6 @@ const TIMEOUT_MS = 3000; // Per attempt, in addition to any long poll.
 const MAX_WAIT_MS = 25000; // The longest long poll that a node allows.
 const RETRY_DELAY_STEP_MS = 20;
 const MAX_RETRY_DELAY_MS = 250;
-const DEFAULT_LOGGER = {
-  info: debuglog('roster'),
-  warn: (message) => process.emitWarning(message, 'Roster'),
-};
 
 // Besides `body` and `signal`, a request has these options:
 // - waitMs: how long the node may hold it as a long poll;
@@ -28,11 +24,11 @@ class Transport {
   #failures = 0; // consecutive failed attempts
   #endpoints = new Map();
 
-  constructor({ nodes, logger = DEFAULT_LOGGER, ...credentials } = {}) {
+  constructor({ nodes, logger, ...credentials } = {}) {
     if (!Array.isArray(nodes) || nodes.length === 0) {
       throw new TypeError("the option nodes must be an array like ['roster-1:9095']");
     }
-    this.logger = logger;
+    this.logger = toLogger(logger);
     this.credentials = new Credentials(credentials);
     const scheme = this.credentials.areGiven ? 'https' : 'http';
     this.nodes = nodes.map((node) => urlOf(node, scheme));
@@ -111,7 +107,7 @@ class Transport {
     this.#failures++;
     // A few failures are normal during an election, and a long outage must not flood the log.
     if (this.#failures % 100 === 10) {
-      this.logger.warn(`cannot reach a leader: ${message}`);
+      this.logger.warn({ err: new RosterError(503, { message }) }, 'cannot reach a leader');
     }
     await sleep(delayMs, signal);
   }

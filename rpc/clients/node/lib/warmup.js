@@ -72,7 +72,7 @@ exports.Warmup = class Warmup {
       discarded: undefined, // a promise, once the move is cancelled
     };
     this.#incoming.set(id, move);
-    move.prepared = this.#member.events.notify('prepare', shard).then(() => {
+    move.prepared = this.#call('prepare', shard).then(() => {
       move.isReady = true;
       this.#member.wakeup();
     });
@@ -80,8 +80,12 @@ exports.Warmup = class Warmup {
 
   async #discard({ shard, prepared }) {
     await prepared;
-    await this.#member.events.notify('discard', shard);
+    await this.#call('discard', shard);
     this.#incoming.delete(shard.id);
     this.#member.wakeup();
+  }
+
+  #call(name, shard) {
+    return this.#member.events.notify(name, [shard], { shard: shard.id });
   }
 };

@@ -1,8 +1,10 @@
 // The tests in this folder cover what the conformance suite does not reach.
 
+import { Console } from 'node:console';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import http from 'node:http';
+import { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, Worker } from 'roster-client';
@@ -10,6 +12,15 @@ import { Throwaway } from 'roster-client/testing';
 
 export const GROUP = 'night crew'; // The space must be escaped in paths.
 export const SILENT = { info() {}, warn() {} };
+
+// Returns a console that appends each message to the array.
+export function consoleInto(log) {
+  const write = (chunk, encoding, done) => {
+    log.push(String(chunk).trimEnd());
+    done();
+  };
+  return new Console(new Writable({ write }));
+}
 
 // Resolves to a node with the shards bots/alice and bots/bob.
 export async function start(t) {
@@ -98,10 +109,9 @@ export async function startProxy(t, clientOptions) {
       .on('error', () => response.destroy())
       .end(body);
   });
-  const record = (line) => proxy.log.push(line);
   proxy.client = new Client({
     nodes: [address],
-    logger: { info: record, warn: record },
+    logger: consoleInto(proxy.log),
     ...clientOptions,
   });
   return proxy;

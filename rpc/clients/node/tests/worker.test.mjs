@@ -155,7 +155,7 @@ test('onLeaseExpired replaces the kill, after a warning', async (t) => {
 
 test('a hung handover is reported while the lease lasts', async (t) => {
   const log = [];
-  const logger = { info() {}, warn: (line) => log.push(line) };
+  const logger = { info() {}, warn: (fields, message) => log.push(message) };
   await runScripted(t, { logger }, async (_, worker) => {
     worker.stop();
     await sleep(6000); // Timers fire in order, so the warning comes first.

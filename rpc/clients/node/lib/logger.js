@@ -1,0 +1,41 @@
+'use strict';
+// The library logs as pino expects it, with logger.warn(fields, message). This file turns such
+// calls into text for the loggers that have no fields.
+
+const { Console } = require('node:console');
+const { debuglog, inspect } = require('node:util');
+const { RosterError } = require('./errors');
+
+const DEFAULT_OUTPUT = {
+  info: debuglog('roster'),
+  warn: (text) => process.emitWarning(text, 'Roster'),
+};
+
+// Takes the client's option `logger`.
+function toLogger(option) {
+  if (option === undefined) {
+    return textLogger(DEFAULT_OUTPUT);
+  }
+  // A console would print the fields first, and the message only after the error's stack.
+  return option instanceof Console ? textLogger(option) : option;
+}
+
+function textLogger(output) {
+  return {
+    info: (fields, message) => output.info(toText(fields, message)),
+    warn: (fields, message) => output.warn(toText(fields, message)),
+  };
+}
+
+// A message names its shard or topic, but neither its group nor its error.
+function toText({ group, shard, err }, message) {
+  const text = group === undefined ? message : `group ${group}: ${message}`;
+  if (err === undefined) {
+    return text;
+  }
+  // The stack of the library's own request would tell the reader nothing.
+  const isOwnRequest = err instanceof RosterError && shard === undefined;
+  return `${text}: ${isOwnRequest ? err.message : inspect(err)}`;
+}
+
+module.exports = { toLogger };
