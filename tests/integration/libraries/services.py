@@ -5,8 +5,10 @@ there, as a single process or with `exec`. The service reads ROSTER, PORT and RE
 """
 
 import re
+import subprocess
 
 from tests.harness.programs import ROOT
+from tests.integration.libraries import node_readme
 
 SERVICES = {}
 
@@ -29,3 +31,15 @@ def copy_section(language, heading, directory):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(code)
     return section
+
+
+@service
+def fastify(directory):
+    section = node_readme.pin(copy_section("node", "Fastify", directory))
+    # The section continues in the project of the first example, which need not run.
+    *set_up, _ = node_readme.first_commands(node_readme.read())
+    set_up.remove("npx tsc")
+    *build, start = node_readme.first_commands(section)
+    script = "\n".join([*set_up, *build])
+    subprocess.run(["bash", "-ec", script], cwd=directory, check=True, timeout=300)
+    return start.split()

@@ -1,4 +1,4 @@
-"""Runs the worked cases of the Go, Node and Java libraries' READMEs."""
+"""Runs the worked cases of the Go and Java libraries' READMEs. test_node.py has Node's."""
 
 import contextlib
 import json
@@ -49,20 +49,15 @@ def run_first_commands(page, directory):
             program.communicate(timeout=TIMEOUT_S)
 
 
-@pytest.mark.parametrize(
-    "language, unit_test",
-    [("go", "go test main.go main_test.go"), ("node", "node count.test.mjs")],
-    ids=["go", "node"],
-)
-def test_worked_case(language, unit_test, address, tmp_path):
-    page = (ROOT / "rpc/clients" / language / "README.md").read_text()
+def test_worked_case_of_go(address, tmp_path):
+    page = (ROOT / "rpc/clients/go/README.md").read_text()
     page = re.sub("/?PATH/TO", str(ROOT), page).replace("127.0.0.1:9095", address)
     for name, code in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", page, re.S):
         (tmp_path / name).write_text(code)
-    if language == "node":
-        (tmp_path / "package.json").write_text("{}")  # Otherwise npm looks in the parent folders.
     run_first_commands(page, tmp_path)
-    subprocess.run(unit_test.split(), cwd=tmp_path, check=True, timeout=TIMEOUT_S)
+    subprocess.run(
+        "go test main.go main_test.go".split(), cwd=tmp_path, check=True, timeout=TIMEOUT_S
+    )
 
 
 def test_worked_case_of_java(address, tmp_path):
