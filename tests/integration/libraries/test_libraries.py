@@ -7,6 +7,7 @@ PMD.
 import contextlib
 import http.client
 import http.server
+import itertools
 import json
 import os
 import re
@@ -146,6 +147,26 @@ def test_example(project):
             assert 0 not in starts, "the next worker goes on where the first one has stopped"
             os.kill(watchdog, signal.SIGKILL)
             assert worker.wait() == 1, "a worker does not go on without its watchdog"
+
+
+@pytest.mark.parametrize("project", ["java"], indirect=True)
+@pytest.mark.parametrize("handler, level", [("ConsoleHandler", "INFO"), ("FileHandler", "WARNING")])
+def test_java_logs_after_sigterm(project, handler, level, tmp_path):
+    """The JVM closes a log file when the shutdown begins. Standard error then replaces it."""
+    settings = tmp_path / "logging.properties"
+    settings.write_text(
+        f"handlers=java.util.logging.{handler}\n.level={level}\n"
+        f"java.util.logging.FileHandler.pattern={tmp_path}/log\n"
+    )
+    java = f"{project.java} -Djava.util.logging.config.file={settings}"
+    with Throwaway() as node:
+        with spawn(["bash", "-c", f"exec {java} LastBatch {node.workers} 2>&1"]) as worker:
+            start = b"".join(itertools.takewhile(lambda line: line != b"working\n", worker.stdout))
+            worker.terminate()
+            end = worker.stdout.read()
+    assert b"WARNING" not in start, "a first start, whose sync creates the topic, warns of nothing"
+    assert end.count(b"java.lang.Exception: the last batch fails") == 1
+    assert (b"INFO: group crew: left" in end) == (level == "INFO")
 
 
 def test_probes_of_the_example(project, monkeypatch):

@@ -9,8 +9,6 @@ import java.util.function.Consumer;
 
 /** What a worker tells the application: logs, callbacks and the last error. */
 final class Events {
-  static final System.Logger LOGGER = System.getLogger("roster");
-
   private static final int MAX_LOGGED_SHARDS = 10;
 
   volatile Throwable lastError;
@@ -37,15 +35,15 @@ final class Events {
   }
 
   void info(String message) {
-    LOGGER.log(Level.INFO, prefix + message);
+    Log.write(Level.INFO, prefix + message);
   }
 
   void warn(String message) {
-    LOGGER.log(Level.WARNING, prefix + message);
+    Log.write(Level.WARNING, prefix + message);
   }
 
   void warn(String message, Throwable cause) {
-    LOGGER.log(Level.WARNING, prefix + message, cause);
+    Log.write(Level.WARNING, prefix + message, cause);
   }
 
   void assigned(Collection<String> ids) {
@@ -64,7 +62,7 @@ final class Events {
   }
 
   void failed(RosterException error) {
-    LOGGER.log(Level.ERROR, prefix + "the worker has failed", error);
+    Log.write(Level.ERROR, prefix + "the worker has failed", error);
     if (onFailure != null) {
       enqueue(() -> onFailure.accept(error));
     }

@@ -155,7 +155,7 @@ final class Nodes {
     Threads.pause(Math.min(BACKOFF_STEP_MS * (failures - 1), MAX_BACKOFF_MS));
     var message = "no leader at %s: %s".formatted(failed.url, cause);
     if (failures % FAILURES_PER_LOG == FIRST_LOGGED_FAILURE) {
-      Events.LOGGER.log(Level.WARNING, message);
+      Log.write(Level.WARNING, message);
     }
     return Response.failure(Response.UNAVAILABLE, message);
   }

@@ -118,7 +118,7 @@ public final class Router implements AutoCloseable {
               return !isClosed;
             });
       } catch (RosterException error) {
-        Events.LOGGER.log(
+        Log.write(
             Level.WARNING, "group " + group + ": the watch was rejected: " + error.getMessage());
         watchError = error;
         Threads.pause(Member.BACKOFF_MS);

@@ -68,7 +68,7 @@ final class ShardSync {
   private void log(Level level, String change, List<String> names) {
     if (!names.isEmpty()) {
       var message = "%s %s: %s".formatted(change, shards.topic(), Events.summarize(names));
-      Events.LOGGER.log(level, message);
+      Log.write(level, message);
     }
   }
 
