@@ -69,6 +69,7 @@ final class Member {
   private long sentSeq; // the sequence number of the last heartbeat
   private long drainEndMs = Clock.NEVER;
   private boolean isLeaving;
+  private boolean leavesWithShards;
   private boolean isUrgent; // The next heartbeat must not be a long poll.
   private boolean hasLeader;
   private boolean hasLostContact; // The lease was not renewed in time, and that has been counted.
@@ -226,6 +227,7 @@ final class Member {
 
   private synchronized void leave() {
     isLeaving = true;
+    leavesWithShards |= !shards.isEmpty();
     shards.values().forEach(OwnedShard::drop);
     wakeup();
     notifyAll();
@@ -269,6 +271,10 @@ final class Member {
     // After the lease the shards are freed anyway, so a longer wait would gain nothing.
     watchdog.close(Math.max(lease.endMs() - Clock.nowMs(), BACKOFF_MS));
     synchronized (this) {
+      // The cluster may learn of the last release only from the watchdog's DELETE.
+      if (leavesWithShards) {
+        context.releasedAtNs = System.nanoTime();
+      }
       warmup.close();
     }
     events.info("left");
@@ -499,6 +505,9 @@ final class Member {
     }
     revoked.forEach(shards::remove);
     events.revoked(revoked);
+    if (!revoked.isEmpty()) {
+      context.releasedAtNs = System.nanoTime();
+    }
 
     var added = assigned.keySet().stream().filter(id -> !shards.containsKey(id)).toList();
     events.assigned(added);

@@ -31,8 +31,8 @@ import java.util.function.Consumer;
  * }</pre>
  *
  * <p>Call {@link #run} if the worker is the whole program. Otherwise call {@link #start} and {@link
- * #close}, as Spring does for a {@code @Bean(initMethod = "start")}. A worker starts only once. All
- * methods are thread-safe.
+ * #close}. In Spring Boot, {@code roster-spring-boot-starter} calls them. A worker starts only
+ * once. All methods are thread-safe.
  */
 public final class Worker implements AutoCloseable {
   /** The application's work on one shard. */
@@ -60,6 +60,9 @@ public final class Worker implements AutoCloseable {
   }
 
   private static final long EXIT_CHECK_INTERVAL_MS = 100;
+
+  /** How long routers may take to learn of a shard's new owner. */
+  private static final Duration ROUTING_GRACE = Duration.ofSeconds(1);
 
   private final WorkerContext context;
   private final List<PeriodicSync> syncs;
@@ -254,6 +257,8 @@ public final class Worker implements AutoCloseable {
         isRejoin = true;
         shutdownRequested.await(Member.BACKOFF_MS, TimeUnit.MILLISECONDS);
       }
+      stateWithoutMember = Status.State.LEAVING;
+      awaitRouters();
       stateWithoutMember = Status.State.STOPPED;
     } catch (RosterException error) {
       fail(error);
@@ -276,6 +281,18 @@ public final class Worker implements AutoCloseable {
       member.run();
     } finally {
       member = null;
+    }
+  }
+
+  /**
+   * The application closes its port when the worker has ended. A call that arrives just then is
+   * reset, and its caller may not retry it. Until then, the application can reject it with 421.
+   */
+  private void awaitRouters() throws InterruptedException {
+    var releasedAtNs = context.releasedAtNs;
+    if (releasedAtNs != null && context.joinFields.containsKey("address")) {
+      long elapsedNs = System.nanoTime() - releasedAtNs;
+      TimeUnit.NANOSECONDS.sleep(ROUTING_GRACE.toNanos() - elapsedNs);
     }
   }
 
@@ -346,7 +363,11 @@ public final class Worker implements AutoCloseable {
       return joinField("name", name);
     }
 
-    /** Sets the address that others get when they look up the owner of a shard. */
+    /**
+     * Sets the address that others get when they look up the owner of a shard. After a shutdown,
+     * such a worker ends no earlier than a second after it has released its last shard, so that
+     * routers can learn of the new owner before the application closes its port.
+     */
     public Builder address(String address) {
       return joinField("address", address);
     }

@@ -30,6 +30,9 @@ final class WorkerContext {
   volatile long maxMetadataBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
   volatile String formerCluster; // the last one on which the group had offsets, or null
 
+  /** The System.nanoTime() at which a shard was last released, or null. */
+  volatile Long releasedAtNs;
+
   // These decide the readiness, and are never reset.
   volatile boolean hasFailed;
   volatile boolean hasSucceeded;

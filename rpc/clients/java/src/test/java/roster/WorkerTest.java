@@ -177,6 +177,27 @@ class WorkerTest extends ServerFixture {
     draining.awaitTermination();
   }
 
+  @Test
+  void workerWithAnAddressOutlastsItsLastShardByASecond() throws Exception {
+    for (var drainTimeout : List.of(Duration.ZERO, FOREVER)) {
+      var stoppedAtNs = new CompletableFuture<Long>();
+      var started = new CountDownLatch(1);
+      Worker.Work work =
+          shard -> {
+            started.countDown();
+            idle(shard);
+            stoppedAtNs.complete(System.nanoTime());
+          };
+      var worker = start(worker(work).address("here:80").drainTimeout(drainTimeout));
+      started.await();
+      try (var successor = start(worker(ServerFixture::idle))) {
+        worker.close();
+        assertTrue(Duration.ofNanos(System.nanoTime() - stoppedAtNs.get()).toMillis() >= 1000);
+        await(() -> successor.shards().contains(ALICE));
+      }
+    }
+  }
+
   private void assertRestartedAfterBackoff(Worker.Work work) throws InterruptedException {
     var startsNs = new LinkedBlockingQueue<Long>();
     Worker.Work timed =
