@@ -109,18 +109,15 @@ class Java:
     counter = [*java.split(), "-Dsun.net.inetaddr.ttl=1", "Counter"]
 
     @staticmethod
-    def maven(arguments):
-        shell(f'MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=1" mvn --batch-mode {arguments}')
-
-    @classmethod
-    def install_library(cls, directory):
+    def maven(arguments, directory="."):
         for program, package in ("javac", "default-jdk-headless"), ("mvn", "maven"):
             if not shutil.which(program):
                 need(package)
-        cls.maven(f"-f {directory} install -DskipTests")
+        options = 'MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=1"'
+        shell(f"cd {directory}; {options} mvn --batch-mode {arguments}")
 
     def install(self):
-        self.install_library("$LIBRARY_DIR")
+        self.maven("-f $LIBRARY_DIR install -DskipTests")
         shell("cp $LIBRARY_DIR/{src/it/plain/*,Example.java} .")
         self.maven("dependency:copy-dependencies")
         shell(f"javac -Xlint:all -Werror {self.modules} *.java")

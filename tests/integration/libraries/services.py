@@ -5,10 +5,13 @@ there, as a single process or with `exec`. The service reads ROSTER, PORT and RE
 """
 
 import re
+import shlex
+import shutil
 import subprocess
 
 from tests.harness.programs import ROOT
 from tests.integration.libraries import node_readme
+from tests.integration.libraries.projects import Java
 
 SERVICES = {}
 
@@ -43,3 +46,19 @@ def fastify(directory):
     script = "\n".join([*set_up, *build])
     subprocess.run(["bash", "-ec", script], cwd=directory, check=True, timeout=300)
     return start.split()
+
+
+@service
+def spring_boot(directory, version=None):
+    """[version] replaces the README's release of Spring Boot."""
+    section = copy_section("java", "Spring Boot", directory)
+    if version:
+        pom = directory / "pom.xml"
+        pom.write_text(re.sub("(?<=<version>)[^<]+", version, pom.read_text(), count=1))
+    # Maven writes beside the sources, so it gets a copy.
+    library = shutil.copytree(ROOT / "rpc/clients/java", directory / "library")
+    section = section.replace(f"{ROOT}/rpc/clients/java", str(library))
+    for arguments in re.findall("^    mvn (.+)", section, re.M):
+        Java.maven(arguments, directory)
+    [arguments] = re.findall("^    java (.+)", section, re.M)
+    return shlex.split(f"{Java.jvm} {arguments}")

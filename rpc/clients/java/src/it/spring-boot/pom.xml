@@ -1,4 +1,4 @@
-<!-- A Spring Boot application that depends on the installed library. -->
+<!-- A Spring Boot application with the installed starter, and no web server or Actuator. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -12,12 +12,8 @@
   <version>0</version>
   <dependencies>
     <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter</artifactId>
-    </dependency>
-    <dependency>
       <groupId>roster</groupId>
-      <artifactId>roster-client</artifactId>
+      <artifactId>roster-spring-boot-starter</artifactId>
       <version>0.1.0</version>
     </dependency>
   </dependencies>

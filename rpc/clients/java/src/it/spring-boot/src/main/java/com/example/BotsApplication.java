@@ -2,34 +2,25 @@ package com.example;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.logging.Logger;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
-import roster.Client;
 import roster.Shard;
 import roster.Worker;
 
-/** A worker as a bean. Nothing but Spring starts and closes it. */
+/** A worker as a bean. Nothing but the starter starts and closes it. */
 @SpringBootApplication
 public class BotsApplication {
-  @Value("${roster.session:5m}")
-  private Duration sessionTimeout;
-
   /** Makes the work ignore the request to stop, so that the watchdog must kill it. */
   @Value("${bots.hang:false}")
   private boolean hangs;
 
   @Bean
-  Client rosterClient(@Value("${roster.nodes}") String[] nodes) {
-    return Client.create(nodes);
-  }
-
-  @Bean(initMethod = "start")
-  Worker botWorker(Client client) {
-    return Worker.builder(client, "crew")
-        .topics("bots")
-        .sessionTimeout(sessionTimeout)
+  Worker botWorker(Worker.Builder builder) {
+    return builder
+        .onFailure(error -> System.exit(3))
         .syncShards("bots", Duration.ofMinutes(1), () -> List.of("alice"))
         .work(this::work)
         .build();
@@ -43,6 +34,11 @@ public class BotsApplication {
     shard.sleep(Duration.ofDays(1));
     // Only an orderly handover commits this.
     shard.save(shard.offset() + 1);
+    // The shutdown hook of java.util.logging removes the bridge to Spring's log.
+    while (Logger.getLogger("").getHandlers().length > 0) {
+      Thread.sleep(10);
+    }
+    throw new IllegalStateException("the last batch fails");
   }
 
   public static void main(String[] args) {

@@ -1,0 +1,144 @@
+package roster.spring;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.boot.availability.ApplicationAvailability;
+import org.springframework.boot.availability.LivenessState;
+import org.springframework.boot.availability.ReadinessState;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import roster.Client;
+import roster.Shard;
+import roster.Status;
+import roster.Worker;
+import roster.testing.Throwaway;
+
+/** The starter's beans. tests/integration/libraries/test_spring_boot.py tests whole services. */
+class StarterTest {
+  private static final Duration LONG = Duration.ofMinutes(5);
+
+  @AutoClose private final Throwaway node = Throwaway.start();
+
+  static class OneWorker {
+    @Bean
+    Worker worker(Worker.Builder builder) {
+      return builder.work(shard -> shard.sleep(LONG)).build();
+    }
+  }
+
+  /** The work of each worker ends only when both have been told to stop. */
+  static class TwoWorkers {
+    final CountDownLatch started = new CountDownLatch(2);
+    final CountDownLatch stopping = new CountDownLatch(2);
+
+    @Bean
+    Worker first(Worker.Builder builder) {
+      return builder.work(this::work).build();
+    }
+
+    @Bean
+    Worker second(Client client) {
+      return Worker.builder(client, "audit")
+          .topics("bots")
+          .sessionTimeout(LONG)
+          .work(this::work)
+          .build();
+    }
+
+    private void work(Shard shard) throws InterruptedException {
+      started.countDown();
+      shard.sleep(LONG);
+      stopping.countDown();
+      stopping.await();
+    }
+  }
+
+  @BeforeEach
+  void createAlice() {
+    node.client().createShards("bots", List.of("alice"));
+  }
+
+  private ConfigurableApplicationContext run(Class<?> beans, String... arguments) {
+    return new SpringApplicationBuilder(beans, RosterAutoConfiguration.class)
+        .registerShutdownHook(false)
+        .properties(
+            "roster.nodes=" + node.workers(),
+            "roster.worker.group=crew",
+            "roster.worker.topics=bots",
+            "roster.worker.session-timeout=5m")
+        .run(arguments);
+  }
+
+  private static void await(BooleanSupplier condition) throws InterruptedException {
+    while (!condition.getAsBoolean()) {
+      Thread.sleep(20);
+    }
+  }
+
+  @Test
+  void propertiesReachTheCluster() throws InterruptedException {
+    try (var context =
+        run(
+            OneWorker.class,
+            "--roster.worker.name=first",
+            "--roster.worker.address=here:80",
+            "--roster.worker.rack=")) {
+      await(() -> !context.getBean(Worker.class).shards().isEmpty());
+
+      var owner = node.client().owner("crew", "bots/alice").orElseThrow();
+      assertEquals(Optional.of("first"), owner.name());
+      assertEquals(Optional.of("here:80"), owner.address());
+    }
+  }
+
+  @Test
+  void missingGroupIsNamed() {
+    var error =
+        assertThrows(
+            BeanCreationException.class, () -> run(OneWorker.class, "--roster.worker.group="));
+    assertTrue(error.getMessage().contains("roster.worker.group"), error.getMessage());
+  }
+
+  @Test
+  void twoWorkersStopAtTheSameTime() throws Exception {
+    var context = run(TwoWorkers.class);
+    context.getBean(TwoWorkers.class).started.await();
+
+    // Unlike close(), this wait ends with the test's timeout.
+    CompletableFuture.runAsync(context::close).get();
+
+    assertEquals(Optional.empty(), node.client().owner("crew", "bots/alice"));
+    assertEquals(Optional.empty(), node.client().owner("audit", "bots/alice"));
+  }
+
+  @Test
+  void applicationWithoutAServerStartsButIsNotReady() {
+    try (var context = run(OneWorker.class, "--roster.nodes=127.0.0.1:1")) {
+      var availability = context.getBean(ApplicationAvailability.class);
+      assertEquals(ReadinessState.REFUSING_TRAFFIC, availability.getReadinessState());
+      assertEquals(LivenessState.CORRECT, availability.getLivenessState());
+    }
+  }
+
+  @Test
+  void workerThatIsNotStartedDoesNotAffectTheReadiness() {
+    try (var context = run(OneWorker.class, "--roster.auto-startup=false")) {
+      assertEquals(Status.State.CREATED, context.getBean(Worker.class).status().state());
+      var availability = context.getBean(ApplicationAvailability.class);
+      assertEquals(ReadinessState.ACCEPTING_TRAFFIC, availability.getReadinessState());
+    }
+  }
+}
