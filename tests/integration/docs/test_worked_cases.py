@@ -18,7 +18,6 @@ def test_page(page, tmp_path):
         shell.follow(f"docs/{page}")
 
 
-@pytest.mark.parametrize("name", ["consumer.py", "consumer.go"])
-def test_the_guide_to_streams_shows_the_tested_consumer(name):
-    source = (ROOT / "rpc/clients/kinesis" / name).read_text()
+def test_the_guide_to_streams_shows_the_example_in_go():
+    source = (ROOT / "rpc/clients/go/kinesis/example/main.go").read_text()
     assert f"\n{source}```" in (ROOT / "docs/guides/streams.md").read_text()

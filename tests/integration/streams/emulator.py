@@ -1,7 +1,7 @@
 """The Kinesis emulator kinesalite, behind a proxy that adds what only the real service does.
 
 The proxy divides listings and records into small pages, computes MillisBehindLatest, lets shards
-expire, and injects errors. There is one stream.
+expire, throttles, and injects errors. There is one stream.
 """
 
 import base64
@@ -21,6 +21,12 @@ SHARDS_PER_PAGE = 4
 RECORDS_PER_PAGE = 100
 CONTENT_TYPE = "application/x-amz-json-1.1"
 NOT_FOUND = "ResourceNotFoundException"
+THROTTLING_ERRORS = {
+    "DescribeStreamSummary": "LimitExceededException",
+    "ListShards": "LimitExceededException",
+    "GetShardIterator": "ProvisionedThroughputExceededException",
+    "GetRecords": "ProvisionedThroughputExceededException",
+}
 # An interrupted test runs no cleanup, and its consumers would join the next test's group.
 DIE_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL"]
 SERVER = """
@@ -48,7 +54,11 @@ class Emulator(contextlib.AbstractContextManager):
         self.unlisted = set()  # the ids of shards that listings omit
         self.missing = set()  # the ids of shards that cannot be read
         self.errors = []  # the names of the errors for the next calls of GetRecords
+        self.throttled = set()  # the actions that are throttled
+        self.is_hanging = False  # whether GetRecords gets no response
+        self.hanging = 0  # how many calls that has affected
         self.expired_until = 0  # Older iterators have expired.
+        self.calls = collections.Counter()  # the consumers' calls, by action
         self.failed = collections.Counter()  # the consumers' failed calls, by action
         self.process = subprocess.Popen(
             [*DIE_WITH_PARENT, "node", "-e", SERVER],
@@ -57,14 +67,12 @@ class Emulator(contextlib.AbstractContextManager):
             stdout=subprocess.PIPE,
         )
         self.port = int(self.process.stdout.readline())
-        self.proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.proxy.emulator = self
-        self.url = f"http://127.0.0.1:{self.proxy.server_port}"
-        threading.Thread(target=self.proxy.serve_forever, daemon=True).start()
+        self.proxy = Endpoint(self.serve)
+        self.url = self.proxy.url
 
     def __exit__(self, *_):
+        self.is_hanging = False
         with self.proxy, self.process:
-            self.proxy.shutdown()
             self.process.kill()
 
     def call(self, action, **fields):
@@ -121,6 +129,13 @@ class Emulator(contextlib.AbstractContextManager):
         ]
         return dict(zip(texts, self.call("PutRecords", Records=records)["Records"]))
 
+    def put_bytes(self, number, data):
+        """Writes to the shard with this number, and returns the sequence number."""
+        hash_key = self.call("ListShards")["Shards"][number]["HashKeyRange"]["StartingHashKey"]
+        fields = {"PartitionKey": "a", "ExplicitHashKey": hash_key}
+        response = self.call("PutRecord", Data=base64.b64encode(data).decode(), **fields)
+        return response["SequenceNumber"]
+
     def open_shards(self):
         shards = self.call("ListShards")["Shards"]
         return [
@@ -129,21 +144,26 @@ class Emulator(contextlib.AbstractContextManager):
 
     # The proxy. Its iterators are "SHARD_ID TIME ITERATOR".
 
-    def serve(self, action, request):
-        """Returns the status and the body."""
+    def serve(self, action, request, headers):
         handlers = {
             "DescribeStreamSummary": lambda fields: self.call(action, **fields),
             "ListShards": self.list_shards,
             "GetShardIterator": self.get_shard_iterator,
             "GetRecords": self.get_records,
         }
+        if self.is_hanging and action == "GetRecords":
+            self.hanging += 1
+            while self.is_hanging:
+                time.sleep(0.05)
         with self.lock:
+            self.calls[action] += 1
             try:
-                return 200, handlers[action](request)
-            except KinesisError as error:
+                if action in self.throttled:
+                    raise KinesisError(THROTTLING_ERRORS[action])
+                return handlers[action](request)
+            except KinesisError:
                 self.failed[action] += 1
-                status = 500 if str(error) == "InternalFailure" else 400
-                return status, {"__type": str(error), "message": f"{action} has failed"}
+                raise
 
     def list_shards(self, request):
         if "NextToken" in request and "StreamName" in request:
@@ -195,8 +215,23 @@ class Emulator(contextlib.AbstractContextManager):
         return page
 
 
+class Endpoint(http.server.ThreadingHTTPServer):
+    """Speaks Kinesis's protocol. [serve] returns the response, or raises KinesisError."""
+
+    def __init__(self, serve):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.serve = serve
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
 
     def handle(self):
         with contextlib.suppress(ConnectionError):  # The tests kill consumers.
@@ -205,7 +240,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         action = self.headers["X-Amz-Target"].partition(".")[2]
-        status, body = self.server.emulator.serve(action, request)
+        try:
+            status, body = 200, self.server.serve(action, request, self.headers)
+        except KinesisError as error:
+            status = 500 if str(error) == "InternalFailure" else 400
+            body = {"__type": str(error), "message": f"{action} has failed"}
         content = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Type", CONTENT_TYPE)

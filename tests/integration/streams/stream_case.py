@@ -1,4 +1,4 @@
-"""StreamCase runs the consumers of rpc/clients/kinesis, and checks what they process.
+"""StreamCase runs consumers with the Kinesis readers of Python and Go, and checks their records.
 
 A record is "KEY NUMBER", and each key's numbers count from 0. All consumers append to one file,
 which therefore has the order of processing.
@@ -8,6 +8,7 @@ import collections
 import contextlib
 import fcntl
 import functools
+import json
 import os
 import subprocess
 import threading
@@ -15,13 +16,17 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import timing, worker_api
+from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, need, rosterctl
-from tests.integration.streams.emulator import DIE_WITH_PARENT, STREAM, Emulator
+from tests.integration.streams.emulator import DIE_WITH_PARENT, STREAM, Emulator, shard_id
 
-SOURCES = ROOT / "rpc/clients/kinesis"
+GO_MODULE = ROOT / "rpc/clients/go/kinesis"
+PYTHON_PROGRAMS = ROOT / "tests/integration/streams/programs"
 TOOLS = ROOT / ".build/kinesis"
-PYTHON = [TOOLS / "venv/bin/python", SOURCES / "consumer.py"]
-GO = [TOOLS / "consumer"]
+PYTHON = [TOOLS / "venv/bin/python", PYTHON_PROGRAMS / "consumer.py"]
+GO = [TOOLS / "bin/consumer"]
+# aws-kinesis-agg imports six, but does not declare it.
+PYTHON_PACKAGES = ["boto3==1.45.11", "aws-kinesis-agg==1.2.3", "six==1.17.0"]
 GROUP = "billing"
 TOPIC = f"{STREAM}.us-east-1.000000000000"
 KEYS = [f"key{i}" for i in range(24)]
@@ -36,12 +41,32 @@ def install():
     TOOLS.mkdir(parents=True, exist_ok=True)
     with open(TOOLS / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Tests may run in several processes.
-        if not (TOOLS / "node_modules/.bin/kinesalite").exists():
+        if not (TOOLS / "venv/bin/pip").exists():
             need("python3-venv")
             run(["/usr/bin/python3", "-m", "venv", "venv"])
-            run(["venv/bin/pip", "install", "boto3==1.45.11"])
+        run(["venv/bin/pip", "install", "--quiet", *PYTHON_PACKAGES])
+        if not (TOOLS / "node_modules/.bin/kinesalite").exists():
             run("npm install --no-audit --ignore-scripts --prefix . kinesalite@3.3.3".split())
-        run(["go", "build", "-buildvcs=false", "-o", *GO], cwd=SOURCES)
+        run(["go", "build", "-buildvcs=false", "-o", f"{TOOLS}/bin/", "./..."], cwd=GO_MODULE)
+
+
+def environment(url, region="us-east-1"):
+    return {
+        "PYTHONPATH": ROOT / "rpc/clients/python",
+        "PATH": os.environ["PATH"],
+        "AWS_ENDPOINT_URL": url,
+        "AWS_DEFAULT_REGION": region,
+        "AWS_ACCESS_KEY_ID": "test",
+        "AWS_SECRET_ACCESS_KEY": "test",
+        "AWS_MAX_ATTEMPTS": "1",  # Each injected error must reach the reader.
+    }
+
+
+def aggregate(records):
+    """Packs the Records with Amazon's own encoder."""
+    command = [TOOLS / "venv/bin/python", PYTHON_PROGRAMS / "aggregate.py"]
+    texts = [f"{record.key} {record.number}" for record in records]
+    return subprocess.check_output([*command, *texts])
 
 
 class StreamCase(worker_api.Case):
@@ -51,6 +76,8 @@ class StreamCase(worker_api.Case):
         self.kinesis = self.enterContext(Emulator(TOOLS))
         self.kinesis.create(shards)
         self.output = self.cluster.directory / "records"
+        self.log = self.cluster.directory / "consumers.log"
+        self.log.touch()
         self.consumers = []
         self.rounds = 0
         self.written = {}  # the sequence number of each Record
@@ -59,24 +86,19 @@ class StreamCase(worker_api.Case):
         for consumer in self.consumers:
             consumer.kill()
             consumer.wait()
+        print(self.log.read_text())
         super().tearDown()
 
-    def consume(self, program, start="earliest", kinesis=None):
+    def consume(self, program, start="earliest", kinesis=None, **variables):
+        """programs/consumer.py describes the [variables]."""
         kinesis = kinesis or self.kinesis
         nodes = ",".join(map(self.cluster.workers, self.cluster.ids))
-        environment = {
-            "PYTHONPATH": ROOT / "rpc/clients/python",
-            "PATH": os.environ["PATH"],
-            "AWS_ENDPOINT_URL": kinesis.url,
-            "AWS_DEFAULT_REGION": kinesis.region,
-            "AWS_ACCESS_KEY_ID": "test",
-            "AWS_SECRET_ACCESS_KEY": "test",
-            "AWS_MAX_ATTEMPTS": "1",  # Each injected error must reach the consumer.
-        }
-        with open(self.output, "a") as output:
-            command = [*DIE_WITH_PARENT, *program, nodes, GROUP, STREAM, start]
-            self.consumers.append(subprocess.Popen(command, env=environment, stdout=output))
-        return self.consumers[-1]
+        command = [*DIE_WITH_PARENT, *program, nodes, GROUP, STREAM, start]
+        variables = environment(kinesis.url, kinesis.region) | variables
+        with open(self.output, "a") as output, open(self.log, "a") as log:
+            consumer = subprocess.Popen(command, env=variables, stdout=output, stderr=log)
+        self.consumers.append(consumer)
+        return consumer
 
     def stop(self, consumer):
         consumer.terminate()
@@ -98,6 +120,13 @@ class StreamCase(worker_api.Case):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
         result = rosterctl(*arguments, ROSTER_BOOTSTRAP=nodes)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        return result.stdout
+
+    def metric(self, name):
+        return Metrics(self.cluster, 1)(name)
+
+    def time_lags(self):
+        return Metrics(self.cluster, 1).by("roster_partition_time_lag_seconds", "shard")
 
     def shards(self):
         """The topic's live shards, by name."""
@@ -133,6 +162,15 @@ class StreamCase(worker_api.Case):
             self.rounds += 1
         return list(records)
 
+    def write_aggregate(self, shard_number, keys, number):
+        """Returns the records, and their sequence number."""
+        records = [Record(self.name(shard_id(shard_number)), key, number) for key in keys]
+        data = aggregate(records)
+        with self.kinesis.lock:
+            sequence_number = self.kinesis.put_bytes(shard_number, data)
+            self.written = self.written | dict.fromkeys(records, sequence_number)
+        return records, sequence_number
+
     @contextlib.contextmanager
     def writing(self):
         def write_repeatedly():
@@ -148,9 +186,16 @@ class StreamCase(worker_api.Case):
                 has_ended.set()
             writer.result()
 
+    def lines(self):
+        return [json.loads(line) for line in self.output.read_text().split("\n")[:-1]]
+
     def processed(self):
-        lines = self.output.read_text().split("\n")[:-1]
-        return [Record(shard, key, int(number)) for shard, key, number in map(str.split, lines)]
+        records = []
+        for line in self.lines():
+            key, number = bytes.fromhex(line["data"]).decode().split()
+            self.assertEqual(line["key"], key)
+            records.append(Record(line["shard"], key, int(number)))
+        return records
 
     def await_processed(self, records):
         """Also checks that each record was processed under the name of its own shard."""

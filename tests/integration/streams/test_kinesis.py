@@ -1,25 +1,42 @@
-"""The consumers of docs/guides/streams.md, with real nodes and an emulator of Kinesis."""
+"""The Kinesis readers of Python and Go, with real nodes and an emulator of Kinesis."""
 
 import datetime
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
 import time
 
 import pytest
 
 from tests.harness import pages
-from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT
-from tests.integration.streams.emulator import NOT_FOUND, Emulator, shard_id
+from tests.integration.streams.emulator import (
+    NOT_FOUND,
+    STREAM,
+    THROTTLING_ERRORS,
+    Emulator,
+    shard_id,
+)
 from tests.integration.streams.stream_case import (
     GO,
+    GO_MODULE,
     GROUP,
     PYTHON,
     TOOLS,
     TOPIC,
+    Record,
     StreamCase,
+    aggregate,
+    environment,
     install,
 )
 
 pytestmark = pytest.mark.slow
+
+GUIDE = "docs/guides/streams.md"
 
 
 def test_guide(tmp_path):
@@ -27,7 +44,47 @@ def test_guide(tmp_path):
     for folder in TOOLS / "venv", TOOLS / "node_modules":
         (tmp_path / folder.name).symlink_to(folder)
     with pages.Shell(tmp_path, {"SOURCE": ROOT}) as shell:
-        shell.follow("docs/guides/streams.md")
+        shell.follow(GUIDE)
+
+
+def test_the_extra_installs_boto3(tmp_path):
+    install()
+    library = shutil.copytree(ROOT / "rpc/clients/python", tmp_path / "library")
+    pip = [TOOLS / "venv/bin/pip", "install", "--dry-run", "--ignore-installed"]
+    output = subprocess.check_output([*pip, f"{library}[kinesis]"], text=True)
+    assert re.search("Would install.* boto3-", output)
+
+
+def test_the_example_in_go_builds_as_the_guide_says(tmp_path):
+    commands = re.findall("^    (go mod .*)", (ROOT / GUIDE).read_text(), re.M)
+    shutil.copy(GO_MODULE / "example/main.go", tmp_path)
+    script = "\n".join(["go mod init billing", *commands, "go build -buildvcs=false"])
+    variables = {**os.environ, "SOURCE": ROOT}
+    subprocess.run(["bash", "-ec", script], cwd=tmp_path, env=variables, check=True)
+
+
+def test_go_vet():
+    subprocess.run(["go", "vet", "./..."], cwd=GO_MODULE, check=True)
+
+
+def malformed_aggregates(records):
+    """All but the first two have a right checksum, and begin with the intact [records]."""
+    intact = aggregate(records)
+    magic, body = intact[:4], intact[4:-16]
+
+    def with_checksum(message):
+        return magic + message + hashlib.md5(message).digest()
+
+    return {
+        "too short for a checksum": magic + b"\x0a",
+        "a wrong checksum": intact[:-1] + bytes([intact[-1] ^ 1]),
+        "a truncated field": with_checksum(body + b"\x1a\x09\x08"),
+        "an unknown wire type": with_checksum(body + b"\x1f"),
+        "a key index beyond the table": with_checksum(body + b"\x1a\x05\x08\x63\x1a\x01x"),
+        "a record without a key": with_checksum(body + b"\x1a\x03\x1a\x01x"),
+        "a record without data": with_checksum(body + b"\x1a\x02\x08\x00"),
+        "no records": with_checksum(b""),
+    }
 
 
 def next_second():
@@ -73,7 +130,7 @@ class BothConsumers(StreamCase):
         self.check_order()
 
         kinesis.delete()
-        self.until(lambda: kinesis.failed["DescribeStreamSummary"] > 0)
+        self.until(lambda: kinesis.failed["ListShards"] > 0)
         kinesis.create(6)
         with self.writing():
             self.consume(GO)
@@ -140,9 +197,7 @@ class EachConsumer:
         self.check_exactly(in_parent[10:] + self.write())
 
     def test_time_lag(self):
-        def lags():
-            return Metrics(self.cluster, 1).by("roster_partition_time_lag_seconds", "shard")
-
+        lags = self.time_lags
         self.begin_reading(shards=2)
         behind, quiet = self.name(shard_id(0)), self.name(shard_id(1))
         self.kinesis.held = {shard_id(0)}
@@ -150,6 +205,162 @@ class EachConsumer:
         self.until(lambda: lags().get(behind, 0) >= 3 and lags().get(quiet) == 0)
         self.kinesis.held = set()
         self.until(lags, {behind: 0, quiet: 0})
+
+    def test_the_time_lag_grows_during_a_slow_page(self):
+        self.begin_stream(shards=1)
+        self.write_aggregate(0, [f"key{i}" for i in range(1000)], 0)
+        consumer = self.consume(self.program, RECORD_MS="200")
+        self.until(lambda: len(self.lines()) > 0)
+        self.await_growing_time_lag()
+        self.assertEqual(self.kinesis.calls["GetRecords"], 1)
+        self.stop(consumer)
+
+    def await_growing_time_lag(self):
+        def lag():
+            return self.metric("roster_group_time_lag_seconds") or 0
+
+        self.until(lambda: lag() > 0)
+        first = lag()
+        self.until(lambda: lag() >= first + 4)
+
+    def test_throttling_is_reported_and_moves_no_shard(self):
+        self.begin_stream(shards=1)
+        # The SDK retries as in production. The second worker could take the shard.
+        self.consume(self.program, AWS_MAX_ATTEMPTS="3")
+        self.await_processed(self.write())
+        self.consume(self.program, AWS_MAX_ATTEMPTS="3")
+        self.until(lambda: self.kinesis.calls["DescribeStreamSummary"], 2)
+        owners = self.owners()
+
+        self.kinesis.throttled = set(THROTTLING_ERRORS)
+        self.write()
+        self.await_growing_time_lag()
+        self.until(lambda: "Kinesis has throttled" in self.log.read_text())
+
+        # The reader now needs an iterator, which is throttled too.
+        self.kinesis.expired_until = time.time()
+        self.kinesis.throttled.remove("GetRecords")
+        self.until(lambda: self.kinesis.failed["GetShardIterator"] > 0)
+        self.kinesis.throttled = set()
+        self.check_exactly(self.written)
+        self.until(lambda: self.metric("roster_group_time_lag_seconds"), 0)
+        self.assertEqual(self.owners(), owners)
+        self.assertEqual(self.metric("roster_shard_failures_total"), 0)
+
+    def test_a_throttled_start_waits_and_the_stream_is_described_once(self):
+        self.begin_stream(shards=1)
+        self.kinesis.throttled = {"DescribeStreamSummary"}
+        self.consume(self.program)
+        self.until(lambda: self.kinesis.failed["DescribeStreamSummary"] >= 2)
+        self.kinesis.throttled = set()
+        self.await_processed(self.write())
+        self.kinesis.split(0)
+        self.await_processed(self.write())
+        described = self.kinesis.calls - self.kinesis.failed
+        self.assertEqual(described["DescribeStreamSummary"], 1)
+
+    def test_a_hanging_request_does_not_delay_a_shutdown(self):
+        consumer = self.begin_reading(shards=1)
+        self.kinesis.is_hanging = True
+        self.until(lambda: self.kinesis.hanging > 0)
+        self.stop(consumer)
+        # A reader that had waited for the SDK would have logged its timeout.
+        self.assertNotRegex(self.log.read_text(), "(?i)timeout|deadline")
+
+    def test_the_cursor_is_saved_only_after_a_whole_aggregate(self):
+        self.begin_stream(shards=1)
+        first, first_number = self.write_aggregate(0, ["a", "b"], 0)
+        # Lengths and indexes above 127 take two bytes.
+        keys = ["a", "é" * 100, *(f"key{i}" for i in range(200)), "last"]
+        second, second_number = self.write_aggregate(0, keys, 1)
+        failing = self.consume(self.program, FAIL_AT="last 1")
+        self.await_processed(first + second[:-1])
+        self.stop(failing)
+        positions = [(line["sequence_number"], line["index"]) for line in self.lines()[:4]]
+        expected = [(first_number, 0), (first_number, 1), (second_number, 0), (second_number, 1)]
+        self.assertEqual(positions, expected)
+
+        self.output.write_text("")
+        plain = self.write()
+        self.consume(self.program)
+        self.await_processed(plain)
+        self.assertEqual(self.processed(), second + plain)
+
+    def test_a_malformed_aggregate_fails_until_a_seek_skips_it(self):
+        install()
+        malformed = malformed_aggregates([Record("", "lost", 0)])
+        self.begin_stream(shards=len(malformed))
+        numbers = [self.kinesis.put_bytes(i, data) for i, data in enumerate(malformed.values())]
+        following = self.write()
+        self.consume(self.program)
+
+        def unreported():
+            errors = "".join(re.findall(".*malformed.*", self.log.read_text()))
+            return [kind for kind, number in zip(malformed, numbers) if number not in errors]
+
+        self.until(unreported, [])
+        self.assertEqual(self.lines(), [])
+
+        name = self.name(shard_id(0))
+        self.ctl("group", "seek", GROUP, "--cursor", numbers[0], f"{TOPIC}/{name}", "--execute")
+        records = [record for record in following if record.shard == name]
+        self.assertNotEqual(records, [])
+        self.check_exactly(records)
+
+    def test_deaggregation_can_be_turned_off(self):
+        self.begin_stream(shards=1)
+        data = aggregate([Record("", "a", 0)])[:-1]
+        self.kinesis.put_bytes(0, data)
+        self.consume(self.program, RAW="1")
+        self.until(lambda: [line["data"] for line in self.lines()], [data.hex()])
+
+    def test_taking_over_from_kcl(self):
+        def lease(number, checkpoint, sub_sequence_number=0):
+            return {
+                "leaseKey": {"S": shard_id(number)},
+                "checkpoint": {"S": checkpoint},
+                "checkpointSubSequenceNumber": {"N": str(sub_sequence_number)},
+            }
+
+        def write(shard_number, number):
+            return self.write_aggregate(shard_number, ["a", "b", "c"], number)
+
+        self.begin_stream(shards=5)
+        write(0, 0)
+        self.kinesis.split(0)  # into 5 and 6
+        write(5, 0)
+        self.kinesis.split(5)  # into 7 and 8
+        write(7, 0)
+        partly_processed, checkpoint = write(7, 1)
+        unread = partly_processed + write(7, 2)[0] + write(6, 0)[0] + write(8, 0)[0]
+        write(1, 0)
+        self.kinesis.split(1)  # into 9 and 10, which have no leases yet
+        unread += write(9, 0)[0]
+        write(2, 0)
+        start_ms = next_second() * 1000
+        unread += write(2, 1)[0] + write(3, 0)[0] + write(4, 0)[0]
+        leases = [
+            lease(1, "SHARD_END"),
+            lease(2, "AT_TIMESTAMP", start_ms),
+            lease(3, "LATEST"),
+            lease(6, "TRIM_HORIZON"),
+            lease(7, checkpoint, 1),
+            lease(99, "SHARD_END"),  # has expired
+        ]
+
+        blocks = pages.BLOCK.finditer((ROOT / GUIDE).read_text())
+        (script,) = [block["text"] for block in blocks if block["file"] == "from_kcl.py"]
+        offsets = self.cluster.directory / "offsets.json"
+        offsets.write_bytes(
+            subprocess.check_output(
+                [TOOLS / "venv/bin/python", "-c", script, self.cluster.workers(1), STREAM],
+                input=json.dumps({"Items": leases}).encode(),
+                env=environment(self.kinesis.url),
+            )
+        )
+        self.ctl("group", "import", GROUP, str(offsets), "--execute")
+        self.consume(self.program, "latest")
+        self.check_exactly(unread)
 
     def test_passing_errors_neither_finish_a_shard_nor_repeat_a_record(self):
         self.begin_reading(shards=1)
@@ -183,7 +394,9 @@ class EachConsumer:
             self.write()
             self.write()
         self.await_shares(1)
-        self.check_exactly(self.written)
+        # They may be processed under the old shard's name too.
+        self.until(lambda: self.written.keys() - set(self.processed()), set())
+        self.until(lambda: list(self.shards()), [self.name(shard_id(0))])
 
     def test_a_worker_in_the_wrong_region_finishes_nothing(self):
         self.stop(self.begin_reading(shards=2))

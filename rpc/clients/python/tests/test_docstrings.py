@@ -5,10 +5,10 @@ import inspect
 import pytest
 
 import roster
-from roster import probes, testing
+from roster import kinesis, probes, testing
 
 
-@pytest.mark.parametrize("module", [roster, probes, testing])
+@pytest.mark.parametrize("module", [roster, kinesis, probes, testing])
 def test_all_that_is_public_has_a_docstring(module):
     for name in module.__all__:
         public = getattr(module, name)

@@ -1,4 +1,4 @@
-module consumer
+module roster/kinesis
 
 go 1.24
 
@@ -6,6 +6,8 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.49.0
 	github.com/aws/aws-sdk-go-v2/config v1.33.26
 	github.com/aws/aws-sdk-go-v2/service/kinesis v1.58.0
+	github.com/aws/smithy-go v1.28.11
+	google.golang.org/protobuf v1.36.12
 	roster v0.0.0
 )
 
@@ -22,7 +24,6 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/sso v1.39.8 // indirect
 	github.com/aws/aws-sdk-go-v2/service/ssooidc v1.44.8 // indirect
 	github.com/aws/aws-sdk-go-v2/service/sts v1.54.0 // indirect
-	github.com/aws/smithy-go v1.28.11 // indirect
 )
 
-replace roster => ../go
+replace roster => ../

@@ -1,0 +1,61 @@
+// Consumer is for the tests. See tests/integration/streams/programs/consumer.py.
+package main
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"log"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/config"
+
+	"roster"
+	"roster/kinesis"
+	"roster/kinesis/internal/testhttp"
+)
+
+func process(_ context.Context, record kinesis.Record) error {
+	if failAt, isSet := os.LookupEnv("FAIL_AT"); isSet && string(record.Data) == failAt {
+		return errors.New("this record fails")
+	}
+	recordMs, _ := strconv.Atoi(os.Getenv("RECORD_MS")) // 0 if it is not set
+	time.Sleep(time.Duration(recordMs) * time.Millisecond)
+	return json.NewEncoder(os.Stdout).Encode(map[string]any{
+		"shard":           record.Shard.Name(),
+		"key":             record.PartitionKey,
+		"data":            hex.EncodeToString(record.Data),
+		"sequence_number": record.SequenceNumber,
+		"index":           record.SubSequenceNumber,
+	})
+}
+
+func main() {
+	nodes, group, stream, start := os.Args[1], os.Args[2], os.Args[3], os.Args[4]
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	awsConfig, err := config.LoadDefaultConfig(ctx)
+	check(err)
+	awsConfig.HTTPClient = testhttp.Client{}
+	_, isRaw := os.LookupEnv("RAW")
+	options := kinesis.Config{AWS: awsConfig, Stream: stream, DisableDeaggregation: isRaw}
+	reader, err := kinesis.NewReader(ctx, options)
+	check(err)
+	client, err := roster.NewClient(roster.Config{Nodes: strings.Split(nodes, ",")})
+	check(err)
+	worker := reader.Worker(client, group, process)
+	worker.StartPosition = roster.StartPosition(start)
+	check(worker.Run(ctx))
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

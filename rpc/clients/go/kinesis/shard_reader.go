@@ -1,0 +1,178 @@
+package kinesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
+	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+
+	"roster"
+)
+
+const inclusiveCursorPrefix = "at:"
+
+var errShardGone = errors.New("kinesis: the shard no longer exists")
+
+// Read reads a shard of the reader's topic. It is the work of [Reader.Worker]. It returns nil when
+// it has finished the shard, and [roster.ErrShardLost] or the error of ctx when it had to stop.
+// Other errors are those of process or of the SDK, or [ErrMalformedAggregate].
+func (r *Reader) Read(ctx context.Context, shard roster.Shard, process ProcessFunc) error {
+	s := &shardReader{reader: r, shard: shard, process: process, readUntil: time.Now()}
+	if _, err := fmt.Sscanf(shard.Name(), "%d.%s", &s.createdAt, &s.shardID); err != nil {
+		return fmt.Errorf("kinesis: %s is not named after a shard of Kinesis: %w", shard.ID(), err)
+	}
+	if err := s.readToEnd(ctx); err != nil {
+		return err
+	}
+	shard.Finish()
+	return nil
+}
+
+// shardReader is one call of the work.
+type shardReader struct {
+	reader    *Reader
+	shard     roster.Shard
+	process   ProcessFunc
+	createdAt int64
+	shardID   string
+	iterator  *string
+	readUntil time.Time // Records that have arrived since then may be unread.
+}
+
+func (s *shardReader) readToEnd(ctx context.Context) error {
+	for !s.isOfDeletedStream() {
+		page, err := s.nextPage(ctx)
+		if errors.Is(err, errShardGone) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		readAt := time.Now()
+		behind := time.Duration(aws.ToInt64(page.MillisBehindLatest)) * time.Millisecond
+		s.readUntil = readAt.Add(-behind)
+		for _, stored := range page.Records {
+			if err := s.processStored(ctx, stored); err != nil {
+				return err
+			}
+		}
+		s.shard.ReportTimeLag(behind)
+
+		s.iterator = page.NextShardIterator
+		if s.iterator == nil {
+			return nil
+		}
+		pause := s.reader.config.PollInterval - time.Since(readAt)
+		if err := s.shard.Sleep(ctx, max(pause, 0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *shardReader) isOfDeletedStream() bool {
+	return s.createdAt < s.reader.incarnation.Load().createdAt
+}
+
+func (s *shardReader) processStored(ctx context.Context, stored types.Record) error {
+	sequenceNumber := *stored.SequenceNumber
+	arrivalTime := *stored.ApproximateArrivalTimestamp
+	s.shard.ReportTimeLag(time.Since(arrivalTime))
+
+	records := []Record{{PartitionKey: aws.ToString(stored.PartitionKey), Data: stored.Data}}
+	if !s.reader.config.DisableDeaggregation && isAggregate(stored.Data) {
+		var err error
+		if records, err = unpack(stored.Data); err != nil {
+			return fmt.Errorf("%w: %s: %w", ErrMalformedAggregate, sequenceNumber, err)
+		}
+	}
+	for index, record := range records {
+		if !s.shard.IsMine() {
+			return roster.ErrShardLost
+		}
+		record.SequenceNumber = sequenceNumber
+		record.SubSequenceNumber = index
+		record.ArrivalTime = arrivalTime
+		record.Shard = s.shard
+		if err := s.process(ctx, record); err != nil {
+			return err
+		}
+		s.shard.ReportTimeLag(time.Since(arrivalTime))
+	}
+	return s.shard.SaveCursor(sequenceNumber)
+}
+
+// nextPage waits while Kinesis throttles. A failure would move the shard, which cannot help.
+func (s *shardReader) nextPage(ctx context.Context) (*sdk.GetRecordsOutput, error) {
+	throttling := newThrottling(s.reader.config.Logger.With("shard", s.shard.ID()))
+	for {
+		page, err := s.fetch(ctx)
+		if errors.As(err, new(*types.ResourceNotFoundException)) {
+			err = s.explainNotFound(ctx, err)
+		}
+		if !isThrottled(err) {
+			return page, err
+		}
+		s.shard.ReportTimeLag(time.Since(s.readUntil))
+		if err := s.shard.Sleep(ctx, throttling.nextDelay(err)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// explainNotFound returns errShardGone only if the stream exists, and does not list the shard.
+func (s *shardReader) explainNotFound(ctx context.Context, notFound error) error {
+	specs, err := s.reader.ListShards(ctx)
+	if err != nil {
+		return err
+	}
+	isThisShard := func(spec roster.ShardSpec) bool { return spec.Name == s.shard.Name() }
+	if slices.ContainsFunc(specs, isThisShard) {
+		return notFound
+	}
+	return errShardGone
+}
+
+func (s *shardReader) fetch(ctx context.Context) (*sdk.GetRecordsOutput, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	api := s.reader.api
+	if s.iterator != nil {
+		page, err := api.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: s.iterator})
+		if !errors.As(err, new(*types.ExpiredIteratorException)) {
+			return page, err
+		}
+	}
+	response, err := api.GetShardIterator(ctx, s.iteratorRequest())
+	if err != nil {
+		return nil, err
+	}
+	s.iterator = response.ShardIterator
+	return api.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: s.iterator})
+}
+
+func (s *shardReader) iteratorRequest() *sdk.GetShardIteratorInput {
+	request := &sdk.GetShardIteratorInput{StreamName: &s.reader.config.Stream, ShardId: &s.shardID}
+	sequenceNumber, isInclusive := strings.CutPrefix(s.shard.Cursor(), inclusiveCursorPrefix)
+	startTime := s.shard.StartTime()
+	switch {
+	case isInclusive:
+		request.ShardIteratorType = types.ShardIteratorTypeAtSequenceNumber
+		request.StartingSequenceNumber = &sequenceNumber
+	case sequenceNumber != "":
+		request.ShardIteratorType = types.ShardIteratorTypeAfterSequenceNumber
+		request.StartingSequenceNumber = &sequenceNumber
+	case !startTime.IsZero():
+		request.ShardIteratorType = types.ShardIteratorTypeAtTimestamp
+		request.Timestamp = &startTime
+	default:
+		request.ShardIteratorType = types.ShardIteratorTypeTrimHorizon
+	}
+	return request
+}

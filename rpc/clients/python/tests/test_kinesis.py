@@ -1,0 +1,60 @@
+"""What needs no boto3. The reader's other tests are in tests/integration/streams."""
+
+import datetime
+import sys
+
+import pytest
+
+from roster import kinesis
+from roster.testing import FakeShard
+
+CREATED = datetime.datetime.fromtimestamp(7)
+
+
+class EndedStream:
+    """A client of Kinesis, whose only shard has one record."""
+
+    def describe_stream_summary(self, **_):
+        summary = {"StreamARN": "arn:aws:kinesis:r:1:stream/s", "StreamCreationTimestamp": CREATED}
+        return {"StreamDescriptionSummary": summary}
+
+    def list_shards(self, **_):
+        numbers = {"StartingSequenceNumber": "1"}
+        return {"Shards": [{"ShardId": "a", "SequenceNumberRange": numbers}]}
+
+    def get_shard_iterator(self, **_):
+        return {"ShardIterator": "i"}
+
+    def get_records(self, **_):
+        record = {
+            "SequenceNumber": "2",
+            "ApproximateArrivalTimestamp": CREATED,
+            "PartitionKey": "k",
+            "Data": b"d",
+        }
+        return {"Records": [record], "MillisBehindLatest": 0}
+
+
+def test_a_fake_shard_can_be_read():
+    shard = FakeShard("s.r.1/7.a")
+    records = []
+    kinesis.Reader("s", kinesis_client=EndedStream()).read(shard, records.append)
+    assert records == [kinesis.Record(b"d", "k", "2", 0, 7.0, shard)]
+    assert (shard.cursor, shard.is_finished) == ("2", True)
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_a_coroutine_does_not_count_as_processed():
+    async def process(record):
+        pass
+
+    shard = FakeShard("s.r.1/7.a")
+    with pytest.raises(TypeError, match="asynchronous"):
+        kinesis.Reader("s", kinesis_client=EndedStream()).read(shard, process)
+    assert shard.saves == []
+
+
+def test_the_error_without_boto3_names_the_extra(monkeypatch):
+    monkeypatch.setitem(sys.modules, "boto3", None)
+    with pytest.raises(ImportError, match=r"roster-client\[kinesis\]"):
+        kinesis.Reader("s")
