@@ -46,6 +46,7 @@ func TestAProxys200CreatesAndListsNothing(t *testing.T) {
 
 func TestOwnersAreLookedUpAndWatched(t *testing.T) {
 	node, worker := start(t)
+	worker.Address = "here:80"
 	stop := run(t, worker)
 	until(func() bool { return len(worker.Shards()) == 2 })
 	owner, err := node.Client.Owner(background, group, "bots/alice")

@@ -2,6 +2,7 @@
 //
 // A [Client] creates shards and looks up their owners. A [Worker] joins a group, and calls a
 // function with each [Shard] that its process owns. A [Router] sends calls to the owners.
+// [ListenAndServe] runs workers together with an HTTP server.
 // The package [roster/rostertest] has a fake shard and a real server for tests.
 //
 // # The watchdog

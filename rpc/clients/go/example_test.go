@@ -14,7 +14,7 @@ import (
 	"roster/rostertest"
 )
 
-// This worker has a shard for each tenant, serves probes, and hands its shards over on SIGTERM.
+// This worker has a shard for each tenant, serves probes and metrics, and hands over on SIGTERM.
 func ExampleWorker() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -41,8 +41,8 @@ func ExampleWorker() {
 			}
 		},
 	}
-	go func() { log.Fatal(http.ListenAndServe(":8080", worker.HealthHandler())) }()
-	if err := worker.Run(ctx); err != nil {
+	server := &http.Server{Addr: ":8080", Handler: worker.HealthHandler()}
+	if err := roster.ListenAndServe(ctx, server, worker); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -26,7 +26,14 @@ func (m *member) stopLostShards() {
 			revoked = append(revoked, id)
 		}
 	}
-	m.announce("revoked", revoked, m.OnRevoked)
+	m.noteReleased(revoked)
+}
+
+func (m *member) noteReleased(ids []string) {
+	if len(ids) > 0 {
+		m.lingerUntil = now() + lingerTime
+	}
+	m.announce("revoked", ids, m.OnRevoked)
 }
 
 func (m *member) startIdleShards() {

@@ -85,7 +85,6 @@ func newWorker(client *roster.Client) *roster.Worker {
 		Group:          group,
 		Topics:         []string{"bots"},
 		Work:           idle,
-		Address:        "here:80",
 		SessionTimeout: 5 * time.Minute,
 		Capacity:       2,
 	}

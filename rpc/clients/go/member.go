@@ -107,11 +107,16 @@ func (m *member) runSession(ctx context.Context) error {
 	m.stopAllWork()
 	m.commitLastOffsets()
 	m.stopTimers()
-	m.announce("revoked", sortedKeys(m.shards), m.OnRevoked)
+	m.noteReleased(sortedKeys(m.shards))
 	clear(m.shards)
 	m.Unlock()
 
+	// The cluster may learn of the last releases only from the deletion, so they count from there.
+	hasJustReleased := now() < m.lingerUntil
 	m.watchdog.close(max(backoff, m.leaseEnd-now()))
+	if hasJustReleased {
+		m.lingerUntil = now() + lingerTime
+	}
 	m.closeWarmups()
 	m.log.Info("left")
 	return err

@@ -81,6 +81,20 @@ func TestARefusalAppliesOnlyToWhatItsHeartbeatHasCarried(t *testing.T) {
 	}
 }
 
+func TestOnlyAWorkerWithAnAddressAndARecentReleaseLingers(t *testing.T) {
+	m, s := working(never)
+	m.Address = "here:80"
+	m.noteReleased(nil)
+	if m.lingerLeft() > 0 {
+		t.Error("it lingers without a release")
+	}
+	m.noteReleased([]string{s.id})
+	m.Address = ""
+	if m.lingerLeft() > 0 {
+		t.Error("it lingers without an address")
+	}
+}
+
 func TestThePortIs9095UnlessOneIsNamed(t *testing.T) {
 	urls := strings.Join(*clientOf("a", "https://b/", "[::1]", "[::1]:80/").nodes.Load(), " ")
 	if urls != "http://a:9095 https://b:9095 http://[::1]:9095 http://[::1]:80" {

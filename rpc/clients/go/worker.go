@@ -11,6 +11,11 @@ import (
 // PinnedOnly is the Capacity of a worker that gets only pinned shards: the protocol's capacity 0.
 const PinnedOnly = -1
 
+// lingerTime is how long a worker with an Address outlasts its last release. Routers learn of the
+// new owner a moment after the handover. Until then their calls must be rejected by a handler: one
+// that arrives while the port closes is reset, and callers cannot know whether it had an effect.
+const lingerTime = time.Second
+
 // StartPosition says where a group starts in a topic that is new to it.
 type StartPosition string
 
@@ -37,7 +42,8 @@ type Worker struct {
 	// Work runs in a goroutine for each shard that this process owns.
 	Work WorkFunc
 
-	// Address is what owner lookups return.
+	// Address is what owner lookups return. With an address, Run returns no earlier than a second
+	// after it has released its last shard, so that routers stop calling before the port closes.
 	Address string
 
 	// Name identifies the worker across restarts.
@@ -97,11 +103,14 @@ type Worker struct {
 	lastError     atomic.Pointer[error]
 	maxTextBytes  atomic.Pointer[int] // the cluster's limit, once it is known
 	lastCallback  chan struct{}       // closed when all callbacks so far have returned
+	lingerUntil   time.Duration       // lingerTime after the last release
 	formerCluster string              // the last cluster on which the group had offsets
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It retries through outages.
 // It fails if the worker's settings or first credentials are rejected, or with [ErrNameTaken].
+//
+// In a program with an HTTP server, call [ListenAndServe] instead.
 func (w *Worker) Run(ctx context.Context) error {
 	if !w.isRunning.CompareAndSwap(false, true) {
 		return errors.New("roster: the worker is already running")
@@ -125,7 +134,17 @@ func (w *Worker) Run(ctx context.Context) error {
 	if w.lastCallback != nil {
 		<-w.lastCallback
 	}
+	if err == nil {
+		time.Sleep(w.lingerLeft())
+	}
 	return err
+}
+
+func (w *Worker) lingerLeft() time.Duration {
+	if w.Address == "" {
+		return 0
+	}
+	return max(0, w.lingerUntil-now())
 }
 
 // validate checks what the cluster cannot.
