@@ -62,3 +62,11 @@ def spring_boot(directory, version=None):
         Java.maven(arguments, directory)
     [arguments] = re.findall("^    java (.+)", section, re.M)
     return shlex.split(f"{Java.jvm} {arguments}")
+
+
+@service
+def net_http(directory):
+    section = copy_section("go", "net/http", directory)
+    *build, start = re.search(r"\n\n((?:    .+\n)+)\n", section)[1].splitlines()
+    subprocess.run(["bash", "-ec", "\n".join(build)], cwd=directory, check=True, timeout=300)
+    return start.split()

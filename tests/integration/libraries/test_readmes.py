@@ -52,6 +52,7 @@ def run_first_commands(page, directory):
 def test_worked_case_of_go(address, tmp_path):
     page = (ROOT / "rpc/clients/go/README.md").read_text()
     page = re.sub("/?PATH/TO", str(ROOT), page).replace("127.0.0.1:9095", address)
+    page = page.split("\n## net/http\n")[0]  # Go's later programs have tests of their own.
     for name, code in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", page, re.S):
         (tmp_path / name).write_text(code)
     run_first_commands(page, tmp_path)
@@ -64,3 +65,58 @@ def test_worked_case_of_java(address, tmp_path):
     library = shutil.copytree(ROOT / "rpc/clients/java", tmp_path / "java")
     page = (library / "README.md").read_text()
     run_first_commands(page.replace("127.0.0.1:9095", address), library)
+
+
+# It prints what a strict registry serves for two workers, and then what their own handlers serve.
+GO_REGISTRY = """
+package main
+
+import (
+    "fmt"
+    "net/http"
+    "net/http/httptest"
+
+    "github.com/prometheus/client_golang/prometheus"
+    "github.com/prometheus/client_golang/prometheus/promhttp"
+
+    "roster"
+)
+
+func scrape(handler http.Handler) string {
+    response := httptest.NewRecorder()
+    handler.ServeHTTP(response, httptest.NewRequest("GET", "/metrics", nil))
+    return response.Body.String()
+}
+
+func main() {
+    first := &roster.Worker{Group: "crew"}
+    second := &roster.Worker{Group: `the "night" crew`}
+    registry := prometheus.NewPedanticRegistry()
+    registry.MustRegister(collector(first), collector(second))
+    fmt.Println(scrape(promhttp.HandlerFor(registry, promhttp.HandlerOpts{})))
+    fmt.Print(scrape(first.HealthHandler()), scrape(second.HealthHandler()))
+}
+"""
+
+
+def test_two_go_workers_share_a_registry(tmp_path):
+    library = ROOT / "rpc/clients/go"
+    page = (library / "README.md").read_text()
+    (tmp_path / "metrics.go").write_text(
+        re.search("`metrics.go`:\n\n```go\n(.*?)```", page, re.S)[1]
+    )
+    (tmp_path / "main.go").write_text(GO_REGISTRY)
+    commands = f"""
+        go mod init service
+        go mod edit -require roster@v0.0.0 -replace roster={library}
+        go get github.com/prometheus/client_golang@v1.25.0
+        go mod tidy
+        go run .
+    """
+    output = subprocess.check_output(
+        ["bash", "-ec", commands], cwd=tmp_path, text=True, timeout=TIMEOUT_S
+    )
+
+    from_registry, from_handlers = output.split("\n\n")
+    assert 'roster_work_shards{group="crew"} 0' in from_registry
+    assert set(from_registry.splitlines()) == set(from_handlers.splitlines())
