@@ -182,7 +182,7 @@ BUGS = [
         "connect",
         "has retried",
         TRANSPORT,
-        "conn.close()\n        self.idle = {}",
+        "conn.close()\n        self.discard_connections()",
         "idle[node] = conn",
     ),
     ("token", "join", "the new token", CREDENTIALS, "os.fspath(", "os.path.realpath("),

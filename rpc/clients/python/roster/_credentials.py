@@ -13,6 +13,7 @@ from concurrent import futures
 from pathlib import Path
 from typing import Union
 
+from . import _forks
 from ._runtime import spawn
 
 File = Union[str, "os.PathLike[str]", None]
@@ -51,6 +52,11 @@ class Credentials:
         self.settings = settings
         self.provider = provider
         self.latest_call: ProviderCall | None = None
+        _forks.reset_in_forks(self, Credentials.forget_call)
+
+    def forget_call(self) -> None:
+        """A fork lacks the thread that would end it."""
+        self.latest_call = None
 
     @classmethod
     def resolve(cls, token: str | Callable[[], str] | None, **arguments: File) -> Credentials:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import os
 import selectors
@@ -13,6 +14,10 @@ from ._runtime import spawn
 LOOKUP_WAIT_S = 0.2  # After this, the previous addresses are used.
 ATTEMPT_DELAY_S = 0.1
 MAX_ATTEMPTS = 10
+
+# The first lookup would import this codec in the background. A fork at that moment would inherit
+# the import's lock, and hang in its own first lookup.
+codecs.lookup("idna")
 
 
 class Dialer:

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import functools
 import math
+import os
 from collections.abc import Iterator
 from concurrent import futures
 from typing import TYPE_CHECKING
@@ -37,7 +38,9 @@ class OwnedShard(BaseShard):
         position = Position(start["offset"], start["text"], timestamp)
         super().__init__(shard_id, start["owner_epoch"], position)
         self.member = member
+        self.pid = os.getpid()
         self.revoked: futures.Future[None] = futures.Future()
+        self.is_revoked = False  # Unlike the future it has no lock, which a fork could inherit.
         self.was_paused = False  # during the running call, which a new lease does not resume
         self.is_finished = False
         self.load: float | None = None
@@ -66,6 +69,7 @@ class OwnedShard(BaseShard):
         return self.may_run()
 
     def save(self, offset: int, text: str = "", *, timestamp: float | None = None) -> None:
+        self.check_process()
         self.called_at = now()
         member = self.member
         position = checked_position(offset, text, timestamp, member.max_text_bytes)
@@ -80,10 +84,12 @@ class OwnedShard(BaseShard):
                 self.fail_commit(self.saved_seq)
 
     def save_cursor(self, cursor: str, *, timestamp: float | None = None) -> None:
+        self.check_process()
         with self.member.changed:  # Two threads must not save their cursors under one offset.
             super().save_cursor(cursor, timestamp=timestamp)
 
     def finish(self) -> None:
+        self.check_process()
         self.called_at = now()
         # With the lock, a new lease is not seen before `was_paused`.
         with self.member.changed:
@@ -108,6 +114,14 @@ class OwnedShard(BaseShard):
 
     # ---- For the library ----
 
+    def check_process(self) -> None:
+        """No heartbeat reads a fork's copy, and the locks of that copy may be held for good."""
+        if os.getpid() != self.pid:
+            raise RuntimeError(
+                f"{self.id} belongs to process {self.pid}, and cannot be used in a fork of it; "
+                "return the result to the work function, and save it there"
+            )
+
     def reset_activity(self) -> None:
         self.called_at = 0.0  # 0 until this attempt of the work has called a method
         self.is_routed = False
@@ -124,12 +138,13 @@ class OwnedShard(BaseShard):
             self.waits.pop()
 
     def may_run(self) -> bool:
-        if self.revoked.done() or self.was_paused or self.is_finished:
+        if self.is_revoked or self.was_paused or self.is_finished:
             return False
         return now() < self.member.stop_at
 
     def revoke(self) -> None:
-        if not self.revoked.done():
+        if not self.is_revoked:
+            self.is_revoked = True
             self.revoked.set_result(None)
 
     def is_uncommitted(self) -> bool:
@@ -166,6 +181,7 @@ class ThreadShard(OwnedShard, Shard):
         return super().is_mine()
 
     def sleep(self, seconds: float) -> bool:
+        self.check_process()
         until = now() + seconds
         self.has_slept = True
         with self.waiting():
@@ -174,6 +190,7 @@ class ThreadShard(OwnedShard, Shard):
         return self.is_mine()
 
     def flush(self) -> None:
+        self.check_process()
         seq = self.saved_seq
         self.member.wakeup()
         with self.waiting():
@@ -184,6 +201,7 @@ class ThreadShard(OwnedShard, Shard):
 
 class TaskShard(OwnedShard, AsyncShard):
     async def sleep(self, seconds: float) -> bool:
+        self.check_process()
         until = now() + seconds
         self.has_slept = True
         with self.waiting():
@@ -194,6 +212,7 @@ class TaskShard(OwnedShard, AsyncShard):
         return self.is_mine()
 
     async def flush(self) -> None:
+        self.check_process()
         seq = self.saved_seq
         self.member.wakeup()
         with self.waiting():

@@ -6,10 +6,10 @@ a heartbeat is being sent or its response is due. The pause is proportional to t
 thread has used, so I/O-bound work keeps its pace while a node is slow.
 """
 
-import os
 import threading
 import time
 
+from . import _forks
 from ._runtime import now
 
 ROUND_TRIP_S = 0.02
@@ -20,7 +20,11 @@ class Priority:
         self.due_at = 0.0  # From then on, the heartbeat needs the GIL.
         self.sent = threading.Condition()
         self.thread = threading.local()
-        self.pid = os.getpid()
+        _forks.reset_in_forks(self, Priority.replace_lock)
+
+    def replace_lock(self) -> None:
+        """A fork may have inherited it while it was held."""
+        self.sent = threading.Condition()
 
     def claim(self) -> None:
         self.due_at = 0
@@ -36,8 +40,6 @@ class Priority:
         self.thread.cpu_s = cpu_s
         if now() < self.due_at:
             return
-        if os.getpid() != self.pid:
-            return  # A fork may have inherited the lock while it was held.
 
         # Together, the threads leave the GIL free for about half of the time.
         pause_s = 2 * used_s * (threads - 1)

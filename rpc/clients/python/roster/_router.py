@@ -10,6 +10,7 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, TypeVar
 
+from . import _forks
 from ._errors import NotOwnerError, RequestError
 from ._runtime import log, spawn
 
@@ -25,14 +26,18 @@ class Router:
     """Sends calls to the owners of shards. Get one from `Client.router`.
 
     It caches the owners with a watch, until `close` or the end of a `with` block. Threads and tasks
-    may share it.
+    may share it. In a fork, its first call starts a new watch.
     """
 
     def __init__(self, client: Client, group: str) -> None:
+        self._client = client
+        self._group = group
         self._owners: dict[str, Owner] = {}
         self._error: RequestError | None = None
         self._closed = threading.Event()
-        spawn("router", lambda: self._watch(client, group))
+        self._watching = threading.Lock()  # It is held for good by whoever starts the watch.
+        self._ensure_watch()
+        _forks.reset_in_forks(self, Router._forget_watch)
 
     def call(self, shard_id: str, send: Callable[[Owner], T], *, timeout: float = 10) -> T:
         """Calls a shard's owner. Retries while there is none, or `send` raises `NotOwnerError`.
@@ -80,20 +85,33 @@ class Router:
         self.close()
 
     def _owner(self, shard_id: str) -> Owner | None:
-        return None if self._closed.is_set() else self._owners.get(shard_id)
+        if self._closed.is_set():
+            return None
+        self._ensure_watch()
+        return self._owners.get(shard_id)
+
+    def _ensure_watch(self) -> None:
+        if self._watching.acquire(blocking=False):
+            spawn("router", self._watch)
+
+    def _forget_watch(self) -> None:
+        """A fork lacks the thread of the watch, which may have held the lock of `_closed`."""
+        self._watching = threading.Lock()
+        if not self._closed.is_set():
+            self._closed = threading.Event()
 
     def _check_deadline(self, shard_id: str, deadline: float) -> None:
         if self._closed.is_set() or time.monotonic() >= deadline:
             raise NotOwnerError(f"no owner of {shard_id} accepted the call") from self._error
 
-    def _watch(self, client: Client, group: str) -> None:
+    def _watch(self) -> None:
         while not self._closed.is_set():
             try:
-                for owners in client.watch(group, self._closed):
+                for owners in self._client.watch(self._group, self._closed):
                     self._owners = owners
                     self._error = None
             except RequestError as error:
-                log.warning("the watch of the group %s was rejected: %s", group, error)
+                log.warning("the watch of the group %s was rejected: %s", self._group, error)
                 self._error = error
                 self._closed.wait(WATCH_BACKOFF_S)
 

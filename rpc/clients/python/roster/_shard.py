@@ -22,7 +22,10 @@ class Position:
 
 
 class BaseShard(abc.ABC):
-    """What `Shard` and `AsyncShard` have in common. Any thread may use it."""
+    """What `Shard` and `AsyncShard` have in common.
+
+    Any thread may use it. In a forked process, the methods that save or wait raise `RuntimeError`.
+    """
 
     id: str
     """The topic and the name, as in `"bots/alice"`."""

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from http import HTTPStatus
 from typing import Any, NamedTuple
 
+from . import _forks
 from ._credentials import Credentials, CredentialsError
 from ._dialer import Dialer
 from ._errors import RequestError
@@ -45,6 +46,11 @@ class Transport:
         self.idle: dict[str, http.client.HTTPConnection] = {}
         self.dialers: dict[str, Dialer] = {}
         self.failures = 0  # consecutive ones
+        # Two processes that shared a connection would read each other's responses.
+        _forks.reset_in_forks(self, Transport.discard_connections)
+
+    def discard_connections(self) -> None:
+        self.idle = {}
 
     def call(
         self,
@@ -113,7 +119,7 @@ class Transport:
 
         if conn:
             conn.close()
-        self.idle = {}  # Behind one address, a new connection may reach another node.
+        self.discard_connections()  # Behind one address, a new connection may reach another node.
         self.demote(node, address, leader)
         self.back_off(failure)
         return Response(HTTPStatus.SERVICE_UNAVAILABLE, {"message": failure})

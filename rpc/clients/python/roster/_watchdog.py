@@ -15,12 +15,11 @@ import json
 import os
 import select
 import signal
-import subprocess
 import sys
 import threading
 from pathlib import Path
 
-from . import _children
+from . import _children, _forks
 from ._credentials import Credentials
 from ._errors import RequestError
 from ._runtime import log, now
@@ -29,16 +28,6 @@ from ._transport import Json, Transport
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import main; main()"
 POLL_S = 0.1  # Timeouts stop during suspend, so the watchdog polls the clock.
-pipes: set[int] = set()  # the open write ends
-
-
-def close_pipes() -> None:
-    """A fork that kept a pipe open would hide the worker's crash."""
-    while pipes:
-        os.close(pipes.pop())
-
-
-os.register_at_fork(after_in_child=close_pipes)
 
 
 class Watchdog(threading.Thread):
@@ -49,18 +38,12 @@ class Watchdog(threading.Thread):
         self.tag = _children.tag_descendants()
         self.is_closed = False
         self.sent: Json = {}
-        # Unlike a file object, a bare descriptor is not closed before the process has ended.
-        reading, self.pipe = os.pipe()
-        pipes.add(self.pipe)
-        self.process = subprocess.Popen(
+        self.process, self.pipe = _forks.start_process(
             [sys.executable, "-I", "-S", "-c", PROGRAM, str(os.getpid()), str(self.tag), ROOT],
-            stdin=reading,
-            stdout=subprocess.PIPE,
             start_new_session=True,
             # The member id is a secret, and other users can read the arguments of a process.
             env={**os.environ, "ROSTER_LEAVE_PATH": leave_path},
         )
-        os.close(reading)
         _children.set_tag(self.process.pid, _children.UNTAGGED)
         assert self.process.stdout is not None
         greeting = self.process.stdout.readline()
@@ -92,8 +75,7 @@ class Watchdog(threading.Thread):
     def close(self, wait_s: float) -> None:
         self.is_closed = True
         self.update(has_left=True)
-        pipes.remove(self.pipe)
-        os.close(self.pipe)
+        _forks.close_input(self.pipe)
         self.join(wait_s)
 
 

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from functools import partial
 from typing import Literal, Union
 
-from . import _signals
+from . import _children, _signals
 from ._client import Client
 from ._events import Events, ShardsCallback, WarmupCallback
 from ._execution import is_async
@@ -156,6 +156,7 @@ class Worker:
         if self._thread:
             raise RuntimeError("a worker runs only once")
         self._started_pid = os.getpid()
+        _children.tag_descendants()  # The caller may fork before the watchdog has started.
         # A thread object from before a fork would count as ended, even once it is started.
         self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
         self._thread.start()

@@ -16,6 +16,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, NamedTuple
 
+from . import _forks
 from ._runtime import spawn
 from ._status import Metric
 from ._worker import Worker
@@ -50,6 +51,8 @@ def start_http_server(worker: Worker, port: int, host: str = "") -> ThreadingHTT
             self.wfile.write(body)
 
     server = _Server(host, port, Handler)
+    # A fork would keep the port bound, and never accept a connection.
+    _forks.reset_in_forks(server, lambda copy: copy.socket.close())
     spawn("probes", server.serve_forever)
     return server
 

@@ -11,10 +11,11 @@ def test_work_counts():
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import os
-import subprocess
 
+from . import _forks
 from ._client import Client
 from ._errors import OffsetRejectedError, ShardLostError
 from ._shard import (
@@ -193,12 +194,13 @@ class Throwaway:
     def __init__(self, rosterd: str | os.PathLike[str] | None = None) -> None:
         program = rosterd or os.environ.get("ROSTERD") or "rosterd"
         # The node exits when its standard input is closed, so it cannot outlive this process.
-        self._process = subprocess.Popen(
-            [program, "--throwaway"], stdin=subprocess.PIPE, stdout=subprocess.PIPE
-        )
+        self._process, write_end = _forks.start_process([program, "--throwaway"])
+        self._resources = contextlib.ExitStack()
+        self._resources.callback(_forks.close_input, write_end)
         assert self._process.stdout is not None
         line = self._process.stdout.readline()
         if not line:
+            self._resources.close()
             self._process.communicate()
             raise RuntimeError(f"{program} exited with status {self._process.returncode}")
         addresses = json.loads(line)
@@ -217,6 +219,7 @@ class Throwaway:
 
     def close(self) -> None:
         """Stops the node, and waits until it has exited."""
+        self._resources.close()
         self._process.terminate()
         self._process.communicate()
 
