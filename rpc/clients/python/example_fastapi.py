@@ -1,8 +1,6 @@
 """A worker inside a web server: ROSTER=127.0.0.1:9095 uvicorn example_fastapi:app"""
 
-import contextlib
 import os
-from collections.abc import AsyncIterator
 
 from fastapi import FastAPI
 
@@ -25,12 +23,5 @@ async def list_bots() -> list[str]:
 client = roster.Client(os.environ.get("ROSTER", "127.0.0.1:9095"))
 worker = roster.Worker(client, "crew", ["bots"], work, sync_shards={"bots": list_bots})
 
-
-@contextlib.asynccontextmanager
-async def lifespan(_app: FastAPI) -> AsyncIterator[None]:
-    async with worker:
-        yield
-
-
-app = FastAPI(lifespan=lifespan)
-app.mount("/health", probes.make_asgi_app(worker))  # /health/readyz and /health/livez
+app = FastAPI(lifespan=worker.lifespan)  # hands over before the port closes
+app.mount("/health", probes.make_asgi_app(worker))  # /health/readyz, /livez and /metrics

@@ -13,6 +13,11 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Iterator
+from types import FrameType
+from typing import Optional, Union
+
+Handler = Callable[[int, Optional[FrameType]], object]
+Handlers = dict[int, Union[Handler, int, None]]
 
 SIGNALS = signal.SIGTERM, signal.SIGINT
 is_handling = threading.Event()
@@ -20,20 +25,28 @@ is_in_work = contextvars.ContextVar("roster.is_in_work", default=False)
 forking = threading.local()
 
 
-@contextlib.contextmanager
-def handled_by(stop: Callable[[], None]) -> Iterator[None]:
+def can_handle() -> bool:
+    """A handler that a server has installed in C could be neither called nor restored."""
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    return is_main_thread and None not in map(signal.getsignal, SIGNALS)
+
+
+def call_outside_handler(function: Callable[[], None]) -> None:
     # Under gevent a handler interrupts any greenlet, so it must not block, as Thread.start() does.
-    previous = {
-        number: signal.signal(number, lambda *_: _thread.start_new_thread(stop, ()))
-        for number in SIGNALS
-    }
+    _thread.start_new_thread(function, ())
+
+
+@contextlib.contextmanager
+def handled_by(handler: Handler) -> Iterator[Handlers]:
+    """Yields the previous handlers, and restores them afterwards."""
+    previous: Handlers = {number: signal.signal(number, handler) for number in SIGNALS}
     is_handling.set()
     try:
-        yield
+        yield previous
     finally:
         is_handling.clear()
-        for number, handler in previous.items():
-            signal.signal(number, handler)
+        for number in SIGNALS:
+            signal.signal(number, previous[number])
 
 
 def before_fork() -> None:

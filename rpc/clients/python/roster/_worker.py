@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
+import contextlib
 import dataclasses
 import os
 import random
 import threading
 import time
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from functools import partial
 from typing import Literal, Union
 
@@ -16,6 +18,7 @@ from . import _children, _signals
 from ._client import Client
 from ._events import Events, ShardsCallback, WarmupCallback
 from ._execution import is_async
+from ._hosting import host
 from ._member import BACKOFF_S, MAX_BACKOFF_S, Config, History, Member
 from ._runtime import log, now, spawn, to_ms
 from ._shard import AsyncShard, BaseShard, Shard
@@ -31,7 +34,8 @@ LINGER_S = 1  # Routers learn of a handover within this time.
 class Worker:
     """Calls `work(shard)` for each shard that this process owns.
 
-    Start it once: with `run`, or in the background with `with`, `async with` or `start`.
+    Start it with `run`, in a web server with `lifespan` or `start_in_server`, or in the background
+    with `with`, `async with` or `start`. After it has ended, it may be started again.
     It runs only in the process that starts it. In a fork it counts as stopped, and logs a warning.
 
     `work` must return soon after `shard.is_mine()` has become false. If it still runs when the
@@ -146,20 +150,62 @@ class Worker:
         Raises:
             RequestError: The cluster has rejected the worker, or another one has taken its name.
         """
-        with _signals.handled_by(self.stop), self:
+        with _signals.handled_by(lambda *_: _signals.call_outside_handler(self.stop)), self:
             while self._thread and self._thread.is_alive():
                 # A signal that another thread gets does not wake this one.
                 self._thread.join(SIGNAL_POLL_S)
 
     def start(self) -> None:
-        """Works in the background until `close`. It installs no signal handler."""
-        if self._thread:
-            raise RuntimeError("a worker runs only once")
-        self._started_pid = os.getpid()
-        _children.tag_descendants()  # The caller may fork before the watchdog has started.
-        # A thread object from before a fork would count as ended, even once it is started.
-        self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
-        self._thread.start()
+        """Works in the background until `close`. It installs no signal handler.
+
+        Raises:
+            RuntimeError: The worker is running.
+        """
+        self._prepare_start()
+        self._start(loop=None)
+
+    @contextlib.asynccontextmanager
+    async def lifespan(self, _app: object = None, /) -> AsyncIterator[None]:
+        """Works while an ASGI server runs, and hands over before the server closes its port.
+
+        Pass it as `FastAPI(lifespan=worker.lifespan)`. In a lifespan of your own, enter it after
+        the resources that the work needs: `async with pool, worker.lifespan():`.
+
+        SIGTERM and SIGINT stop all such workers of the process, and reach the server when these
+        have ended. A further SIGINT cuts the drain short. If a worker ends with an error, the
+        server is shut down in the same way.
+
+        If the block ends without a signal, the worker hands over without a drain. Outside the main
+        thread, as under `TestClient`, signals are left alone.
+
+        Raises:
+            RequestError: At the end of the block, if the worker had ended with this error.
+        """
+        self._prepare_start()
+        with host.attach(self):
+            self._start(asyncio.get_running_loop())
+            try:
+                yield
+            finally:
+                self._leave()  # The port is closed, so a drain would only keep callers waiting.
+                await asyncio.to_thread(self.close)
+
+    def start_in_server(self) -> None:
+        """Like `lifespan`, for a WSGI server. It returns at once, and works until the process ends.
+
+        Call it after the server has installed its signal handlers. Gunicorn has done so when it
+        loads the application, unless it has `--preload`, and when it calls `post_worker_init`.
+
+        Raises:
+            RuntimeError: The worker is running.
+        """
+        self._prepare_start()
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(host.attach(self))
+            self._start(loop=None)
+            stack.callback(self.close)
+            stack.callback(self._leave)
+            atexit.register(stack.pop_all().close)
 
     def stop(self) -> None:
         """Begins to hand all shards over and to leave. It does not wait."""
@@ -246,13 +292,40 @@ class Worker:
         self.close()
 
     async def __aenter__(self) -> Worker:
-        self._events.loop = asyncio.get_running_loop()
-        self.start()
+        self._prepare_start()
+        self._start(asyncio.get_running_loop())
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self.stop()  # The work may occupy all threads of the executor until it is stopped.
         await asyncio.to_thread(self.close)
+
+    def _prepare_start(self) -> None:
+        """Forgets an earlier run, except for its counters. Each test of an application has one."""
+        if self._thread is None:
+            return
+        if self._thread.is_alive() or self._started_pid != os.getpid():
+            raise RuntimeError(f"the worker is already running, in process {self._started_pid}")
+        self._history = History(
+            unsynced_topics=set(self._synced_topics), counters=self._history.counters
+        )
+        self._member = self._new_member()
+        self._stopping = threading.Event()  # The earlier run's syncs may still look at theirs.
+        self._error = None
+
+    def _start(self, loop: asyncio.AbstractEventLoop | None) -> None:
+        self._events.loop = loop
+        self._started_pid = os.getpid()
+        _children.tag_descendants()  # The caller may fork before the watchdog has started.
+        # A thread object from before a fork would count as ended, even once it is started.
+        self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
+        self._thread.start()
+
+    def _leave(self) -> None:
+        """Like stop(), but without a drain. It also ends one that has begun."""
+        if not self._warn_if_forked():
+            self._stopping.set()
+            self._member.leave()
 
     def _warn_if_forked(self) -> bool:
         """Returns whether this is a fork's copy, which is stale and whose locks may be held."""
@@ -263,7 +336,7 @@ class Worker:
             self._warned_pid = pid
             log.warning(
                 "the worker was started in process %d and works there, so the forked process %d"
-                " can neither check nor stop it. Create and start it after the fork;"
+                " can neither check nor stop it. Start it after the fork;"
                 " with Gunicorn, remove --preload or use the hook post_worker_init",
                 self._started_pid,
                 pid,
@@ -286,10 +359,13 @@ class Worker:
         return Member(self._client._transport, self._config, self._events, self._history)
 
     def _run(self) -> None:
-        if is_async(self._config.work) and not self._events.loop:
-            asyncio.run(self._run_with_own_loop())
-        else:
-            self._run_sessions()
+        try:
+            if is_async(self._config.work) and not self._events.loop:
+                asyncio.run(self._run_with_own_loop())
+            else:
+                self._run_sessions()
+        finally:
+            host.on_end(self, has_failed=self._error is not None)
 
     async def _run_with_own_loop(self) -> None:
         loop = asyncio.get_running_loop()
@@ -312,7 +388,9 @@ class Worker:
         try:
             # Nothing waits for these threads, so a hung database delays no handover.
             for topic, list_names in self._synced_topics.items():
-                spawn(f"sync-{topic}", partial(self._keep_synced, topic, list_names))
+                spawn(
+                    f"sync-{topic}", partial(self._keep_synced, topic, list_names, self._stopping)
+                )
             is_rejoin = False
             while not self._stopping.is_set():
                 try:
@@ -338,13 +416,13 @@ class Worker:
         if "address" in self._config.join_fields and owned_at is not None:
             time.sleep(max(owned_at + LINGER_S - now(), 0))
 
-    def _keep_synced(self, topic: str, list_names: ListNames) -> None:
+    def _keep_synced(self, topic: str, list_names: ListNames, stopping: threading.Event) -> None:
         backoff_s = BACKOFF_S
-        while not self._stopping.is_set():
+        while not stopping.is_set():
             try:
                 self._client.sync_shards(topic, lambda: self._events.result_of(list_names))
             except Exception as error:
-                if self._stopping.is_set():
+                if stopping.is_set():
                     return  # The application may have closed its database or event loop.
                 log.exception("could not sync the shards of %s", topic)
                 self._history.last_error = error
@@ -356,4 +434,4 @@ class Worker:
                 backoff_s = BACKOFF_S
             self._history.unsynced_topics.discard(topic)
             # The jitter spreads the rounds of workers that have started together.
-            self._stopping.wait(delay_s * random.uniform(0.9, 1.1))
+            stopping.wait(delay_s * random.uniform(0.9, 1.1))

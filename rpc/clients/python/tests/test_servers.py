@@ -1,0 +1,211 @@
+"""Workers inside Uvicorn, Gunicorn and FastAPI's test client, and the order of their shutdown."""
+
+import contextlib
+import http.client
+import os
+import signal
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from fastapi import FastAPI
+from fastapi.testclient import TestClient
+from support import GROUP, LONG_S, idle, new_worker, readme_file, wait_until
+
+import roster
+from roster import probes
+
+UVICORN = ["uvicorn", f"--app-dir={Path(__file__).parent}", "hosted:app"]
+GUNICORN = ["gunicorn", f"--graceful-timeout={LONG_S}", "site_app:app"]
+
+
+class Server:
+    """A server's process. The test keeps no copy of its listening socket."""
+
+    def __init__(self, command, environment):
+        with socket.create_server(("127.0.0.1", 0)) as listener, open("server.log", "w") as log:
+            self.address = listener.getsockname()
+            option = "--fd=" if command[0] == "uvicorn" else "--bind=fd://"
+            self.process = subprocess.Popen(
+                [sys.executable, "-m", *command, f"{option}{listener.fileno()}"],
+                pass_fds=[listener.fileno()],
+                env={**os.environ, **environment},
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
+
+    def get(self, path):
+        with contextlib.closing(http.client.HTTPConnection(*self.address, timeout=LONG_S)) as conn:
+            conn.request("GET", path)
+            response = conn.getresponse()
+            return response.status, response.read().decode()
+
+    def await_exit(self):
+        """Returns the server's output."""
+        self.process.wait(LONG_S)
+        return Path("server.log").read_text()
+
+    def kill(self):
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        print(self.await_exit())
+
+
+@pytest.fixture
+def serve(node, request, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def start(command, **environment):
+        server = Server(command, {"ROSTER": node.workers, "HOME": str(tmp_path), **environment})
+        request.addfinalizer(server.kill)
+        return server
+
+    return start
+
+
+def members(client, group):
+    return {owner.member for owner in next(client.watch(group)).values()}
+
+
+def is_draining(node, group):
+    with contextlib.closing(http.client.HTTPConnection(node.admin)) as conn:
+        conn.request("GET", f"/v1/groups/{group}")
+        return b'"draining"' in conn.getresponse().read()
+
+
+def successor(client, group, **options):
+    return roster.Worker(client, group, ["bots"], idle, session_timeout=LONG_S, **options)
+
+
+@pytest.mark.parametrize("processes", [1, 2])
+def test_uvicorn_serves_until_all_workers_have_handed_over(node, client, serve, processes):
+    server = serve([*UVICORN, f"--workers={processes}"])
+    wait_until(lambda: len(members(client, "crew")) == len(members(client, "guests")) == processes)
+
+    # Like a service manager, this signals all processes. The second signal must change nothing.
+    os.killpg(server.process.pid, signal.SIGTERM)
+    wait_until(lambda: is_draining(node, "crew") and is_draining(node, "guests"))
+    os.killpg(server.process.pid, signal.SIGTERM)
+    assert server.get("/states") == (200, '["active","active"]')
+
+    with successor(client, "crew"):
+        wait_until(lambda: server.get("/states") == (200, '["stopped","active"]'))
+        with successor(client, "guests"):
+            assert server.await_exit().count("the resources are closed") == processes
+
+
+def test_a_second_ctrl_c_ends_the_drain_in_order(node, client, serve):
+    server = serve(UVICORN)
+    wait_until(lambda: members(client, "crew"))
+    server.process.send_signal(signal.SIGINT)
+    wait_until(lambda: is_draining(node, "crew"))
+    server.process.send_signal(signal.SIGINT)
+    assert "Application shutdown complete" in server.await_exit()
+    wait_until(lambda: not members(client, "crew"))
+
+
+def test_a_failed_worker_shuts_the_server_down_after_the_other_has_drained(node, client, serve):
+    server = serve(UVICORN, NAME="only")
+    wait_until(lambda: members(client, "crew") and members(client, "guests"))
+    with successor(client, "crew", name="only"):
+        wait_until(lambda: is_draining(node, "guests"))
+        assert server.get("/states") == (200, '["failed","active"]')
+        with successor(client, "guests"):
+            output = server.await_exit()
+    assert "FENCED_INSTANCE_ID" in output
+    assert "the resources are closed" in output
+
+
+def test_a_server_that_cannot_bind_its_port_keeps_no_shard(node, client):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        command = [sys.executable, "-m", *UVICORN, f"--port={taken.getsockname()[1]}"]
+        status = subprocess.call(
+            command, env={**os.environ, "ROSTER": node.workers}, timeout=LONG_S
+        )
+    assert status != 0
+    wait_until(lambda: not members(client, "crew"))
+
+
+def test_each_test_client_starts_the_worker_and_stops_it_without_a_drain(client):
+    async def work(shard):
+        await shard.sleep(3600)
+
+    worker = new_worker(client, work, drain_timeout=3600)
+    app = FastAPI(lifespan=worker.lifespan)
+    app.mount("/roster", probes.make_asgi_app(worker))
+    for starts in 2, 4:
+        with TestClient(app) as browser:
+            wait_until(lambda: len(worker.shards()) == 2)
+            assert browser.get("/roster/readyz").status_code == 200
+            with pytest.raises(RuntimeError, match="already running"):
+                worker.start()
+        assert (worker.status().state, worker.status().starts) == ("stopped", starts)
+        wait_until(lambda: not members(client, GROUP))
+
+
+def test_a_test_client_needs_no_roster():
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        worker = new_worker(roster.Client(f"127.0.0.1:{unused.getsockname()[1]}"))
+        with TestClient(FastAPI(lifespan=worker.lifespan)):
+            assert worker.status().state == "joining"
+
+
+def write_flask_readme(call="worker.start_in_server()"):
+    """The drain and the session last so long that no stall of the machine ends them."""
+    code = readme_file("site_app.py").replace("worker.start_in_server()", call)
+    code = code.replace("drain_timeout=60", f"drain_timeout=3600, session_timeout={LONG_S}")
+    Path("site_app.py").write_text(code)
+    Path("bots.py").write_text(readme_file("bots.py"))
+
+
+@pytest.mark.parametrize("option", ["--workers=1", "--worker-class=gevent", "--preload"])
+def test_gunicorn_serves_until_the_worker_has_handed_over(node, client, serve, option):
+    if option == "--preload":
+        write_flask_readme(call="")
+        Path("gunicorn.conf.py").write_text(readme_file("gunicorn.conf.py"))
+    else:
+        write_flask_readme()
+    server = serve([*GUNICORN, option])
+    wait_until(lambda: members(client, "crew"))
+
+    server.process.terminate()
+    wait_until(lambda: is_draining(node, "crew"))
+    assert server.get("/roster/readyz") == (200, "active\n")
+    with successor(client, "crew"):
+        assert "Traceback" not in server.await_exit()
+    assert server.process.returncode == 0
+
+
+def test_a_worker_that_gunicorn_has_preloaded_works_in_the_master(client, serve):
+    write_flask_readme()
+    server = serve([*GUNICORN, "--preload", "--workers=4"])
+    wait_until(lambda: members(client, "crew"))
+    assert server.get("/roster/readyz") == (503, "stopped\n")
+    server.process.terminate()
+    output = server.await_exit()
+    assert "remove --preload" in output
+    assert "Traceback" not in output
+
+
+def test_without_a_servers_handler_sigterm_ends_the_process_after_the_handover(node, client):
+    program = """
+import signal, sys, time, roster
+
+def work(shard):
+    signal.raise_signal(signal.SIGTERM)
+    shard.sleep(3600)
+    print("stopped", flush=True)
+
+client = roster.Client(sys.argv[1])
+roster.Worker(client, "crew", ["bots"], work, session_timeout=300).start_in_server()
+while True:
+    time.sleep(0.01)
+"""
+    command = [sys.executable, "-c", program, node.workers]
+    ended = subprocess.run(command, stdout=subprocess.PIPE, timeout=LONG_S)
+    assert ended.returncode == -signal.SIGTERM
+    assert b"stopped" in ended.stdout
