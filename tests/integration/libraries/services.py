@@ -9,7 +9,7 @@ import shlex
 import shutil
 import subprocess
 
-from tests.harness.programs import ROOT
+from tests.harness.programs import ROOT, need
 from tests.integration.libraries import node_readme
 from tests.integration.libraries.projects import Java
 
@@ -70,3 +70,19 @@ def net_http(directory):
     *build, start = re.search(r"\n\n((?:    .+\n)+)\n", section)[1].splitlines()
     subprocess.run(["bash", "-ec", "\n".join(build)], cwd=directory, check=True, timeout=300)
     return start.split()
+
+
+@service
+def fastapi(directory):
+    need("python3-venv")
+    section = copy_section("python", "FastAPI", directory)
+    [packages] = re.findall(r"^    pip install (.*)", section, re.M)
+    [start] = re.findall(r"^    (uvicorn .*)", section, re.M)
+    shutil.copytree(ROOT / "rpc/clients/python", directory / "library")  # pip builds in place
+    (directory / "versions.txt").write_text("fastapi==0.169.1\nuvicorn==0.58.0\nredis==8.2.1\n")
+    for command in (
+        "/usr/bin/python3 -m venv venv",
+        f"venv/bin/pip install --constraint versions.txt ./library {packages}",
+    ):
+        subprocess.run(command.split(), cwd=directory, check=True, timeout=300)
+    return ["bash", "-c", f"exec venv/bin/{start} --no-access-log"]
