@@ -28,6 +28,8 @@ async def lifespan(_app):
     try:
         async with workers[0].lifespan(), workers[1].lifespan():
             yield
+            held = sum(worker.status().shards for worker in workers)
+            print(f"the port is closed, with {held} shards", flush=True)
     finally:
         print("the resources are closed", flush=True)
 

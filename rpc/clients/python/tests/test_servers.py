@@ -80,21 +80,33 @@ def successor(client, group, **options):
     return roster.Worker(client, group, ["bots"], idle, session_timeout=LONG_S, **options)
 
 
-@pytest.mark.parametrize("processes", [1, 2])
-def test_uvicorn_serves_until_all_workers_have_handed_over(node, client, serve, processes):
-    server = serve([*UVICORN, f"--workers={processes}"])
-    wait_until(lambda: len(members(client, "crew")) == len(members(client, "guests")) == processes)
+def test_uvicorn_serves_until_all_workers_have_handed_over(node, client, serve):
+    server = serve(UVICORN)
+    wait_until(lambda: members(client, "crew") and members(client, "guests"))
 
-    # Like a service manager, this signals all processes. The second signal must change nothing.
-    os.killpg(server.process.pid, signal.SIGTERM)
+    server.process.terminate()
     wait_until(lambda: is_draining(node, "crew") and is_draining(node, "guests"))
-    os.killpg(server.process.pid, signal.SIGTERM)
+    server.process.terminate()  # This one must change nothing.
     assert server.get("/states") == (200, '["active","active"]')
 
     with successor(client, "crew"):
         wait_until(lambda: server.get("/states") == (200, '["stopped","active"]'))
         with successor(client, "guests"):
-            assert server.await_exit().count("the resources are closed") == processes
+            assert server.await_exit().count("the resources are closed") == 1
+
+
+def test_each_process_of_uvicorn_hands_over_before_it_closes_the_port(node, client, serve):
+    server = serve([*UVICORN, "--workers=2"])
+    wait_until(lambda: len(members(client, "crew")) == len(members(client, "guests")) == 2)
+
+    # A service manager signals all processes, so each gets a second signal from Uvicorn's parent.
+    os.killpg(server.process.pid, signal.SIGTERM)
+    wait_until(lambda: "Terminated child process" in Path("server.log").read_text())
+    wait_until(lambda: is_draining(node, "crew") and is_draining(node, "guests"))
+    with successor(client, "crew"), successor(client, "guests"):
+        output = server.await_exit()
+    assert output.count("the port is closed, with 0 shards") == 2
+    assert output.count("the resources are closed") == 2
 
 
 def test_a_second_ctrl_c_ends_the_drain_in_order(node, client, serve):
