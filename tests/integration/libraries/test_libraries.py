@@ -104,7 +104,7 @@ def test_watchdog_holds_no_file_of_the_worker(project, tmp_path):
 def test_conformance(project):
     short = "slow", "lossy", "nodes", "stalled", "resolver", "virtual", "pooled", "token", "ready"
     short += ("rebuilt", "cursor", "timed", "behind", "ended", "reopened", "refused", "listing")
-    short += ("careless", "returned", "early")
+    short += ("careless", "returned", "early", "progress", "metrics")
     only = [f"--scenario={name}" for name in short if not IS_FULL]
     command = [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True)

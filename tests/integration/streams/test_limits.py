@@ -20,9 +20,7 @@ from tests.integration.streams.stream_case import PYTHON_PROGRAMS, TOOLS, enviro
 pytestmark = pytest.mark.slow
 
 PROCESSES = 200
-STARTS_PER_SECOND = (
-    20  # With more, some wait for their turn. test_kinesis.py tests that.
-)
+STARTS_PER_SECOND = 20  # With more, some wait for their turn. test_kinesis.py tests that.
 SPLIT_AT_S = 15
 END_S = 21
 

@@ -89,7 +89,7 @@ class BaseShard(abc.ABC):
 
         **A save says that everything before it is done.** If several threads or tasks work on one
         shard, save only the finished prefix: the position up to which all records are done.
-        Otherwise the next owner skips a slow record after a crash. The guide on records shows how.
+        Otherwise the next owner skips a slow record after a crash. docs/guides/records.md shows how.
 
         Args:
             offset: From 0 to 2**63 - 1. The cluster rejects one below the stored offset.
@@ -107,7 +107,7 @@ class BaseShard(abc.ABC):
         """Like `save`, for a stream whose positions are not integers. It raises the offset by one.
 
         **It says that this record and all before it are done.** As with `save`, concurrent threads
-        or tasks must save only the finished prefix. The guide on records shows how.
+        or tasks must save only the finished prefix.
 
         Args:
             cursor: The stream's own position, such as the last processed sequence number.
