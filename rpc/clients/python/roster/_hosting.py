@@ -54,6 +54,9 @@ class Host:
             self.previous = self.handlers.enter_context(_signals.handled_by(self.on_signal))
         self.attached.add(worker)
         self.running.add(worker)
+        if self.deferred is not None:
+            # The signal came while the application was starting. It waits for this worker too.
+            worker.stop()
         try:
             yield
         finally:

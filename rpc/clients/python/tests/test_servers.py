@@ -221,3 +221,30 @@ while True:
     ended = subprocess.run(command, stdout=subprocess.PIPE, timeout=LONG_S)
     assert ended.returncode == -signal.SIGTERM
     assert b"stopped" in ended.stdout
+
+
+def test_a_worker_that_starts_after_sigterm_does_not_keep_the_process_alive(node, client):
+    program = """
+import signal, sys, time, roster
+
+def start(group):
+    worker = roster.Worker(
+        roster.Client(sys.argv[1]), group, ["bots"], lambda shard: shard.sleep(3600),
+        session_timeout=300, drain_timeout=3600,
+    )
+    worker.start_in_server()
+    return worker
+
+first = start("crew")
+while not first.shards():
+    time.sleep(0.01)
+signal.raise_signal(signal.SIGTERM)
+print(start("guests").status().state, flush=True)
+signal.raise_signal(signal.SIGINT)  # ends the drain of the first
+while True:
+    time.sleep(0.01)
+"""
+    command = [sys.executable, "-c", program, node.workers]
+    ended = subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=LONG_S)
+    assert ended.stdout.strip() in ("leaving", "stopped")
+    assert ended.returncode == -signal.SIGTERM
