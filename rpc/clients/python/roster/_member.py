@@ -489,6 +489,7 @@ class Member:
         if execution.has_recovered():
             self.history.has_succeeded = True
             self.clear_failures(execution.shard)
+            execution.shard.rejected_finishes = 0
 
     def delay_restart(self, shard: OwnedShard) -> None:
         backoff_s = BACKOFF_S * 2 ** max(shard.failures - 1, 0)

@@ -23,6 +23,12 @@ def idle(shard):
     shard.sleep(3600)
 
 
+def save_rejected_offset(shard):
+    """As if the cluster's limit had been lowered since the join."""
+    with shard.member.changed, mock.patch.object(shard.member, "max_text_bytes", 5000):
+        shard.save(shard.offset, "x" * 5000)
+
+
 def new_worker(client, work=idle, topic="bots", **options):
     """By default its session is so long that a stall of the machine does not end it."""
     options.setdefault("session_timeout", LONG_S)

@@ -8,7 +8,7 @@ import threading
 from unittest import mock
 
 import pytest
-from support import GROUP, LONG_S, Holder, idle, new_worker, wait_until
+from support import GROUP, LONG_S, Holder, idle, new_worker, save_rejected_offset, wait_until
 
 import roster
 from roster._runtime import now
@@ -35,12 +35,6 @@ def test_a_flushed_position_outlasts_the_session(node, holder):
     node.expire(node.client.owner(GROUP, shard.id).member)
     shard = holder.take("alice")
     assert (shard.offset, shard.text, shard.timestamp) == (7, TEXT, 1700000000.123)
-
-
-def save_rejected_offset(shard):
-    """As if the cluster's limit had been lowered since the join."""
-    with shard.member.changed, mock.patch.object(shard.member, "max_text_bytes", 5000):
-        shard.save(shard.offset, "x" * 5000)
 
 
 def test_a_rejected_offset_fails_only_its_flush(holder, caplog):

@@ -1,11 +1,12 @@
 """What ends a run of failures. The tests move the clock that times a call of the work."""
 
 import itertools
+import queue
 import threading
 from unittest import mock
 
 import pytest
-from support import heartbeats, idle, new_worker, spy_on_requests, wait_until
+from support import heartbeats, idle, new_worker, save_rejected_offset, spy_on_requests, wait_until
 
 from roster import _execution
 
@@ -65,3 +66,20 @@ def test_the_next_heartbeat_reports_the_recovery_of_running_work(node, clock):
         wait_until(lambda: counts)
         assert counts == [0]
         assert worker.status().shards_failing == 0
+
+
+def test_progress_ends_a_run_of_rejected_finishes(client, clock):
+    client.create_shards("stream", ["a"])
+    calls = itertools.count(1)
+    counts = queue.Queue()
+
+    def work(shard):
+        counts.put(shard.failures)
+        if next(calls) == 2:
+            shard.save(shard.offset + 1)
+            clock.return_value += 5
+        save_rejected_offset(shard)
+        shard.finish()
+
+    with new_worker(client, work, topic="stream"):
+        assert [counts.get() for _ in range(3)] == [0, 1, 1]
