@@ -173,7 +173,7 @@ class Worker:
 
         SIGTERM and SIGINT stop all such workers of the process, and reach the server when these
         have ended. A further SIGINT cuts the drain short. If a worker ends with an error, the
-        server is shut down in the same way.
+        server in this process is shut down in the same way.
 
         If the block ends without a signal, the worker hands over without a drain. Outside the main
         thread, as under `TestClient`, signals are left alone.
