@@ -167,8 +167,16 @@ func TestAWorkerWithAnAddressOutlastsItsDeletionByASecond(t *testing.T) {
 	worker.Address = "here:80"
 	stop := run(t, worker)
 	until(func() bool { return len(worker.Shards()) == 1 })
+	stoppedAt := make(chan time.Time)
+	go func() {
+		until(func() bool { return worker.Status().State == roster.StateStopped })
+		stoppedAt <- time.Now()
+	}()
 	stop()
 	if lingered := time.Since(*deletedAt.Load()); lingered < time.Second {
 		t.Errorf("Run has returned after %v", lingered)
+	}
+	if lingered := (<-stoppedAt).Sub(*deletedAt.Load()); lingered < time.Second {
+		t.Errorf("the worker counts as stopped after %v", lingered)
 	}
 }

@@ -134,9 +134,6 @@ func (w *Worker) Run(ctx context.Context) error {
 	if w.lastCallback != nil {
 		<-w.lastCallback
 	}
-	if err == nil {
-		time.Sleep(w.lingerLeft())
-	}
 	return err
 }
 
@@ -195,6 +192,7 @@ func (w *Worker) runSessions(ctx context.Context) error {
 		hasJoined = true
 		sleep(ctx.Done(), backoff)
 	}
+	time.Sleep(w.lingerLeft())
 	return nil
 }
 
