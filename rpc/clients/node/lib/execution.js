@@ -84,7 +84,7 @@ class Execution {
       // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.
       events.warn(fields, `the work reports a lost shard, but still owns ${shard.id}`);
     }
-    if (shard.failures.hasRunLong()) {
+    if (shard.failures.hasRecovered()) {
       events.hasSucceeded = true;
     }
     const backoffMs = shard.failures.ended(failure, { isFinished: shard.isFinished });

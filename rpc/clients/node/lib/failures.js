@@ -38,20 +38,20 @@ class Failures {
 
   // Whether the current call ends a run of failures. Progress alone does not: work that saves once
   // and then fails at once must still back off, and move to another worker.
-  hasRunLong() {
+  hasRecovered() {
     const requiredMs = this.#hasProgressed ? PROGRESS_MS : RECOVERY_MS;
     return now() - this.#startedAt >= requiredMs;
   }
 
   isFailing() {
-    return this.#report?.count > 0 && !this.hasRunLong();
+    return this.#report?.count > 0 && !this.hasRecovered();
   }
 
   // `error` is undefined if the work has returned. Returns the back-off in milliseconds.
   ended(error, { isFinished = false } = {}) {
     // A finish may still be rejected, and repeated rejections must add up.
     const hasSucceeded = error === undefined && !isFinished;
-    if (hasSucceeded || this.hasRunLong()) {
+    if (hasSucceeded || this.hasRecovered()) {
       this.#reset();
     }
     this.#startedAt = Infinity;
@@ -68,7 +68,7 @@ class Failures {
 
   // Returns what the next heartbeat reports, if anything.
   report(hasRoom) {
-    if (this.#report && this.hasRunLong()) {
+    if (this.#report && this.hasRecovered()) {
       this.#reset();
     }
     this.#sent = hasRoom ? this.#report : undefined;

@@ -105,7 +105,7 @@ class OwnedShard {
     const { events, latest } = this.#member;
     this.#ackedSeq = seq ?? this.#ackedSeq;
     this.failures.acknowledged();
-    if (this.failures.hasRunLong()) {
+    if (this.failures.hasRecovered()) {
       events.hasSucceeded = true;
     }
     if (!refusal) {
