@@ -89,7 +89,7 @@ class BaseShard(abc.ABC):
 
         **A save says that everything before it is done.** If several threads or tasks work on one
         shard, save only the finished prefix: the position up to which all records are done.
-        Otherwise the next owner skips a slow record after a crash. docs/guides/records.md shows how.
+        Otherwise the next owner skips a slow record after a crash. See docs/guides/records.md.
 
         Args:
             offset: From 0 to 2**63 - 1. The cluster rejects one below the stored offset.
