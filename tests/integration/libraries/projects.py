@@ -32,7 +32,8 @@ class Python:
             "venv/bin/python -I -c 'import roster.probes, roster.testing'",
             "venv/bin/pip install mypy==2.5.0 ruff==0.17.8 twine==7.0.0 pytest==8.4.2"
             " fastapi==0.169.1 uvicorn==0.58.0 gevent==26.9.0 confluent-kafka==2.16.2"
-            " prometheus-client==0.27.0 httpx2==2.18.4 flask==3.1.3 gunicorn==27.0.1",
+            " prometheus-client==0.27.0 httpx2==2.18.4 flask==3.1.3 gunicorn==27.0.1"
+            " hypercorn==0.18.0",
             "cp $LIBRARY_DIR/example*.py .",
         )
 

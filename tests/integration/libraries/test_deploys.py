@@ -7,6 +7,7 @@ import collections
 import contextlib
 import http.client
 import os
+import signal
 import socket
 import subprocess
 import threading
@@ -27,6 +28,11 @@ pytestmark = pytest.mark.slow
 GROUP, TOPIC, NAMES = "crew", "users", ["alice", "bob", "carol", "dave"]
 CALL_INTERVAL_S = 0.005
 START_S = 20 * timing.TIMEOUT_FACTOR  # a JVM on a busy machine
+ORDERLY_STATUSES = (
+    0,
+    -signal.SIGTERM,
+    128 + signal.SIGTERM,
+)  # Uvicorn and the JVM pass the signal on
 
 Service = collections.namedtuple("Service", "name directory command")
 
@@ -161,13 +167,13 @@ def test_a_rolling_deploy_fails_no_call_and_no_work(service):
             second = deployment.start()
             deployment.await_members(2)
             first.terminate()
-            first.wait(START_S)
+            assert first.wait(START_S) in ORDERLY_STATUSES
 
             # Without a successor, the draining instance still needs its port and its Redis.
             second.terminate()
             deployment.await_work()
             deployment.start()
-            second.wait(START_S)
+            assert second.wait(START_S) in ORDERLY_STATUSES
             deployment.await_work()
 
         print(f"{service.name}: {sum(caller.successes for caller in callers)} calls")

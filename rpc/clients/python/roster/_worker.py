@@ -175,8 +175,9 @@ class Worker:
         have ended. A further SIGINT cuts the drain short. If a worker ends with an error, the
         server in this process is shut down in the same way.
 
-        If the block ends without a signal, the worker hands over without a drain. Outside the main
-        thread, as under `TestClient`, signals are left alone.
+        If the server stops first, as Hypercorn and Granian do, the worker hands over without a
+        drain, and logs a warning. Outside the main thread, as under `TestClient`, signals are left
+        alone.
 
         Raises:
             RequestError: At the end of the block, if the worker had ended with this error.
@@ -187,7 +188,7 @@ class Worker:
             try:
                 yield
             finally:
-                self._leave()  # The port is closed, so a drain would only keep callers waiting.
+                self._leave_after_server()
                 await asyncio.to_thread(self.close)
 
     def start_in_server(self) -> None:
@@ -204,7 +205,7 @@ class Worker:
             stack.enter_context(host.attach(self))
             self._start(loop=None)
             stack.callback(self.close)
-            stack.callback(self._leave)
+            stack.callback(self._leave_after_server)
             atexit.register(stack.pop_all().close)
 
     def stop(self) -> None:
@@ -326,6 +327,18 @@ class Worker:
         if not self._warn_if_forked():
             self._stopping.set()
             self._member.leave()
+
+    def _leave_after_server(self) -> None:
+        """The server has closed its port, so a drain would only keep callers waiting."""
+        if self._warn_if_forked():
+            return
+        if self._drain_ms > 0 and self.shards():
+            log.warning(
+                "the server has stopped before the worker could drain, so its shards move without "
+                "a warm-up and calls may fail; if it was told to stop, use Worker.lifespan under "
+                "Uvicorn, or Worker.start_in_server under Gunicorn's WSGI workers"
+            )
+        self._leave()
 
     def _warn_if_forked(self) -> bool:
         """Returns whether this is a fork's copy, which is stale and whose locks may be held."""

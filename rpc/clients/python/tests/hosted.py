@@ -40,3 +40,8 @@ app = FastAPI(lifespan=lifespan)
 @app.get("/states")
 async def states():
     return [worker.status().state for worker in workers]
+
+
+@app.get("/shards")
+async def shards():
+    return [worker.status().shards for worker in workers]

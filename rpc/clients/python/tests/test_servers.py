@@ -19,6 +19,7 @@ from roster import probes
 
 UVICORN = ["uvicorn", f"--app-dir={Path(__file__).parent}", "hosted:app"]
 GUNICORN = ["gunicorn", f"--graceful-timeout={LONG_S}", "site_app:app"]
+NO_DRAIN_WARNING = "the server has stopped before the worker could drain"
 
 
 class Server:
@@ -92,7 +93,9 @@ def test_uvicorn_serves_until_all_workers_have_handed_over(node, client, serve):
     with successor(client, "crew"):
         wait_until(lambda: server.get("/states") == (200, '["stopped","active"]'))
         with successor(client, "guests"):
-            assert server.await_exit().count("the resources are closed") == 1
+            output = server.await_exit()
+    assert output.count("the resources are closed") == 1
+    assert NO_DRAIN_WARNING not in output
 
 
 def test_each_process_of_uvicorn_hands_over_before_it_closes_the_port(node, client, serve):
@@ -129,6 +132,14 @@ def test_a_failed_worker_shuts_the_server_down_after_the_other_has_drained(node,
             output = server.await_exit()
     assert "FENCED_INSTANCE_ID" in output
     assert "the resources are closed" in output
+
+
+def test_a_server_that_stops_before_the_drain_causes_a_warning(client, serve):
+    server = serve(["hypercorn", f"{Path(__file__).parent}/hosted:app"])
+    wait_until(lambda: server.get("/shards") == (200, "[2,2]"))
+    server.process.terminate()
+    assert server.await_exit().count(NO_DRAIN_WARNING) == 2
+    wait_until(lambda: not members(client, "crew"))
 
 
 def test_a_server_that_cannot_bind_its_port_keeps_no_shard(node, client):
