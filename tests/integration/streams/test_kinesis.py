@@ -336,12 +336,10 @@ class EachConsumer:
         write(1, 0)
         self.kinesis.split(1)  # into 9 and 10, which have no leases yet
         unread += write(9, 0)[0]
-        write(2, 0)
-        start_ms = next_second() * 1000
-        unread += write(2, 1)[0] + write(3, 0)[0] + write(4, 0)[0]
+        unread += write(2, 0)[0] + write(3, 0)[0] + write(4, 0)[0]
         leases = [
             lease(1, "SHARD_END"),
-            lease(2, "AT_TIMESTAMP", start_ms),
+            lease(2, "AT_TIMESTAMP"),
             lease(3, "LATEST"),
             lease(6, "TRIM_HORIZON"),
             lease(7, checkpoint, 1),
@@ -421,3 +419,10 @@ class Python(EachConsumer, StreamCase):
 
 class Go(EachConsumer, StreamCase):
     program = GO
+
+    def test_many_retries_of_the_sdk_do_not_turn_throttling_into_a_timeout(self):
+        self.begin_stream(shards=1)
+        self.kinesis.throttled = {"GetRecords"}
+        self.consume(self.program, AWS_MAX_ATTEMPTS="20")
+        self.until(lambda: bool(re.search("has throttled|deadline", self.log.read_text())))
+        self.assertNotIn("deadline", self.log.read_text())

@@ -20,6 +20,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
@@ -32,6 +33,10 @@ const (
 
 	// The SDK has no timeout of its own. This one includes its retries.
 	requestTimeout = 45 * time.Second
+
+	// By default the SDK waits up to 20 seconds before a retry. With many attempts, a throttled
+	// request would end as a timeout, which is a failure and can move the shard.
+	maxRetryDelay = time.Second
 )
 
 // Config configures a [Reader]. The fields after Stream are optional.
@@ -57,7 +62,7 @@ type Config struct {
 // Record is a record as its producer wrote it. An aggregate yields one for each record in it.
 type Record struct {
 	Data              []byte
-	PartitionKey      string
+	PartitionKey      string    // empty if the producer gave none
 	SequenceNumber    string    // the same for all records of an aggregate
 	SubSequenceNumber int       // the index within an aggregate, or else 0
 	ArrivalTime       time.Time // when Kinesis stored the record
@@ -69,6 +74,9 @@ type Record struct {
 // ProcessFunc is called for each record of a shard, in order, in that shard's goroutine. When it
 // returns nil, the record counts as processed. After an error the work fails, and later resumes at
 // that record, or at the start of its aggregate. The context is that of a [roster.WorkFunc].
+//
+// To give a record up because the work must stop, return [roster.ErrShardLost] or the error of the
+// context. Returning nil would skip the record.
 type ProcessFunc func(context.Context, Record) error
 
 // Reader is a Kinesis stream, whose shards become those of a topic. It is safe for concurrent use.
@@ -87,7 +95,10 @@ func NewReader(ctx context.Context, config Config) (*Reader, error) {
 	}
 	config.PollInterval = cmp.Or(config.PollInterval, defaultPollInterval)
 	config.Logger = cmp.Or(config.Logger, slog.Default())
-	r := &Reader{config: config, api: sdk.NewFromConfig(config.AWS)}
+	api := sdk.NewFromConfig(config.AWS, func(options *sdk.Options) {
+		options.Retryer = retry.AddWithMaxBackoffDelay(options.Retryer, maxRetryDelay)
+	})
+	r := &Reader{config: config, api: api}
 
 	throttling := newThrottling(config.Logger.With("stream", config.Stream))
 	for {

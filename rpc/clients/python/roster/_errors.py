@@ -37,7 +37,7 @@ class ShardLostError(RosterError):
     """The shard or the lease was lost before an offset was confirmed. It may still be stored.
 
     Let it end the work function. It is not reported as failing work, even if another exception
-    wraps it with `raise ... from`.
+    wraps it with `raise ... from`. Raise it yourself to give up a record of `roster.kinesis`.
     """
 
 

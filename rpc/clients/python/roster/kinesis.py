@@ -61,7 +61,7 @@ class Record:
     data: bytes
     """The payload."""
     partition_key: str
-    """The producer's key."""
+    """The producer's key. It is empty if the producer gave none."""
     sequence_number: str
     """The position in the shard. All records of an aggregate have the same one."""
     sub_sequence_number: int
@@ -169,7 +169,9 @@ class Reader:
             shard: A shard of `topic`.
             process: Is called for each record, in order, in the shard's thread. When it returns,
                 the record counts as processed. If it raises an exception, the work fails, and
-                later resumes at that record, or at the start of its aggregate.
+                later resumes at that record, or at the start of its aggregate. To give a record
+                up because the work must stop, raise `roster.ShardLostError`. Returning would skip
+                the record.
 
         Raises:
             MalformedAggregateError: The cursor stays before that aggregate.
@@ -266,7 +268,7 @@ class _ShardReader:
     def unpack(self, stored: Json) -> list[tuple[str, bytes]]:
         data = stored["Data"]
         if not self.reader._deaggregate or not _aggregates.is_aggregate(data):
-            return [(stored["PartitionKey"], data)]
+            return [(stored.get("PartitionKey", ""), data)]
         try:
             return _aggregates.unpack(data)
         except ValueError as error:

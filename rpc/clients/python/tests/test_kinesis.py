@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from roster import kinesis
+from roster import ShardLostError, kinesis
 from roster.testing import FakeShard
 
 CREATED = datetime.datetime.fromtimestamp(7)
@@ -41,6 +41,29 @@ def test_a_fake_shard_can_be_read():
     kinesis.Reader("s", kinesis_client=EndedStream()).read(shard, records.append)
     assert records == [kinesis.Record(b"d", "k", "2", 0, 7.0, shard)]
     assert (shard.cursor, shard.is_finished) == ("2", True)
+
+
+def test_a_record_may_lack_a_partition_key():
+    class KeylessStream(EndedStream):
+        def get_records(self, **request):
+            page = super().get_records(**request)
+            del page["Records"][0]["PartitionKey"]
+            return page
+
+    records = []
+    kinesis.Reader("s", kinesis_client=KeylessStream()).read(FakeShard("s.r.1/7.a"), records.append)
+    assert [(record.partition_key, record.data) for record in records] == [("", b"d")]
+
+
+def test_a_record_that_is_given_up_is_not_saved():
+    def process(record):
+        record.shard.revoke()
+        raise ShardLostError("not processed")
+
+    shard = FakeShard("s.r.1/7.a")
+    with pytest.raises(ShardLostError):
+        kinesis.Reader("s", kinesis_client=EndedStream()).read(shard, process)
+    assert (shard.saves, shard.is_finished) == ([], False)
 
 
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
