@@ -40,7 +40,8 @@ RULES = {
     "unless work has failed and none has ever succeeded.",
     "metrics": "Export the metrics of `rosterctl work` under their names, with the label `group`.",
     "leave": "To end, stop all work, send the last offset, and only then DELETE the member.",
-    "drain": "To drain, say `draining` and keep working. Leave after `drained`, or at a deadline.",
+    "drain": "To drain, say `draining` and keep working. Leave after `drained`, at a deadline, "
+    "or when the lease has expired.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "
     "its work only after that. Discard it if it is neither in `prepare` nor assigned.",
     "watchdog": "Another process kills a worker that still works when its lease ends, and sends "

@@ -130,6 +130,41 @@ def deadline(harness):
 
 
 @scenario
+def stranded(harness):
+    """A drain outlasts an outage that pauses the work. It ends when the lease expires."""
+    renewals = []
+
+    def shorten_lease(call):
+        received_at = time.monotonic()
+        response = call.forward()
+        if "valid_ms" in response.body:
+            response.body["valid_ms"] = PAUSED_LEASE_MS
+            renewals.append(received_at)
+        return response
+
+    def fail_until_paused(call):
+        is_paused = time.monotonic() > renewals[-1] + 0.7 * PAUSED_LEASE_MS / 1000
+        if not is_paused:
+            return no_leader(call)
+        a.proxy.intercept = shorten_lease
+        return shorten_lease(call)
+
+    a = harness.worker(shorten_lease).start("drain")
+    a.is_short = True  # Its lease expires early if the machine stalls.
+    a.await_shards(4).signal(signal.SIGTERM)
+    a.may_end = False
+    harness.wait(lambda: any(a.sent("draining")), "drain", "A says `draining`")
+    a.proxy.intercept = fail_until_paused
+    harness.wait(lambda: a.proxy.intercept is shorten_lease, "drain", "A retries after the pause")
+    goals = [(t, t.offset + STEPS_UNTIL_KILLED) for t in a.ownerships()]
+    harness.wait(lambda: all(t.offset > goal for t, goal in goals), "drain", "A works again")
+
+    a.may_end = True
+    a.proxy.intercept = no_leader
+    a.await_end("drain")
+
+
+@scenario
 def pinned(harness):
     """A worker with capacity 0 says so."""
     a = harness.worker().start("pinned")

@@ -13,6 +13,9 @@ import (
 	"time"
 )
 
+// A drain in which no shard has begun to move after this time gets a warning.
+const drainWarningDelay = 5 * time.Second
+
 // member is one membership of a worker, from joining to leaving. It implements the client rules in
 // docs/reference/workers.md. Its lock guards it and its shards. The goroutine of runSession holds
 // the lock except while it waits, and methods expect it to be held unless they take it.
@@ -113,12 +116,16 @@ func (m *member) runSession(ctx context.Context) error {
 
 	// The cluster may learn of the last releases only from the deletion, so they count from there.
 	hasJustReleased := now() < m.lingerUntil
-	m.watchdog.close(max(backoff, m.leaseEnd-now()))
+	hasLeft := m.watchdog.close(max(backoff, m.leaseEnd-now()))
 	if hasJustReleased {
 		m.lingerUntil = now() + lingerTime
 	}
 	m.closeWarmups()
-	m.log.Info("left")
+	if hasLeft {
+		m.log.Info("left")
+	} else {
+		m.log.Info("stopped, but no node has confirmed the leave")
+	}
 	return err
 }
 
@@ -168,16 +175,32 @@ func (m *member) backOff() {
 	time.Sleep(backoff)
 }
 
-// drain lets the work continue until the shards have moved, or for DrainTimeout. Then it leaves.
+// drain lets the work continue until the shards have moved, for DrainTimeout, or until the lease
+// ends. Then it leaves.
 func (m *member) drain() {
 	m.Lock()
-	m.isDraining = m.DrainTimeout > 0 && len(m.shards) > 0
+	held := len(m.shards)
+	m.isDraining = m.DrainTimeout > 0 && held > 0
 	m.Unlock()
 	if m.isDraining {
 		m.wakeup()
+		m.log.Info("draining", "timeout", m.DrainTimeout)
+		warning := time.AfterFunc(drainWarningDelay, func() { m.warnUnlessMoving(held) })
+		defer warning.Stop()
 		sleep(m.ctx.Done(), m.DrainTimeout)
 	}
 	m.leave()
+}
+
+func (m *member) warnUnlessMoving(heldAtDrain int) {
+	m.Lock()
+	held := len(m.shards)
+	isMoving := held < heldAtDrain || len(m.lastResponse.Release) > 0
+	m.Unlock()
+	if !isMoving {
+		m.log.Warn("the worker still holds its shards; it waits for another member to take them",
+			"count", held, "timeout", m.DrainTimeout)
+	}
 }
 
 func (m *member) stopAllWork() {
@@ -193,6 +216,8 @@ func (m *member) stopAllWork() {
 func (m *member) isLeaving() bool { return m.ctx.Err() != nil }
 
 func (m *member) isDone() bool {
-	holdsShards := len(m.shards) > 0 && now() < m.leaseEnd
-	return m.isLeaving() && !holdsShards
+	if now() >= m.leaseEnd {
+		return m.isLeaving() || m.isDraining // There is nothing left to hand over.
+	}
+	return m.isLeaving() && len(m.shards) == 0
 }

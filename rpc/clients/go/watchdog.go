@@ -36,6 +36,7 @@ type watchdog struct {
 	pipe     io.WriteCloser
 	ended    chan struct{}
 	isClosed atomic.Bool
+	hasLeft  atomic.Bool // The watchdog has deleted the member, and exited with status 0.
 	token    string
 }
 
@@ -70,11 +71,12 @@ func (k *watchdog) start(leavePath string, credentials *Credentials) (err error)
 
 // awaitExit ends the worker if the watchdog exits early, since nothing would enforce the lease.
 func (k *watchdog) awaitExit(output io.Reader) {
-	io.Copy(io.Discard, output)
+	_, err := io.Copy(io.Discard, output) // The output ends with the error of the process.
 	if !k.isClosed.Load() {
 		time.AfterFunc(20*time.Millisecond, func() { os.Exit(1) }) // A log may block.
 		log.Fatal("roster: the watchdog exited; stopping the worker")
 	}
+	k.hasLeft.Store(err == nil)
 	close(k.ended)
 }
 
@@ -87,9 +89,11 @@ func (k *watchdog) update(message watchdogMessage) {
 	json.NewEncoder(k.pipe).Encode(message) // If the watchdog is gone, the worker ends anyway.
 }
 
-func (k *watchdog) close(wait time.Duration) {
+// close reports whether the watchdog has deleted the member in time.
+func (k *watchdog) close(wait time.Duration) bool {
 	k.isClosed.Store(true)
 	k.update(watchdogMessage{KillAt: never, HasLeft: true})
 	k.pipe.Close()
 	sleep(k.ended, wait)
+	return k.hasLeft.Load()
 }

@@ -70,7 +70,7 @@ func watchdogMain(leavePath string) {
 		leavePath += "&cause=" + cause
 	}
 	if err := deleteMember(state, leavePath); err != nil {
-		log.Print("roster: could not leave: ", err)
+		log.Fatal("roster: could not leave: ", err)
 	}
 }
 

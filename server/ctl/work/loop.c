@@ -139,8 +139,10 @@ static int64_t tick_drain(struct worker *worker, int64_t now_ms)
         worker_shutdown(worker, EXIT_SUCCESS, "fenced");
     } else if (now_ms >= worker->drain_end_ms) {
         worker_shutdown(worker, EXIT_SUCCESS, "drain_timeout");
+    } else if (now_ms >= worker->lease.kill_at_ms) {
+        worker_shutdown(worker, EXIT_SUCCESS, "lease_expired");
     }
-    return worker->drain_end_ms;
+    return min(worker->drain_end_ms, worker->lease.kill_at_ms);
 }
 
 /* Enforces the shutdown deadline, and returns it. */

@@ -31,7 +31,8 @@ void worker_drain(struct worker *worker, const char *reason)
         worker_shutdown(worker, EXIT_SUCCESS, reason);
         return;
     }
-    log_event(LOG_LEVEL_INFO, "draining group=%s reason=%s", worker->options.group, reason);
+    log_event(LOG_LEVEL_INFO, "draining group=%s reason=%s timeout_ms=%lld", worker->options.group,
+              reason, (long long)worker->options.drain_ms);
     worker->drain_end_ms = clock_boottime_ms() + worker->options.drain_ms;
 }
 

@@ -101,10 +101,39 @@ def test_watchdog_holds_no_file_of_the_worker(project, tmp_path):
             worker.communicate()
 
 
+@contextlib.contextmanager
+def logging_counter(project, node, session_ms, mode):
+    """Yields a counter that has joined. Its output is its log, from the level INFO."""
+    node.client.create_shards("jobs", ["a"])
+    with_log = ["bash", "-c", 'NODE_DEBUG=roster exec "$@" 2>&1 >/dev/null', "bash"]
+    arguments = [node.workers, "g", "jobs", str(session_ms), mode]
+    with spawn([*with_log, *project.counter, *arguments]) as worker:
+        assert any(b"assigned" in line for line in worker.stdout)
+        yield worker
+
+
+def test_a_drain_without_a_successor_is_logged(project):
+    with Throwaway() as node, logging_counter(project, node, 300000, "drain") as worker:
+        worker.terminate()
+        assert any(re.search(rb"draining.*(300|5m)", line) for line in worker.stdout)
+        assert any(b"still holds" in line for line in worker.stdout)
+
+
+def test_left_is_logged_only_if_a_node_has_confirmed_it(project):
+    with Throwaway() as node, logging_counter(project, node, 300000, "plain") as worker:
+        worker.terminate()
+        assert re.search(rb"\bleft\b", worker.stdout.read())
+    with contextlib.ExitStack() as stack:
+        with Throwaway() as node:
+            worker = stack.enter_context(logging_counter(project, node, SESSION_S * 1000, "plain"))
+        worker.terminate()
+        assert not re.search(rb"\bleft\b", worker.stdout.read())
+
+
 def test_conformance(project):
     short = "slow", "lossy", "nodes", "stalled", "resolver", "virtual", "pooled", "token", "ready"
     short += ("rebuilt", "cursor", "timed", "behind", "ended", "reopened", "refused", "listing")
-    short += ("careless", "returned", "early", "progress", "metrics")
+    short += ("careless", "returned", "early", "progress", "metrics", "stranded")
     only = [f"--scenario={name}" for name in short if not IS_FULL]
     command = [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True)

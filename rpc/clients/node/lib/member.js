@@ -19,6 +19,7 @@ const { Warmup } = require('./warmup');
 const { Watchdog } = require('./watchdog');
 
 const MIN_TIMEOUT_MS = 1000;
+const DRAIN_WARNING_MS = 5000; // A drain in which no shard has begun to move then gets a warning.
 const ABANDONED = Object.freeze({ status: 503 }); // a long poll that wakeup() has ended
 
 // It emits 'change' after a response, a pause, and the end of any work.
@@ -47,7 +48,7 @@ class Member extends EventEmitter {
   #isUrgent = false; // The next heartbeat must not wait.
   #leavesWithShards = false;
   #abandonLongPoll;
-  #drainTimer;
+  #drainTimers = [];
 
   constructor(transport, options, events) {
     super();
@@ -108,16 +109,24 @@ class Member extends EventEmitter {
       .sort();
   }
 
-  // Keeps working until the shards have moved, or for drainTimeoutMs. Then it leaves.
+  // Keeps working until the shards have moved, for drainTimeoutMs, or until the lease ends.
   drain() {
     const timeoutMs = Math.min(this.options.drainTimeoutMs, MAX_TIMER_MS);
     if (timeoutMs === 0 || this.shards.size === 0 || this.isLeaving) {
       this.#leave();
       return;
     }
+    if (this.isDraining) {
+      return;
+    }
     this.isDraining = true;
-    this.#drainTimer ??= setTimeout(() => this.#leave(), timeoutMs);
+    const held = this.shards.size;
+    this.#drainTimers = [
+      setTimeout(() => this.#leave(), timeoutMs),
+      setTimeout(() => this.#warnUnlessMoving(held, timeoutMs), DRAIN_WARNING_MS),
+    ];
     this.wakeup();
+    this.events.info({ timeoutMs }, `draining for up to ${timeoutMs / 1000} s`);
   }
 
   // Abandons the current long poll, so that the next heartbeat is sent at once.
@@ -173,12 +182,26 @@ class Member extends EventEmitter {
   }
 
   #isDone() {
-    const holdsShards = this.shards.size > 0 && !this.lease.hasEnded();
-    return this.isLeaving && !holdsShards;
+    if (this.lease.hasEnded()) {
+      return this.isLeaving || this.isDraining; // There is nothing left to hand over.
+    }
+    return this.isLeaving && this.shards.size === 0;
+  }
+
+  #warnUnlessMoving(heldAtDrain, timeoutMs) {
+    const held = this.shards.size;
+    const isMoving = held < heldAtDrain || Object.keys(this.latest.release).length > 0;
+    if (!isMoving) {
+      this.events.warn(
+        { timeoutMs },
+        `the worker still holds ${held} shard(s); ` +
+          `it waits up to ${timeoutMs / 1000} s in all for another member to take them`,
+      );
+    }
   }
 
   #leave() {
-    clearTimeout(this.#drainTimer);
+    this.#drainTimers.forEach(clearTimeout);
     this.isLeaving = true;
     this.#leavesWithShards ||= this.shards.size > 0;
     this.execution.stopAll();
@@ -199,12 +222,12 @@ class Member extends EventEmitter {
       this.lease.clearTimers();
       this.lease.pause(); // A final heartbeat may have renewed it.
       this.#forget([...this.shards.keys()]);
-      await this.#watchdog.close(Math.max(this.lease.endsAt - now(), BACKOFF_MS));
+      const hasLeft = await this.#watchdog.close(Math.max(this.lease.endsAt - now(), BACKOFF_MS));
       if (this.#leavesWithShards) {
         this.releasedAt = performance.now(); // The cluster may have freed them only now.
       }
       await this.warmup.close();
-      this.events.info({}, 'left');
+      this.events.info({}, hasLeft ? 'left' : 'stopped, but no node has confirmed the leave');
     }
   }
 

@@ -57,6 +57,7 @@ async function deleteMember() {
     await transport.send('DELETE', path, { isFromRoster: (_, status) => status !== 200 });
   } catch ({ message }) {
     console.error(`roster: could not leave, so shards move when the session expires: ${message}`);
+    process.exitCode = 1;
   }
 }
 

@@ -49,6 +49,7 @@ class Watchdog {
     this.#send(message);
   }
 
+  // Resolves to whether the watchdog has deleted the member within waitMs.
   async close(waitMs) {
     this.#child.off('exit', endWorker);
     this.#send({ hasLeft: true });
@@ -59,6 +60,7 @@ class Watchdog {
       this.#child.unref();
       this.#child.channel?.unref();
     }
+    return this.#child.exitCode === 0;
   }
 
   #send(message) {

@@ -106,6 +106,7 @@ class Member:
         self.shards: dict[str, OwnedShard] = {}
         self.running: dict[str, Execution] = {}
         self.is_leaving = False
+        self.drain_s = 0.0
         self.drain_end = 0.0  # 0 unless it is draining
         self.warmup = Warmup(self)
         self.health = Health(self)
@@ -168,12 +169,14 @@ class Member:
         finally:
             self.events.revoked(list(self.shards))
             # The watchdog deletes the member, as it does after a crash.
-            self.watchdog.close(max(self.lease_end - now(), BACKOFF_S))
+            has_left = self.watchdog.close(max(self.lease_end - now(), BACKOFF_S))
         with self.changed:
             self.note_ownership()
             self.changed.wait_for(lambda: not self.warmup.incoming)
-        if self.acked_seq:
+        if self.acked_seq and has_left:
             log.info("left the group %s", self.config.group)
+        elif self.acked_seq:
+            log.info("stopped, but no node has confirmed leaving the group %s", self.config.group)
 
     def commit_last_offsets(self) -> None:
         """Retries for RETRY_S, within the lease."""
@@ -198,14 +201,16 @@ class Member:
         return [shard.id for shard in self.shards.values() if shard.is_uncommitted()]
 
     def is_done(self) -> bool:
-        has_shards_to_release = bool(self.shards) and now() < self.lease_end
-        return self.is_leaving and not has_shards_to_release
+        if now() >= self.lease_end:  # There is nothing left to hand over, even in a drain.
+            return self.is_leaving or self.drain_end > 0
+        return self.is_leaving and not self.shards
 
     def drain(self, timeout_ms: int) -> None:
-        """Keeps working until the shards have moved, or until the timeout. Then it leaves."""
+        """Keeps working until the shards have moved, the timeout, or the end of the lease."""
         with self.changed:
             if timeout_ms > 0 and self.shards:
-                self.drain_end = now() + timeout_ms / 1000
+                self.drain_s = timeout_ms / 1000
+                self.drain_end = now() + self.drain_s
                 self.wakeup()
             else:
                 self.leave()

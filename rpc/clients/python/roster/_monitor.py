@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from ._events import MAX_LOGGED_SHARDS
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from ._member import Member
 
 MAX_STOP_S = 5  # With a long session, work is overdue this long after it was asked to stop.
+DRAIN_WARNING_S = 5  # A drain in which no shard has begun to move by then gets a warning.
 
 
 class Monitor:
@@ -20,11 +22,14 @@ class Monitor:
         self.member = member
         self.was_leader_lost = False
         self.reported_lease_end = 0.0
+        self.shards_at_drain = 0
+        self.drain_warning_at: float | None = None  # None until a drain begins
 
     def run(self) -> None:
         """Runs until the membership has ended."""
         while not self.member.has_ended.wait(POLL_S):
             self.check_drain()
+            self.log_drain()
             self.check_leader()
             self.check_lease()
             for execution in self.newly_overdue()[:MAX_LOGGED_SHARDS]:
@@ -34,6 +39,27 @@ class Monitor:
         has_timed_out = 0 < self.member.drain_end <= now()
         if has_timed_out and not self.member.is_leaving:
             self.member.leave()
+
+    def log_drain(self) -> None:
+        """Member.drain() cannot log, since it may run in a signal handler."""
+        member = self.member
+        if not member.drain_end:
+            return
+        if self.drain_warning_at is None:
+            self.drain_warning_at = now() + DRAIN_WARNING_S
+            self.shards_at_drain = len(member.shards)
+            log.info("draining for up to %g s in the group %s", member.drain_s, member.config.group)
+        elif now() >= self.drain_warning_at:
+            self.drain_warning_at = math.inf
+            is_moving = bool(member.release) or len(member.shards) < self.shards_at_drain
+            if not is_moving and not member.is_leaving:
+                log.warning(
+                    "the worker still holds %d shard(s) of the group %s; "
+                    "it waits up to %g s in all for another member to take them",
+                    len(member.shards),
+                    member.config.group,
+                    member.drain_s,
+                )
 
     def check_leader(self) -> None:
         member = self.member

@@ -72,11 +72,13 @@ class Watchdog(threading.Thread):
             written = os.write(self.pipe, line)
             line = line[written:]
 
-    def close(self, wait_s: float) -> None:
+    def close(self, wait_s: float) -> bool:
+        """Returns whether the watchdog has deleted the member within `wait_s`."""
         self.is_closed = True
         self.update(has_left=True)
         _forks.close_input(self.pipe)
         self.join(wait_s)
+        return self.process.returncode == 0
 
 
 def supervise(worker: int, tag: int, state: Json) -> str | None:
@@ -136,3 +138,4 @@ def delete_member(state: Json, cause: str | None) -> None:
         transport.call("DELETE", path)
     except RequestError as error:
         log.error("roster: could not leave, so shards move when the session expires: %s", error)
+        sys.exit(1)

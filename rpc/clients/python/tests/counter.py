@@ -1,5 +1,6 @@
 """The program that the conformance suite tests."""
 
+import logging
 import os
 import sys
 import threading
@@ -166,6 +167,7 @@ options = {
     "pinned": {"capacity": 0},
     "prepare": {"prepare": prepare, "discard": discard, "prepare_timeout": 300},
 }.get(mode, {})
+logging.basicConfig(level=logging.INFO)
 client = roster.Client(nodes)
 worker = roster.Worker(
     client, group, [topic], work, session_timeout=int(session_ms) / 1000, **options

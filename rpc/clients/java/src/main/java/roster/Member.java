@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 final class Member {
   static final int BACKOFF_MS = 1000;
 
+  private static final int DRAIN_WARNING_MS = 5000;
   private static final int FINAL_COMMIT_MS = 10_000;
   private static final int MONITOR_INTERVAL_MS = 50;
   private static final int MIN_RESPONSE_TIMEOUT_MS = 1000;
@@ -68,6 +69,8 @@ final class Member {
   private CompletableFuture<Response> longPoll; // null unless the last heartbeat was one
   private long sentSeq; // the sequence number of the last heartbeat
   private long drainEndMs = Clock.NEVER;
+  private long drainWarningAtMs = Clock.NEVER;
+  private int shardsAtDrain;
   private boolean isLeaving;
   private boolean leavesWithShards;
   private boolean isUrgent; // The next heartbeat must not be a long poll.
@@ -158,14 +161,17 @@ final class Member {
     return lease.permitsWork() ? Status.State.ACTIVE : Status.State.PAUSED;
   }
 
-  /** Leaves once the shards have moved or the drain has timed out. Further calls do nothing. */
+  /** Leaves once the shards have moved, or the drain or the lease has ended. It is idempotent. */
   synchronized void shutdown() {
     if (isLeaving || isDraining()) {
       return;
     }
     if (context.drainTimeoutMs > 0 && !shards.isEmpty()) {
       drainEndMs = Clock.nowMs() + context.drainTimeoutMs;
+      drainWarningAtMs = Clock.nowMs() + DRAIN_WARNING_MS;
+      shardsAtDrain = shards.size();
       wakeup();
+      events.info("draining for up to %s s".formatted(context.drainTimeoutMs / 1000.0));
     } else {
       leave();
     }
@@ -222,7 +228,10 @@ final class Member {
   }
 
   private synchronized boolean isDone() {
-    return isLeaving && (shards.isEmpty() || lease.hasEnded());
+    if (lease.hasEnded()) {
+      return isLeaving || isDraining(); // There is nothing left to hand over.
+    }
+    return isLeaving && shards.isEmpty();
   }
 
   private synchronized void leave() {
@@ -269,7 +278,7 @@ final class Member {
       shards.clear();
     }
     // After the lease the shards are freed anyway, so a longer wait would gain nothing.
-    watchdog.close(Math.max(lease.endMs() - Clock.nowMs(), BACKOFF_MS));
+    boolean hasLeft = watchdog.close(Math.max(lease.endMs() - Clock.nowMs(), BACKOFF_MS));
     synchronized (this) {
       // The cluster may learn of the last release only from the watchdog's DELETE.
       if (leavesWithShards) {
@@ -277,7 +286,7 @@ final class Member {
       }
       warmup.close();
     }
-    events.info("left");
+    events.info(hasLeft ? "left" : "stopped, but no node has confirmed the leave");
   }
 
   /** Reports work that is slow to stop or outlasts the lease, and ends a drain in time. */
@@ -291,12 +300,26 @@ final class Member {
         if (nowMs >= drainEndMs && !isLeaving) {
           leave();
         }
+        if (nowMs >= drainWarningAtMs && !isLeaving) {
+          drainWarningAtMs = Clock.NEVER;
+          warnUnlessMoving();
+        }
         if (nowMs >= lease.endMs() && lease.endMs() > reportedEndMs) {
           reportedEndMs = lease.endMs();
           events.leaseExpired(running.keySet());
         }
       }
       Threads.pause(MONITOR_INTERVAL_MS);
+    }
+  }
+
+  private void warnUnlessMoving() {
+    boolean isAskedToRelease = !Json.object(lastResponse.get("release")).isEmpty();
+    if (!isAskedToRelease && shards.size() >= shardsAtDrain) {
+      events.warn(
+          "the worker still holds %d shard(s); it waits up to %s s in all for another member"
+                  .formatted(shards.size(), context.drainTimeoutMs / 1000.0)
+              + " to take them");
     }
   }
 

@@ -58,8 +58,10 @@ final class Watchdog {
     }
   }
 
-  /** Lets the watchdog delete the member, and waits for that. All work must have stopped. */
-  void close(long waitMs) throws InterruptedException {
+  /**
+   * Lets the watchdog delete the member, and returns whether it has. All work must have stopped.
+   */
+  boolean close(long waitMs) throws InterruptedException {
     isClosed = true;
     update(WatchdogProcess.HAS_LEFT, "");
     try {
@@ -67,7 +69,7 @@ final class Watchdog {
     } catch (IOException ignored) {
       // The watchdog is gone, so the end of the session frees the shards.
     }
-    process.waitFor(waitMs, TimeUnit.MILLISECONDS);
+    return process.waitFor(waitMs, TimeUnit.MILLISECONDS) && process.exitValue() == 0;
   }
 
   private Process launch(String classPath, String leavePath) throws IOException {

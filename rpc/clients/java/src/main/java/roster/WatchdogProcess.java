@@ -110,6 +110,7 @@ final class WatchdogProcess {
     var response = nodes.request("DELETE", path, null, 0);
     if (response.status() != Response.NO_CONTENT) {
       System.err.println("roster: could not leave: " + response);
+      Runtime.getRuntime().halt(1);
     }
   }
 }
