@@ -22,10 +22,13 @@ enum remedy_id {
 #undef REMEDY
 };
 
+enum { REMEDY_ALTERNATIVES = 5 };
+
 /* Its command is `rosterctl group VERB GROUP OPERAND OPTIONS`. */
 struct remedy {
-    const char *advice;
-    const char *verb, *options; /* NULL: none */
+    const char *advice;                            /* the likeliest step */
+    const char *alternatives[REMEDY_ALTERNATIVES]; /* the unused ones are NULL */
+    const char *verb, *options;                    /* NULL: none */
     enum {
         OPERAND_NONE,
         OPERAND_SHARDS,

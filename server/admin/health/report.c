@@ -255,6 +255,15 @@ static struct span format_command(struct buf *line,
     return buf_span(line);
 }
 
+static void write_alternatives(struct buf *out, const struct remedy *remedy)
+{
+    json_writer_set_array(out, "alternatives");
+    for (int i = 0; i < REMEDY_ALTERNATIVES && remedy->alternatives[i] != NULL; i++) {
+        json_writer_text(out, span_from_cstr(remedy->alternatives[i]));
+    }
+    json_writer_end_array(out);
+}
+
 static void write_finding(struct buf *out,
                           struct exchange *exchange,
                           const struct group *group,
@@ -271,6 +280,7 @@ static void write_finding(struct buf *out,
     struct span command = format_command(&line, exchange, group, finding);
     json_writer_set_text(out, "command", command);
     buf_close(&line);
+    write_alternatives(out, &finding_remedies[finding->remedy]);
 
     json_writer_set_number(out, "count", finding->count);
     json_writer_set_array(out, "shards");

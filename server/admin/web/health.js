@@ -55,14 +55,23 @@ export function showRejectedGroups({ rejected_groups: groups }) {
   return h('section.findings', { 'data-key': title }, h('h2', title), rows);
 }
 
+function showAlternatives(alternatives) {
+  if (alternatives.length === 0) {
+    return null;
+  }
+  const items = alternatives.map((text) => h('li', withCommands(text)));
+  return h('ul', items);
+}
+
 function showFinding(finding) {
-  const { advice, command, members = [] } = finding;
+  const { advice, command, alternatives = [], members = [] } = finding;
   const details = h(
     'div',
     showMessage(finding, route().group),
     members.map((name) => memberLink(name)),
     h('small', withCommands(advice)),
     command && h('pre.command', command),
+    showAlternatives(alternatives),
   );
   return h('div.finding', severityBadge(finding), details);
 }

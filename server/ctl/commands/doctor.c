@@ -145,6 +145,13 @@ static void print_finding(const struct ctl *ctl, const json_t *finding, int othe
     if (json_is_string(json_object_get(finding, "command"))) {
         terminal_print("  $ %s\n", ctl_text(finding, "command"));
     }
+    const json_t *alternatives = json_object_get(finding, "alternatives");
+    for (size_t i = 0; i < json_array_size(alternatives); i++) {
+        const char *alternative = json_string_value(json_array_get(alternatives, i));
+        if (alternative != NULL) {
+            terminal_print_wrapped(WRAP_INDENT, "  - %s", alternative);
+        }
+    }
     terminal_print("\n");
     json_decref(index);
 }

@@ -94,7 +94,9 @@ class Consumers(Case):
         found = self.until("stalled", step=lambda: member.commit({JOBS[0]: 7}))
         self.assertEqual((found["shards"], found["members"]), (["jobs/0"], [member.id]))
         self.assertIn("lag of 993", found["message"])
-        self.assertRegex(found["advice"], "must be fixed.*--disable-findings")
+        self.assertRegex(found["advice"], r"must be fixed\.$")
+        self.assertIn("--disable-findings", found["alternatives"][-1])
+        self.assertIn("must be fixed.\n  - Only if such delays", self.doctor().stdout)
         self.assertIn("Members: m@127.0.0.1\n", self.doctor().stdout)
         member.commit({JOBS[0]: 7})
         self.assertGreaterEqual(Metrics(self.cluster, 1)("roster_group_stalled_seconds"), 0.24)
@@ -217,7 +219,7 @@ class Consumers(Case):
             self.addCleanup(member.close)
             found = self.until("paused", group=name, step=member.send_heartbeat)
             self.assertRegex(found["command"], r"\A[ -~]+\Z")
-            self.assertNotIn("seek", found["advice"])
+            self.assertNotIn("seek", found["advice"] + str(found["alternatives"]))
             self.cure(found)
             self.until(group=name, step=member.send_heartbeat)
 
@@ -422,7 +424,7 @@ class Consumers(Case):
         self.watch(1200)
         found = self.until("frequent_rebalances", step=leave_and_return)
         self.assertIn("slow, with the cause `leave`", found["message"])
-        self.assertNotIn("max.poll", found["advice"])
+        self.assertNotIn("max.poll", found["advice"] + str(found["alternatives"]))
         self.until()
 
     def test_a_periodic_job_is_healthy_while_it_keeps_up(self):
