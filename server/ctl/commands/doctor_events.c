@@ -1,7 +1,12 @@
 #include "server/ctl/commands/doctor_events.h"
 
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/base/span.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/ctl.h"
+#include "server/system/log/log.h"
 
 enum { SIMILAR_REJECTIONS = 3, WRAP_INDENT = 6 };
 
@@ -10,8 +15,53 @@ static bool has_string(const json_t *object, const char *name)
     return json_is_string(json_object_get(object, name));
 }
 
+/* The name in a log line "EVENT group=NAME ...", still escaped. Null: the line is not about a
+ * group. Later fields are not searched, because they may quote a client. */
+static struct span logged_group(const char *line)
+{
+    static const char key[] = " group=";
+    const char *field = strchr(line, ' ');
+    if (field == NULL || strncmp(field, key, strlen(key)) != 0) {
+        return SPAN_NULL;
+    }
+    const char *value = field + strlen(key);
+    if (value[0] == '"') {
+        return span_of(value + 1, strcspn(value + 1, "\""));
+    }
+    return span_of(value, strcspn(value, " "));
+}
+
+/* The log may write any byte as \xNN, and cuts off a long name. */
+static bool is_logged_name(struct span logged, const char *name)
+{
+    size_t at = 0;
+    for (size_t i = 0; name[i] != '\0'; i++) {
+        if (i == LOG_TEXT_BYTES_MAX) {
+            return true;
+        }
+        char escape[sizeof "\\xNN"];
+        size_t escape_len = (size_t)snprintf(escape, sizeof escape, "\\x%02x", (uint8_t)name[i]);
+        if (logged.len - at >= escape_len && memcmp(logged.data + at, escape, escape_len) == 0) {
+            at += escape_len;
+        } else if (at < logged.len && logged.data[at] == (uint8_t)name[i]) {
+            at++;
+        } else {
+            return false;
+        }
+    }
+    return at == logged.len;
+}
+
 void doctor_events_select(json_t *view, const char *group)
 {
+    json_t *warnings = json_object_get(view, "warnings");
+    for (size_t i = json_array_size(warnings); i > 0; i--) {
+        struct span logged = logged_group(ctl_text(json_array_get(warnings, i - 1), "line"));
+        if (!span_is_null(logged) && !is_logged_name(logged, group)) {
+            json_array_remove(warnings, i - 1);
+        }
+    }
+
     json_t *rejections = json_object_get(view, "rejections");
     for (size_t i = json_array_size(rejections); i > 0; i--) {
         const json_t *rejection = json_array_get(rejections, i - 1);

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-/* Removes the rejections that name another group. */
+/* Removes the rejections and the warnings that name another group. */
 void doctor_events_select(json_t *view, const char *group);
 void doctor_events_print(const json_t *view);
 
