@@ -12,6 +12,7 @@ add_library(admin STATIC
     health/backlog.c
     health/check_confined.c
     health/check_departure.c
+    health/check_drains.c
     health/check_ejected.c
     health/check_foreign_changes.c
     health/check_group.c

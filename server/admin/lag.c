@@ -137,6 +137,43 @@ static bool awaits_report(const struct group_slot *slot,
     return !session.exists || session.heard_ms < 0;
 }
 
+/* Whether workers are meant to read this shard of a stream, and none of them owns it. */
+static bool lacks_reader(const struct group *group, const struct topic *topic, int32_t partition)
+{
+    if (!group->had_workers || !lineage_shard(topic, partition)->is_stream) {
+        return false;
+    }
+    if (group->consumer == NULL) {
+        return true;
+    }
+    const struct member *owner = consumer_owner(group, topic->id, partition);
+    return owner == NULL || owner->consumer->is_away;
+}
+
+/* The time lag of a shard for which nobody reports one any more, or -1. Records may be arriving
+ * unread, so it grows with the clock. */
+static int64_t unread_ms(const struct health *health,
+                         const struct group *group,
+                         const struct topic *topic,
+                         int32_t partition,
+                         const struct lag *lag,
+                         int64_t wall_ms)
+{
+    if (lineage_is_consumed(group, topic, partition)) {
+        return -1;
+    }
+    int64_t read_until_ms = health_read_until_ms(health, group->id, topic->id, partition);
+    if (read_until_ms >= 0) {
+        return distance(read_until_ms, wall_ms);
+    }
+
+    /* A new leader has seen no report. A time in the commit tells more than the commit's age. */
+    if (lag->time_ms < 0 && lacks_reader(group, topic, partition)) {
+        return lag->commit_age_ms;
+    }
+    return -1;
+}
+
 struct lag lag_of(const struct health *health,
                   const struct group_slot *slot,
                   const struct topic *topic,
@@ -184,11 +221,17 @@ struct lag lag_of(const struct health *health,
     int64_t reported_ms = shard_view_time_lag_ms(slot, topic->id, partition, now_ms);
     lag.is_time_reported =
         reported_ms >= 0 && !lineage_is_consumed(slot->committed, topic, partition);
-    bool can_estimate = lag.offsets > 0 && lag.committed >= 0;
     if (lag.is_time_reported) {
         lag.time_ms = reported_ms;
-    } else if (lag.offsets == 0) {
+        return lag;
+    }
+
+    int64_t grown_ms = unread_ms(health, slot->committed, topic, partition, &lag, wall_ms);
+    bool can_estimate = lag.offsets > 0 && lag.committed >= 0;
+    if (lag.offsets == 0) {
         lag.time_ms = 0;
+    } else if (grown_ms >= 0) {
+        lag.time_ms = grown_ms;
     } else if (awaits_report(slot, topic, partition)) {
         lag.time_ms = -1;
     } else if (lag.time_ms < 0 && can_estimate) {

@@ -18,7 +18,8 @@ struct lag {
     int64_t end;     /* lag_end() */
     int64_t offsets; /* from [committed] to [end], unless [is_reported] */
     /* The first of these that is known: the time lag that a worker reports; 0 without a lag; the
-     * age of the commit's metadata "ts=<ms since 1970>"; the health monitor's estimate. */
+     * last report plus its age; the age of the commit's metadata "ts=<ms since 1970>"; the age of
+     * the commit, if a stream's shard has no reader; the health monitor's estimate. */
     int64_t time_ms;
     int64_t commit_age_ms;
     bool is_reported;      /* by the worker that owns the shard, and not outdated */

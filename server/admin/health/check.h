@@ -24,8 +24,10 @@ struct shard_track {
     int64_t report_ms;       /* lag_view.changed_ms at the last check that knew the end */
     int64_t report_end;      /* the end at the first such check with that value */
     struct backlog *backlog; /* owned; NULL without a lag */
+    int64_t read_until_ms;   /* the wall time minus the last reported time lag; 0: unknown */
     bool was_committed;      /* [position] is a committed offset, not an assumed one */
     uint8_t status;          /* enum shard_status */
+    bool is_waiting;         /* an owner has had work, and it has not advanced since */
     bool is_stalled;         /* the stall timer of check_progress.c has expired */
     bool is_failing;         /* it is part of the finding `failing` */
     bool is_abandoned;       /* a blocked owner has left, and it has had none since */
@@ -91,6 +93,7 @@ struct check {
     bool is_inherited; /* the group predates this leader, so it may have had findings */
     bool is_disabled[FINDING_CODES];
     int64_t wall_ms;
+    int64_t interval_ms; /* since the previous check */
     uint64_t id;
     const struct group_slot *slot; /* an empty group, if it was deleted during a yield */
     struct group_track *track;
@@ -102,15 +105,16 @@ struct check {
     /* From check_departure(). */
     bool were_consumers_closed; /* the group has no offsets, and is empty on purpose */
     /* From check_shards(). */
-    int64_t progress;       /* offsets committed since the previous check; -1: unknown */
-    int64_t backlog_ms;     /* the age of the oldest unprocessed record; INT64_MAX: unknown */
-    int32_t shards_count;   /* that need an owner */
-    int32_t finished_count; /* without a lag, or that need no owner */
-    int32_t waiting_count;  /* the others that are not paused */
-    int32_t strikes;        /* of the shards of FINDING_BACKING_OFF */
-    int64_t saved_ms;       /* the wall time of the last commit of the first of them; 0: none */
-    int64_t any_saved_ms;   /* the same for the last commit of any shard */
-    int32_t most_strikes;   /* of any shard */
+    int64_t progress;         /* offsets committed since the previous check; -1: unknown */
+    int64_t backlog_ms;       /* the age of the oldest unprocessed record; INT64_MAX: unknown */
+    int64_t longest_stall_ms; /* of the shards whose stall timers have expired; 0: none */
+    int32_t shards_count;     /* that need an owner */
+    int32_t finished_count;   /* without a lag, or that need no owner */
+    int32_t waiting_count;    /* the others that are not paused */
+    int32_t strikes;          /* of the shards of FINDING_BACKING_OFF */
+    int64_t saved_ms;         /* the wall time of the last commit of the first of them; 0: none */
+    int64_t any_saved_ms;     /* the same for the last commit of any shard */
+    int32_t most_strikes;     /* of any shard */
     int32_t second_most_strikes; /* of any other shard */
     bool has_blocked_shards;     /* an owner seems blocked, or has left in that state */
     bool has_ended_shards;       /* some are sealed or retired */
@@ -195,6 +199,7 @@ void check_numbers(struct check *check);
 void check_lists(struct check *check);
 void check_ejected(struct check *check);
 void check_confined(struct check *check);
+void check_drains(struct check *check);
 void check_history(struct check *check);
 void check_rejections(struct check *check);
 void check_rebalancing(struct check *check);

@@ -24,18 +24,31 @@ static uint64_t client_of(struct span client_id, struct span host)
     return hash_span(hash_of_span(client_id), host);
 }
 
-/* Whether the client id and host identify one Kafka consumer. May yield. */
-static bool is_unique(struct check *check, uint64_t client)
+/* How many members have this client id and host. May yield. */
+static int32_t count_members(struct check *check, uint64_t client)
 {
     int32_t count = 0;
-    for (int32_t i = 0; count < 2 && i < check->slot->committed->members_count; i++) {
+    for (int32_t i = 0; count < ENTRIES && i < check->slot->committed->members_count; i++) {
         const struct member *member = check->slot->committed->members[i];
         if (client_of(member->client_id, member->client_host) == client) {
             count++;
         }
         check_step(check, member->client_id.len);
     }
-    return count < 2 && !check->slot->committed->had_workers;
+    return count;
+}
+
+/* A rebalance has one entry, however many members join and leave until it is planned. This
+ * tells whether one member has taken the place of another. */
+static bool hides_replacement(const struct rebalance *entry)
+{
+    if (entry->planned_ms < 0) {
+        return false;
+    }
+    if (entry->cause == CAUSE_JOIN) {
+        return entry->members <= entry->members_before;
+    }
+    return entry->cause == CAUSE_LEAVE && entry->members >= entry->members_before;
 }
 
 /* A killed consumer often restarts before its session expires. The rebalance then begins with a
@@ -45,8 +58,7 @@ static bool hides_timeout(const struct rebalance *entry)
     if (!entry->is_classic || entry->cause != CAUSE_JOIN) {
         return false;
     }
-    bool has_grown = entry->members > entry->members_before;
-    if (has_grown || entry->session_timeout_ms <= 0) {
+    if (!hides_replacement(entry) || entry->session_timeout_ms <= 0) {
         return false;
     }
     /* Live members learn of a rebalance by a heartbeat, normally within a third of the timeout. */
@@ -68,13 +80,33 @@ static bool is_failure(int8_t cause)
     }
 }
 
+/* Whether a shard is stalled, and was not advancing at the time of the entry either. */
+static bool is_during_stall(const struct check *check, const struct rebalance *entry)
+{
+    return check->longest_stall_ms > 0 &&
+           check->wall_ms - entry->began_ms <= check->longest_stall_ms;
+}
+
 /* Whether a member has left against its will. May yield. */
 static bool is_dropout(struct check *check,
                        const struct rebalance *entry,
                        const struct joins *joins)
 {
+    if (is_failure(entry->cause) || hides_timeout(entry)) {
+        return true;
+    }
+    if (check->slot->committed->had_workers) {
+        return false; /* a worker leaves only when it is stopped */
+    }
+
+    /* A deploy does not keep a shard from advancing, so then no replacement is harmless. */
+    bool is_replaced =
+        hides_replacement(entry) || (entry->cause == CAUSE_LEAVE && joins->count > 0);
+    if (is_replaced && is_during_stall(check, entry)) {
+        return true;
+    }
     if (entry->cause != CAUSE_LEAVE) {
-        return is_failure(entry->cause);
+        return false;
     }
 
     /* A periodic job leaves after each run. It interrupts nobody, and its work gets done. */
@@ -94,26 +126,34 @@ static bool is_dropout(struct check *check,
     if (returns <= HARMLESS_RETURNS) {
         return false;
     }
-    return is_unique(check, client);
+    /* Consumers that share a client id and a host cannot be told apart, so their returns add up. */
+    return returns > HARMLESS_RETURNS * count_members(check, client);
 }
 
 /* [stay_ms]: at most how long the member had been in the group. */
-static enum remedy_id remedy_of(const struct check *check, int8_t cause, int64_t stay_ms)
+static enum remedy_id remedy_of(const struct check *check,
+                                const struct rebalance *entry,
+                                int64_t stay_ms)
 {
+    /* A consumer that left sooner cannot have exceeded max.poll.interval.ms. */
     int32_t poll_ms = check->track->poll_ms;
-    switch (cause) {
+    bool may_be_slow = poll_ms > 0 && stay_ms >= poll_ms;
+    switch (entry->cause) {
+        case CAUSE_JOIN: /* which hides how the other member has departed */
+            return may_be_slow ? REMEDY_POLL_INTERVAL : REMEDY_SESSION_TIMEOUT;
         case CAUSE_SESSION:
+            /* A slow static member does not leave, but stops its heartbeats. */
+            if (may_be_slow && entry->instance_id.len > 0 && is_during_stall(check, entry)) {
+                return REMEDY_POLL_INTERVAL;
+            }
+            return REMEDY_SESSION_TIMEOUT;
         case CAUSE_WATCHDOG:
         case CAUSE_SYNC:
             return REMEDY_SESSION_TIMEOUT;
         case CAUSE_REJOIN:
             return check->slot->committed->had_workers ? REMEDY_SLOW_RELEASE : REMEDY_POLL_INTERVAL;
         case CAUSE_LEAVE:
-            /* A consumer that left sooner cannot have exceeded max.poll.interval.ms. */
-            if (poll_ms > 0 && stay_ms >= poll_ms) {
-                return REMEDY_POLL_INTERVAL;
-            }
-            return REMEDY_FREQUENT_REBALANCES;
+            return may_be_slow ? REMEDY_POLL_INTERVAL : REMEDY_FREQUENT_REBALANCES;
         default:
             return REMEDY_FREQUENT_REBALANCES;
     }
@@ -239,7 +279,7 @@ struct dropouts {
     struct rebalance latest;
     int64_t oldest_ms;     /* of those counted so far */
     int64_t gap_ms;        /* the longer of the gaps between the last three */
-    int64_t stay_ms;       /* from the previous rebalance of its client to [latest]; -1: unknown */
+    int64_t stay_ms;       /* of the member that has departed in [latest]; -1: unknown */
     int64_t last_leave_ms; /* whether or not that leave counts as a dropout */
 };
 
@@ -262,9 +302,22 @@ static void add_dropout(const struct check *check,
     dropouts->count++;
 }
 
-static bool is_same_client(const struct rebalance *a, const struct rebalance *b)
+/* Whether the member that has departed in [dropout] got its work in the older [entry], at the
+ * earliest. */
+static bool begins_stay(const struct rebalance *entry, const struct rebalance *dropout)
 {
-    return span_equal(a->client_id, b->client_id) && span_equal(a->client_host, b->client_host);
+    if (!dropout->is_classic) {
+        return span_equal(entry->member_id, dropout->member_id);
+    }
+    /* Its own join may be hidden in the rebalance of another member with its client id. */
+    return span_equal(entry->client_id, dropout->client_id) &&
+           span_equal(entry->client_host, dropout->client_host);
+}
+
+/* A rebalance that began with a join has waited for the departure. */
+static int64_t departure_ms(const struct rebalance *dropout)
+{
+    return dropout->cause == CAUSE_JOIN ? dropout->planned_ms : dropout->began_ms;
 }
 
 /* May yield. */
@@ -284,21 +337,25 @@ static struct dropouts find_dropouts(struct check *check)
             break;
         }
 
-        if (hides_timeout(&entry)) {
-            entry.cause = CAUSE_SESSION;
-        } else if (entry.cause == CAUSE_JOIN) {
+        if (entry.cause == CAUSE_JOIN || hides_replacement(&entry)) {
             joins.clients[joins.count++] = client_of(entry.client_id, entry.client_host);
-        } else if (entry.cause == CAUSE_LEAVE) {
+        }
+        if (entry.cause == CAUSE_LEAVE) {
             dropouts.last_leave_ms = max(dropouts.last_leave_ms, entry.began_ms);
         }
 
         bool needs_stay = dropouts.count > 0 && dropouts.stay_ms < 0;
-        if (needs_stay && is_same_client(&entry, &dropouts.latest)) {
-            dropouts.stay_ms = dropouts.latest.began_ms - entry.began_ms;
+        if (needs_stay && begins_stay(&entry, &dropouts.latest)) {
+            dropouts.stay_ms = departure_ms(&dropouts.latest) - entry.began_ms;
         }
         if (is_dropout(check, &entry, &joins)) {
             add_dropout(check, &dropouts, &entry);
         }
+    }
+
+    /* The member's join may be hidden in another entry, or older than those that were examined. */
+    if (dropouts.stay_ms < 0) {
+        dropouts.stay_ms = INT64_MAX;
     }
     return dropouts;
 }
@@ -307,7 +364,7 @@ static bool are_frequent(const struct check *check, const struct dropouts *dropo
 {
     /* Two are enough if consumers are stalled, because the dropouts may be the reason. */
     bool has_stalled_consumers =
-        !check->slot->committed->had_workers && check->findings[FINDING_STALLED].count > 0;
+        !check->slot->committed->had_workers && check->longest_stall_ms > 0;
     int32_t needed = has_stalled_consumers ? 2 : DROPOUTS;
     if (dropouts->count < needed) {
         return false;
@@ -325,7 +382,7 @@ static void report_dropouts(struct check *check, const struct dropouts *dropouts
     const struct rebalance *latest = &dropouts->latest;
     struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
     finding->count = dropouts->count;
-    finding->remedy = remedy_of(check, latest->cause, dropouts->stay_ms);
+    finding->remedy = remedy_of(check, latest, dropouts->stay_ms);
 
     struct span name = history_cursor_name(latest);
     if (name.len > 0) {

@@ -9,6 +9,9 @@
  * - The stall timer (excused_ms) restarts with it, and also whenever the lag has a harmless
  *   explanation. Roster fetches no records, so it cannot tell whether that explanation is true.
  *
+ * Both are suspended while a shard passes from one Kafka consumer to the next. Otherwise consumers
+ * that exceed max.poll.interval.ms in every batch would restart them with each leave.
+ *
  * Both expire after sample->stall_ms. A shard with a lag gets the first finding that applies:
  *
  *   stalled        the stall timer has expired
@@ -104,24 +107,32 @@ static bool is_abandoned(const struct check *check, const struct sample *sample)
 
 /* The position of an owner that has not committed yet. It may have started at the end, so only the
  * records that arrive after its start count as work. The position therefore follows the end until
- * the owner has started, and then stays. */
+ * an owner has started, and then stays. */
 static int64_t assumed_position(const struct check *check,
                                 const struct topic *topic,
                                 const struct sample *sample)
 {
     const struct shard_track *track = sample->track;
+    if (track->is_waiting) {
+        return min(track->position, sample->raw.end); /* also under a later owner */
+    }
     if (!shard_status_is_running(track->status) || track->end < 0) {
         return sample->raw.end;
     }
 
-    /* At first, an end from Kafka may predate the assignment. A stalled shard is past that point,
-     * although its change of status has restarted status_ms. */
-    if (topic->is_upstream && !track->is_stalled) {
+    /* At first, an end from Kafka may predate the assignment. */
+    if (topic->is_upstream) {
         if (check_elapsed_ms(check, track->status_ms) < ends_delay_ms(check)) {
             return sample->raw.end;
         }
     }
     return min(track->position, sample->raw.end);
+}
+
+/* Whether a shard without an owner and without a commit keeps the position of its last owner. */
+static bool keeps_position(const struct check *check, const struct shard_track *track)
+{
+    return track->is_abandoned || (track->is_waiting && !check->were_consumers_closed);
 }
 
 /* Sets sample->position, sample->lag and sample->may_be_aborted. */
@@ -142,8 +153,8 @@ static void measure(const struct check *check, const struct topic *topic, struct
         if (sample->owner != NULL && raw->end >= 0) {
             sample->position = assumed_position(check, topic, sample);
             sample->lag = raw->end - sample->position;
-        } else if (sample->track->is_abandoned) {
-            sample->position = sample->track->position; /* where the blocked owner was */
+        } else if (keeps_position(check, sample->track)) {
+            sample->position = sample->track->position;
             sample->lag = raw->end < 0 ? -1 : max(raw->end - sample->position, 0);
         }
     }
@@ -208,6 +219,30 @@ static void update_backlog(const struct check *check, const struct sample *sampl
     backlog_add(track->backlog, sample->position, end, check->threshold_ms);
 }
 
+enum timer_action { TIMER_RUN, TIMER_SUSPEND, TIMER_RESTART };
+
+/* What the timers do for a shard that has work, and has stayed where it was. */
+static enum timer_action timer_action_of(const struct check *check, const struct sample *sample)
+{
+    enum shard_status status = sample->track->status;
+    bool is_running = shard_status_is_running(status);
+    if (is_running && sample->owner != NULL) {
+        return TIMER_RUN;
+    }
+
+    /* A new worker gets its full time, because workers report their crashes and failures. */
+    bool is_changing_owner =
+        is_running || status == SHARD_STATUS_UNOWNED || status == SHARD_STATUS_MOVING;
+    if (!is_changing_owner || check->slot->committed->had_workers) {
+        return TIMER_RESTART;
+    }
+
+    /* The interval in which an owner arrives counts, or one that stays for a single check would
+     * never add any time. */
+    bool has_new_owner = status == SHARD_STATUS_UNOWNED && sample->owner != NULL;
+    return has_new_owner ? TIMER_RUN : TIMER_SUSPEND;
+}
+
 /* Compares the position and the end with those of the previous check, and then replaces these. */
 static void update_progress(const struct check *check, const struct sample *sample)
 {
@@ -215,14 +250,26 @@ static void update_progress(const struct check *check, const struct sample *samp
     int64_t now_ms = check->track->now_ms;
     int64_t end = end_of(sample);
 
-    /* The timers run only while a running shard has work and stays where it is. A falling end is
-     * progress too: that is a worker that reports a smaller lag without committing. */
-    bool is_running = sample->owner != NULL && shard_status_is_running(track->status);
+    /* A falling end is progress too: a worker reports a smaller lag without committing. */
     bool has_work = sample->lag > 0 || sample->awaits_finish;
     bool has_moved = sample->position != track->position || end < track->end;
-    if (!is_running || !has_work || has_moved) {
-        track->progress_ms = now_ms;
-        track->excused_ms = now_ms;
+    enum timer_action action = TIMER_RESTART;
+    if (has_work && !has_moved) {
+        action = timer_action_of(check, sample);
+    }
+    switch (action) {
+        case TIMER_RUN:
+            track->is_waiting = true;
+            break;
+        case TIMER_SUSPEND:
+            track->progress_ms += check->interval_ms;
+            track->excused_ms += check->interval_ms;
+            break;
+        case TIMER_RESTART:
+            track->is_waiting = false;
+            track->progress_ms = now_ms;
+            track->excused_ms = now_ms;
+            break;
     }
 
     /* Learning the end for the first time does not show that it has moved. */
@@ -242,6 +289,25 @@ static void update_report(const struct check *check, const struct sample *sample
     if (report.changed_ms != track->report_ms && sample->raw.end >= 0) {
         track->report_ms = report.changed_ms;
         track->report_end = sample->raw.end;
+    }
+}
+
+/* Remembers the reported time lag, for health_read_until_ms(). The core forgets it when the group
+ * becomes empty, which is when it matters most. */
+static void update_read_until(const struct check *check, const struct sample *sample)
+{
+    struct shard_track *track = sample->track;
+    if (sample->raw.is_time_reported) {
+        track->read_until_ms = check->wall_ms - sample->raw.time_ms;
+        return;
+    }
+
+    /* A new owner gets some time for its first report. After that, it is one that sends none. */
+    bool is_read_without_reports = track->status == SHARD_STATUS_RUNNING &&
+                                   check_elapsed_ms(check, track->status_ms) >= check->brief_ms;
+    bool has_seek = check->slot->seeks != check->track->seeks;
+    if (has_seek || (is_read_without_reports && sample->owner != NULL)) {
+        track->read_until_ms = 0;
     }
 }
 
@@ -287,6 +353,7 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
     update_backlog(check, sample);
     update_progress(check, sample);
     update_report(check, sample);
+    update_read_until(check, sample);
 
     sample->stall_ms = stall_limit_ms(check, sample);
     if (is_lag_excused(check, sample)) {
@@ -296,7 +363,12 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
     /* This comes last, because the steps above ask whether the shard was stalled before. */
     int64_t stalled_ms = check_elapsed_ms(check, track->excused_ms);
     track->is_stalled = stalled_ms >= sample->stall_ms && !check->is_disabled[FINDING_STALLED];
-    check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
+    if (track->is_stalled) {
+        check->longest_stall_ms = max(check->longest_stall_ms, stalled_ms);
+    }
+    if (sample->owner != NULL) {
+        check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
+    }
     int64_t waited_ms = check_elapsed_ms(check, track->progress_ms);
     check->track->waited_ms = max(check->track->waited_ms, waited_ms);
 

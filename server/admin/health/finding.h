@@ -34,8 +34,9 @@ struct remedy {
         OPERAND_SHARDS,
         OPERAND_TOPIC,
         OPERAND_MEMBER,
-        OPERAND_MEMBER_NAME, /* or its id, if it has no name */
-        OPERAND_OFFSETS,     /* the group's foreign changes, on standard input */
+        OPERAND_MEMBER_NAME,  /* or its id, if it has no name */
+        OPERAND_MEMBER_NAMES, /* the same for all members of the finding */
+        OPERAND_OFFSETS,      /* the group's foreign changes, on standard input */
     } operand;
 };
 extern const struct remedy finding_remedies[];

@@ -188,6 +188,18 @@ int64_t health_lag_ms(const struct health *health,
     return backlog_age_ms(track->backlog, offset);
 }
 
+int64_t health_read_until_ms(const struct health *health,
+                             uint64_t group,
+                             uint64_t topic,
+                             int32_t partition)
+{
+    const struct shard_track *track = check_track_of(health, group, topic, partition);
+    if (track == NULL || track->read_until_ms <= 0) {
+        return -1;
+    }
+    return track->read_until_ms;
+}
+
 struct lag_history health_lag_history(const struct health *health, uint64_t group)
 {
     const struct group_track *track = track_of(health, group);
@@ -383,7 +395,8 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         sorted_array_put(&health->groups, check.id, check.track);
     }
     /* The cap keeps a pause of this process from counting against the group. */
-    check.track->now_ms += min(now_ms - check.track->checked_ms, check.threshold_ms / 4);
+    check.interval_ms = min(now_ms - check.track->checked_ms, check.threshold_ms / 4);
+    check.track->now_ms += check.interval_ms;
     check.track->checked_ms = now_ms;
 
     /* The members give the topics and the classic owners, which the check of the shards needs. The
@@ -399,6 +412,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_lists(&check);
         check_ejected(&check);
         check_confined(&check);
+        check_drains(&check);
         check_history(&check);
         check_rejections(&check);
         check_rebalancing(&check);

@@ -75,6 +75,12 @@ int64_t health_lag_ms(const struct health *health,
                       uint64_t topic,
                       int32_t partition,
                       int64_t offset);
+/* The wall time up to which the shard had been read at its last report of a time lag, or -1. It
+ * outlasts the workers, and ends with a seek, or when a new owner runs without reporting. */
+int64_t health_read_until_ms(const struct health *health,
+                             uint64_t group,
+                             uint64_t topic,
+                             int32_t partition);
 /* Whether the latest check found that the group subscribes to the topic or has offsets in it. */
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic);
 

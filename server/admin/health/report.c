@@ -122,7 +122,7 @@ static struct span member_operand(const struct remedy *remedy, const struct memb
     if (member == NULL) {
         return SPAN_NULL;
     }
-    bool uses_name = remedy->operand == OPERAND_MEMBER_NAME && member->instance_id.len > 0;
+    bool uses_name = remedy->operand != OPERAND_MEMBER && member->instance_id.len > 0;
     return uses_name ? member->instance_id : member->member_id;
 }
 
@@ -139,6 +139,11 @@ static int32_t find_operands(struct exchange *exchange,
     if (remedy->operand == OPERAND_MEMBER || remedy->operand == OPERAND_MEMBER_NAME) {
         const struct member *member = group_member_by_id(group, finding->members[0]);
         words[count++] = member_operand(remedy, member);
+    } else if (remedy->operand == OPERAND_MEMBER_NAMES) {
+        for (int32_t i = 0; i < finding->members_count; i++) {
+            const struct member *member = group_member_by_id(group, finding->members[i]);
+            words[count++] = member_operand(remedy, member);
+        }
     } else if (remedy->operand == OPERAND_TOPIC) {
         const struct topic *topic = health_report_shard(exchange, finding->shards[0]).topic;
         words[count++] = topic == NULL ? SPAN_NULL : topic->name;

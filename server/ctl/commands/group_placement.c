@@ -131,13 +131,14 @@ static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const j
     return CTL_OK;
 }
 
+/* [member] is NULL if the options select the members. */
 static enum ctl_status change_drain(struct ctl *ctl,
-                                    int argc,
-                                    char **argv,
+                                    const char *group,
+                                    const char *member,
                                     enum drain_action action)
 {
     bool drains = action == DRAIN;
-    bool has_member = argc > 1;
+    bool has_member = member != NULL;
     if (!ctl_is_exactly_one(has_member, ctl->group_drain.rack != NULL,
                             ctl->group_drain.host != NULL)) {
         ctl_error("specify exactly one of MEMBER, --rack and --host");
@@ -147,7 +148,7 @@ static enum ctl_status change_drain(struct ctl *ctl,
     const char *given = ctl->group_drain.host;
     if (has_member) {
         field = "member";
-        given = argv[1];
+        given = member;
     } else if (ctl->group_drain.rack != NULL) {
         field = "rack";
         given = ctl->group_drain.rack;
@@ -163,14 +164,14 @@ static enum ctl_status change_drain(struct ctl *ctl,
 
     enum ctl_status status = CTL_OK;
     if (has_member) {
-        status = group_members_select(ctl->client, argv[0], given, body, field);
+        status = group_members_select(ctl->client, group, given, body, field);
     }
     if (status == CTL_OK) {
-        status = change(ctl, "POST", argv[0], drains ? "/drain" : "/undrain", body, &response);
+        status = change(ctl, "POST", group, drains ? "/drain" : "/undrain", body, &response);
     }
     if (status == CTL_OK && drains) {
-        group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
-        status = wait_for_drain(ctl, argv[0], json_object_get(response, "members"));
+        group_members_warn_of_racks(ctl->client, group, GROUP_MEMBERS_POLICY_SET);
+        status = wait_for_drain(ctl, group, json_object_get(response, "members"));
     }
     if (status == CTL_OK) {
         ctl_print_done(ctl, field, given, drains ? "drained" : "undrained");
@@ -182,12 +183,20 @@ static enum ctl_status change_drain(struct ctl *ctl,
 
 enum ctl_status group_drain_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_drain(ctl, argc, argv, DRAIN);
+    const char *member = argc > 1 ? argv[1] : NULL;
+    return change_drain(ctl, argv[0], member, DRAIN);
 }
 
 enum ctl_status group_undrain_run(struct ctl *ctl, int argc, char **argv)
 {
-    return change_drain(ctl, argc, argv, UNDRAIN);
+    if (argc == 1) {
+        return change_drain(ctl, argv[0], NULL, UNDRAIN);
+    }
+    enum ctl_status status = CTL_OK;
+    for (int i = 1; i < argc && status == CTL_OK; i++) {
+        status = change_drain(ctl, argv[0], argv[i], UNDRAIN);
+    }
+    return status;
 }
 
 /* ---- Pins ---- */

@@ -502,6 +502,58 @@ class Members(Case):
         self.assertEqual(found["command"], "rosterctl group drain g bad")
         self.wait(lambda: advises("Only this shard", [min(bad.shards)]), 20, found)
 
+    def drain_half(self):
+        """Returns four workers, of which the last two are drained."""
+        members = [worker_api.Member(self.cluster, name=name) for name in "abcd"]
+        self.settle(members, [1, 1, 1, 1])
+        for name in "cd":
+            http_api.post(self.cluster, 1, "/v1/groups/g/drain", {"member": name})
+        self.settle(members, [2, 2, 0, 0])
+        return members
+
+    def test_a_lag_after_a_forgotten_drain(self):
+        def fall_behind():
+            offset = next(offsets)
+            for member in members:
+                lag = dict.fromkeys(member.shards, 9 * offset)
+                member.send_heartbeat(offsets=report(member, member.shards, offset=offset), lag=lag)
+            found.update(self.findings().get("lagging", {}))
+            return found.get("count") == 4
+
+        self.watch()
+        members, offsets, found = self.drain_half(), itertools.count(1), {}
+        self.wait(fall_behind, 20, found)
+        self.assertEqual(found["command"], "rosterctl group undrain g c d")
+        self.assertIn("2 of 4 members are drained", found["message"])
+        self.cure(found)
+        self.settle(members, [1, 1, 1, 1])
+
+    def test_unowned_shards_after_a_forgotten_drain(self):
+        self.watch()
+        self.configure(max_shards=2)
+        stopped, *members = self.drain_half()
+        stopped.leave()
+        found = self.until("unowned", step=lambda: [one.send_heartbeat() for one in members])
+        self.assertEqual(found["command"], "rosterctl group undrain g c d")
+        self.cure(found)
+        self.until(step=lambda: [one.send_heartbeat() for one in members])
+
+    def test_the_doctor_omits_the_log_lines_of_other_groups(self):
+        def is_listed(*group):
+            return "commit_fenced" in self.doctor(*group).stdout
+
+        def warn():
+            fenced.commit({JOBS[0]: 1})
+            return is_listed()
+
+        self.settle([worker_api.Member(self.watch())], [4])
+        fenced = self.classic("g 2")
+        fenced.generation += 1
+        self.wait(warn, 20, "no warning repeats")
+        self.assertTrue(is_listed("g 2"))
+        self.assertFalse(is_listed("g"))
+        self.assertEqual(json.loads(self.doctor("g", "-o", "json").stdout)["warnings"], [])
+
     def test_failures_on_one_member(self):
         bad, _ = self.two_workers()
         failures = report(bad, bad.shards, count=2, error="disk full")

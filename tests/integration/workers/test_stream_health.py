@@ -107,6 +107,38 @@ class TimeLag(Case):
         member.leave()
         self.assertGreaterEqual(self.shown("lag_ms")["s/a"], 101_000)
 
+    def group_lag_s(self):
+        return Metrics(self.cluster, 1).by("roster_group_time_lag_seconds", "group").get("g", -1)
+
+    def test_it_grows_after_the_last_reader_has_stopped(self):
+        self.watch()
+        self.declare(done=[], quiet=[])
+        member = self.reader(2)
+        self.finish(member, "s/done")
+        member.send_heartbeat(time_lag_ms={"s/quiet": 68_000})
+        self.wait(lambda: self.group_lag_s() == 68, 10, "the report is not shown")
+        member.leave()
+        self.until("no_members")
+        self.wait(lambda: self.group_lag_s() > 69, 10, "the time lag does not grow")
+        self.assertEqual(self.shown("lag_ms")["s/done"], 0)
+
+        self.reader(1)
+        self.wait(lambda: self.group_lag_s() == -1, 10, "it grows under a reader without reports")
+
+    def test_a_new_leader_counts_from_the_last_commit(self):
+        self.watch()
+        self.declare(a=[])
+        member = self.reader(1)
+        cursor = report(member, ["s/a"], offset=1, text="c")
+        member.send_heartbeat(offsets=cursor, time_lag_ms={"s/a": 0})
+        committed = time.monotonic()
+        member.leave()
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.until("no_members")
+        elapsed_s = time.monotonic() - committed
+        self.assertGreaterEqual(self.group_lag_s(), elapsed_s - 0.01)
+
     def test_a_child_gets_time_to_catch_up(self):
         self.watch(3_600_000)
         self.declare(a=[], child=["a"], root=[])

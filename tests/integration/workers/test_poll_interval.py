@@ -1,0 +1,139 @@
+"""Kafka consumers that keep leaving their group, and share a host and a client id."""
+
+import itertools
+import time
+
+from tests.harness import consumers, groups
+from tests.harness.metrics import Metrics
+from tests.integration.workers import test_health
+from tests.integration.workers.test_health import JOBS
+
+THRESHOLD_MS = 1200
+POLL_MS = 300
+SIZE = 12  # so many that the history cannot tell their returns from a deploy
+
+
+class Case(test_health.Case):
+    def start_node(self, assignment_interval_ms=0):
+        settings = {"group.consumer.assignment.interval.ms": assignment_interval_ms}
+        self.watch(THRESHOLD_MS, settings=settings)
+        self.ends = itertools.count(1000, 10)
+
+    def produce(self):
+        end = next(self.ends)
+        self.report_ends(end, range(len(JOBS)))
+        return end
+
+    def commit_once(self):
+        member = self.classic(name="app")
+        member.commit(dict.fromkeys(JOBS, 7))
+        member.leave()
+
+    def process_slowly(self):
+        """The batch outlasts max.poll.interval.ms, but not the threshold."""
+        for _ in range(4):
+            self.produce()
+            time.sleep(POLL_MS / 3000)
+
+    def classic_consumer(self):
+        return self.member(self.cluster, "g", "app", session_ms=600_000, rebalance_ms=POLL_MS)
+
+    def modern_consumer(self, poll_ms=POLL_MS):
+        member = consumers.Member(self.cluster, "g", "app", rebalance_ms=poll_ms)
+        self.addCleanup(member.close)
+        member.send_heartbeat()
+        return member
+
+    def expect_advice(self, run_batch):
+        def is_advised():
+            run_batch()
+            found.clear()
+            found.update(self.findings())
+            return "max.poll.interval.ms" in str(found.get("frequent_rebalances"))
+
+        found = {}
+        self.wait(is_advised, 30, found)
+
+
+class SlowBatches(Case):
+    def test_a_stall_outlasts_the_owners(self):
+        def is_stalled():
+            member = self.classic(name="app", poll_ms=POLL_MS)
+            self.process_slowly()
+            found = self.findings()
+            member.leave()
+            time.sleep(POLL_MS / 1000)
+            return "stalled" in found
+
+        self.start_node()
+        self.wait(is_stalled, 30, "without a first commit")
+        self.commit_once()
+        self.wait(is_stalled, 30, "after a commit")
+        self.classic().commit(dict.fromkeys(JOBS, self.produce()))
+        self.wait(lambda: "stalled" not in self.findings(), 10, "the stall does not end")
+
+    def test_classic_consumers_replace_each_other(self):
+        def run_batch():
+            """The next join waits for the slow member, so its leave is not in the history."""
+            self.process_slowly()
+            successor = self.classic_consumer()
+            successor.join_begin()
+            self.wait(lambda: self.get("/v1/groups/g")["state"] != "Stable", 10, "no rebalance")
+            members.pop().leave()
+            self.assertEqual(successor.join_end(), 0)
+            groups.assign([successor], JOBS)
+            members.append(successor)
+
+        self.start_node()
+        self.commit_once()
+        members = [self.classic(name="app", poll_ms=600_000)]
+        self.expect_advice(run_batch)
+
+    def rotate(self, members):
+        """The oldest member leaves, and joins again."""
+        self.produce()
+        time.sleep(1.5 * POLL_MS / 1000 / (len(members) - 1))
+        members.pop(0).leave()
+        members.append(self.modern_consumer())
+        for member in members:
+            member.send_heartbeat()
+
+    def test_many_kip_848_consumers(self):
+        self.start_node()
+        self.commit_once()
+        members = [self.modern_consumer() for _ in range(SIZE)]
+        self.expect_advice(lambda: self.rotate(members))
+
+    def test_a_few_consumers_without_a_known_lag(self):
+        self.start_node(assignment_interval_ms=500)  # so that a leave and a join share a rebalance
+        self.produce = lambda: None
+        members = [self.modern_consumer() for _ in range(3)]
+        self.expect_advice(lambda: self.rotate(members))
+
+
+class Healthy(Case):
+    def test_a_deploy_and_a_rollback_of_idle_consumers_that_commit_nothing(self):
+        self.start_node()
+        self.produce()
+        members = [self.modern_consumer(poll_ms=600_000) for _ in range(6)]
+        for _ in range(2 * len(members)):
+            members.append(self.modern_consumer(poll_ms=600_000))
+            members.pop(0).leave()
+            consumers.settle(members, len(JOBS))
+            time.sleep(THRESHOLD_MS / 10_000)  # closer leaves would count as one
+            self.assertFalse({"frequent_rebalances", "stalled"} & set(self.findings()))
+
+    def test_the_time_between_the_runs_of_a_job_is_no_stall(self):
+        self.start_node()
+        self.commit_once()
+        self.produce()
+        self.until("no_subscriber")
+        time.sleep(2 * THRESHOLD_MS / 1000)
+        self.configure(health_threshold_ms=3_600_000)
+        started = time.monotonic()
+        self.classic()
+        stalled_s = self.wait(
+            lambda: Metrics(self.cluster, 1)("roster_group_stalled_seconds"), 30, "no timer runs"
+        )
+        # The run that has committed, and the interval before a check, may count too.
+        self.assertLess(stalled_s, time.monotonic() - started + THRESHOLD_MS / 1000)
