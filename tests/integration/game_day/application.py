@@ -1,10 +1,12 @@
-"""A worker or a Kafka consumer: application.py FUNCTION ARGUMENTS-AS-JSON.
+"""A worker, a stream's reader or a Kafka consumer: application.py FUNCTION ARGUMENTS-AS-JSON.
 
 It appends each processed record to the file `journal`. A file named after a fault enables that
 fault for the records that match its content, a pattern for "TOPIC/SHARD OFFSET". The
-pattern of `retry` is for "TOPIC/SHARD", and that of `slow_worker` for the name of a worker.
+patterns of `retry` and `finish` are for "TOPIC/SHARD", and that of `slow_worker` is for the name
+of a worker.
 """
 
+import contextlib
 import fnmatch
 import json
 import os
@@ -37,6 +39,8 @@ def process(record):
         os.kill(os.getpid(), signal.SIGKILL)
     if has_fault("slow", record):
         time.sleep(4)
+    if has_fault("slow_batch", record):
+        time.sleep(10)
     with open("journal", "a") as journal:
         journal.write(f"{record}\n")
 
@@ -64,9 +68,43 @@ def worker(group, started, batch_s=0, sleep_s=1, reports_lag=False, **options):
     roster.Worker(client, group, [group], work, **options).run()
 
 
+def reader(group, started):
+    """Reads a stream that gets a record per second. The file `stream` lists its shards, each with
+    its parents and its first record. A shard ends where its child begins."""
+    import roster
+
+    def read_listing():
+        return json.loads(pathlib.Path("stream").read_text())
+
+    def list_shards():
+        return [roster.StreamShard(one["name"], one["parents"]) for one in read_listing()]
+
+    def work(shard):
+        while shard.is_mine():
+            arrived = int(time.monotonic() - started)
+            listing = read_listing()
+            [first] = [one["first"] for one in listing if one["name"] == shard.name]
+            end = next((one["first"] for one in listing if shard.name in one["parents"]), None)
+            position = int(shard.cursor) + 1 if shard.cursor else first
+            for record in range(position, arrived if end is None else end):
+                process(f"{group}/stream {record}")
+                shard.save_cursor(str(record))
+            shard.report_time_lag(0)
+            if end is not None or has_fault("finish", shard.id):
+                shard.finish()
+                return
+            shard.sleep(1)
+
+    client = roster.Client(os.environ["ROSTER_WORKERS"].split(","))
+    listings = {group: list_shards}
+    roster.Worker(client, group, [group], work, sync_shards=listings, sync_interval=3).run()
+
+
 def consumer(topics, changelog=None, **settings):
     import confluent_kafka
 
+    if settings.get("group_protocol") != "consumer":  # with KIP-848, the server sets it
+        settings["heartbeat_interval_ms"] = 1000
     stop = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
     client = confluent_kafka.Consumer(
@@ -74,7 +112,6 @@ def consumer(topics, changelog=None, **settings):
             "auto.offset.reset": "earliest",
             "enable.auto.offset.store": False,
             "auto.commit.interval.ms": 1000,
-            "heartbeat.interval.ms": 1000,
             "fetch.wait.max.ms": 2000,
             "reconnect.backoff.max.ms": 1000,
             **{name.replace("_", "."): value for name, value in settings.items()},
@@ -86,7 +123,8 @@ def consumer(topics, changelog=None, **settings):
         if record is not None and not record.error():
             process(f"{record.topic()}/{record.partition()} {record.offset()}")
             if record.topic() != changelog:
-                client.store_offsets(record)
+                with contextlib.suppress(confluent_kafka.KafkaException):  # the partition is lost
+                    client.store_offsets(record)
     client.close()
 
 

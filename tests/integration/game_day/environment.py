@@ -12,6 +12,7 @@ import threading
 import time
 
 from tests.harness import timing
+from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, ROSTERCTL
 from tests.integration.gateway import testbed
 
@@ -25,10 +26,22 @@ SETTINGS = {
     "gateway.log.ends.interval.ms": 1000,
     "gateway.offsets.mirror.interval.ms": 1000,
     "offsets.retention.check.interval.ms": 1000 * THRESHOLD_S,
+    "group.consumer.heartbeat.interval.ms": 1000,
+    "group.consumer.min.heartbeat.interval.ms": 1000,
     "raft.heartbeat.interval.ms": 250,
     "disk.free.min.bytes": 32 << 20,
 }
 SUPERVISOR = 'cd "$0"; trap exit TERM; while :; do "$@"; sleep 2; done'
+# Debian's confluent-kafka predates KIP-848.
+CURRENT_CLIENT = ROOT / ".cache/game_day/venv"
+
+
+def install():
+    testbed.install()
+    if not (CURRENT_CLIENT / "bin/pip").exists():
+        subprocess.run([sys.executable, "-m", "venv", CURRENT_CLIENT], check=True)
+    requirements = ROOT / "tests/compatibility/clients/confluent-kafka/requirements.txt"
+    subprocess.run([CURRENT_CLIENT / "bin/pip", "install", "-q", "-r", requirements], check=True)
 
 
 class Nodes(testbed.Nodes):
@@ -155,6 +168,7 @@ class Group:
         self.day, self.name, self.directory = day, name, day.directory / name
         self.started, self.members, self.health = time.monotonic(), [], "healthy"
         self.shards, self.skipped = set(), set()  # with records; records that a seek has skipped
+        self.stream = []  # its listing, if the group reads one
         self.directory.mkdir()
         (self.directory / "journal").touch()
 
@@ -192,7 +206,29 @@ class Group:
         topics = topics or [self.day.orders]
         self.shards = {f"{topic}/{p}" for topic in topics for p in range(PARTITIONS)}
         common = {"topics": topics, "group_id": self.name, "bootstrap_servers": self.day.bootstrap}
-        return self.spawn(sys.executable, APPLICATION, "consumer", json.dumps(common | settings))
+        is_kip_848 = settings.get("group_protocol") == "consumer"
+        python = CURRENT_CLIENT / "bin/python" if is_kip_848 else sys.executable
+        return self.spawn(python, APPLICATION, "consumer", json.dumps(common | settings))
+
+    def roll_over(self):
+        """Adds a shard to the group's stream. It is the child of the last one, if there is one."""
+        shard = {"name": f"s{len(self.stream)}", "parents": [], "first": 0}
+        if self.stream:
+            # A reader that has not seen the child yet must not get past its first record.
+            first = int(time.monotonic() - self.started) + THRESHOLD_S // 2
+            shard |= {"parents": [self.stream[-1]["name"]], "first": first}
+        self.stream.append(shard)
+        (self.directory / "stream.new").write_text(json.dumps(self.stream))
+        (self.directory / "stream.new").replace(self.directory / "stream")
+
+    def reader(self):
+        options = {"group": self.name, "started": self.started}
+        return self.spawn(sys.executable, APPLICATION, "reader", json.dumps(options))
+
+    def time_lag_s(self):
+        """From the metrics; -1 if they have none."""
+        metrics = Metrics(self.day.roster, self.day.roster.wait_leader())
+        return metrics.by("roster_group_time_lag_seconds", "group").get(self.name, -1)
 
     def stop(self, *members):
         """Stops these members gracefully, or all."""
@@ -221,6 +257,9 @@ class Group:
     def catches_up(self):
         """Every record that has arrived until now gets processed, and committed."""
         seconds = int(time.monotonic() - self.started)
+        if self.stream:
+            records = {f"{self.name}/stream {record}" for record in range(seconds)}
+            self.day.poll(lambda: records - self.processed(), lambda unread: not unread)
         ends = {shard: self.day.ends.get(shard.split("/")[0], seconds) for shard in self.shards}
         self.day.poll(self.offsets, lambda at: all((at.get(s) or 0) >= ends[s] for s in ends))
         records = {f"{shard} {offset}" for shard in ends for offset in range(ends[shard])}
@@ -252,7 +291,7 @@ class Group:
 
     def __exit__(self, *_):
         """Deletes the group, so that it raises no alarm in later incidents."""
-        for fault in "hang", "crash", "slow", "slow_worker":
+        for fault in "hang", "crash", "slow", "slow_batch", "slow_worker":
             (self.directory / fault).unlink(missing_ok=True)
         self.stop()
         self.day.poll(lambda: not self.describe()["members"])

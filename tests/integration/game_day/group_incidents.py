@@ -3,7 +3,7 @@
 import time
 
 from tests.harness import brokers
-from tests.integration.game_day.environment import PARTITIONS
+from tests.integration.game_day.environment import PARTITIONS, THRESHOLD_S
 from tests.integration.gateway.testbed import CLASSES
 
 COUNTER = """
@@ -148,6 +148,33 @@ def one_worker_is_slow(group):
     group.run_command(finding)
 
 
+def _drain_half(group):
+    """Adds two workers to the two that the group has, and drains them."""
+    for name in "rack-b-1", "rack-b-2":
+        group.worker(name=name, reports_lag=True)
+    group.settles()
+    for name in "rack-b-1", "rack-b-2":
+        group.ctl("drain", name)
+
+
+def lag_after_a_forgotten_drain(group):
+    group.workers(2, busy=4, reports_lag=True)
+    _drain_half(group)
+    group.inject("slow")
+    group.day.poll(lambda: "group undrain" in str(group.day.doctor(group.name)))  # once both lag
+    group.run_command(group.diagnose("lagging", "2 of 4 members are drained"))
+    assert {member["role"] for member in group.describe()["members"]} == {"active"}
+    group.repair("slow")
+
+
+def unowned_shards_after_a_forgotten_drain(group):
+    group.ctl("set", "--max-shards 2")
+    group.workers(2, busy=4)
+    _drain_half(group)
+    group.create_shards(6)
+    group.run_command(group.diagnose("unowned", "group undrain"))
+
+
 def two_workers_have_one_name(group):
     group.workers(1, busy=2, name="twin")
     twin = group.worker(name="twin")
@@ -177,6 +204,24 @@ def worker_only_retries_after_reporting_no_lag(group):
     group.repair("retry")
 
 
+# Streams
+
+
+def _read_stream(group):
+    group.roll_over()
+    group.reader()
+    group.settles()
+
+
+def last_reader_of_a_stream_stops(group):
+    _read_stream(group)
+    group.stop()
+    group.diagnose("no_members")
+    assert group.time_lag_s() > THRESHOLD_S
+    group.reader()
+    group.day.poll(group.time_lag_s, lambda seconds: seconds == 0)
+
+
 # Kafka consumers
 
 
@@ -195,6 +240,33 @@ def blocked_consumer_leaves_its_group(group):
     group.day.poll(lambda: group.describe()["members"])
     group.day.poll(lambda: "no_subscriber" in str(group.day.doctor(group.name)))
     group.diagnose("no_subscriber")
+    group.repair("hang")
+
+
+def _exceed_the_poll_interval(group, **settings):
+    """The consumers share a host and a client id, and none of their commits succeeds."""
+    for _ in range(2):
+        group.consumer(max_poll_interval_ms=6000, **settings)
+    group.settles()
+    group.inject("slow_batch")
+    group.day.poll(lambda: "frequent_rebalances" in str(group.day.doctor(group.name)))
+    group.diagnose("frequent_rebalances", "max.poll.interval.ms")
+    group.repair("slow_batch")
+
+
+def classic_consumers_exceed_the_poll_interval(group):
+    _exceed_the_poll_interval(group, session_timeout_ms=6000)
+
+
+def kip_848_consumers_exceed_the_poll_interval(group):
+    _exceed_the_poll_interval(group, group_protocol="consumer")
+
+
+def kip_848_consumer_hangs(group):
+    group.consumer(group_protocol="consumer")
+    group.settles()
+    group.inject("hang")
+    group.diagnose("stalled", "the same offset")
     group.repair("hang")
 
 

@@ -43,6 +43,20 @@ def rolling_deploy(group):
         group.stop(group.members[0])
 
 
+def drained_worker(group):
+    group.workers(1, busy=4, reports_lag=True)
+    group.worker(name="maintenance")
+    group.settles()
+    group.ctl("drain", "maintenance")
+
+
+def stream_that_rolls_over(group):
+    group.roll_over()
+    group.reader()
+    group.settles()
+    group.day.every(2 * THRESHOLD_S, group.roll_over)
+
+
 def scaled_to_zero(group):
     group.ctl("set", "--disable-findings no_members")
     group.workers(1, busy=2)
@@ -52,6 +66,15 @@ def scaled_to_zero(group):
 
 def idle_consumer(group):
     group.consumer(group.day.feed("idle", count=0, every_s=86400))
+
+
+def rolling_deploy_of_kip_848_consumers(group):
+    for _ in range(2):
+        group.consumer(group_protocol="consumer")
+    for _ in range(4):
+        group.consumer(group_protocol="consumer")
+        group.settles()
+        group.stop(group.members[0])
 
 
 def stream_processor_with_a_changelog(group):

@@ -13,8 +13,7 @@ import pytest
 
 from tests.harness import programs
 from tests.integration.game_day import cluster_incidents, group_incidents, healthy
-from tests.integration.game_day.environment import THRESHOLD_S, Day, Group
-from tests.integration.gateway import testbed
+from tests.integration.game_day.environment import THRESHOLD_S, Day, Group, install
 
 pytestmark = [
     pytest.mark.slow,
@@ -38,7 +37,7 @@ def play(day, incident):
 @pytest.fixture(scope="module")
 def day(request):
     programs.need("python3-confluent-kafka")
-    testbed.install()
+    install()
     selected = [item.name for item in request.session.items]
     with Day(request.config.option) as day, concurrent.futures.ThreadPoolExecutor(64) as pool:
         try:
