@@ -81,6 +81,7 @@ class StreamCase(worker_api.Case):
         self.consumers = []
         self.rounds = 0
         self.written = {}  # the sequence number of each Record
+        self.former_shards = set()  # the names of the shards of a stream that was deleted
 
     def tearDown(self):
         for consumer in self.consumers:
@@ -194,7 +195,11 @@ class StreamCase(worker_api.Case):
         for line in self.lines():
             key, number = bytes.fromhex(line["data"]).decode().split()
             self.assertEqual(line["key"], key)
-            records.append(Record(line["shard"], key, int(number)))
+            record = Record(line["shard"], key, int(number))
+            # Until its next listing, a reader may repeat a recreated stream under the old names.
+            is_repeated = record.shard in self.former_shards and record not in self.written
+            if not is_repeated:
+                records.append(record)
         return records
 
     def await_processed(self, records):

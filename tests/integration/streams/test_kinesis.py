@@ -129,6 +129,7 @@ class BothConsumers(StreamCase):
             self.await_shares(2, 2)
         self.check_order()
 
+        self.former_shards = set(self.shards())
         kinesis.delete()
         self.until(lambda: kinesis.failed["ListShards"] > 0)
         kinesis.create(6)
@@ -384,6 +385,7 @@ class EachConsumer:
 
     def test_a_stream_that_is_recreated_between_two_requests(self):
         self.begin_reading(shards=1)
+        self.former_shards = set(self.shards())
         next_second()
         with self.kinesis.lock:
             self.kinesis.delete()
@@ -392,8 +394,7 @@ class EachConsumer:
             self.write()
             self.write()
         self.await_shares(1)
-        # They may be processed under the old shard's name too.
-        self.until(lambda: self.written.keys() - set(self.processed()), set())
+        self.await_processed(self.written)
         self.until(lambda: list(self.shards()), [self.name(shard_id(0))])
 
     def test_a_worker_in_the_wrong_region_finishes_nothing(self):
