@@ -109,6 +109,7 @@ func (m *member) runSession(ctx context.Context) error {
 	// have ended, and its last offsets must have been sent, before that.
 	m.stopAllWork()
 	m.commitLastOffsets()
+	m.warnOfUncommittedOffsets()
 	m.stopTimers()
 	m.noteReleased(sortedKeys(m.shards))
 	clear(m.shards)

@@ -127,3 +127,16 @@ func (m *member) commitLastOffsets() {
 		}
 	}
 }
+
+// warnOfUncommittedOffsets names the shards whose next owner may repeat some work.
+func (m *member) warnOfUncommittedOffsets() {
+	var ids []string
+	for _, id := range sortedKeys(m.shards) {
+		if m.shards[id].isUnacked() {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) > 0 {
+		m.log.Warn("could not commit the last offsets", "shards", summarize(ids))
+	}
+}

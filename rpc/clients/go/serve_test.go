@@ -169,7 +169,13 @@ func TestAWorkerWithAnAddressOutlastsItsDeletionByASecond(t *testing.T) {
 	until(func() bool { return len(worker.Shards()) == 1 })
 	stoppedAt := make(chan time.Time)
 	go func() {
-		until(func() bool { return worker.Status().State == roster.StateStopped })
+		until(func() bool {
+			state := worker.Status().State
+			if state == roster.StateJoining {
+				t.Error("a worker that leaves counts as joining")
+			}
+			return state == roster.StateStopped
+		})
 		stoppedAt <- time.Now()
 	}()
 	stop()

@@ -99,7 +99,7 @@ type Worker struct {
 	readiness     readiness
 	counters      counters
 	current       atomic.Pointer[member]
-	endState      atomic.Pointer[State]
+	endState      atomic.Pointer[State] // set once the last membership has ended
 	lastError     atomic.Pointer[error]
 	maxTextBytes  atomic.Pointer[int] // the cluster's limit, once it is known
 	lastCallback  chan struct{}       // closed when all callbacks so far have returned
@@ -192,6 +192,8 @@ func (w *Worker) runSessions(ctx context.Context) error {
 		hasJoined = true
 		sleep(ctx.Done(), backoff)
 	}
+	leaving := StateLeaving
+	w.endState.Store(&leaving)
 	time.Sleep(w.lingerLeft())
 	return nil
 }

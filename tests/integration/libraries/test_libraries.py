@@ -27,7 +27,7 @@ import pytest
 from roster.testing import Throwaway
 
 from tests.harness import machine, timing
-from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, rosterctl
 from tests.harness.timing import IS_FULL
 from tests.integration.libraries.projects import PROJECTS
 
@@ -38,6 +38,7 @@ CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
 SESSION_S = 4
 VALID_S, MARGIN_S = 5, 0.2  # The shortest session has that margin.
 TIMEOUT_S = 300
+LOST_OFFSETS = b"could not commit the last offsets"
 
 
 @pytest.fixture(scope="module", params=PROJECTS)
@@ -122,12 +123,17 @@ def test_a_drain_without_a_successor_is_logged(project):
 def test_left_is_logged_only_if_a_node_has_confirmed_it(project):
     with Throwaway() as node, logging_counter(project, node, 300000, "plain") as worker:
         worker.terminate()
-        assert re.search(rb"\bleft\b", worker.stdout.read())
+        log = worker.stdout.read()
+        assert re.search(rb"\bleft\b", log) and LOST_OFFSETS not in log
     with contextlib.ExitStack() as stack:
         with Throwaway() as node:
-            worker = stack.enter_context(logging_counter(project, node, SESSION_S * 1000, "plain"))
+            # Work that has begun, and is slow to stop, is sure to save after the node has gone.
+            worker = stack.enter_context(logging_counter(project, node, SESSION_S * 1000, "slow"))
+            while "jobs" not in rosterctl("-b", node.admin, "group", "export", "g").stdout:
+                assert worker.poll() is None
         worker.terminate()
-        assert not re.search(rb"\bleft\b", worker.stdout.read())
+        log = worker.stdout.read()
+        assert not re.search(rb"\bleft\b", log) and LOST_OFFSETS in log
 
 
 def test_conformance(project):

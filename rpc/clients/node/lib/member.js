@@ -252,7 +252,7 @@ class Member extends EventEmitter {
     }
     const ids = [...this.pending].map(({ id }) => id);
     if (ids.length > 0) {
-      this.events.warn(shardFields(ids), `the final offsets of ${summarize(ids)} are unconfirmed`);
+      this.events.warn(shardFields(ids), `could not commit the last offsets of ${summarize(ids)}`);
     }
   }
 

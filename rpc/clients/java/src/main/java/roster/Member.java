@@ -100,6 +100,7 @@ final class Member {
       stopAllWork();
       try {
         commitFinalOffsets();
+        warnOfUncommittedOffsets();
       } finally {
         monitor.interrupt();
         close();
@@ -269,6 +270,14 @@ final class Member {
       if (outcome == Outcome.REJECTED) {
         Thread.sleep(BACKOFF_MS);
       }
+    }
+  }
+
+  /** Names the shards whose next owner may repeat some work. */
+  private synchronized void warnOfUncommittedOffsets() {
+    var ids = shards.values().stream().filter(OwnedShard::hasPendingOffset).map(Shard::id).toList();
+    if (!ids.isEmpty()) {
+      events.warn("could not commit the last offsets of " + Events.summarize(ids));
     }
   }
 
