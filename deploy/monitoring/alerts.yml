@@ -299,13 +299,13 @@ groups:
       - alert: RosterShardsUnread
         expr: |-
           max by (job, namespace, group, code)
-            (roster:group_finding{code=~"finished_early|cannot_finish|topic_filling|list_rejected"})
+            (roster:group_finding{code=~"finished_early|finished_open|cannot_finish|topic_filling|list_rejected"})
           or ignoring (alertname) roster:alerts_held{alertname="RosterShardsUnread"}
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsunread
-          finding: finished_early, cannot_finish, topic_filling, list_rejected
+          finding: finished_early, finished_open, cannot_finish, topic_filling, list_rejected
           summary: "Group {{ $labels.group }} will leave records unread: {{ $labels.code }}."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'

@@ -25,6 +25,7 @@ add_library(admin STATIC
     health/check_rejections.c
     health/check_restarts.c
     health/check_shards.c
+    health/check_stops.c
     health/finding.c
     health/health.c
     health/history_cursor.c

@@ -55,6 +55,7 @@ struct ctl {
         bool discards_cursor;
         const char *cursor;
         const char *start_time;
+        bool reopens;
         bool shows_status;
         bool cancels;
     } group_seek; /* group seek and group import */

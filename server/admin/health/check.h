@@ -31,6 +31,7 @@ struct shard_track {
     bool is_stalled;         /* the stall timer of check_progress.c has expired */
     bool is_failing;         /* it is part of the finding `failing` */
     bool is_abandoned;       /* a blocked owner has left, and it has had none since */
+    bool blocks_children;    /* they cannot start until somebody acts */
     bool is_unverified;      /* not seen to keep up since a gap in the observations */
 };
 
@@ -98,6 +99,7 @@ struct check {
     const struct group_slot *slot; /* an empty group, if it was deleted during a yield */
     struct group_track *track;
     struct finding findings[FINDING_CODES];
+    struct stopped_shards stopped[STOP_REASONS];
     struct group_health result; /* its members are in the arena */
 
     /* From check_members(). */
@@ -174,6 +176,13 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
 void check_progress(struct check *check, const struct topic *topic, const struct sample *sample);
 /* Reports a constant lag that may be harmless. */
 void check_progress_report_uncertain(struct check *check, const struct sample *sample);
+
+/* Records why the shard does not run, if so. Call it after the status is updated. */
+void check_stops(struct check *check, const struct topic *topic, const struct sample *sample);
+/* Whether records may be waiting in a shard that nobody reads. */
+bool check_stops_may_have_work(const struct check *check,
+                               const struct topic *topic,
+                               const struct sample *sample);
 
 /* Counts steps and may yield. Afterwards only check->slot is a valid pointer into the state. */
 void check_step(struct check *check, size_t bytes);

@@ -199,12 +199,12 @@ static void check_abandoned(struct check *check, const struct sample *sample)
 }
 
 /* Checks an unowned shard of a topic that no member subscribes to. */
-static void check_unsubscribed(struct check *check, const struct sample *sample)
+static void check_unsubscribed(struct check *check,
+                               const struct topic *topic,
+                               const struct sample *sample)
 {
-    /* Workers need not report a lag, so their shards are presumed to have work. */
     const struct group *group = check->slot->committed;
-    bool has_work = sample->lag < 0 ? group->had_workers : sample->lag > 0;
-    if (!has_work) {
+    if (!check_stops_may_have_work(check, topic, sample)) {
         check_abandoned(check, sample);
         return;
     }
@@ -239,7 +239,10 @@ static void check_unsubscribed(struct check *check, const struct sample *sample)
 }
 
 /* Stores the shard's new status, and reports what follows from it. */
-static void check_status(struct check *check, const struct sample *sample, enum shard_status status)
+static void check_status(struct check *check,
+                         const struct topic *topic,
+                         const struct sample *sample,
+                         enum shard_status status)
 {
     /* The time without a subscriber does not count as a wait for an assignment. */
     bool has_first_subscriber = sample->topic->is_subscribed && !sample->topic->was_subscribed;
@@ -254,7 +257,7 @@ static void check_status(struct check *check, const struct sample *sample, enum 
             if (sample->topic->is_subscribed) {
                 check_unassigned(check, sample);
             } else {
-                check_unsubscribed(check, sample);
+                check_unsubscribed(check, topic, sample);
             }
             break;
         case SHARD_STATUS_MOVING:
@@ -384,7 +387,8 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     check_progress_track(check, topic, sample);
     enum shard_status status =
         shard_status_of(check->health, check->slot, topic, sample->partition, sample->owner);
-    check_status(check, sample, status);
+    check_status(check, topic, sample, status);
+    check_stops(check, topic, sample);
     enum shard_state state = lineage_shard(topic, sample->partition)->state;
     if (state != SHARD_ACTIVE) {
         check->has_ended_shards = true;

@@ -109,6 +109,7 @@ static void drop_group(struct health *health, uint64_t id, struct yield *yield)
     sorted_array_close(&track->topics);
     lag_history_close(&track->history);
     free(track->result.findings);
+    free(track->result.stopped);
     free(track->result.members.at);
     free(track);
 }
@@ -319,6 +320,7 @@ static void publish(struct check *check)
 {
     struct group_health *result = &check->track->result;
     free(result->findings);
+    free(result->stopped);
     free(result->members.at);
     *result = check->result;
     if (result->members.count > 0) {
@@ -337,6 +339,14 @@ static void publish(struct check *check)
     }
     result->findings =
         memory_copy(check->findings, (size_t)result->findings_count * sizeof *result->findings);
+
+    for (enum stop_reason reason = 0; reason < STOP_REASONS; reason++) {
+        if (check->stopped[reason].count > 0) {
+            check->stopped[result->stopped_count++] = check->stopped[reason];
+        }
+    }
+    result->stopped =
+        memory_copy(check->stopped, (size_t)result->stopped_count * sizeof *result->stopped);
 }
 
 /* [seeks] is group_slot.seeks from before the shards were checked. */

@@ -9,6 +9,7 @@
 #include "server/admin/health/finding.h"
 #include "server/admin/health/lag_history.h"
 #include "server/admin/health/member_health.h"
+#include "server/admin/health/stop_reason.h"
 #include "server/core/containers/fair_share.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/system/alarm.h"
@@ -42,7 +43,9 @@ enum unowned_reason {
 struct group_health {
     struct finding *findings; /* in the order of findings.def */
     int32_t findings_count;
-    enum severity severity; /* the highest */
+    enum severity severity;         /* the highest */
+    struct stopped_shards *stopped; /* in the order of stop_reasons.def */
+    int32_t stopped_count;
     int32_t unowned[UNOWNED_REASONS];
     int64_t stalled_ms;  /* the longest that work has made no progress; -1: not checked yet */
     int64_t lag, lag_ms; /* the sum and the maximum; -1: unknown */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/shell.h"
 #include "server/admin/admin.h"
 #include "server/admin/handlers.h"
@@ -269,6 +270,22 @@ static void write_alternatives(struct buf *out, const struct remedy *remedy)
     json_writer_end_array(out);
 }
 
+/* Adds the member "shards", without those that are gone or hidden from the user. */
+static void set_shards(struct buf *out,
+                       struct exchange *exchange,
+                       const struct range *shards,
+                       int32_t count)
+{
+    json_writer_set_array(out, "shards");
+    for (int32_t i = 0; i < count; i++) {
+        struct shard_id id = health_report_shard(exchange, shards[i]);
+        if (id.topic != NULL) {
+            json_writer_text(out, shard_id_write(&exchange->arena, id));
+        }
+    }
+    json_writer_end_array(out);
+}
+
 static void write_finding(struct buf *out,
                           struct exchange *exchange,
                           const struct group *group,
@@ -288,14 +305,7 @@ static void write_finding(struct buf *out,
     write_alternatives(out, &finding_remedies[finding->remedy]);
 
     json_writer_set_number(out, "count", finding->count);
-    json_writer_set_array(out, "shards");
-    for (int32_t i = 0; i < finding->shards_count; i++) {
-        struct shard_id id = health_report_shard(exchange, finding->shards[i]);
-        if (id.topic != NULL) {
-            json_writer_text(out, shard_id_write(&exchange->arena, id));
-        }
-    }
-    json_writer_end_array(out);
+    set_shards(out, exchange, finding->shards, finding->shards_count);
 
     json_writer_set_array(out, "members");
     for (int32_t i = 0; i < finding->members_count; i++) {
@@ -386,6 +396,32 @@ void health_report_set(struct exchange *exchange, const struct group *group)
     json_writer_end_array(out);
 }
 
+static void write_stopped(struct buf *out,
+                          struct exchange *exchange,
+                          const struct stopped_shards *stopped)
+{
+    const struct stop_kind *kind = &stop_kinds[stopped->reason];
+    json_writer_begin_object(out);
+    json_writer_set_string(out, "reason", kind->code);
+    json_writer_set_bool(out, "resumes", kind->outlook == OUTLOOK_RESUMES);
+    json_writer_set_string(out, "message", kind->message);
+    json_writer_set_number(out, "count", stopped->count);
+    set_shards(out, exchange, stopped->examples, min(stopped->count, FINDING_EXAMPLES));
+    json_writer_end_object(out);
+}
+
+/* Adds the shards that do not run, by reason. */
+static void set_stopped(struct exchange *exchange, const struct group *group)
+{
+    struct buf *out = &exchange->text;
+    const struct group_health *health = health_of_group(health_of(exchange), group);
+    json_writer_set_array(out, "not_running");
+    for (int32_t i = 0; health != NULL && i < health->stopped_count; i++) {
+        write_stopped(out, exchange, &health->stopped[i]);
+    }
+    json_writer_end_array(out);
+}
+
 void group_health_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
@@ -394,6 +430,7 @@ void group_health_respond(struct exchange *exchange, const void *response)
         struct buf *out = respond_begin_json(exchange);
         json_writer_set_text(out, "group", slot->committed->name);
         health_report_set(exchange, slot->committed);
+        set_stopped(exchange, slot->committed);
         respond_end_json(exchange, 200);
     }
 }

@@ -173,6 +173,21 @@ static void print_findings(const struct ctl *ctl, const json_t *findings)
     json_decref(printed);
 }
 
+/* [stopped]: the shards of one group that do not run, by reason. */
+static void print_stopped(const json_t *stopped)
+{
+    for (size_t i = 0; i < json_array_size(stopped); i++) {
+        const json_t *entry = json_array_get(stopped, i);
+        long long shards_count = ctl_integer(entry, "count");
+        const char *outlook = ctl_is_true(entry, "resumes") ? "resumes" : "does not resume";
+        terminal_print("not running: %s (%lld %s), %s by itself\n", ctl_text(entry, "reason"),
+                       shards_count, shards_count == 1 ? "shard" : "shards", outlook);
+        terminal_print_wrapped(WRAP_INDENT, "  %s", ctl_text(entry, "message"));
+        print_names("  Shards:  ", json_object_get(entry, "shards"), NULL);
+        terminal_print("\n");
+    }
+}
+
 /* Returns the disabled findings by group, and prints the first ones unless the output is JSON. */
 static json_t *list_disabled(const struct ctl *ctl, const json_t *groups)
 {
@@ -238,6 +253,12 @@ struct diagnosis {
     int healthy, unhealthy, unknown; /* numbers of groups */
 };
 
+/* NULL unless one group was checked. */
+static json_t *stopped_of(const struct diagnosis *diagnosis)
+{
+    return json_object_get(json_array_get(diagnosis->groups, 0), "not_running");
+}
+
 /* Gets the groups, including those that do not exist because all their members are rejected. */
 static enum ctl_status check_groups(struct ctl *ctl, struct diagnosis *diagnosis)
 {
@@ -297,6 +318,7 @@ static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, co
                       "groups", totals, "disabled_findings", disabled);
         json_object_set(report, "rejections", json_object_get(diagnosis->view, "rejections"));
         json_object_set(report, "warnings", json_object_get(diagnosis->view, "warnings"));
+        json_object_set(report, "not_running", stopped_of(diagnosis));
         ctl_print_json(report);
         json_decref(report);
     } else if (diagnosis->scope == CLUSTER_ONLY) {
@@ -340,6 +362,7 @@ static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *n
     }
     if (!ctl->is_json) {
         print_findings(ctl, diagnosis.findings);
+        print_stopped(stopped_of(&diagnosis));
         doctor_events_print(diagnosis.view);
     }
 

@@ -12,7 +12,7 @@
 struct seek {
     struct ctl *ctl;
     const char *group;
-    enum { TO_OFFSET, TO_START, TO_END, TO_TIME, TO_CURSOR, TO_START_TIME } to;
+    enum { TO_OFFSET, TO_START, TO_END, TO_TIME, TO_CURSOR, TO_START_TIME, TO_REOPEN } to;
     json_int_t number; /* the offset, or the time in milliseconds since 1970 */
     json_t *plan;
     json_t *reported; /* offsets from Kafka's brokers, by topic */
@@ -191,8 +191,23 @@ static enum ctl_status add_cursor(struct seek *seek, const json_t *row)
     return CTL_OK;
 }
 
+/* Any seek clears the mark of a finished shard, so this one sets the position that is stored. */
+static void add_if_finished(struct seek *seek, const json_t *row)
+{
+    if (!ctl_is_true(row, "finished")) {
+        return;
+    }
+    json_t *added = seek_plan_add(seek->plan, row, ctl_integer(row, "committed"));
+    json_object_set(added, "metadata", json_object_get(row, "metadata"));
+    json_object_set(added, "kind", json_object_get(row, "kind"));
+}
+
 static enum ctl_status add_row(struct seek *seek, const json_t *row)
 {
+    if (seek->to == TO_REOPEN) {
+        add_if_finished(seek, row);
+        return CTL_OK;
+    }
     if (seek->to == TO_CURSOR) {
         return add_cursor(seek, row);
     }
@@ -263,7 +278,7 @@ static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *top
 /* [topic] NULL: all topics of the group. [*rows] may include other topics. */
 static enum ctl_status fetch_rows(struct seek *seek, const char *topic, json_t **rows)
 {
-    if (topic == NULL) {
+    if (topic == NULL || seek->to == TO_REOPEN) {
         return fetch_group_rows(seek, rows);
     }
     enum ctl_status status = fetch_topic_rows(seek, topic, rows);
@@ -288,7 +303,10 @@ static void explain_empty(const struct seek *seek,
                           const char *topic,
                           const json_t *rows)
 {
-    if (scope == NULL) {
+    if (seek->to == TO_REOPEN) {
+        ctl_error("the group has no finished shard in %s. Nothing was changed.",
+                  scope == NULL ? "its topics" : scope);
+    } else if (scope == NULL) {
         ctl_error("the group has no partitions; specify TOPIC or TOPIC/SHARD");
     } else if (seek->to == TO_TIME && !is_upstream(json_array_get(rows, 0))) {
         ctl_error("the group has no offset in %s; rosterctl group describe lists its offsets",
@@ -390,7 +408,8 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
     struct seek seek = {.ctl = ctl, .group = argv[0]};
     bool has_cursor = ctl->group_seek.cursor != NULL;
     bool has_start_time = ctl->group_seek.start_time != NULL;
-    bool replaces_to = has_cursor || has_start_time;
+    int targets_count = has_cursor + has_start_time + ctl->group_seek.reopens;
+    bool replaces_to = targets_count > 0;
     if (ctl->group_seek.shows_status || ctl->group_seek.cancels) {
         if (argc > 1 || replaces_to || ctl->group_seek.removes_owner) {
             ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
@@ -398,8 +417,8 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
         }
         return seek_plan_run_latest(ctl, seek.group);
     }
-    if (has_cursor && has_start_time) {
-        ctl_error("specify either --cursor or --start-time");
+    if (targets_count > 1) {
+        ctl_error("specify only one of --cursor, --start-time and --reopen");
         return CTL_USAGE;
     }
     int first_scope = replaces_to ? 1 : 2;
@@ -410,6 +429,8 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
 
     if (has_cursor) {
         seek.to = TO_CURSOR;
+    } else if (ctl->group_seek.reopens) {
+        seek.to = TO_REOPEN;
     } else if (!read_target(&seek, has_start_time ? ctl->group_seek.start_time : argv[1])) {
         return CTL_USAGE;
     }

@@ -14,6 +14,7 @@ from hypothesis import stateful
 from hypothesis import strategies as st
 
 from tests.harness.programs import OK, REJECTED
+from tests.integration.model import doctor
 from tests.integration.model.checker import Checker
 from tests.integration.model.members import Consumer, Worker
 from tests.integration.model.model import (
@@ -624,6 +625,11 @@ class Machine(stateful.RuleBasedStateMachine):
             value = None
         self.model.set_setting(group, key, value)
         self.node.call("PUT", f"/v1/groups/{group}/settings", {key: value})
+
+    @operation(weight=8)
+    def ask_doctor(self):
+        members = list(self.members.values())
+        doctor.check(self.node, self.model, lambda: self.checker().send_heartbeats(members))
 
     @operation(weight=6, group=groups, scope=pause_scopes)
     def pause(self, group, scope):

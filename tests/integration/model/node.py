@@ -22,6 +22,7 @@ WAIT_S = 10 * timing.TIMEOUT_FACTOR
 
 # No session ends and no shard backs off, so nothing depends on the speed of the machine.
 SETTINGS = {
+    "health.threshold.ms": 240,
     "raft.election.timeout.ms": ELECTION_S * 1000,
     "group.min.session.timeout.ms": 4 * ELECTION_S * 1000,
     "group.consumer.assignment.interval.ms": 0,

@@ -37,6 +37,13 @@ class Sequences(node.Case):
         state.save(work=("g", "bots/a"), records=4)
         state.auto_commit(work=("g", "bots/a"), offset=0)
 
+    def test_the_doctor_reports_consumers_that_have_stopped_without_a_known_end(self):
+        state = self.install(is_scanning=False)
+        state.start_consumer(group="g")
+        state.save(work=("g", "bots/a"), records=4)
+        state.stop_member(name="c1")
+        state.ask_doctor()
+
     def test_a_retired_parent_is_not_rewound(self):
         state = self.install(is_scanning=True)
         state.start_worker(group="g", topics=BOTS, start="earliest")
@@ -243,6 +250,22 @@ class StreamSequences(node.Case):
         state.install(is_scanning=True)
         state.start_worker(group="g", topics=BOTS, start=start)
         return state
+
+    def test_the_doctor_reports_an_open_shard_that_is_finished(self):
+        state = self.install()
+        state.finish(work=("g", "bots/s0"))
+        state.ask_doctor()
+
+    def test_the_doctor_knows_that_a_grandchild_waits_for_a_paused_ancestor(self):
+        state = self.install()
+        state.reshard(change=(("s0",), 1), syncs=True)
+        state.read_to_end(work=("g", "bots/s0"), saves=True)
+        state.reshard(change=(("s2",), 1), syncs=True)
+        state.read_to_end(work=("g", "bots/s2"), saves=True)
+        state.seek_cursor(work=("g", "bots/s0"))
+        state.ask_doctor()
+        state.pause(group="g", scope="bots/s0")
+        state.ask_doctor()
 
     def test_a_seek_takes_a_grandchild_from_its_owner(self):
         state = self.install()

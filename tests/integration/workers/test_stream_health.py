@@ -37,6 +37,10 @@ class Case(test_health.Case):
         shards = self.get(f"/v1/groups/g/shards{query}")["shards"]
         return {shard["shard"]: shard[field] for shard in shards}
 
+    def reasons(self):
+        stopped = self.get("/v1/groups/g/health")["not_running"]
+        return {entry["reason"]: entry["shards"] for entry in stopped}
+
     def describe(self):
         node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
         return rosterctl("-b", node, "group", "describe", "g").stdout
@@ -211,6 +215,47 @@ class Ends(Case):
         self.assertEqual(self.get("/v1/groups/g")["lag"], 11)
         self.report_ends(90)
         self.until()
+
+    def test_a_stream_shard_that_is_finished_by_mistake_is_reopened(self):
+        self.watch()
+        self.declare(a=[], dropped=[], parent=[])
+        member = self.reader(3)
+        self.configure(health_threshold_ms=3_600_000)
+        self.finish(member, *member.shards, offsets=report(member, ["s/a"], offset=7, text="c7"))
+        self.wait(lambda: "finished_open" in self.reasons(), 10, "the shards have no reason")
+        self.assertEqual(self.findings(), {}, "their children may yet appear")
+
+        self.declare(child=["parent"])
+        self.change(unlist=["dropped"])
+        self.configure(health_threshold_ms=240)
+        found = self.until("finished_open", step=member.send_heartbeat)
+        self.assertEqual(found["shards"], ["s/a"])
+        self.cure(found)
+        self.settle([member], [2])
+        self.assertEqual((member.shards["s/a"]["offset"], member.shards["s/a"]["text"]), (7, "c7"))
+        self.until(step=member.send_heartbeat)
+        self.assertEqual(self.get("/v1/groups/g/offsets")["offsets"][0]["cursor"], "c7")
+
+        node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        again = rosterctl("-b", node, "group", "seek", "g", "--reopen", "s/a", "--execute")
+        self.assertIn("no finished shard in s/a", again.stderr)
+
+    def test_the_doctor_says_why_shards_do_not_run(self):
+        self.watch()
+        self.configure(health_threshold_ms=3_600_000)
+        self.declare(a=[], b=["a"], c=["b"])
+        member = self.reader(1)
+        self.wait(lambda: self.reasons() == {"waiting": ["s/b", "s/c"]}, 10, "nothing waits")
+        self.assertRegex(
+            self.doctor("g").stdout,
+            r"not running: waiting \(2 shards\), resumes by itself\n.*\n  Shards:  s/b, s/c\n",
+        )
+        self.assertNotIn("not running", self.doctor().stdout)
+
+        http_api.post(self.cluster, 1, "/v1/groups/g/pause", {"shards": ["s/a"]})
+        self.settle([member], [0])
+        expected = {"paused": ["s/a"], "ancestor_stopped": ["s/b", "s/c"]}
+        self.wait(lambda: self.reasons() == expected, 10, "the children seem about to start")
 
     def test_a_child_is_work_for_an_empty_group(self):
         self.watch()

@@ -1,0 +1,169 @@
+/* Finds the reason of each shard that does not run (stop_reason.h).
+ *
+ * The rule is that stopped work is never healthy: a shard that will not run again by itself is a
+ * finding, unless an operator or the application has chosen that. So each reason with OUTLOOK_STUCK
+ * has a finding, which appears once the reason has lasted:
+ *
+ *   no_subscriber    no_subscriber, or no_members for an empty group of workers
+ *   unassigned       unowned
+ *   finished_open    finished_open
+ *   finished_early   finished_early
+ *
+ * The model-based test checks both the reasons and this rule. */
+
+#include "server/admin/health/check.h"
+#include "server/core/state/group/group_seek.h"
+#include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
+
+/* The children of a stream shard appear with the next listing. This allows for slow ones. */
+enum { CHILDREN_THRESHOLDS = 5 };
+
+const struct stop_kind stop_kinds[STOP_REASONS] = {
+#define STOP_REASON(id_, code_, outlook_, message_) {code_, OUTLOOK_##outlook_, message_},
+#include "server/admin/health/stop_reasons.def"
+#undef STOP_REASON
+};
+
+bool check_stops_may_have_work(const struct check *check,
+                               const struct topic *topic,
+                               const struct sample *sample)
+{
+    if (sample->lag >= 0) {
+        return sample->lag > 0;
+    }
+    /* Workers need not report a lag. */
+    if (check->slot->committed->had_workers) {
+        return true;
+    }
+    /* Nobody needs to report the ends of Roster's own topics either. Consumers that have committed
+     * there are presumed to have work. Kafka's ends will arrive, as `lag_uncertain` says. */
+    return !topic->is_upstream && sample->topic->has_offsets;
+}
+
+/* A stream ends a shard only by splitting or merging it, and then lists its children. */
+static bool is_open_in_stream(const struct shard *shard)
+{
+    return lineage_is_listed_stream(shard) && shard->state == SHARD_ACTIVE;
+}
+
+static enum stop_reason reason_of_finished(const struct topic *topic, const struct sample *sample)
+{
+    const struct shard *shard = lineage_shard(topic, sample->partition);
+    if (shard->state == SHARD_RETIRED || !offset_row_is_finished(sample->row)) {
+        return STOP_FINISHED;
+    }
+    if (!sample->raw.is_complete) {
+        return STOP_FINISHED_EARLY;
+    }
+    return is_open_in_stream(shard) ? STOP_FINISHED_OPEN : STOP_FINISHED;
+}
+
+static enum stop_reason reason_of_unowned(const struct check *check,
+                                          const struct topic *topic,
+                                          const struct sample *sample)
+{
+    if (sample->owner != NULL) {
+        return STOP_RESERVED; /* its owner is away */
+    }
+    if (!sample->topic->is_subscribed) {
+        bool may_have_work = check_stops_may_have_work(check, topic, sample);
+        return may_have_work ? STOP_NO_SUBSCRIBER : STOP_NO_WORK;
+    }
+    /* A client may compute the assignment, so only time tells that nobody takes the shard. */
+    bool has_waited = check_elapsed_ms(check, sample->track->status_ms) >= check->threshold_ms;
+    return has_waited ? STOP_UNASSIGNED : STOP_ASSIGNING;
+}
+
+/* A parent may come later in this check than its child. It then counts as at the previous check. */
+static bool has_blocking_parent(const struct topic *topic, const struct sample *sample)
+{
+    const struct shard *shard = lineage_shard(topic, sample->partition);
+    for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
+        int32_t parent = shard->parents[i];
+        if (parent < sample->topic->count && sample->topic->shards[parent].blocks_children) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum stop_reason reason_of(const struct check *check,
+                                  const struct topic *topic,
+                                  const struct sample *sample)
+{
+    switch (sample->track->status) {
+        case SHARD_STATUS_INACTIVE:
+            return STOP_DELETING;
+        case SHARD_STATUS_UNLISTED:
+            return STOP_UNLISTED;
+        case SHARD_STATUS_FINISHED:
+            return reason_of_finished(topic, sample);
+        case SHARD_STATUS_WAITING:
+            return has_blocking_parent(topic, sample) ? STOP_ANCESTOR_STOPPED : STOP_WAITING;
+        case SHARD_STATUS_MOVING:
+            return STOP_MOVING;
+        case SHARD_STATUS_PAUSED:
+            return group_seek_is_waiting(check->slot->committed) ? STOP_SEEKING : STOP_PAUSED;
+        case SHARD_STATUS_UNOWNED:
+            return reason_of_unowned(check, topic, sample);
+        case SHARD_STATUS_BACKING_OFF:
+            return STOP_BACKING_OFF;
+        case SHARD_STATUS_FAILING:
+            return STOP_FAILING;
+        default:
+            return STOP_NONE; /* a stalled shard runs, and has a finding of its own */
+    }
+}
+
+/* Whether the shard's children cannot start until somebody acts. */
+static bool blocks_children(const struct check *check,
+                            const struct topic *topic,
+                            const struct sample *sample,
+                            enum stop_reason reason)
+{
+    if (reason == STOP_NONE || stop_kinds[reason].outlook == OUTLOOK_RESUMES) {
+        return false;
+    }
+    const struct group *group = check->slot->committed;
+    if (reason == STOP_PAUSED || !lineage_is_consumed(group, topic, sample->partition)) {
+        return true;
+    }
+    /* Its children need nothing more of it, but still wait for an ancestor that was reopened. */
+    return has_blocking_parent(topic, sample);
+}
+
+static void add_stopped(struct check *check, const struct sample *sample, enum stop_reason reason)
+{
+    struct stopped_shards *stopped = &check->stopped[reason];
+    if (stopped->count < FINDING_EXAMPLES) {
+        stopped->examples[stopped->count] = (struct range){sample->topic->id, sample->partition, 1};
+    }
+    stopped->reason = reason;
+    stopped->count++;
+}
+
+/* The finish was the shard's last commit, so a new leader knows its age too. */
+static void check_finished_open(struct check *check, const struct sample *sample)
+{
+    int64_t age_ms = sample->raw.commit_age_ms;
+    if (age_ms >= CHILDREN_THRESHOLDS * check->threshold_ms) {
+        check_report_detail(check, FINDING_FINISHED_OPEN, sample, "it was finished %lld s ago",
+                            (long long)age_ms / 1000);
+    }
+}
+
+void check_stops(struct check *check, const struct topic *topic, const struct sample *sample)
+{
+    enum stop_reason reason = reason_of(check, topic, sample);
+    sample->track->blocks_children = blocks_children(check, topic, sample, reason);
+
+    bool exists = shard_names_phase(topic, sample->partition) != SHARD_VACANT;
+    if (reason == STOP_NONE || !exists) {
+        return;
+    }
+    add_stopped(check, sample, reason);
+    if (reason == STOP_FINISHED_OPEN) {
+        check_finished_open(check, sample);
+    }
+}
