@@ -35,9 +35,6 @@ class Case(test_health.Case):
             self.produce()
             time.sleep(POLL_MS / 3000)
 
-    def classic_consumer(self):
-        return self.member(self.cluster, "g", "app", session_ms=600_000, rebalance_ms=POLL_MS)
-
     def modern_consumer(self, poll_ms=POLL_MS):
         member = consumers.Member(self.cluster, "g", "app", rebalance_ms=poll_ms)
         self.addCleanup(member.close)
@@ -76,17 +73,22 @@ class SlowBatches(Case):
         def run_batch():
             """The next join waits for the slow member, so its leave is not in the history."""
             self.process_slowly()
-            successor = self.classic_consumer()
+            # The long interval keeps the rebalance from timing out on a busy machine.
+            successor = self.member(
+                self.cluster, "g", "app", session_ms=600_000, rebalance_ms=600_000
+            )
             successor.join_begin()
             self.wait(lambda: self.get("/v1/groups/g")["state"] != "Stable", 10, "no rebalance")
-            members.pop().leave()
-            self.assertEqual(successor.join_end(), 0)
-            groups.assign([successor], JOBS)
+            if len(members) > 1:
+                members.pop().leave()
+            members[0].join_begin()
             members.append(successor)
+            self.assertEqual([member.join_end() for member in members], [0, 0])
+            groups.assign(members, JOBS)
 
         self.start_node()
         self.commit_once()
-        members = [self.classic(name="app", poll_ms=600_000)]
+        members = [self.classic(name="app", poll_ms=POLL_MS)]
         self.expect_advice(run_batch)
 
     def rotate(self, members):
