@@ -213,6 +213,14 @@ def _read_stream(group):
     group.settles()
 
 
+def stream_shard_is_finished_by_mistake(group):
+    _read_stream(group)
+    group.inject("finish")
+    finding = group.diagnose("finished_open", "/s0")
+    group.repair("finish")
+    group.run_command(finding)
+
+
 def last_reader_of_a_stream_stops(group):
     _read_stream(group)
     group.stop()
