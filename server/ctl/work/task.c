@@ -285,7 +285,9 @@ static void on_line(void *ctx, int fd, struct span line, enum line_part part)
 
 static void warn_if_no_offset(const struct work_task *task)
 {
-    if (!task->worker->has_checked_offsets) {
+    /* A singleton is usually a daemon that has no position to save. */
+    bool expects_offsets = task->worker->options.single == NULL;
+    if (expects_offsets && !task->worker->has_checked_offsets) {
         task->worker->has_checked_offsets = true;
         log_event(LOG_LEVEL_WARN, "no_offset shard=%s hint=\"%s\"", task->shard,
                   "no offset was committed; if the command prints 'roster::offset N', it must "

@@ -194,6 +194,13 @@ class Work(Copies, base.ClusterTest):
         self.assertIn("ERROR name_taken", self.output(first))
         self.wait(lambda: self.running(second), 10, "no takeover")
 
+    def test_a_singleton_need_not_save_an_offset(self):
+        name = self.start_single("exec sleep 600")
+        daemon = self.copies.pop(name)
+        daemon.terminate()
+        self.assertEqual(daemon.wait(), 0, self.logs())
+        self.assertNotIn("no_offset", self.output(name))
+
     def test_single(self):
         """A second copy waits. When the first has ended it goes on in a later term, with the saved
         offset and text. Of a text that is too long, only the offset is saved."""
