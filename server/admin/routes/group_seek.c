@@ -126,13 +126,25 @@ static bool read_position(struct exchange *exchange,
     return read_start_time(exchange, json, &item->metadata);
 }
 
+static bool read_condition(struct exchange *exchange,
+                           const json_t *json,
+                           struct group_seek_request_offset *item)
+{
+    item->is_conditional = body_has_field(json, "if_offset");
+    if (!item->is_conditional) {
+        return true;
+    }
+    return body_number(exchange, json, "if_offset", 0, OFFSET_UNBOUNDED - 1, NULL,
+                       &item->if_offset);
+}
+
 static bool read_offset(struct exchange *exchange,
                         const json_t *json,
                         struct group_seek_request_offset *item)
 {
     if (!body_has_only(exchange, json,
                        "topic partition name offset metadata finished "
-                       "kind cursor start_time_ms discard_cursor")) {
+                       "kind cursor start_time_ms discard_cursor if_offset")) {
         return false;
     }
     if (!body_text(exchange, json, "topic", &item->topic)) {
@@ -152,6 +164,9 @@ static bool read_offset(struct exchange *exchange,
     item->partition = (int32_t)partition;
 
     if (!read_position(exchange, json, item)) {
+        return false;
+    }
+    if (!read_condition(exchange, json, item)) {
         return false;
     }
     if (!body_flag(exchange, json, "discard_cursor", &item->discards_cursor)) {
@@ -364,6 +379,11 @@ void group_seek_respond(struct exchange *exchange, const void *response)
         respond_error(
             exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
             "An owner has saved a cursor, which the seek would erase. Nothing was changed.");
+        return;
+    }
+    if (sets_offsets && seek->status == SEEK_OUTDATED) {
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
+                      "A shard's position has changed meanwhile. Nothing was changed.");
         return;
     }
     if (request->cancels && seek->status == SEEK_DONE) {

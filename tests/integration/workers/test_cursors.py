@@ -112,6 +112,23 @@ class Cursors(Case):
         self.load(undo_cursor)
         self.assertEqual(self.positions(), [OLDEST, OLDEST])
 
+    def test_a_conditional_seek_requires_the_offset(self):
+        self.assert_rejected(self.post_seek({"offset": 9, "if_offset": 0}), 409, "has changed")
+        self.save()
+        self.assert_rejected(self.post_seek({"offset": 9, "if_offset": 2}), 409, "has changed")
+        self.assertEqual(self.post_seek({"offset": 9, "if_offset": 3}).status, 200)
+
+        member = self.join()
+        saved = {"jobs/0": {**member.shards["jobs/0"], "offset": 10}}
+        rewind = {"offset": 1, "if_offset": 9}
+        self.assertEqual(self.post_seek(rewind, id="first").status, 202)
+        self.wait(lambda: member.send_heartbeat().get("release"), 10, "nothing is revoked")
+        member.send_heartbeat(offsets=saved)
+        self.assertIn("is outdated", self.ctl("group seek g --status", status=REJECTED).stderr)
+        self.assert_rejected(self.post_seek(rewind, id="first"), 409, "changed meanwhile")
+        self.settle([member], [2])
+        self.assertEqual(member.shards["jobs/0"]["offset"], 10)
+
     def test_a_first_cursor_stops_a_waiting_seek(self):
         member = self.join()
         saved = {"jobs/0": {**member.shards["jobs/0"], "offset": 1, "text": CURSOR}}

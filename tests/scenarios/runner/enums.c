@@ -60,7 +60,7 @@ static const char *seek_status(int value)
 {
     static const char *const names[] = {
         [SEEK_WAITING] = "waiting", [SEEK_DONE] = "done",         [SEEK_CANCELLED] = "cancelled",
-        [SEEK_EXPIRED] = "expired", [SEEK_REJECTED] = "rejected",
+        [SEEK_EXPIRED] = "expired", [SEEK_REJECTED] = "rejected", [SEEK_OUTDATED] = "outdated",
     };
     return NAME_IN(names, value);
 }

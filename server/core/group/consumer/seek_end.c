@@ -9,7 +9,7 @@
 void seek_end_applied(struct coordinator *c, const struct group_slot *slot)
 {
     const struct seek_state *seek = group_seek_of(slot->committed);
-    bool has_failed = seek->status == SEEK_EXPIRED || seek->status == SEEK_REJECTED;
+    bool has_failed = seek->status != SEEK_DONE && seek->status != SEEK_CANCELLED;
     effects_log(&c->effects, has_failed ? EFFECT_WARN : EFFECT_INFO,
                 "seek_ended group=%s id=%s status=%s",
                 effect_text(&c->effects, slot->committed->name), effect_text(&c->effects, seek->id),

@@ -67,6 +67,23 @@ static struct request_error check_waiting(struct coordinator *c,
     return REQUEST_ERROR_NONE;
 }
 
+static struct request_error check_conditions(struct coordinator *c,
+                                             struct request *req,
+                                             const struct group *group,
+                                             const struct seek_state *seek)
+{
+    const struct seek_shard *shard = group_seek_outdated_shard(group, seek);
+    if (shard == NULL) {
+        return REQUEST_ERROR_NONE;
+    }
+    struct shard_id id = {group_seek_topic(c->state, shard), shard->partition};
+    struct span name = shard_id_write(req->arena, id);
+    return response_format_error(
+        req, KAFKA_OPERATION_NOT_ATTEMPTED,
+        "The position of %.*s has changed: it is not at offset %lld. Nothing was changed.",
+        RESPONSE_SPAN(name), (long long)shard->previous);
+}
+
 static struct request_error check_cursors(struct coordinator *c,
                                           struct request *req,
                                           const struct group *group,
@@ -425,6 +442,9 @@ static struct request_error decide(struct coordinator *c, struct request *req)
     }
     if (failure.error == KAFKA_NONE) {
         failure = check_waiting(c, req, group, &seek);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = check_conditions(c, req, group, &seek);
     }
     if (failure.error == KAFKA_NONE) {
         failure = check_cursors(c, req, group, &seek);

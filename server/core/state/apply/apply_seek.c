@@ -206,7 +206,8 @@ void apply_seek_begun(struct apply *apply, const void *body)
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
         return;
     }
-    if (group_seek_erased_cursor(state, group, &seek) != NULL) {
+    bool is_outdated = group_seek_outdated_shard(group, &seek) != NULL;
+    if (is_outdated || group_seek_erased_cursor(state, group, &seek) != NULL) {
         apply->result.error = KAFKA_OPERATION_NOT_ATTEMPTED;
         return;
     }
@@ -227,7 +228,10 @@ static enum seek_status outcome_of(const struct state *state,
     if (progress == SEEK_WAITING || is_late) {
         return SEEK_EXPIRED;
     }
-    /* The owner may have saved its first cursor as late as with the release. */
+    /* The owner may have saved an offset, or its first cursor, as late as with the release. */
+    if (group_seek_outdated_shard(group, seek) != NULL) {
+        return SEEK_OUTDATED;
+    }
     if (group_seek_erased_cursor(state, group, seek) != NULL) {
         return SEEK_REJECTED;
     }

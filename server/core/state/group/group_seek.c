@@ -144,6 +144,23 @@ const struct seek_shard *group_seek_erased_cursor(const struct state *state,
     return NULL;
 }
 
+const struct seek_shard *group_seek_outdated_shard(const struct group *group,
+                                                   const struct seek_state *seek)
+{
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct seek_shard *shard = &seek->shards[i];
+        if (shard->previous < 0) {
+            continue;
+        }
+        const struct offset_row *row =
+            offsets_find(&group->offsets, shard->topic, shard->partition);
+        if (row == NULL || row->offset != shard->previous) {
+            return shard;
+        }
+    }
+    return NULL;
+}
+
 void group_seek_save_previous(const struct group *group,
                               const struct topic *topic,
                               struct seek_shard *shard,
@@ -248,7 +265,7 @@ void group_seek_set(struct cow *cow, struct group *group, const struct seek_stat
 
 const char *group_seek_status_name(int8_t status)
 {
-    static const char *const names[SEEK_STATUSES] = {"waiting", "done", "cancelled", "expired",
-                                                     "rejected"};
+    static const char *const names[SEEK_STATUSES] = {"waiting", "done",     "cancelled",
+                                                     "expired", "rejected", "outdated"};
     return names[status];
 }

@@ -13,13 +13,14 @@
 #include "server/core/state/group/group.h"
 
 /* Only SEEK_DONE has changed offsets. SEEK_REJECTED: the seek would have erased a cursor that an
- * owner saved while it waited. */
+ * owner saved while it waited. SEEK_OUTDATED: a shard is not at the offset that it requires. */
 enum seek_status {
     SEEK_WAITING,
     SEEK_DONE,
     SEEK_CANCELLED,
     SEEK_EXPIRED,
     SEEK_REJECTED,
+    SEEK_OUTDATED,
     SEEK_STATUSES
 };
 
@@ -68,6 +69,10 @@ bool group_seek_rewinds_retired(const struct state *state, const struct seek_sta
 const struct seek_shard *group_seek_erased_cursor(const struct state *state,
                                                   const struct group *group,
                                                   const struct seek_state *seek);
+/* Until a seek is done, a shard's [previous] is the offset at which it must be, or -1 for any.
+ * Returns the first shard that is at another one, or NULL. O(shards). */
+const struct seek_shard *group_seek_outdated_shard(const struct group *group,
+                                                   const struct seek_state *seek);
 /* Copies the group's present position to the shard's previous one, with strings in [arena]. */
 void group_seek_save_previous(const struct group *group,
                               const struct topic *topic,
