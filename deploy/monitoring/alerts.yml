@@ -259,13 +259,14 @@ groups:
 
       - alert: RosterGroupStalled
         expr: |-
-          max by (job, namespace, group, code) (roster:group_finding{code="stalled"})
+          max by (job, namespace, group, code)
+            (roster:group_finding{code=~"stalled|cron_in_future|cron_overdue"})
           or ignoring (alertname) roster:alerts_held{alertname="RosterGroupStalled"}
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupstalled
-          finding: stalled
+          finding: stalled, cron_in_future, cron_overdue
           summary: "Group {{ $labels.group }} has shards that make no progress."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'

@@ -1,6 +1,7 @@
 # The admin port. It is a library of its own, because simulated nodes have no HTTP.
 add_library(admin STATIC
     admin.c
+    cron_status.c
     gateway_check.c
     gateway_status.c
     group_topics.c
@@ -11,6 +12,7 @@ add_library(admin STATIC
     web.c
     health/backlog.c
     health/check_confined.c
+    health/check_cron.c
     health/check_departure.c
     health/check_drains.c
     health/check_ejected.c

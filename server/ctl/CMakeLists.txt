@@ -35,6 +35,7 @@ add_executable(rosterctl
     commands/cluster_change.c
     commands/cluster_files.c
     commands/cluster_init.c
+    commands/cron_repeat.c
     commands/doctor.c
     commands/doctor_events.c
     commands/doctor_listeners.c

@@ -163,6 +163,7 @@ ctl_command group_undrain_run;
 ctl_command group_pin_run;
 ctl_command shard_describe_run;
 ctl_command groups_cron_run;
+ctl_command cron_repeat_run;
 ctl_command topics_run;
 ctl_command topic_create_run;
 ctl_command topic_delete_run;

@@ -184,6 +184,9 @@ bool check_stops_may_have_work(const struct check *check,
                                const struct topic *topic,
                                const struct sample *sample);
 
+/* Reports a cron job that leaves a run undone. Call it after the status is updated. */
+void check_cron(struct check *check, const struct sample *sample);
+
 /* Counts steps and may yield. Afterwards only check->slot is a valid pointer into the state. */
 void check_step(struct check *check, size_t bytes);
 /* Finds or starts the track of a topic. At health.max.shards it may cover only the first shards,

@@ -35,8 +35,8 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
+#include "server/admin/cron_status.h"
 #include "server/admin/health/check.h"
-#include "server/admin/routes/cron_list.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/view/shard_view.h"
 #include "server/server.h"
@@ -398,7 +398,7 @@ static void report_hang(struct check *check,
 
     /* One hung worker can be removed. Several probably wait for the same service. */
     struct finding *finding = &check->findings[FINDING_STALLED];
-    if (cron_list_is_job(sample->row)) {
+    if (cron_status_is_job(sample->row)) {
         finding->remedy = REMEDY_HUNG_RUN;
     } else if (finding->members_count == 1) {
         finding->remedy = REMEDY_HUNG_WORKER;

@@ -406,6 +406,7 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     }
     check_strikes(check, sample);
     check_progress(check, topic, sample);
+    check_cron(check, sample);
     add_to_totals(check, sample);
     if (sample->owner != NULL) {
         add_to_owner(check, sample);

@@ -24,11 +24,13 @@ enum remedy_id {
 
 enum { REMEDY_ALTERNATIVES = 5 };
 
-/* Its command is `rosterctl group VERB GROUP OPERAND OPTIONS`. */
+/* Its command is `rosterctl NOUN VERB GROUP POSITION OPERAND OPTIONS`. */
 struct remedy {
     const char *advice;                            /* the likeliest step */
     const char *alternatives[REMEDY_ALTERNATIVES]; /* the unused ones are NULL */
     const char *verb, *options;                    /* NULL: none */
+    const char *noun;                              /* NULL: "group" */
+    const char *position;                          /* of a seek; NULL: none */
     enum {
         OPERAND_NONE,
         OPERAND_SHARDS,

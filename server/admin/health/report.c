@@ -137,6 +137,9 @@ static int32_t find_operands(struct exchange *exchange,
     const struct remedy *remedy = &finding_remedies[finding->remedy];
     int32_t count = 0;
     words[count++] = group->name;
+    if (remedy->position != NULL) {
+        words[count++] = span_from_cstr(remedy->position);
+    }
     if (remedy->operand == OPERAND_MEMBER || remedy->operand == OPERAND_MEMBER_NAME) {
         const struct member *member = group_member_by_id(group, finding->members[0]);
         words[count++] = member_operand(remedy, member);
@@ -226,7 +229,7 @@ static struct span format_command(struct buf *line,
         return SPAN_NULL;
     }
 
-    struct span words[1 + FINDING_EXAMPLES];
+    struct span words[2 + FINDING_EXAMPLES];
     int32_t count = find_operands(exchange, group, finding, words);
     bool has_dash = false;
     for (int32_t i = 0; i < count; i++) {
@@ -238,7 +241,9 @@ static struct span format_command(struct buf *line,
         }
     }
 
-    shell_put(line, "rosterctl group ");
+    shell_put(line, "rosterctl ");
+    shell_put(line, remedy->noun != NULL ? remedy->noun : "group");
+    shell_put(line, " ");
     shell_put(line, remedy->verb);
     /* An operand that looks like an option must follow "--", so the options then come first. */
     if (has_dash) {

@@ -1,7 +1,7 @@
 #include "server/admin/health/shard_status.h"
 
+#include "server/admin/cron_status.h"
 #include "server/admin/health/check.h"
-#include "server/admin/routes/cron_list.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
@@ -19,7 +19,7 @@ bool shard_status_has_resumed(const struct failure_view *failure,
                               int64_t wall_ms)
 {
     /* A failed cron run is not repeated until the next one is due. */
-    if (failure->count > 1 || cron_list_is_job(row)) {
+    if (failure->count > 1 || cron_status_is_job(row)) {
         return false;
     }
     /* Work may recover and fail again between two heartbeats, so that each of them reports one

@@ -1,16 +1,12 @@
 /* GET /v1/cron: a page of the cron jobs of all groups. */
 #include "server/admin/routes/cron_list.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <time.h>
-
 #include "rpc/base/minmax.h"
+#include "server/admin/cron_status.h"
 #include "server/admin/handlers.h"
 #include "server/admin/health/report.h"
 #include "server/admin/limits.h"
 #include "server/core/state/group/group_policy.h"
-#include "server/core/state/offsets/offset_metadata.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
@@ -20,48 +16,7 @@
 #include "server/http/respond.h"
 #include "server/system/clock.h"
 
-enum { OVERDUE_MS = 60000, PARSE_STEPS = 16 };
-
-struct cron_record {
-    int64_t last_ms;
-    int64_t next_ms; /* -1: never */
-    char result[24];
-    char previous[24];
-    struct span schedule;
-};
-
-static int64_t parse_time(const char *text)
-{
-    struct tm at = {0};
-    if (strptime(text, "%FT%TZ", &at) == NULL) {
-        return -1;
-    }
-    return (int64_t)timegm(&at) * 1000;
-}
-
-/* Parses the status "TIME RESULT next=TIME [previous=RESULT] schedule=SCHEDULE". Any worker may
- * have written it, so parts can be missing. They stay empty, or -1. */
-static struct cron_record parse(const struct offset_row *row)
-{
-    struct span status = offset_metadata_decode(offset_row_metadata(row)).text;
-    char text[128] = "";
-    span_copy((uint8_t *)text, span_of(status.data, min(status.len, sizeof text - 1)));
-
-    struct cron_record job = {.last_ms = parse_time(text), .next_ms = -1, .schedule = SPAN_EMPTY};
-    char next[24];
-    int fields = sscanf(text, "%*s %23s next=%23s previous=%23s", job.result, next, job.previous);
-    if (fields >= 2) {
-        job.next_ms = parse_time(next);
-    }
-
-    /* [text] may end in the middle of the schedule. */
-    const char *mark = strstr(text, " schedule=");
-    if (mark != NULL) {
-        size_t skipped = (size_t)(mark - text) + strlen(" schedule=");
-        job.schedule = span_of(status.data + skipped, status.len - skipped);
-    }
-    return job;
-}
+enum { PARSE_STEPS = 16 };
 
 /* The text is as its last owner left it. Without an owner no run is in progress or will start. */
 static void write_job(struct buf *out,
@@ -69,16 +24,16 @@ static void write_job(struct buf *out,
                       const struct topic *topic,
                       const struct offset_row *row)
 {
-    struct cron_record job = parse(row);
+    struct cron_status job = cron_status_of(row);
     bool is_owned =
         group->consumer != NULL && consumer_owner(group, row->topic, row->partition) != NULL;
     bool is_paused = group_policy_pause(group, row->topic, row->partition) != NULL;
-    bool is_new = strcmp(job.result, "new") == 0;
-    bool has_begun = strcmp(job.result, "begun") == 0;
+    bool is_new = job.outcome == CRON_OUTCOME_NEW;
+    bool has_begun = job.outcome == CRON_OUTCOME_BEGUN;
     bool is_running = has_begun && is_owned;
     bool is_scheduled = is_owned && !is_paused;
     int64_t next_ms = is_scheduled ? job.next_ms : -1;
-    bool is_overdue = next_ms >= 0 && clock_wall_ms() > next_ms + OVERDUE_MS;
+    bool is_overdue = is_scheduled && cron_status_is_overdue(&job, clock_wall_ms());
 
     const char *state;
     if (is_running) {
@@ -108,17 +63,12 @@ static void write_job(struct buf *out,
     json_writer_set_time(out, "next_run", next_ms);
 }
 
-bool cron_list_is_job(const struct offset_row *row)
-{
-    return offset_row_kind(row) == POSITION_CRON;
-}
-
 void cron_list_set_job(struct buf *out,
                        const struct group *group,
                        const struct topic *topic,
                        const struct offset_row *row)
 {
-    if (cron_list_is_job(row)) {
+    if (cron_status_is_job(row)) {
         json_writer_set_object(out, "cron");
         write_job(out, group, topic, row);
         json_writer_end_object(out);
@@ -131,7 +81,7 @@ static bool add_job(struct exchange *exchange,
                     const struct offset_row *row)
 {
     struct buf *out = &exchange->text;
-    if (!cron_list_is_job(row)) {
+    if (!cron_status_is_job(row)) {
         return false;
     }
 

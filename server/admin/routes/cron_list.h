@@ -1,12 +1,9 @@
-/* Cron jobs. Their state is the text that `rosterctl work --cron` commits (ctl/work/cron_job.h), so
- * it outlasts both the workers and the leader. */
+/* Cron jobs (admin/cron_status.h) in the responses of the admin API. */
 #ifndef SERVER_ADMIN_ROUTES_CRON_LIST_H
 #define SERVER_ADMIN_ROUTES_CRON_LIST_H
 
 #include "server/core/state/state.h"
 
-/* [row] may be NULL. */
-bool cron_list_is_job(const struct offset_row *row);
 /* Adds the member "cron" if [row] is the offset of a cron job. [row] may be NULL. */
 void cron_list_set_job(struct buf *out,
                        const struct group *group,

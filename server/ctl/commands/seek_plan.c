@@ -279,6 +279,9 @@ static const char *failure_of(const json_t *seek)
     if (has_status(seek, "expired")) {
         return "exceeded its deadline";
     }
+    if (has_status(seek, "outdated")) {
+        return "is outdated, because a shard's position has changed meanwhile";
+    }
     if (has_status(seek, "rejected")) {
         return "would have erased a cursor that an owner saved meanwhile; --discard-cursor allows "
                "that";
@@ -392,6 +395,17 @@ static size_t count_unfinished(const json_t *rows)
     return count;
 }
 
+/* Takes the result of send_batches(), and returns the command's exit status. */
+static enum ctl_status explain_if_unknown(enum ctl_status status, const char *group)
+{
+    if (status != CTL_UNKNOWN && status != CTL_UNREACHABLE) {
+        return status;
+    }
+    ctl_error("the latest seek may still complete; see rosterctl group seek --status %s",
+              shell_operand(span_from_cstr(group)).text);
+    return CTL_UNKNOWN;
+}
+
 static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
     /* The server keeps only the latest seek, so the undo of earlier batches exists only here. The
@@ -417,11 +431,7 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
         return CTL_OK;
     }
 
-    if (status == CTL_UNKNOWN || status == CTL_UNREACHABLE) {
-        ctl_error("the latest seek may still complete; see rosterctl group seek --status %s",
-                  shell_operand(span_from_cstr(report->group)).text);
-        status = CTL_UNKNOWN;
-    }
+    status = explain_if_unknown(status, report->group);
 
     bool has_failed_entirely = done == 0 && status != CTL_OK;
     if (done < json_array_size(plan) && !has_failed_entirely) {
@@ -488,6 +498,19 @@ enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
     json_decref(report.unfinished_ancestors);
     json_decref(report.rows);
     return status;
+}
+
+enum ctl_status seek_plan_apply(struct ctl *ctl,
+                                const char *group,
+                                const json_t *plan,
+                                size_t *done_count)
+{
+    struct seek_report report = {.group = group, .rows = json_array(), .is_done = true};
+    interrupt_defer(); /* so that the caller can still report the batches that are done */
+    enum ctl_status status = send_batches(ctl, plan, &report);
+    *done_count = json_array_size(report.rows);
+    json_decref(report.rows);
+    return explain_if_unknown(status, group);
 }
 
 enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)

@@ -27,6 +27,12 @@ json_t *seek_plan_add(json_t *plan, const json_t *row, json_int_t offset);
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan);
 /* Only checks the plan, and removes the rows that seek_plan_run() would leave out. */
 enum ctl_status seek_plan_check(struct ctl *ctl, const char *group, json_t *plan);
+/* Applies the plan without a dry run, and prints only errors. [*done_count] is the number of
+ * offsets that were set, which are the first of the plan. */
+enum ctl_status seek_plan_apply(struct ctl *ctl,
+                                const char *group,
+                                const json_t *plan,
+                                size_t *done_count);
 /* Waits for the group's latest seek and prints it likewise, or with --cancel cancels it. */
 enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group);
 

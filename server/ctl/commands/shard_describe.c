@@ -1,4 +1,6 @@
 /* rosterctl shard describe */
+#include "server/ctl/commands/shard_describe.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,10 +12,10 @@
 
 enum { RECENT_MOVES = 10 };
 
-static enum ctl_status fetch(struct client *client,
-                             const char *group,
-                             const char *id,
-                             json_t **shard)
+enum ctl_status shard_describe_fetch(struct client *client,
+                                     const char *group,
+                                     const char *id,
+                                     json_t **shard)
 {
     const char *name;
     json_t *page;
@@ -162,7 +164,7 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
     json_t *shard = NULL;
     json_t *history = NULL;
     (void)argc;
-    enum ctl_status status = fetch(ctl->client, argv[0], argv[1], &shard);
+    enum ctl_status status = shard_describe_fetch(ctl->client, argv[0], argv[1], &shard);
     if (status == CTL_OK) {
         char *path = client_path("/v1/groups/", argv[0], "/history");
         status = client_request(ctl->client, "GET", path, NULL, &history);

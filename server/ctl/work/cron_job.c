@@ -10,9 +10,6 @@
 
 enum { SECOND_MS = 1000, SCHEDULE_BYTES = 256, TEXT_BYTES = 512 };
 
-/* The last three digits of the offset. */
-enum stage { BEGUN = 0, OVER = 1 };
-
 struct date {
     char text[32];
 };
@@ -35,6 +32,33 @@ static void copy_text(const struct work_task *task, char text[TEXT_BYTES])
     }
 }
 
+enum cron_stage cron_job_stage(int64_t offset)
+{
+    return (enum cron_stage)(offset % SECOND_MS % CRON_STAGES);
+}
+
+bool cron_job_can_repeat(int64_t offset)
+{
+    /* A repeat passes through all stages, and must not reach the offsets of the next second. */
+    return offset % SECOND_MS + CRON_STAGES < SECOND_MS;
+}
+
+bool cron_job_is_failure(const char *result)
+{
+    bool has_status = strncmp(result, "status=", strlen("status=")) == 0;
+    return has_status && strcmp(result, "status=0") != 0;
+}
+
+/* The offset for the [stage] of the run at [time_s]. That of a repeat is above the first run's. */
+static int64_t offset_of(const struct work_task *task, int64_t time_s, enum cron_stage stage)
+{
+    int64_t offset = time_s == cron_job_time_s(task) ? task->offset : time_s * SECOND_MS;
+    while (cron_job_stage(offset) != stage) {
+        offset++;
+    }
+    return offset;
+}
+
 /* Appends the result of the task's previous run, if it had one. */
 static void append_previous(const struct work_task *task, char text[TEXT_BYTES])
 {
@@ -51,7 +75,10 @@ static void append_previous(const struct work_task *task, char text[TEXT_BYTES])
 }
 
 /* Reports the offset and the text for the run at [time_s], and schedules the next run. */
-static void record_run(struct work_task *task, int64_t time_s, enum stage stage, const char *result)
+static void record_run(struct work_task *task,
+                       int64_t time_s,
+                       enum cron_stage stage,
+                       const char *result)
 {
     if (task->job.next_s <= time_s) {
         task->job.next_s = cron_after(&task->worker->options.cron, time_s);
@@ -60,15 +87,15 @@ static void record_run(struct work_task *task, int64_t time_s, enum stage stage,
     char text[TEXT_BYTES];
     snprintf(text, sizeof text, "%s %s next=%s", date_of(time_s).text, result,
              date_of(task->job.next_s).text);
-    if (stage == BEGUN) {
+    if (stage == CRON_STAGE_BEGUN) {
         append_previous(task, text);
     }
     const char *schedule = task->worker->options.schedule;
     snprintf(text + strlen(text), sizeof text - strlen(text), " schedule=%.*s%s", SCHEDULE_BYTES,
              schedule, strlen(schedule) > SCHEDULE_BYTES ? "..." : "");
 
-    task_report(task, time_s * SECOND_MS + stage, span_from_cstr(text));
-    task->has_run = stage == BEGUN;
+    task_report(task, offset_of(task, time_s, stage), span_from_cstr(text));
+    task->has_run = stage == CRON_STAGE_BEGUN;
 }
 
 int64_t cron_job_time_s(const struct work_task *task)
@@ -81,9 +108,9 @@ void cron_job_end(struct work_task *task, bool is_interrupted, const char *how)
     task->has_run = false;
     task->job.is_overdue = false;
     task->job.has_timed_out = false;
-    /* An interrupted run stays BEGUN, for recover_interrupted() here or at the next owner. */
+    /* An interrupted run stays begun, for recover_interrupted() here or at the next owner. */
     if (!is_interrupted) {
-        record_run(task, cron_job_time_s(task), OVER, how);
+        record_run(task, cron_job_time_s(task), CRON_STAGE_OVER, how);
     }
 }
 
@@ -136,6 +163,22 @@ static bool parse_text(const char *text, struct stored_run *run)
     return true;
 }
 
+/* The stage of the task's last run. The shard may have had other work before, and the last digits
+ * of that offset must not be taken for a repeat. */
+static enum cron_stage stage_of(const struct work_task *task)
+{
+    bool is_repeat = task->offset % SECOND_MS > CRON_STAGE_OVER;
+    if (is_repeat) {
+        char text[TEXT_BYTES];
+        struct stored_run stored;
+        copy_text(task, text);
+        if (!parse_text(text, &stored)) {
+            return CRON_STAGE_OVER;
+        }
+    }
+    return cron_job_stage(task->offset);
+}
+
 static bool has_schedule(const char *text, const char *schedule)
 {
     const char *mark = strstr(text, " schedule=");
@@ -159,15 +202,14 @@ static void load_state(struct work_task *task, int64_t now_s)
         return;
     }
 
-    bool has_status = strncmp(stored.result, "status=", strlen("status=")) == 0;
-    if (has_status && strcmp(stored.result, "status=0") != 0) {
+    if (cron_job_is_failure(stored.result)) {
         failures_add(&task->failures, stored.result); /* the job is failing until a run succeeds */
     }
 
     /* Operators read the schedule and the next run in the text, so an outdated one is replaced. */
     bool is_current = stored.next_s == task->job.next_s && has_schedule(text, options->schedule);
-    if (!is_current && task->offset % SECOND_MS == OVER) {
-        record_run(task, last_s, OVER, stored.result);
+    if (!is_current && stage_of(task) == CRON_STAGE_OVER) {
+        record_run(task, last_s, CRON_STAGE_OVER, stored.result);
     }
 }
 
@@ -190,10 +232,17 @@ static void recover_interrupted(struct work_task *task)
               task->shard, date_of(cron_job_time_s(task)).text,
               repeats ? "repeated" : "not repeated");
     if (repeats) {
-        record_run(task, cron_job_time_s(task), BEGUN, "begun");
+        record_run(task, cron_job_time_s(task), CRON_STAGE_BEGUN, "begun");
     } else {
-        record_run(task, cron_job_time_s(task), OVER, "interrupted");
+        record_run(task, cron_job_time_s(task), CRON_STAGE_OVER, "interrupted");
     }
+}
+
+static void begin_repeat(struct work_task *task)
+{
+    log_event(LOG_LEVEL_INFO, "run_requested shard=%s scheduled=%s", task->shard,
+              date_of(cron_job_time_s(task)).text);
+    record_run(task, cron_job_time_s(task), CRON_STAGE_BEGUN, "begun");
 }
 
 static void begin_run(struct work_task *task, int64_t now_s)
@@ -206,9 +255,9 @@ static void begin_run(struct work_task *task, int64_t now_s)
                   date_of(first_s).text, date_of(next_s).text);
     }
     if (next_s <= now_s) {
-        record_run(task, next_s, BEGUN, "begun");
+        record_run(task, next_s, CRON_STAGE_BEGUN, "begun");
     } else {
-        record_run(task, now_s, OVER, "missed");
+        record_run(task, now_s, CRON_STAGE_OVER, "missed");
     }
 }
 
@@ -217,15 +266,18 @@ int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms)
     int64_t now_s = wall_ms / SECOND_MS;
     int64_t old_next_s = task->job.next_s;
     if (task->offset <= 0) {
-        record_run(task, now_s, OVER, "new");
+        record_run(task, now_s, CRON_STAGE_OVER, "new");
     } else if (task->job.next_s == 0) {
         load_state(task, now_s);
     }
     check_clock(task, now_s);
 
     /* A run that has begun, but that this task does not carry on, was interrupted. */
-    if (!task->has_run && task->offset % SECOND_MS == BEGUN) {
+    if (!task->has_run && stage_of(task) == CRON_STAGE_BEGUN) {
         recover_interrupted(task);
+    }
+    if (!task->has_run && stage_of(task) == CRON_STAGE_REQUESTED) {
+        begin_repeat(task);
     }
     if (!task->has_run && now_s >= task->job.next_s) {
         begin_run(task, now_s);

@@ -3,14 +3,18 @@
  *
  *     1000 × T       the run scheduled for time T has started
  *     1000 × T + 1   it has finished
+ *     1000 × T + 2   `rosterctl cron run` has requested a repeat, with a seek that keeps the text
+ *     1000 × T + 3   the repeat has started, and so on
+ *
+ * The offset rises with each step, so a request that is based on an earlier one is rejected.
  *
  * The offset's text is "TIME RESULT next=TIME". It tells a worker with another schedule that no run
  * was missed before the second time. During a run, " previous=RESULT" follows, because a run that
  * starts at once overwrites the result of the one before. " schedule=SCHEDULE" comes last, for
- * operators (admin/routes/cron_list.h).
+ * operators (admin/cron_status.h).
  *
  * A command starts only after the start of its run is committed. So regardless of clock skew, no
- * scheduled time runs twice unless --interrupted asks for it. */
+ * scheduled time runs twice unless --interrupted or an operator asks for it. */
 #ifndef SERVER_CTL_WORK_CRON_JOB_H
 #define SERVER_CTL_WORK_CRON_JOB_H
 
@@ -18,6 +22,15 @@
 #include <stdint.h>
 
 struct work_task;
+
+/* The last three digits of the offset, modulo CRON_STAGES. */
+enum cron_stage { CRON_STAGE_BEGUN, CRON_STAGE_OVER, CRON_STAGE_REQUESTED, CRON_STAGES };
+
+enum cron_stage cron_job_stage(int64_t offset);
+/* Whether the [offset] of a run that is over leaves room for a repeat. */
+bool cron_job_can_repeat(int64_t offset);
+/* Whether the RESULT is that of a run that has failed by itself, or has timed out. */
+bool cron_job_is_failure(const char *result);
 
 /* Initialize with zeros. */
 struct cron_job {

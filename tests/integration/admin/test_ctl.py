@@ -62,7 +62,6 @@ class Alone(unittest.TestCase):
             ("list groups", "group list"),
             ("shards t", "shard list TOPIC"),
             ("verify f", "backup verify FILE"),
-            ("cron g", "cron list"),
             ("restore f", "backup restore FILE"),
             ("recover f", "cluster recover FILE"),
             ("group descibe g", "group describe GROUP"),
@@ -76,6 +75,10 @@ class Alone(unittest.TestCase):
                 rosterctl(*args.split()).stderr.splitlines()[1:],
                 ["Did you mean:", f"  rosterctl {meant}"],
             )
+        self.assertEqual(
+            rosterctl("cron", "g").stderr.splitlines()[2:],
+            ["  rosterctl cron list", "  rosterctl cron run GROUP [TOPIC/SHARD]"],
+        )
         self.assertNotIn("Did you mean", rosterctl("nothing").stderr)
 
     def test_nobody_there(self):

@@ -1,5 +1,6 @@
 """Each function causes, diagnoses and cures an incident. Its group must then recover."""
 
+import json
 import time
 
 from tests.harness import brokers
@@ -64,6 +65,54 @@ def cron_job_fails(group):
     group.settles()
     group.diagnose("failing", "no such bucket")
     group.repair("error")
+    group.day.poll(group.processed)
+
+
+def _set_job(group, last_s):
+    """Gives the group one cron job that last succeeded at that time. It has no worker yet."""
+    group.create_shards(busy=0, idle=1)
+    last, due = (time.strftime("%FT%TZ", time.gmtime(at)) for at in (last_s, last_s + 1))
+    job = {"topic": group.name, "name": "idle0", "kind": "cron"}
+    job |= {"offset": 1000 * last_s + 1, "metadata": f"{last} status=0 next={due}"}
+    positions = group.directory / "positions.json"
+    positions.write_text(json.dumps({"offsets": [job]}))
+    group.ctl("import", f"{positions} --execute")
+
+
+def _daily_at(time_s):
+    return time.strftime("%M %H * * *", time.gmtime(time_s))
+
+
+def _start_daily_job(group, script):
+    """Its time was an hour ago, and it has yet to run. Returns that time."""
+    due_s = int(time.time()) // 60 * 60 - 3600
+    _set_job(group, due_s - 86400)
+    group.command(script, "--cron", _daily_at(due_s))
+    return due_s
+
+
+def daily_job_fails(group):
+    group.inject("error", "no such bucket\n")
+    due_s = _start_daily_job(group, "! cat error >&2 && echo $ROSTER_TIME >>journal")
+    finding = group.diagnose("failing", "no such bucket")
+    group.repair("error")
+    group.run_command(finding)
+    assert group.day.poll(group.processed) == {str(due_s)}
+
+
+def daily_job_is_interrupted(group):
+    due_s = _start_daily_job(group, "touch started; exec sleep 86400")
+    group.day.poll((group.directory / "started").exists)
+    group.stop()
+    group.command("echo $ROSTER_TIME >>journal", "--cron", _daily_at(due_s))
+    group.run_command(group.diagnose("cron_interrupted"))
+    assert group.day.poll(group.processed) == {str(due_s)}
+
+
+def cron_clock_was_a_day_ahead(group):
+    _set_job(group, int(time.time()) + 86400)
+    group.command("echo run >>journal", "--cron", "@every 3s")
+    group.run_command(group.diagnose("cron_in_future"))
     group.day.poll(group.processed)
 
 

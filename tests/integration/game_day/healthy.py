@@ -30,6 +30,14 @@ def daily_job(group):
     group.command("true", "--cron", "@daily")
 
 
+def frequent_job_is_interrupted(group):
+    group.create_shards(busy=0, idle=1)
+    group.command("touch started; exec sleep 86400", "--cron", "@every 30s")
+    group.day.poll((group.directory / "started").exists)
+    group.command("true", "--cron", "@every 30s")
+    group.stop(group.members[0])
+
+
 def silent_command_with_standby(group):
     for _ in range(2):
         group.spawn("rosterctl", "work", "--single", group.name, "--", "sleep", "86400")

@@ -145,7 +145,7 @@ class Alerts(Watched):
                 "summary": f"Group {name} has shards that make no progress.",
                 "description": f"Run: rosterctl doctor -- {shlex.quote(name)}",
                 "runbook_url": "docs/operations/runbook.md#rostergroupstalled",
-                "finding": "stalled",
+                "finding": "stalled, cron_in_future, cron_overdue",
             },
         }
         case = {"alertname": "RosterGroupStalled", "eval_time": "9m", "exp_alerts": [firing]}

@@ -14,7 +14,7 @@ LAST = time.gmtime(time.time() - 180 * 86400)
 YEARLY = f"0 0 1 {LAST.tm_mon} *"
 PAST = [calendar.timegm((LAST.tm_year - years, LAST.tm_mon, 1, 0, 0, 0)) for years in (3, 2, 1, 0)]
 NEXT = calendar.timegm((LAST.tm_year + 1, LAST.tm_mon, 1, 0, 0, 0))
-BEGUN, OVER = 0, 1
+BEGUN, OVER, REQUESTED = 0, 1, 2
 
 
 def date(seconds):
@@ -187,6 +187,14 @@ class Cron(fixtures.WorkTest):
 
     def test_an_interrupted_run_is_repeated(self):
         self.assertEqual(self.after_a_crash("--interrupted", "repeat"), [PAST[-1]] * 2)
+
+    def test_a_requested_repeat_comes_before_the_missed_times(self):
+        self.coordinator.texts["jobs/0"] = f"{date(PAST[1])} status=3 next={date(PAST[2])}"
+        worker = self.job(PAST[1] * 1000 + REQUESTED, "--missed", "all")
+        self.assertEqual(self.runs(worker), PAST[1:])
+
+    def test_the_offset_of_other_work_requests_no_repeat(self):
+        self.assertEqual(self.runs(self.job(1000 + REQUESTED)), PAST[-1:])
 
     def test_a_run_that_sigterm_ends_is_interrupted(self):
         worker = self.job(PAST[-2] * 1000 + OVER, script=NOTE + "exec sleep 600")
