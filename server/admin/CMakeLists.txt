@@ -20,6 +20,7 @@ add_library(admin STATIC
     health/check_group.c
     health/check_history.c
     health/check_lists.c
+    health/check_marks.c
     health/check_members.c
     health/check_numbers.c
     health/check_progress.c
@@ -84,7 +85,8 @@ add_library(admin STATIC
     routes/topic_offsets.c
     routes/topic_page.c
     routes/topics.c
-    routes/users.c)
+    routes/users.c
+    routes/worst_first.c)
 target_link_libraries(admin PUBLIC backup http gateway)
 embed(admin openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web_files.def)

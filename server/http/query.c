@@ -155,6 +155,9 @@ static const char *set(struct query *query, struct span name, struct span value)
     if (span_equal(name, SPAN_LITERAL("force"))) {
         return set_flag(&query->is_forced, value);
     }
+    if (span_equal(name, SPAN_LITERAL("total"))) {
+        return set_flag(&query->wants_total, value);
+    }
     if (span_equal(name, SPAN_LITERAL("at"))) {
         return set_number(&query->at_ms, value, "must be a time in milliseconds since 1970");
     }

@@ -15,24 +15,26 @@
 enum { CHECK_FIRST_MS = 0 };
 
 struct shard_track {
-    uint64_t classic_owner;  /* member.id, from check_members() to check_shards() */
-    int64_t status_ms;       /* since when it has had [status] */
-    int64_t progress_ms;     /* when it last advanced, or was known to have nothing to do */
-    int64_t excused_ms;      /* the same, or when its lag last had a harmless explanation */
-    int64_t position, end;   /* at the last check; -1: unknown */
-    int64_t end_ms;          /* when the end last moved */
-    int64_t report_ms;       /* lag_view.changed_ms at the last check that knew the end */
-    int64_t report_end;      /* the end at the first such check with that value */
-    struct backlog *backlog; /* owned; NULL without a lag */
-    int64_t read_until_ms;   /* the wall time minus the last reported time lag; 0: unknown */
-    bool was_committed;      /* [position] is a committed offset, not an assumed one */
-    uint8_t status;          /* enum shard_status */
-    bool is_waiting;         /* an owner has had work, and it has not advanced since */
-    bool is_stalled;         /* the stall timer of check_progress.c has expired */
-    bool is_failing;         /* it is part of the finding `failing` */
-    bool is_abandoned;       /* a blocked owner has left, and it has had none since */
-    bool blocks_children;    /* they cannot start until somebody acts */
-    bool is_unverified;      /* not seen to keep up since a gap in the observations */
+    uint64_t classic_owner;   /* member.id, from check_members() to check_shards() */
+    int64_t status_ms;        /* since when it has had [status] */
+    int64_t progress_ms;      /* when it last advanced, or was known to have nothing to do */
+    int64_t excused_ms;       /* the same, or when its lag last had a harmless explanation */
+    int64_t position, end;    /* at the last check; -1: unknown */
+    int64_t end_ms;           /* when the end last moved */
+    int64_t report_ms;        /* lag_view.changed_ms at the last check that knew the end */
+    int64_t report_end;       /* the end at the first such check with that value */
+    struct backlog *backlog;  /* owned; NULL without a lag */
+    int64_t read_until_ms;    /* the wall time minus the last reported time lag; 0: unknown */
+    uint64_t named_by;        /* a bit for each finding_code, until check_marks() */
+    struct finding_mark mark; /* from the last complete check */
+    bool was_committed;       /* [position] is a committed offset, not an assumed one */
+    uint8_t status;           /* enum shard_status */
+    bool is_waiting;          /* an owner has had work, and it has not advanced since */
+    bool is_stalled;          /* the stall timer of check_progress.c has expired */
+    bool is_failing;          /* it is part of the finding `failing` */
+    bool is_abandoned;        /* a blocked owner has left, and it has had none since */
+    bool blocks_children;     /* they cannot start until somebody acts */
+    bool is_unverified;       /* not seen to keep up since a gap in the observations */
 };
 
 struct topic_track {
@@ -161,6 +163,13 @@ void check_await_after_failover(struct check *check, enum finding_code code, int
  * found at CHECK_FIRST_MS may be much older, so until then this calls check_await(). */
 bool check_lasts(struct check *check, enum finding_code code, int64_t since_ms, int64_t period_ms);
 
+/* These mark a shard or a member, and add it to the finding's examples while there is room. They do
+ * not change the count. */
+void check_name_shard(struct check *check,
+                      enum finding_code code,
+                      uint64_t topic,
+                      int32_t partition);
+void check_name_member(struct check *check, enum finding_code code, uint64_t member);
 /* Adds a shard and its owner to a finding. Returns whether it is the finding's first shard. */
 bool check_report(struct check *check, enum finding_code code, const struct sample *sample);
 /* Calls check_report(), and for the first shard also sets the finding's detail. */
@@ -217,5 +226,6 @@ void check_rejections(struct check *check);
 void check_rebalancing(struct check *check);
 void check_restarts(struct check *check);
 void check_foreign_changes(struct check *check);
+void check_marks(struct check *check);
 
 #endif

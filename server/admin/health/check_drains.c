@@ -33,7 +33,7 @@ static void advise_undrain(struct check *check, enum finding_code code)
         if (count == 0) {
             finding->members_count = 0;
         }
-        finding_add_member(finding, member->id);
+        check_name_member(check, code, member->id);
         count++;
     }
 

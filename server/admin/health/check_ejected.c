@@ -108,8 +108,8 @@ void check_ejected(struct check *check)
         if (member == NULL) {
             continue;
         }
-        finding_add_shard(finding, shard.topic, shard.partition);
-        finding_add_member(finding, member->id);
+        check_name_shard(check, FINDING_EJECTED, shard.topic, shard.partition);
+        check_name_member(check, FINDING_EJECTED, member->id);
         if (finding->count == 0) {
             finding_set_text(finding, shard.error);
         }

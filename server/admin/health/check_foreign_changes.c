@@ -61,7 +61,8 @@ void check_foreign_changes(struct check *check)
     finding->count = changes->count;
     finding->remedy = choose_remedy(check, changes);
     for (int32_t i = 0; i < changes->count; i++) {
-        finding_add_shard(finding, changes->items[i].topic, changes->items[i].partition);
+        check_name_shard(check, FINDING_CHANGED_IN_KAFKA, changes->items[i].topic,
+                         changes->items[i].partition);
     }
 
     const struct foreign_change *first = &changes->items[0];

@@ -62,7 +62,7 @@ static void check_unstable(struct check *check, const struct topic *topic)
                            (long long)(series->last_ms - series->first_ms) / 1000);
     }
     finding->count++;
-    finding_add_shard(finding, topic->id, series->partition);
+    check_name_shard(check, FINDING_LIST_UNSTABLE, topic->id, series->partition);
 }
 
 void check_lists(struct check *check)

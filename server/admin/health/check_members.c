@@ -34,7 +34,7 @@ static struct topic_track *subscribe_by_name(struct check *check, struct span na
     if (finding->members_count == 0) {
         finding_set_text(finding, name);
     }
-    finding_add_member(finding, member);
+    check_name_member(check, FINDING_MISSING_TOPIC, member);
     return NULL;
 }
 
@@ -114,7 +114,7 @@ static uint64_t read_topics(struct check *check, const struct member *member)
     uint64_t id = member->id;
     if (member->consumer == NULL) {
         /* Both are copied first, because the member may be freed during a yield. */
-        struct arena *arena = &check->health->arena;
+        struct arena *arena = &check->health->member_arena;
         arena_reset(arena, member_bytes(member) + arena->used);
         struct span subscription =
             arena_copy(arena, group_member_metadata(check->slot->committed, member));
@@ -204,7 +204,7 @@ static void report_awaited(struct check *check, const struct member *member)
     struct finding *finding = &check->findings[FINDING_REBALANCE_STUCK];
     int64_t waited_ms = check_elapsed_ms(check, check->track->stable_ms);
     finding->count++;
-    finding_add_member(finding, member->id);
+    check_name_member(check, FINDING_REBALANCE_STUCK, member->id);
     finding_set_detail(finding, "for %lld s", (long long)waited_ms / 1000);
 }
 
@@ -215,7 +215,7 @@ static void check_worker(struct check *check, const struct member *member)
         await_heartbeat(check, member);
     } else if (consumer_target_of(member).count > 0) {
         /* Shards are reserved for it. If they are reported as unowned, it is the reason. */
-        finding_add_member(&check->findings[FINDING_UNOWNED], member->id);
+        check_name_member(check, FINDING_UNOWNED, member->id);
     }
     read_topics(check, member);
 }
@@ -280,6 +280,7 @@ static void list_members(struct check *check)
 
 void check_members(struct check *check)
 {
+    list_members(check); /* first, so that the findings below can mark them */
     bool is_stuck = time_rebalance(check);
     uint64_t first_hash = 0;
     uint64_t members_sum = 0;
@@ -305,7 +306,6 @@ void check_members(struct check *check)
         remaining = min(remaining - 1, check->slot->committed->members_count);
     }
 
-    list_members(check); /* after read_topics(), which resets the arena */
     read_patterns(check);
     check_missing(check);
     check_settled(check, members_sum);

@@ -20,9 +20,9 @@ enum {
 bool check_report(struct check *check, enum finding_code code, const struct sample *sample)
 {
     struct finding *finding = &check->findings[code];
-    finding_add_shard(finding, sample->topic->id, sample->partition);
+    check_name_shard(check, code, sample->topic->id, sample->partition);
     if (sample->owner != NULL) {
-        finding_add_member(finding, sample->owner->id);
+        check_name_member(check, code, sample->owner->id);
     }
     finding->count++;
     return finding->count == 1;

@@ -67,10 +67,18 @@ struct finding {
     char detail[FINDING_DETAIL_BYTES]; /* the evidence; about the first shard, if any */
 };
 
+/* The worst finding that names a shard or a member. Informational findings leave no mark. */
+struct finding_mark {
+    uint8_t code;     /* enum finding_code */
+    uint8_t severity; /* enum severity; SEVERITY_INFO: there is no mark */
+};
+#define FINDING_NO_MARK ((struct finding_mark){.severity = SEVERITY_INFO})
+
 /* Whether the finding would follow if members were kept from joining. */
 bool finding_is_about_absent_members(enum finding_code code);
 
-/* These add an example while there is room, and do not change the count. */
+/* These add an example while there is room, and do not change the count. A check that may
+ * name more than fit uses check_name_shard() and check_name_member() instead. */
 void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition);
 void finding_add_member(struct finding *finding, uint64_t member);
 /* These replace the detail, and shorten one that is too long. */

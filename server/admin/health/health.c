@@ -160,6 +160,21 @@ const struct member_health *health_of_member(const struct health *health,
     return member_health_find(&track->result.members, member);
 }
 
+struct finding_mark health_member_mark(const struct health *health, uint64_t group, uint64_t member)
+{
+    const struct member_health *found = health_of_member(health, group, member);
+    return found == NULL ? FINDING_NO_MARK : found->mark;
+}
+
+struct finding_mark health_shard_mark(const struct health *health,
+                                      uint64_t group,
+                                      uint64_t topic,
+                                      int32_t partition)
+{
+    const struct shard_track *track = check_track_of(health, group, topic, partition);
+    return track == NULL ? FINDING_NO_MARK : track->mark;
+}
+
 int64_t health_end_at_report(const struct health *health,
                              uint64_t group,
                              uint64_t topic,
@@ -429,6 +444,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_restarts(&check);
     }
     check_foreign_changes(&check);
+    check_marks(&check);
 
     /* A group whose consumer was blocked in its first batch has no offsets that would keep it. */
     coordinator_retain_group(health->server->driver.coordinator, check.id,
@@ -436,6 +452,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
 
     publish(&check);
     arena_reset(&health->arena, ARENA_KEEP_BYTES);
+    arena_reset(&health->member_arena, ARENA_KEEP_BYTES);
     yield->steps += GROUP_STEPS;
 }
 
@@ -543,6 +560,7 @@ void health_open(struct health *health, struct server *server, const struct coll
 {
     *health = (struct health){.server = server, .collector = collector};
     arena_init(&health->arena, SIZE_MAX);
+    arena_init(&health->member_arena, SIZE_MAX);
     alarm_init(&health->alarm, &server->loop, on_alarm, health);
     schedule(health, 0);
 }
@@ -554,6 +572,7 @@ void health_close(struct health *health)
     }
     sorted_array_close(&health->groups);
     arena_close(&health->arena);
+    arena_close(&health->member_arena);
     alarm_close(&health->alarm);
 }
 

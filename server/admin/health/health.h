@@ -28,6 +28,7 @@ struct health {
     int64_t interval_ms;        /* after this pass; the lowest threshold decides */
     uint64_t term, first_id;    /* groups from this id on were created in this term */
     struct arena arena;         /* for the check of one group */
+    struct arena member_arena;  /* for the subscription of one member */
 };
 
 enum unowned_reason {
@@ -66,6 +67,14 @@ const char *health_verdict(const struct group_health *result);
 const struct member_health *health_of_member(const struct health *health,
                                              uint64_t group,
                                              uint64_t member);
+/* From the latest check. There is no mark unless this node has made one. */
+struct finding_mark health_member_mark(const struct health *health,
+                                       uint64_t group,
+                                       uint64_t member);
+struct finding_mark health_shard_mark(const struct health *health,
+                                      uint64_t group,
+                                      uint64_t topic,
+                                      int32_t partition);
 /* The shard's end at the first check after its reported lag changed at [changed_ms], or -1. */
 int64_t health_end_at_report(const struct health *health,
                              uint64_t group,

@@ -4,12 +4,16 @@
 
 #include <stdint.h>
 
+#include "server/admin/health/finding.h"
+
 struct member_health {
     uint64_t id;          /* member.id */
     int64_t lag;          /* the sum over its shards; -1: unknown */
     int64_t lag_ms;       /* the maximum over its shards; -1: unknown */
     int32_t shards_count; /* that it owns */
     int32_t restarts;     /* see check_restarts.c */
+    uint64_t named_by;    /* a bit for each finding_code; see check_marks.c */
+    struct finding_mark mark;
 };
 
 struct member_health_list {

@@ -323,6 +323,17 @@ static void write_finding(struct buf *out,
     json_writer_end_object(out);
 }
 
+void health_report_set_mark(struct buf *out, struct finding_mark mark)
+{
+    if (mark.severity == SEVERITY_INFO) {
+        return;
+    }
+    json_writer_set_object(out, "finding");
+    json_writer_set_string(out, "code", finding_kinds[mark.code].code);
+    json_writer_set_string(out, "severity", finding_severities[mark.severity]);
+    json_writer_end_object(out);
+}
+
 /* Failed logins may explain why members are absent. They are added for each request, because only
  * some users may see them. */
 static void add_failed_login(struct finding *finding,

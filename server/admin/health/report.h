@@ -23,5 +23,7 @@ void health_report_set(struct exchange *exchange, const struct group *group);
 /* Writes an object with the name, verdict and finding of a group that does not exist because of
  * this rejection. */
 void health_report_rejected_group(struct exchange *exchange, const struct rejection *rejection);
+/* Sets "finding" in the object of a shard or a member, if it has a mark. */
+void health_report_set_mark(struct buf *out, struct finding_mark mark);
 
 #endif

@@ -2,6 +2,7 @@
 #ifndef SERVER_ADMIN_HEALTH_SHARD_STATUS_H
 #define SERVER_ADMIN_HEALTH_SHARD_STATUS_H
 
+#include "server/admin/health/finding.h"
 #include "server/core/state/state.h"
 
 struct failure_view;
@@ -31,6 +32,12 @@ static inline bool shard_status_needs_owner(enum shard_status status)
 static inline bool shard_status_is_running(enum shard_status status)
 {
     return status == SHARD_STATUS_RUNNING || status == SHARD_STATUS_STALLED;
+}
+
+/* Orders shards by the severity of their marks, and then by status. Higher is more urgent. */
+static inline int shard_status_urgency(enum shard_status status, struct finding_mark mark)
+{
+    return mark.severity * SHARD_STATUSES + (int)status;
 }
 
 /* Whether a failure is the only one, and the work has been running again since. [row] is the

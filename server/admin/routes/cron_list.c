@@ -76,11 +76,10 @@ void cron_list_set_job(struct buf *out,
 }
 
 /* Returns whether [row] is a job to be listed. */
-static bool add_job(struct exchange *exchange,
-                    const struct group *group,
-                    const struct offset_row *row)
+static bool is_listed(struct exchange *exchange,
+                      const struct group *group,
+                      const struct offset_row *row)
 {
-    struct buf *out = &exchange->text;
     if (!cron_status_is_job(row)) {
         return false;
     }
@@ -91,10 +90,16 @@ static bool add_job(struct exchange *exchange,
     if (id.topic == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name)) {
         return false;
     }
-    if (!query_finds(&exchange->query, group->name, exchange->yield)) {
-        return false;
-    }
+    return query_finds(&exchange->query, group->name, exchange->yield);
+}
 
+static void add_job(struct exchange *exchange,
+                    const struct group *group,
+                    const struct offset_row *row)
+{
+    struct buf *out = &exchange->text;
+    struct shard_id id =
+        health_report_shard(exchange, (struct range){row->topic, row->partition, 1});
     json_writer_begin_object(out);
     json_writer_set_text(out, "group", group->name);
     json_writer_set_string(out, "path",
@@ -102,44 +107,80 @@ static bool add_job(struct exchange *exchange,
     json_writer_set_text(out, "shard", shard_id_write(&exchange->arena, id));
     write_job(out, group, id.topic, row);
     json_writer_end_object(out);
-    return true;
 }
 
-/* The cursor is a group, and the number of its offsets that remain; 0: all. */
+struct job_cursor {
+    uint64_t group;
+    uint64_t left; /* how many of its offsets remain; 0: all */
+    bool has_ended;
+};
+
+/* Advances by at most one offset. Returns it if it is a job to be listed, and then sets [*group].
+ * The caller may yield between calls, so the group is looked up every time. */
+static const struct offset_row *advance(struct exchange *exchange,
+                                        struct job_cursor *cursor,
+                                        const struct group **group)
+{
+    uint64_t next = cursor->group;
+    const struct group_slot *slot = state_next_group(exchange_state(exchange), &next);
+    if (slot == NULL) {
+        cursor->has_ended = true;
+        return NULL;
+    }
+    *group = slot->committed;
+
+    /* Cron jobs are run by workers, so a classic group has none. */
+    uint64_t count = slot->committed->consumer == NULL ? 0 : slot->committed->offsets.count;
+    bool continues_group = cursor->left > 0 && slot->committed->id == cursor->group;
+    cursor->left = continues_group ? min(cursor->left, count) : count;
+    if (cursor->left == 0) {
+        cursor->group = next;
+        return NULL;
+    }
+
+    cursor->left--;
+    cursor->group = cursor->left > 0 ? slot->committed->id : next;
+    const struct offset_row *row = offsets_at(&slot->committed->offsets, (uint32_t)cursor->left);
+    return is_listed(exchange, slot->committed, row) ? row : NULL;
+}
+
+static int64_t count_jobs(struct exchange *exchange)
+{
+    int64_t total = 0;
+    struct job_cursor cursor = {0};
+    while (!cursor.has_ended) {
+        const struct group *group = NULL;
+        if (advance(exchange, &cursor, &group) != NULL) {
+            total++;
+        }
+        yield_steps(exchange->yield, 1);
+    }
+    return total;
+}
+
 void cron_list_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    uint64_t at = exchange->query.after[0];
-    uint64_t left = exchange->query.after[1];
-    int32_t room = exchange->query.limit;
-
+    const struct query *query = &exchange->query;
     struct buf *out = respond_begin_json(exchange);
+    if (query->wants_total) {
+        json_writer_set_number(out, "total", count_jobs(exchange));
+    }
+
     json_writer_set_array(out, "jobs");
+    struct job_cursor cursor = {.group = query->after[0], .left = query->after[1]};
+    int32_t room = query->limit;
     for (int32_t scanned = 0; scanned < ADMIN_SCAN_ITEMS; scanned++) {
-        if (room <= 0 || out->len > ADMIN_PAGE_BYTES) {
+        if (cursor.has_ended || room <= 0 || out->len > ADMIN_PAGE_BYTES) {
             break;
         }
-        /* Each step reads one offset and may yield, so the group is looked up every time. */
-        uint64_t next = at;
-        const struct group_slot *slot = state_next_group(exchange_state(exchange), &next);
-        if (slot == NULL) {
-            page_respond(exchange, false, 0, 0);
-            return;
+        const struct group *group = NULL;
+        const struct offset_row *row = advance(exchange, &cursor, &group);
+        if (row != NULL) {
+            add_job(exchange, group, row);
+            room--;
         }
-
-        /* Cron jobs are run by workers, so a classic group has none. */
-        const struct group *group = slot->committed;
-        uint64_t count = group->consumer == NULL ? 0 : group->offsets.count;
-        bool continues_group = left > 0 && group->id == at;
-        left = continues_group ? min(left, count) : count;
-        if (left > 0) {
-            left--;
-            if (add_job(exchange, group, offsets_at(&group->offsets, (uint32_t)left))) {
-                room--;
-            }
-        }
-        at = left > 0 ? group->id : next;
         page_yield(exchange);
     }
-    page_respond(exchange, true, at, left);
+    page_respond(exchange, !cursor.has_ended, cursor.group, cursor.left);
 }

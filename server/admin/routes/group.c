@@ -1,8 +1,11 @@
-/* GET /v1/groups/{group}: a group, and a page of its members in the order in which they joined. */
+/* GET /v1/groups/{group}: a group, and a page of its members in the order in which they joined.
+ * With `sort=health`, the members with the most severe findings come first. */
 #include "server/admin/handlers.h"
+#include "server/admin/health/report.h"
 #include "server/admin/limits.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/member.h"
+#include "server/admin/routes/worst_first.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/group/group_shards.h"
 #include "server/core/state/group/rebalance_history.h"
@@ -15,8 +18,9 @@
 /* The members are copied at one moment, so that no page shows a partition with two owners. */
 struct page {
     const struct member_copy *members[HTTP_PAGE_ITEMS];
-    int64_t places[HTTP_PAGE_ITEMS + 1]; /* the cursor of each, and of the rest; -1: no rest */
+    struct ranked_item cursors[HTTP_PAGE_ITEMS + 1]; /* of each, and of the rest */
     int32_t count;
+    bool has_rest;
 };
 
 /* Returns the index of the first member at or after this position in join order. */
@@ -52,14 +56,15 @@ static bool matches_filter(const struct exchange *exchange, const struct member 
     return query_finds(query, member->client_host, yield);
 }
 
-static void copy_page(struct exchange *exchange, const struct group_slot *slot, struct page *page)
+static void copy_oldest_first(struct exchange *exchange,
+                              const struct group_slot *slot,
+                              struct page *page)
 {
     const struct group *group = slot->committed;
     struct arena *arena = &exchange->arena;
     size_t before = arena->used;
     int32_t at = find_place(group, exchange->query.after[0]);
     int64_t last_step = exchange->yield->steps + ADMIN_SCAN_ITEMS;
-    page->count = 0;
     while (at < group->members_count && page->count < exchange->query.limit) {
         /* This loop cannot yield, so both what it copies and what it searches are limited. */
         if (arena->used - before > ADMIN_PAGE_BYTES || exchange->yield->steps >= last_step) {
@@ -68,10 +73,60 @@ static void copy_page(struct exchange *exchange, const struct group_slot *slot, 
         const struct member *member = group->members[at++];
         if (matches_filter(exchange, member)) {
             page->members[page->count] = member_copy(arena, slot, member);
-            page->places[page->count++] = (int64_t)member->place;
+            page->cursors[page->count++] = (struct ranked_item){.place = member->place};
         }
     }
-    page->places[page->count] = at < group->members_count ? (int64_t)group->members[at]->place : -1;
+    page->has_rest = at < group->members_count;
+    if (page->has_rest) {
+        page->cursors[page->count] = (struct ranked_item){.place = group->members[at]->place};
+    }
+    yield_step(exchange->yield, arena->used - before);
+}
+
+/* Examines all members. May yield. */
+static struct worst_first rank_members(struct exchange *exchange, uint64_t group_id)
+{
+    struct worst_first list = worst_first_begin(exchange);
+    uint64_t place = 0;
+    const struct group_slot *slot;
+    while ((slot = state_group_by_id(exchange_state(exchange), group_id)) != NULL) {
+        int32_t at = find_place(slot->committed, place);
+        if (at == slot->committed->members_count) {
+            break;
+        }
+        const struct member *member = slot->committed->members[at];
+        if (matches_filter(exchange, member)) {
+            struct finding_mark mark =
+                health_member_mark(health_of(exchange), group_id, member->id);
+            worst_first_offer(&list, member->place, mark.severity);
+        }
+        place = member->place + 1;
+        yield_steps(exchange->yield, 1);
+    }
+    return list;
+}
+
+static void copy_worst_first(struct exchange *exchange,
+                             const struct group_slot *slot,
+                             const struct worst_first *list,
+                             struct page *page)
+{
+    const struct group *group = slot->committed;
+    struct arena *arena = &exchange->arena;
+    size_t before = arena->used;
+    struct ranked_item item;
+    for (int32_t i = 0; worst_first_get(list, i, &item); i++) {
+        page->cursors[page->count] = item;
+        if (i == exchange->query.limit || arena->used - before > ADMIN_PAGE_BYTES) {
+            page->has_rest = true;
+            break;
+        }
+        /* The member may have left since it was ranked. */
+        int32_t at = find_place(group, item.place);
+        if (at < group->members_count && group->members[at]->place == item.place) {
+            page->members[page->count++] = member_copy(arena, slot, group->members[at]);
+        }
+    }
     yield_step(exchange->yield, arena->used - before);
 }
 
@@ -79,8 +134,19 @@ void group_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     const struct group_slot *slot = group_summary_find(exchange);
-    if (slot == NULL) {
+    if (slot == NULL || !worst_first_check_query(exchange)) {
         return;
+    }
+    bool is_sorted = !span_is_null(exchange->query.sort);
+    struct worst_first list = {0};
+    if (is_sorted || exchange->query.wants_total) {
+        uint64_t id = slot->committed->id;
+        list = rank_members(exchange, id);
+        slot = state_group_by_id(exchange_state(exchange), id);
+        if (slot == NULL) {
+            group_summary_not_found(exchange); /* it was deleted during a yield */
+            return;
+        }
     }
 
     const struct group *group = slot->committed;
@@ -94,9 +160,16 @@ void group_respond(struct exchange *exchange, const void *response)
     json_writer_set_string(out, "start", group_start_name(start));
     json_writer_set_bool(out, "is_start_set", group_start_setting(group) != GROUP_START_UNSET);
 
+    if (exchange->query.wants_total) {
+        json_writer_set_number(out, "total", list.total);
+    }
     json_writer_set_array(out, "members");
-    struct page page;
-    copy_page(exchange, slot, &page);
+    struct page page = {0};
+    if (is_sorted) {
+        copy_worst_first(exchange, slot, &list, &page);
+    } else {
+        copy_oldest_first(exchange, slot, &page);
+    }
 
     /* A short range can stand for many partitions, so not all copied members may fit. */
     int32_t shown = 0;
@@ -105,6 +178,6 @@ void group_respond(struct exchange *exchange, const void *response)
         numbers += member_respond(exchange, page.members[shown]);
         shown++;
     }
-    int64_t next_place = page.places[shown];
-    page_respond(exchange, next_place >= 0, (uint64_t)next_place, 0);
+    struct ranked_item next = page.cursors[shown];
+    page_respond(exchange, shown < page.count || page.has_rest, next.place, next.rank);
 }

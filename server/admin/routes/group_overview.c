@@ -1,7 +1,8 @@
 /* GET /v1/groups/{group}/overview: all members and their shards, in one response of bounded size.
  *
  * Each member has a *block* of *cells*. A cell is one shard or, in a large group, several. It then
- * has their most urgent status and their highest lag, so that a single bad shard still shows. */
+ * has the status and the mark of the most urgent one, and their highest lag, so that a single bad
+ * shard still shows. */
 #include <stdlib.h>
 
 #include "rpc/base/minmax.h"
@@ -34,6 +35,7 @@ struct cell {
     struct cell *next;
     int32_t count;
     enum shard_status status;
+    struct finding_mark mark;
     int64_t lag, lag_ms; /* the maximums; -1: unknown */
     struct shard_key most_urgent, most_lagging;
 };
@@ -42,6 +44,7 @@ struct block {
     uint64_t member; /* member.id */
     struct span name, member_id;
     struct span client_id, host; /* null for a worker */
+    struct finding_mark mark;
     int64_t shards_count;
     int64_t lag; /* the sum; -1: unknown */
     struct cell *first, *last;
@@ -55,7 +58,8 @@ struct overview {
     int64_t shards_per_cell;
     struct block *members; /* by member.id */
     size_t members_count;
-    struct block others; /* of members beyond the limits, or that joined during the scan */
+    size_t members_bytes; /* of their names */
+    struct block others;  /* of members beyond the limits, or that joined during the scan */
     struct block unowned;
 };
 
@@ -68,30 +72,59 @@ static int compare_blocks(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
+static bool has_room_for_member(const struct overview *view)
+{
+    return view->members_count < ADMIN_OVERVIEW_MEMBERS && view->members_bytes <= ADMIN_PAGE_BYTES;
+}
+
+static void copy_member(struct overview *view,
+                        const struct member *member,
+                        struct finding_mark mark)
+{
+    struct arena *arena = &view->exchange->arena;
+    struct block block = {
+        .member = member->id,
+        .name = arena_copy(arena, rebalance_history_name(member)),
+        .member_id = arena_copy(arena, member->member_id),
+        .client_id = SPAN_NULL,
+        .host = SPAN_NULL,
+        .mark = mark,
+        .lag = -1,
+    };
+    if (!consumer_is_worker(member)) {
+        block.client_id = arena_copy(arena, member->client_id);
+        block.host = arena_copy(arena, client_host_address(member->client_host));
+    }
+    view->members_bytes += block.name.len + block.member_id.len + block.client_id.len;
+    view->members[view->members_count++] = block;
+}
+
 /* Does not yield. */
 static void copy_members(struct overview *view, const struct group *group)
 {
-    struct arena *arena = &view->exchange->arena;
     size_t count = (size_t)min(group->members_count, ADMIN_OVERVIEW_MEMBERS);
-    view->members = arena_alloc(arena, max(count, (size_t)1) * sizeof *view->members);
+    view->members =
+        arena_alloc(&view->exchange->arena, max(count, (size_t)1) * sizeof *view->members);
 
-    size_t bytes = 0;
-    while (view->members_count < count && bytes <= ADMIN_PAGE_BYTES) {
-        const struct member *member = group->members[view->members_count];
-        struct block block = {
-            .member = member->id,
-            .name = arena_copy(arena, rebalance_history_name(member)),
-            .member_id = arena_copy(arena, member->member_id),
-            .client_id = SPAN_NULL,
-            .host = SPAN_NULL,
-            .lag = -1,
-        };
-        if (!consumer_is_worker(member)) {
-            block.client_id = arena_copy(arena, member->client_id);
-            block.host = arena_copy(arena, client_host_address(member->client_host));
+    /* Not all members may fit, so those that a finding names are taken first. */
+    const struct health *health = health_of(view->exchange);
+    const struct group_health *result = health_of_group(health, group);
+    int32_t checked_count = result == NULL ? 0 : result->members.count;
+    for (int32_t i = 0; i < checked_count && has_room_for_member(view); i++) {
+        const struct member_health *checked = &result->members.at[i];
+        if (checked->mark.severity == SEVERITY_INFO) {
+            continue;
         }
-        bytes += block.name.len + block.member_id.len + block.client_id.len;
-        view->members[view->members_count++] = block;
+        const struct member *member = group_member_by_id(group, checked->id);
+        if (member != NULL) {
+            copy_member(view, member, checked->mark);
+        }
+    }
+    for (int32_t i = 0; i < group->members_count && has_room_for_member(view); i++) {
+        const struct member *member = group->members[i];
+        if (health_member_mark(health, group->id, member->id).severity == SEVERITY_INFO) {
+            copy_member(view, member, FINDING_NO_MARK);
+        }
     }
     qsort(view->members, view->members_count, sizeof *view->members, compare_blocks);
 }
@@ -190,8 +223,10 @@ static size_t add_shard(struct overview *view, int32_t index, int32_t partition)
 
     struct cell *cell = cell_for(view, block, key);
     cell->count++;
-    if (status > cell->status) {
+    struct finding_mark mark = health_shard_mark(health, view->topics.group, topic->id, partition);
+    if (shard_status_urgency(status, mark) > shard_status_urgency(cell->status, cell->mark)) {
         cell->status = status;
+        cell->mark = mark;
         cell->most_urgent = key;
     }
     bool is_later = cell->lag < 0 && lag.time_ms > cell->lag_ms;
@@ -224,6 +259,7 @@ static void write_block(struct buf *out, const struct overview *view, const stru
         json_writer_begin_object(out);
         json_writer_set_text(out, "shard", name_of(view, cell->most_urgent));
         json_writer_set_string(out, "status", shard_status_name(cell->status));
+        health_report_set_mark(out, cell->mark);
         json_writer_set_optional(out, "lag", cell->lag);
         json_writer_set_optional(out, "lag_ms", cell->lag_ms);
         if (cell->count > 1) {
@@ -249,6 +285,7 @@ static void write_overview(const struct overview *view)
         json_writer_set_text(out, "member_id", block->member_id);
         json_writer_set_text(out, "client_id", block->client_id);
         json_writer_set_text(out, "host", block->host);
+        health_report_set_mark(out, block->mark);
         write_block(out, view, block);
         json_writer_end_object(out);
         page_yield(view->exchange);

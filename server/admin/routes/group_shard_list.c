@@ -51,6 +51,7 @@ struct row {
     const struct member *owner;
     const struct offset_row *offset;
     enum shard_status status;
+    struct finding_mark mark;
     struct lag lag;
     struct stall_view stall;
     int64_t silent_ms;
@@ -152,6 +153,8 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     row->status =
         shard_status_of(health_of(list->exchange), row->slot, row->topic, partition, row->owner);
+    row->mark =
+        health_shard_mark(health_of(list->exchange), list->topics.group, row->topic->id, partition);
     row->stall = shard_view_stall(row->slot, row->topic->id, partition);
     row->silent_ms = 0;
     if (row->stall.is_stalled) {
@@ -169,7 +172,7 @@ static int64_t sort_value(enum sort sort, const struct row *row)
 {
     switch (sort) {
         case SORT_STATUS:
-            return SHARD_STATUSES - row->status; /* the most urgent first */
+            return INT32_MAX - shard_status_urgency(row->status, row->mark); /* the worst first */
         case SORT_OFFSET:
             return row->lag.committed;
         case SORT_LAG:
@@ -366,6 +369,7 @@ static void write_row(struct buf *out,
     json_writer_set_text(out, "topic", row->topic->name);
     json_writer_set_number(out, "partition", entry->partition);
     json_writer_set_string(out, "status", shard_status_name(row->status));
+    health_report_set_mark(out, row->mark);
     write_owner(out, "owner", row, entry->partition);
     json_writer_set_optional(out, "committed", row->lag.committed);
     if (offset_row_is_finished(row->offset)) {

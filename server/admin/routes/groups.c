@@ -1,5 +1,5 @@
 /* GET /v1/groups: a page of groups, in the order of their creation. A group that is created between
- * two pages comes last. */
+ * two pages comes last. With `sort=health`, the groups with the most severe findings come first. */
 #include "rpc/base/yield.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/http/json/json_writer.h"
@@ -12,6 +12,7 @@
 #include "server/admin/handlers.h"
 #include "server/admin/health/report.h"
 #include "server/admin/limits.h"
+#include "server/admin/routes/worst_first.h"
 #include "server/core/coordinator.h"
 #include "server/core/group/admin/group_state.h"
 #include "server/core/state/consumer/consumer_group.h"
@@ -153,15 +154,53 @@ static bool is_listed(struct exchange *exchange,
     return works_on_topic(exchange, group, scanned);
 }
 
-void groups_respond(struct exchange *exchange, const void *response)
+static void write_group(struct exchange *exchange, const struct group_slot *slot)
 {
-    (void)response;
-    const struct state *state = exchange_state(exchange);
-    /* As in ListGroups, a user who may describe the cluster sees every group. */
-    bool sees_all = authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    json_writer_begin_object(&exchange->text);
+    group_summary_write(exchange, slot);
+    json_writer_end_object(&exchange->text);
+    page_yield(exchange);
+}
 
-    struct buf *out = respond_begin_json(exchange);
-    json_writer_set_array(out, "groups");
+/* Examines all groups. May yield. */
+static struct worst_first rank_groups(struct exchange *exchange, bool sees_all)
+{
+    struct worst_first list = worst_first_begin(exchange);
+    uint64_t at = 0;
+    const struct group_slot *slot;
+    while ((slot = state_next_group(exchange_state(exchange), &at)) != NULL) {
+        /* These are read first, because the filter may yield. */
+        uint64_t id = slot->committed->id;
+        const struct group_health *health = health_of_group(health_of(exchange), slot->committed);
+        enum severity severity = health == NULL ? SEVERITY_INFO : health->severity;
+
+        int64_t scanned = 0;
+        if (is_listed(exchange, slot, sees_all, &scanned)) {
+            worst_first_offer(&list, id, severity);
+        }
+        yield_steps(exchange->yield, 1);
+    }
+    return list;
+}
+
+static void respond_worst_first(struct exchange *exchange, const struct worst_first *list)
+{
+    int32_t index = 0;
+    struct ranked_item item;
+    for (; index < exchange->query.limit && worst_first_get(list, index, &item); index++) {
+        const struct group_slot *slot = state_group_by_id(exchange_state(exchange), item.place);
+        if (slot != NULL) {
+            write_group(exchange, slot);
+        }
+    }
+    struct ranked_item next = {0};
+    bool has_more = worst_first_get(list, index, &next);
+    page_respond(exchange, has_more, next.place, next.rank);
+}
+
+static void respond_oldest_first(struct exchange *exchange, bool sees_all)
+{
+    const struct state *state = exchange_state(exchange);
     uint64_t at = exchange->query.after[0];
     int32_t count = 0;
     bool has_more = true;
@@ -186,11 +225,34 @@ void groups_respond(struct exchange *exchange, const void *response)
             break;
         }
 
-        json_writer_begin_object(out);
-        group_summary_write(exchange, slot);
-        json_writer_end_object(out);
+        write_group(exchange, slot);
         count++;
-        page_yield(exchange);
     }
     page_respond(exchange, has_more, at, 0);
+}
+
+void groups_respond(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    if (!worst_first_check_query(exchange)) {
+        return;
+    }
+    /* As in ListGroups, a user who may describe the cluster sees every group. */
+    bool sees_all = authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    bool is_sorted = !span_is_null(exchange->query.sort);
+    struct worst_first list = {0};
+    if (is_sorted || exchange->query.wants_total) {
+        list = rank_groups(exchange, sees_all);
+    }
+
+    struct buf *out = respond_begin_json(exchange);
+    if (exchange->query.wants_total) {
+        json_writer_set_number(out, "total", list.total);
+    }
+    json_writer_set_array(out, "groups");
+    if (is_sorted) {
+        respond_worst_first(exchange, &list);
+    } else {
+        respond_oldest_first(exchange, sees_all);
+    }
 }

@@ -426,6 +426,7 @@ static void write_health(struct exchange *exchange, const struct member_copy *me
     json_writer_set_optional(out, "lag_ms", shows_lag ? health->lag_ms : -1);
     json_writer_set_optional(out, "failures", member->failures);
     json_writer_set_optional(out, "restarts", health == NULL ? -1 : health->restarts);
+    health_report_set_mark(out, health == NULL ? FINDING_NO_MARK : health->mark);
 }
 
 int32_t member_respond(struct exchange *exchange, const struct member_copy *member)

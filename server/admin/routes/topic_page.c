@@ -43,6 +43,31 @@ static const struct topic *find_topic(struct exchange *exchange)
     return topic;
 }
 
+static bool matches_search(struct exchange *exchange, const struct topic *topic, int32_t partition)
+{
+    struct shard_digits digits;
+    struct span name = shard_names_of(topic, partition, &digits);
+    return query_finds(&exchange->query, name, exchange->yield);
+}
+
+/* May yield. */
+static int64_t count_partitions(struct exchange *exchange, const struct topic *topic)
+{
+    if (span_is_null(exchange->query.search)) {
+        return topic->partitions_count;
+    }
+    uint64_t id = topic->id;
+    int64_t total = 0;
+    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
+        if (matches_search(exchange, topic, i)) {
+            total++;
+        }
+        yield_steps(exchange->yield, 1);
+        topic = state_topic_by_id(exchange_state(exchange), id);
+    }
+    return total;
+}
+
 void topic_page_respond(struct exchange *exchange,
                         const char *key,
                         topic_page_item *write_item,
@@ -60,15 +85,17 @@ void topic_page_respond(struct exchange *exchange,
     topic_page_write_head(exchange, topic);
     /* Read before the first yield, so that the version is never newer than an item. */
     json_writer_set_number(out, "version", (int64_t)topic->shards_version);
+    if (exchange->query.wants_total) {
+        json_writer_set_number(out, "total", count_partitions(exchange, topic));
+        topic = state_topic_by_id(exchange_state(exchange), id);
+    }
     json_writer_set_array(out, key);
     int32_t found = 0;
     for (; at < count && found < exchange->query.limit; at++) {
         if (topic == NULL) {
             break; /* it was deleted during the last yield */
         }
-        struct shard_digits digits;
-        struct span name = shard_names_of(topic, (int32_t)at, &digits);
-        if (query_finds(&exchange->query, name, exchange->yield)) {
+        if (matches_search(exchange, topic, (int32_t)at)) {
             write_item(out, exchange, topic, (int32_t)at, ctx);
             found++;
         }

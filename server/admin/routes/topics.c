@@ -30,6 +30,20 @@ static bool is_listed(const struct exchange *exchange, const struct topic *topic
     return authz_may_describe(exchange, ACL_TOPIC, topic->name);
 }
 
+static int64_t count_topics(struct exchange *exchange)
+{
+    int64_t total = 0;
+    uint64_t at = 0;
+    const struct topic *topic;
+    while ((topic = state_next_topic(exchange_state(exchange), &at)) != NULL) {
+        if (is_listed(exchange, topic)) {
+            total++;
+        }
+        yield_steps(exchange->yield, 1);
+    }
+    return total;
+}
+
 void topics_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
@@ -40,6 +54,9 @@ void topics_respond(struct exchange *exchange, const void *response)
     uint64_t at = query->after[0];
 
     struct buf *out = respond_begin_json(exchange);
+    if (query->wants_total) {
+        json_writer_set_number(out, "total", count_topics(exchange));
+    }
     json_writer_set_array(out, "topics");
     for (int32_t scanned = 0; scanned < ADMIN_SCAN_ITEMS; scanned++) {
         yield_steps(exchange->yield, 1);

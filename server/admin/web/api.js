@@ -66,14 +66,16 @@ export const read = (path, query = {}) => call(`v1/${path}?${parameters({ stale,
 
 // Reads pages until the list [name] has [count] items, or has ended.
 export async function list(path, name, count, query = {}) {
-  const items = [];
-  let page = { next: query.after };
-  do {
-    const limit = Math.min(count - items.length, PAGE_ITEMS_MAX);
-    page = await read(path, { ...query, after: page.next, limit });
+  const limitFor = (items) => Math.min(count - items.length, PAGE_ITEMS_MAX);
+  const first = await read(path, { ...query, limit: limitFor([]) });
+  const items = first[name];
+  let page = first;
+  while (page.next !== null && items.length < count) {
+    // A total costs the node a scan of the whole list, so only the first request may ask for it.
+    page = await read(path, { ...query, after: page.next, limit: limitFor(items), total: null });
     items.push(...page[name]);
-  } while (page.next !== null && items.length < count);
-  return { ...page, [name]: items };
+  }
+  return { ...page, [name]: items, total: first.total };
 }
 
 // All view state is in the URL fragment, so each view has a link.

@@ -88,6 +88,22 @@ export const TYPES = { consumer: 'Assigned by Roster', classic: 'Classic Kafka' 
 
 export const badge = (kind, text) => h(`span.badge.${kind}`, text);
 
+// In descending order. Each has the kind of its badge, and its name.
+export const SEVERITIES = {
+  error: ['bad', 'Error'],
+  warning: ['busy', 'Warning'],
+  unknown: ['idle', 'Unknown'],
+  info: ['idle', 'Info'],
+};
+
+// "No subscriber" for the code no_subscriber.
+export const findingName = ({ code }) => code[0].toUpperCase() + code.slice(1).replaceAll('_', ' ');
+
+// These take a shard or a member, which has a finding only if one names it.
+export const findingBadge = ({ finding }) =>
+  finding && badge(SEVERITIES[finding.severity][0], findingName(finding));
+export const findingClass = ({ finding }) => (finding ? `has-${finding.severity}` : '');
+
 export function button(text, onclick) {
   return h('button.button', { type: 'button', name: text, onclick }, text);
 }
@@ -199,19 +215,23 @@ function pageButton(name, rel, text, cursors) {
   return h('a.button', { rel, href: link({ [name]: cursors.join('_') }) }, text);
 }
 
-// [next] is the cursor of the next page, or null on the last one.
-export function pager(name, next) {
+// [next] is the cursor of the next page, or null on the last one. [total] counts the items of all
+// pages, each of which has [rows].
+export function pager(name, { next, total }, rows) {
   const cursors = cursorsOf(name);
   const back = cursors.length > 0 ? cursors.slice(0, -1) : null;
   const forward = next !== null ? [...cursors, next] : null;
   if (back === null && forward === null) {
     return null;
   }
+  // The list may have changed since the reader began to turn its pages.
+  const current = cursors.length + 1;
+  const last = next === null ? current : Math.max(Math.ceil(total / rows), current + 1);
   return h(
     'nav.pager',
     { 'aria-label': name },
     pageButton(name, 'prev', 'Previous', back),
-    `Page ${cursors.length + 1}`,
+    `Page ${number(current)} of ${number(last)}`,
     pageButton(name, 'next', 'Next', forward),
   );
 }

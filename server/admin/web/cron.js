@@ -45,7 +45,7 @@ function jobTable(jobs, nowMs, isFiltered) {
 }
 
 export async function cron(cluster, route) {
-  const query = { search: route.search?.trim(), after: after('pages') };
+  const query = { search: route.search?.trim(), after: after('pages'), total: true };
   const page = await list('cron', 'jobs', ROWS, query);
 
   const lead =
@@ -56,6 +56,6 @@ export async function cron(cluster, route) {
   return [
     h('h1', 'Cron jobs'),
     h('p.lead', lead),
-    h('section', tools, jobs, pager('pages', page.next)),
+    h('section', tools, jobs, pager('pages', page, ROWS)),
   ];
 }

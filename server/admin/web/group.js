@@ -1,10 +1,10 @@
 // One group: its findings, charts, shards, members and last rebalances.
 import { pauseButton } from './actions.js';
-import { groupPath, list, read } from './api.js';
+import { groupPath, read } from './api.js';
 import {
   STATES,
   TYPES,
-  after,
+  button,
   compact,
   crumbs,
   duration,
@@ -19,13 +19,12 @@ import { h } from './dom.js';
 import { showRejections } from './events.js';
 import { healthBadge, showFindings, showPauses } from './health.js';
 import { historyCharts } from './lag_history.js';
-import { showMembers } from './members.js';
+import { readMembers, showMembers } from './members.js';
 import { showOverview } from './overview.js';
 import { areCronJobs, readShards, showShards, total } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { timeline } from './timeline.js';
 
-const MEMBER_ROWS = 8;
 const REBALANCES = 20;
 
 function summary(head, settings) {
@@ -74,11 +73,20 @@ function showStats(path, { head, page, lagHistory }, { owner, search }) {
   return stats({ ...sizes, ...historyCharts(lagHistory, head.lag_ms) });
 }
 
-export async function group(cluster, { name, owner, search }) {
+// The URL's fragment holds the view's state, so these cannot be links to anchors.
+function showShortcuts() {
+  const targets = { Members: '.members', Shards: '.shards', Rebalances: '.timeline' };
+  const buttons = Object.entries(targets).map(([text, selector]) =>
+    button(text, () => document.querySelector(selector).scrollIntoView()),
+  );
+  return h('nav.shortcuts', { 'aria-label': 'Sections' }, buttons);
+}
+
+export async function group(cluster, { owner, search }) {
   const path = groupPath();
   const nowMs = cluster.own.clock_ms;
   const [head, page, history, policy, lagHistory, overview] = await Promise.all([
-    list(path, 'members', MEMBER_ROWS, { search: name?.trim(), after: after('members') }),
+    readMembers(path),
     readShards(path, owner?.trim()),
     read(`${path}/history`, { limit: REBALANCES }),
     read(`${path}/policy`),
@@ -101,16 +109,22 @@ export async function group(cluster, { name, owner, search }) {
   const isWholeGroupPaused = pauses.some((pause) => !pause.topic);
   const mayPause = page.may_change && !isWholeGroupPaused;
 
-  const sidebar = h('div', showMembers(head), timeline(history, nowMs));
+  // This is the order on a narrow screen, where the short table must not follow the long one.
+  const sections = [
+    showMembers(head),
+    showOverview(overview),
+    showShards(page, nowMs, names),
+    timeline(history, nowMs),
+  ];
   return [
     crumbs(['Groups', '#']),
     heading(head.group || '(no name)', healthBadge(head), mayPause && pauseButton(path, {})),
     h('p.lead', summary(head, policy.settings)),
+    showShortcuts(),
     showFindings(head),
     showRejections(cluster, head.group),
     showPauses(path, pauses, page.may_change, nowMs),
     showStats(path, { head, page, lagHistory }, { owner, search }),
-    showOverview(overview),
-    h('div.columns', showShards(page, nowMs, names), sidebar),
+    h('div.group', sections),
   ];
 }

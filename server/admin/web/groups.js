@@ -13,13 +13,7 @@ import {
   table,
 } from './components.js';
 import { h } from './dom.js';
-import {
-  hasError,
-  healthBadge,
-  showFindingOfGroup,
-  showFindings,
-  showRejectedGroups,
-} from './health.js';
+import { healthBadge, showFindingOfGroup, showFindings, showRejectedGroups } from './health.js';
 
 const VERDICTS = { unhealthy: 'Unhealthy', unknown: 'Unknown', healthy: 'Healthy' };
 const ROWS = 25;
@@ -48,10 +42,9 @@ export function groupTable(groups, none) {
   return table(groups, columns, none);
 }
 
-// Returns {group, finding} for each error and warning. Groups that have an error come first.
+// Returns {group, finding} for each error and warning.
 function problemsOf(groups) {
-  const ordered = [...groups.filter(hasError), ...groups.filter((group) => !hasError(group))];
-  return ordered
+  return groups
     .flatMap((group) => group.findings.map((finding) => ({ group, finding })))
     .filter(({ finding }) => ['error', 'warning'].includes(finding.severity));
 }
@@ -62,11 +55,11 @@ function showOmitted(omitted) {
   return h('div.pager', count(omitted, 'more finding'), listAll);
 }
 
-function showUnhealthy({ groups, next }) {
+function showUnhealthy({ groups, total }) {
   if (groups.length === 0) {
     return null;
   }
-  const title = h('h2', next !== null && 'At least ', count(groups.length, 'unhealthy group'));
+  const title = h('h2', count(total, 'unhealthy group'));
   const problems = problemsOf(groups);
   const rows = problems
     .slice(0, FINDING_ROWS)
@@ -77,31 +70,14 @@ function showUnhealthy({ groups, next }) {
   return h('section.findings', { 'data-key': 'findings' }, title, rows);
 }
 
-// Lists the groups of one verdict after another. A cursor is "VERDICT" or "VERDICT-CURSOR".
-async function listUnhealthyFirst(query, cursor = 'unhealthy') {
-  const [firstVerdict, cursorInFirst] = cursor.split('-');
-  const verdicts = Object.keys(VERDICTS);
-  const groups = [];
-  for (const health of verdicts.slice(verdicts.indexOf(firstVerdict))) {
-    if (groups.length === ROWS) {
-      return { groups, next: health };
-    }
-    const after = health === firstVerdict ? cursorInFirst : null;
-    const page = await list('groups', 'groups', ROWS - groups.length, { ...query, health, after });
-    groups.push(...page.groups);
-    if (page.next !== null) {
-      return { groups, next: `${health}-${page.next}` };
-    }
-  }
-  return { groups, next: null };
-}
-
 function readPage({ search: text, health, state, type }) {
-  const query = { search: text?.trim(), health, state, type, after: after('pages') };
-  if (health) {
-    return list('groups', 'groups', ROWS, query);
-  }
-  return listUnhealthyFirst(query, query.after);
+  const filters = { search: text?.trim(), health, state, type };
+  return list('groups', 'groups', ROWS, {
+    ...filters,
+    sort: 'health',
+    after: after('pages'),
+    total: true,
+  });
 }
 
 function showSummary({ totals, nodes }) {
@@ -130,7 +106,11 @@ function whyEmpty(totals) {
 
 export async function groups(cluster, route) {
   const [unhealthy, page] = await Promise.all([
-    list('groups', 'groups', UNHEALTHY_GROUPS, { health: 'unhealthy' }),
+    list('groups', 'groups', UNHEALTHY_GROUPS, {
+      health: 'unhealthy',
+      sort: 'health',
+      total: true,
+    }),
     readPage(route),
   ]);
 
@@ -148,6 +128,6 @@ export async function groups(cluster, route) {
     showFindings(cluster, 'Cluster findings'),
     showRejectedGroups(cluster),
     showUnhealthy(unhealthy),
-    h('section.groups', tools, rows, pager('pages', page.next)),
+    h('section.groups', tools, rows, pager('pages', page, ROWS)),
   ];
 }

@@ -1,17 +1,10 @@
 // The findings of the cluster and its groups, and the pauses of a group.
 import { resumeButton, scopeName } from './actions.js';
 import { groupLink, route } from './api.js';
-import { badge, memberLink, moment } from './components.js';
+import { SEVERITIES, badge, count, memberLink, moment } from './components.js';
 import { h } from './dom.js';
 
-const SEVERITIES = {
-  error: ['bad', 'Error'],
-  warning: ['busy', 'Warning'],
-  unknown: ['idle', 'Unknown'],
-  info: ['idle', 'Info'],
-};
-
-export const hasError = ({ findings }) => findings.some(({ severity }) => severity === 'error');
+const hasError = ({ findings }) => findings.some(({ severity }) => severity === 'error');
 
 export function healthBadge({ health, findings }) {
   if (health === 'unknown') {
@@ -23,9 +16,22 @@ export function healthBadge({ health, findings }) {
   return badge(hasError({ findings }) ? 'bad' : 'busy', 'Unhealthy');
 }
 
+// A browser would break a line after any hyphen, even within "--all".
+const unbroken = (word) => h('span.word', word);
+
+function showCommand(text) {
+  return text.split(/( )/).map((part) => (part === ' ' ? part : unbroken(part)));
+}
+
+// Each second part of the split text is an option.
+function showProse(text) {
+  return text.split(/(?<!\S)(--\S+)/).map((part, i) => (i % 2 === 1 ? unbroken(part) : part));
+}
+
 // Commands stand between backticks, so every second part of the text is one.
 function withCommands(text) {
-  return text.split('`').map((part, i) => (i % 2 === 1 ? h('kbd', part) : part));
+  const parts = text.split('`');
+  return parts.map((part, i) => (i % 2 === 1 ? h('kbd', showCommand(part)) : showProse(part)));
 }
 
 const severityBadge = (finding) => badge(...SEVERITIES[finding.severity]);
@@ -35,7 +41,7 @@ function showMessage({ scope, name, message, shards = [] }, group) {
   const tags = shards.map((shard) =>
     h('a.tag', { href: groupLink('shard', { group, shard }) }, shard),
   );
-  return [node, message, tags];
+  return [node, showProse(message), tags];
 }
 
 // The short form, for a list of several groups. [group] is the key for links, and [label] names it.
@@ -60,7 +66,7 @@ function showAlternatives(alternatives) {
     return null;
   }
   const items = alternatives.map((text) => h('li', withCommands(text)));
-  return h('ul', items);
+  return h('details', h('summary', count(items.length, 'alternative')), h('ul', items));
 }
 
 function showFinding(finding) {
@@ -69,11 +75,12 @@ function showFinding(finding) {
     'div',
     showMessage(finding, route().group),
     members.map((name) => memberLink(name)),
-    h('small', withCommands(advice)),
-    command && h('pre.command', command),
+    h('p.advice', withCommands(advice)),
+    command && h('pre.command', showCommand(command)),
     showAlternatives(alternatives),
   );
-  return h('div.finding', severityBadge(finding), details);
+  // The key keeps unfolded alternatives with their finding when others come and go.
+  return h('div.finding', { 'data-key': finding.code }, severityBadge(finding), details);
 }
 
 // The node lists causes before their symptoms.

@@ -1,11 +1,14 @@
 // The table of a group's members, and the view of one member.
 import { drainButton, undrainButton } from './actions.js';
-import { groupPath, read, route } from './api.js';
+import { groupPath, list, read, route } from './api.js';
 import {
+  after,
   badge,
   clientOf,
   colourOf,
   duration,
+  findingBadge,
+  findingClass,
   giveLabels,
   groupCrumbs,
   heading,
@@ -26,6 +29,7 @@ import { areCronJobs, readShards, showShards, total } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
 
+const ROWS = 8;
 const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' };
 const ROLES = { spare: 'Spare', draining: 'Draining', drained: 'Drained' };
 const PROTOCOLS = {
@@ -39,9 +43,13 @@ function shardCount(member) {
   return member.assignment?.reduce((sum, topic) => sum + topic.partitions.length, 0);
 }
 
-function badges({ role, state }) {
-  const texts = [ROLES[role], STATES[state]].filter(Boolean);
-  return texts.map((text) => badge('busy', text));
+function badges(member) {
+  const texts = [ROLES[member.role], STATES[member.state]].filter(Boolean);
+  return h(
+    'span.badges',
+    findingBadge(member),
+    texts.map((text) => badge('busy', text)),
+  );
 }
 
 // Each member's share of the shards. The shares among only some of the members would mislead.
@@ -59,25 +67,40 @@ function showShares(members, memberCount) {
 
 function nameCell(member) {
   const name = memberLink(nameOf(member), member.member_id);
-  return [name, ' ', badges(member), h('small', clientOf(member))];
+  return [name, ' ', badges(member), h('small.wide', clientOf(member))];
 }
 
-export function showMembers({ members, member_count, next }) {
+// Returns the group, with a page of its members.
+export function readMembers(path) {
+  const query = {
+    search: route().name?.trim(),
+    sort: 'health',
+    after: after('members'),
+    total: true,
+  };
+  return list(path, 'members', ROWS, query);
+}
+
+export function showMembers(page) {
+  const { members, member_count } = page;
   const filter = search('name', 'Search members…', { 'data-pager': 'members' });
+  // A phone leaves out a column of zeros, which makes room for the names.
+  const classesOf = (field) =>
+    members.some((member) => member[field] > 0) ? 'number' : 'number.wide';
   const columns = {
     Member: nameCell,
     'Shards.number': (member) => number(shardCount(member)),
     'Lag.number': (member) => (member.lag === null ? lagOf(member) : number(member.lag)),
-    'Failures.number': (member) => number(member.failures),
-    'Restarts.number': (member) => number(member.restarts),
+    [`Failures.${classesOf('failures')}`]: (member) => number(member.failures),
+    [`Restarts.${classesOf('restarts')}`]: (member) => number(member.restarts),
   };
   const none = route().name ? 'No member matches.' : 'This group has no members.';
   return h(
     'section.members',
     h('div.tools', h('h2', 'Members'), filter),
     showShares(members, member_count),
-    table(members, columns, none),
-    pager('members', next),
+    table(members, columns, none, { classOf: findingClass }),
+    pager('members', page, ROWS),
   );
 }
 

@@ -1,7 +1,17 @@
 // All members of a group and their shards in one picture. Each member has a block, and each shard
 // a cell in it. In a large group, the node puts several shards in a cell, and reports the worst.
 import { groupLink, link, route } from './api.js';
-import { compact, count, duration, labelOf, number, roundUp } from './components.js';
+import {
+  SEVERITIES,
+  compact,
+  count,
+  duration,
+  findingClass,
+  findingName,
+  labelOf,
+  number,
+  roundUp,
+} from './components.js';
 import { h } from './dom.js';
 import { STATUSES } from './shards.js';
 
@@ -18,14 +28,27 @@ const statusText = (status) => STATUSES[status][1];
 
 // ---- Colourings. Each has a legend of [class, text], and a cell's class, shard and summary. ----
 
+// A status such as "failing" has its own alarming colour. A calm one would hide the finding.
+function showsFinding({ status, finding }) {
+  const [kind] = STATUSES[status];
+  return finding !== undefined && (kind === 'good' || kind === 'idle');
+}
+
+const stateClass = (cell) =>
+  showsFinding(cell) ? `is-${cell.finding.severity}` : `is-${cell.status}`;
+const stateText = (cell) =>
+  showsFinding(cell) ? findingName(cell.finding) : statusText(cell.status);
+
 function byStatus(cells) {
-  const present = new Set(cells.map((cell) => cell.status));
+  const findings = new Map(cells.filter(showsFinding).map((cell) => [cell.finding.code, cell]));
+  const present = new Set(cells.filter((cell) => !showsFinding(cell)).map((cell) => cell.status));
   const statuses = Object.keys(STATUSES).filter((status) => present.has(status));
+  const examples = [...findings.values(), ...statuses.map((status) => ({ status }))];
   return {
-    legend: statuses.map((status) => [`is-${status}`, statusText(status)]),
-    classOf: (cell) => `is-${cell.status}`,
+    legend: examples.map((cell) => [stateClass(cell), stateText(cell)]),
+    classOf: stateClass,
     shardOf: (cell) => cell.shard,
-    summaryOf: (cell) => `${statusText(cell.status)}, the most urgent of ${cell.count} shards`,
+    summaryOf: (cell) => `${stateText(cell)}, the most urgent of ${cell.count} shards`,
     totalOf: (block) => compact(block.shard_count),
   };
 }
@@ -79,7 +102,7 @@ function withLag(text, { lag, lag_ms = null }) {
 function showCell(cell, block, colouring) {
   const shard = colouring.shardOf(cell);
   const isSingle = cell.count === undefined;
-  const detail = isSingle ? withLag(statusText(cell.status), cell) : colouring.summaryOf(cell);
+  const detail = isSingle ? withLag(stateText(cell), cell) : colouring.summaryOf(cell);
   // Thousands of links would trap the keyboard, which reaches the same shards in the table.
   return h(`i.${colouring.classOf(cell)}`, {
     'data-tip': [shard, detail, block.label].join('\n'),
@@ -88,22 +111,26 @@ function showCell(cell, block, colouring) {
 }
 
 function showBlock(block, colouring, meanCells) {
-  const summary = withLag(count(block.shard_count, 'shard'), block);
+  const size = withLag(count(block.shard_count, 'shard'), block);
+  const summary = block.finding ? `${findingName(block.finding)} · ${size}` : size;
   const href = block.member_id && groupLink('member', { member: block.member_id });
   const name = h('a', { href }, h('bdi', block.label));
   const cells = block.cells.map((cell) => showCell(cell, block, colouring));
   const isBroad = cells.length >= meanCells + BROAD_CELLS;
   return h(
-    isBroad ? 'div.block.broad' : 'div.block',
+    `div.block.${findingClass(block)}.${isBroad ? 'broad' : ''}`,
     { 'data-tip': `${block.label}\n${summary}` },
     h('div.label', name, h('span.faint', colouring.totalOf(block))),
     h('div.cells', { role: 'img', 'aria-label': `${block.label}: ${summary}` }, cells),
   );
 }
 
+// The most severe has the lowest rank.
+const rankOf = ({ finding }) => Object.keys(SEVERITIES).indexOf(finding?.severity ?? 'info');
+
 function blocksOf({ members, other_members, unowned }) {
   const named = members.map((member) => ({ ...member, label: labelOf(member.name) }));
-  named.sort((a, b) => naturalOrder.compare(a.label, b.label));
+  named.sort((a, b) => rankOf(a) - rankOf(b) || naturalOrder.compare(a.label, b.label));
   const rest = [
     { ...other_members, label: 'Other members' },
     { ...unowned, label: 'No owner' },

@@ -19,7 +19,7 @@ import {
 import { jobBadge, lastRun, nextRun } from './cron.js';
 import { h } from './dom.js';
 import { showPauses } from './health.js';
-import { lastCommit, ownerLink, statusBadge } from './shards.js';
+import { lastCommit, ownerLink, statusBadges } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { headline } from './timeline.js';
 import { topicLink } from './topics.js';
@@ -147,7 +147,7 @@ export async function shard(cluster, route) {
   giveLabels([row.owner, ...rebalances.map((rebalance) => rebalance.member)]);
   return [
     groupCrumbs(page.group),
-    heading(row.shard, statusBadge(row), showActions(path, row, pauses)),
+    heading(row.shard, statusBadges(row), showActions(path, row, pauses)),
     h('p.lead', 'Owned by ', ownerLink(row)),
     showPauses(path, pauses, row.may_change, nowMs),
     showStats(path, row, page.totals, nowMs),

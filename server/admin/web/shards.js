@@ -6,6 +6,8 @@ import {
   ago,
   badge,
   cursorOf,
+  findingBadge,
+  findingClass,
   labelOf,
   lagOf,
   memberLink,
@@ -43,7 +45,12 @@ const SORTS = {
   'Last run': '-offset',
 };
 
-export const statusBadge = (shard) => badge(...STATUSES[shard.status]);
+// The status, and the finding unless it only repeats that.
+export function statusBadges(shard) {
+  const addsFinding = shard.finding?.code !== shard.status;
+  return h('span.badges', badge(...STATUSES[shard.status]), addsFinding && findingBadge(shard));
+}
+
 export const ownerLink = ({ owner }) =>
   owner ? memberLink(owner.name, owner.member_id) : who(null);
 export const lastCommit = (shard) =>
@@ -132,7 +139,7 @@ function cursorCell(shard) {
 }
 
 function columnsFor({ shards, totals }, nowMs, showsOwner) {
-  const columns = { Shard: nameCell, Status: statusBadge };
+  const columns = { Shard: nameCell, Status: statusBadges };
   if (showsOwner) {
     // A phone shows the owner below the name, which leaves room for the lag.
     columns.Shard = (shard) => [nameCell(shard), h('small.narrow', ownerLink(shard))];
@@ -160,7 +167,7 @@ function shardTable(shards, columns) {
   const { search, owner, status, sort = 'status' } = route();
   const isFiltered = search || owner || status;
   const none = isFiltered ? 'No shard matches.' : 'No shards.';
-  const classOf = (shard) => (shard.hasMoved ? 'moved' : '');
+  const classOf = (shard) => (shard.hasMoved ? 'moved' : findingClass(shard));
   return table(shards, columns, none, { classOf, sorts: SORTS, order: sort });
 }
 
@@ -168,11 +175,13 @@ function shardTable(shards, columns) {
 export function showShards(page, nowMs, owners) {
   const showsOwner = owners !== undefined;
   const filters = [search('search', 'Search shards…'), showsOwner && ownerFilter(owners)];
+  const { status } = route();
+  const listed = status ? page.counts[status] : total(page.counts);
   return h(
     'section.shards',
     h('div.tools', h('h2', 'Shards'), filters),
     statusFilters(page.counts),
     shardTable(page.shards, columnsFor(page, nowMs, showsOwner)),
-    pager('pages', page.next),
+    pager('pages', { next: page.next, total: listed }, ROWS),
   );
 }

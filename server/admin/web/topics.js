@@ -10,7 +10,7 @@ const sourceOf = (topic) => (topic.is_upstream ? 'Kafka' : 'Roster');
 export const topicLink = (topic) =>
   h('a.name', { href: `#${parameters({ view: 'topic', topic })}` }, topic);
 
-const queryOf = (route) => ({ search: route.search?.trim(), after: after('pages') });
+const queryOf = (route) => ({ search: route.search?.trim(), after: after('pages'), total: true });
 
 export async function topics(_cluster, route) {
   const page = await list('topics', 'topics', ROWS, queryOf(route));
@@ -27,13 +27,13 @@ export async function topics(_cluster, route) {
   return [
     h('h1', 'Topics'),
     h('p.lead', lead),
-    h('section', tools, table(page.topics, columns, none), pager('pages', page.next)),
+    h('section', tools, table(page.topics, columns, none), pager('pages', page, ROWS)),
   ];
 }
 
 function showGroups(page) {
   const rows = groupTable(page.groups, 'No group uses this topic.');
-  return h('section.groups', h('h2', 'Groups'), rows, pager('groups', page.next));
+  return h('section.groups', h('h2', 'Groups'), rows, pager('groups', page, ROWS));
 }
 
 function showShards(page) {
@@ -49,14 +49,19 @@ function showShards(page) {
     'End offset.number': (shard) => number(shard.end),
   };
   const rows = table(page.shards, columns, 'No shard matches.');
-  return h('section.shards', tools, rows, pager('pages', page.next));
+  return h('section.shards', tools, rows, pager('pages', page, ROWS));
 }
 
 export async function topic(_cluster, route) {
   const name = route.topic ?? '';
   const [page, groups] = await Promise.all([
     list(`topics/${encodeURIComponent(name)}/shards`, 'shards', ROWS, queryOf(route)),
-    list('groups', 'groups', ROWS, { topic: name, after: after('groups') }),
+    list('groups', 'groups', ROWS, {
+      topic: name,
+      sort: 'health',
+      after: after('groups'),
+      total: true,
+    }),
   ]);
   return [
     crumbs(['Topics', '#view=topics']),

@@ -55,11 +55,18 @@ class Overview(worker_api.Case):
             for _ in range(count):
                 worker_api.Member(self.cluster).send_heartbeat()
 
-        self.begin(settings={"group.max.size": 1001})
+        self.begin(settings={"group.max.size": 1001, "health.threshold.ms": 6000})
         large_state.at_once(join, [50] * 20)
         self.assertEqual(len(self.overview()["members"]), 1000)
         self.cluster.create_topic("own", 2)
-        self.settle([worker_api.Member(self.cluster, topics=["own"])], [2])
+        last = worker_api.Member(self.cluster, topics=["own"])
+        self.settle([last], [2])
         overview = self.overview()
         self.assertEqual(len(overview["members"]), 1000)
         self.assertEqual(overview["other_members"]["shard_count"], 2)
+
+        # A member that a finding names gets a block of its own.
+        last.send_heartbeat(time_lag_ms={"own/0": 3_600_000})
+        self.wait(lambda: "finding" in self.overview()["members"][-1], 30, "it has no mark")
+        members = self.overview()["members"]
+        self.assertEqual((len(members), members[-1]["member_id"]), (1000, last.id))

@@ -74,7 +74,7 @@ class LargeGroup(worker_api.Case):
         self.assertRegex(tab.texts(".chart .times text")[0], r"\d\d:\d\d")
         self.assertRegex("".join(tab.attributes(".mark", "data-tip")), r"indexer-\d+ joined")
 
-        self.assertEqual(tab.texts(".block a"), [f"indexer-{i}" for i in range(1, 51)])
+        self.assertCountEqual(tab.texts(".block a"), [f"indexer-{i}" for i in range(1, 51)])
         self.assertEqual(len(tab.texts(".cells i")), 2000)
         self.assertLess(tab.value("document.querySelector('.overview').offsetHeight"), 600)
         tab.click(".switch a:last-child")

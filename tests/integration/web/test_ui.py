@@ -432,7 +432,7 @@ class Visit:
         tab, last = self.tab, f"group-{self.group_count - 1}"
         for what, act, selector, text in (
             ("the first load", self.open, NAMES, "mailer"),
-            ("the next page", lambda: tab.click("[rel=next]"), ".pager", "Page 2"),
+            ("the next page", lambda: tab.click("[rel=next]"), ".pager", "Page 2 of "),
             ("the page before", lambda: tab.click("[rel=prev]"), NAMES, "mailer"),
             ("a topic", lambda: self.open("view=topic&topic=bots"), "tr:only-child", "crew"),
             ("nodes", lambda: tab.click("header a[href$=nodes]"), "h1", "Nodes"),
