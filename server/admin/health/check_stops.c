@@ -11,8 +11,9 @@
  *
  * The model-based test checks both the reasons and this rule. */
 
+#include "rpc/base/ensure.h"
 #include "server/admin/health/check.h"
-#include "server/core/state/group/group_seek.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -33,8 +34,14 @@ bool check_stops_may_have_work(const struct check *check,
         return sample->lag > 0;
     }
     /* Workers need not report a lag. */
-    if (check->slot->committed->had_workers) {
+    const struct group *group = check->slot->committed;
+    if (group->had_workers) {
         return true;
+    }
+    /* An operator may set offsets long before the first member starts. */
+    bool had_members = group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
+    if (!had_members) {
+        return false;
     }
     /* Nobody needs to report the ends of Roster's own topics either. Consumers that have committed
      * there are presumed to have work. Kafka's ends will arrive, as `lag_uncertain` says. */
@@ -56,7 +63,17 @@ static enum stop_reason reason_of_finished(const struct topic *topic, const stru
     if (!sample->raw.is_complete) {
         return STOP_FINISHED_EARLY;
     }
-    return is_open_in_stream(shard) ? STOP_FINISHED_OPEN : STOP_FINISHED;
+    /* A batch job may finish open shards on purpose, but then it leaves. */
+    bool is_mistake = is_open_in_stream(shard) && sample->topic->is_subscribed;
+    return is_mistake ? STOP_FINISHED_OPEN : STOP_FINISHED;
+}
+
+static enum stop_reason reason_of_paused(const struct check *check, const struct sample *sample)
+{
+    const struct policy_rule *pause =
+        group_policy_pause(check->slot->committed, sample->topic->id, sample->partition);
+    ensure(pause != NULL); /* nothing has yielded since the status was found */
+    return pause->is_for_seek ? STOP_SEEKING : STOP_PAUSED;
 }
 
 static enum stop_reason reason_of_unowned(const struct check *check,
@@ -104,7 +121,7 @@ static enum stop_reason reason_of(const struct check *check,
         case SHARD_STATUS_MOVING:
             return STOP_MOVING;
         case SHARD_STATUS_PAUSED:
-            return group_seek_is_waiting(check->slot->committed) ? STOP_SEEKING : STOP_PAUSED;
+            return reason_of_paused(check, sample);
         case SHARD_STATUS_UNOWNED:
             return reason_of_unowned(check, topic, sample);
         case SHARD_STATUS_BACKING_OFF:

@@ -84,7 +84,7 @@ def findings_for(group, shard):
     """The findings of which one must explain a shard that does not run; none if it needs none."""
     is_open_in_stream = shard.is_stream and not shard.is_unlisted and shard.state == ACTIVE
     if is_open_in_stream and group.bookmark(shard).is_finished:
-        return {"finished_open"}
+        return {"finished_open"} if group.subscribers(shard.topic) else set()
 
     lacks_only_members = is_runnable(group, shard) and not group.waits_for_parents(shard)
     may_have_records = shard.end is None or group.position(shard) < shard.end

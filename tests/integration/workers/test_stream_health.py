@@ -1,11 +1,12 @@
 """Time lags, and the health of groups whose shards end (docs/reference/health.md)."""
 
 import itertools
+import subprocess
 import time
 
 from tests.harness import consumers, http_api, worker_api
 from tests.harness.metrics import Metrics
-from tests.harness.programs import rosterctl
+from tests.harness.programs import ROSTERCTL, rosterctl
 from tests.integration.workers import test_health
 from tests.integration.workers.test_health import report
 
@@ -239,6 +240,36 @@ class Ends(Case):
         node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
         again = rosterctl("-b", node, "group", "seek", "g", "--reopen", "s/a", "--execute")
         self.assertIn("no finished shard in s/a", again.stderr)
+
+    def test_a_batch_job_may_finish_open_shards(self):
+        self.watch()
+        self.declare(a=[])
+        member = self.reader(1)
+        self.finish(member, "s/a")
+        self.until("finished_open")
+        member.leave()
+        self.until()
+
+    def test_offsets_that_await_their_first_consumer_are_no_stopped_work(self):
+        self.watch()
+        self.configure(max_shards=9)
+        node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        rosterctl("-b", node, "group", "seek", "g", "5", "jobs/0", "--execute")
+        self.wait(self.reasons, 10, "the topic is not monitored")
+        self.assertEqual(list(self.reasons()), ["no_work"])
+
+    def test_only_the_shards_of_a_seek_resume_with_it(self):
+        self.watch()
+        self.declare(a=[], b=[])
+        self.reader(2)  # It sends no more heartbeats, so it releases nothing and the seek waits.
+        self.declare(c=[])
+        http_api.post(self.cluster, 1, "/v1/groups/g/pause", {"shards": ["s/c"]})
+        node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        command = [ROSTERCTL, "-b", node, "group", "seek", "g", "5", "s/a", "--execute"]
+        seek = self.enterContext(subprocess.Popen(command))
+        self.addCleanup(seek.kill)
+        self.wait(lambda: "A seek is waiting" in str(self.findings()), 10, "no seek waits")
+        self.assertEqual(self.reasons().get("paused"), ["s/c"])
 
     def test_the_doctor_says_why_shards_do_not_run(self):
         self.watch()
