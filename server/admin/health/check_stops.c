@@ -12,6 +12,7 @@
  * The model-based test checks both the reasons and this rule. */
 
 #include "rpc/base/ensure.h"
+#include "server/admin/cron_status.h"
 #include "server/admin/health/check.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
@@ -92,6 +93,14 @@ static enum stop_reason reason_of_unowned(const struct check *check,
     return has_waited ? STOP_UNASSIGNED : STOP_ASSIGNING;
 }
 
+static bool is_between_cron_runs(const struct sample *sample)
+{
+    if (!cron_status_is_job(sample->row)) {
+        return false;
+    }
+    return cron_status_of(sample->row).outcome != CRON_OUTCOME_BEGUN;
+}
+
 /* A parent may come later in this check than its child. It then counts as at the previous check. */
 static bool has_blocking_parent(const struct topic *topic, const struct sample *sample)
 {
@@ -127,7 +136,9 @@ static enum stop_reason reason_of(const struct check *check,
         case SHARD_STATUS_BACKING_OFF:
             return STOP_BACKING_OFF;
         case SHARD_STATUS_FAILING:
-            return STOP_FAILING;
+            return is_between_cron_runs(sample) ? STOP_SCHEDULED : STOP_FAILING;
+        case SHARD_STATUS_RUNNING:
+            return is_between_cron_runs(sample) ? STOP_SCHEDULED : STOP_NONE;
         default:
             return STOP_NONE; /* a stalled shard runs, and has a finding of its own */
     }

@@ -225,3 +225,16 @@ class Findings(Case):
         self.assertIn(f"due at {date(LAST)}", found["message"])
         self.save(member, status("status=0"))
         self.until(step=member.send_heartbeat)
+
+
+class Reasons(Case):
+    def test_a_job_between_two_runs_is_scheduled(self):
+        def reasons():
+            return [entry["reason"] for entry in self.get("/v1/groups/g/health")["not_running"]]
+
+        self.watch(shards=1)
+        member = self.join()
+        self.save(member, status("status=0"))
+        self.wait(lambda: reasons() == ["scheduled"], 10, "the job has no reason")
+        self.save(member, status("begun"), (LAST + 1) * 1000 + BEGUN)
+        self.wait(lambda: reasons() == [], 10, "a running job has a reason")
