@@ -218,10 +218,10 @@ class Throwaway:
         self.client.call("POST", f"/v1/expire/{member}")
 
     def close(self) -> None:
-        """Stops the node, and waits until it has exited."""
+        """Stops the node, and waits until it has exited. A second call does nothing."""
         self._resources.close()
-        self._process.terminate()
-        self._process.communicate()
+        with self._process:
+            self._process.terminate()
 
     def __enter__(self) -> Throwaway:
         return self

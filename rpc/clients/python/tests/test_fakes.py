@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import roster
-from roster.testing import FakeAsyncShard, FakeShard
+from roster.testing import FakeAsyncShard, FakeShard, Throwaway
 
 
 def test_a_fake_records_saves_and_does_not_sleep():
@@ -91,3 +91,8 @@ def test_a_fake_ignores_a_finish_after_the_stop(stop, caplog):
     assert (early.is_finished, late.is_finished) == (True, False)
     assert len(caplog.messages) == 1
     assert "the finish of bots/late is ignored" in caplog.text
+
+
+def test_a_throwaway_node_can_be_closed_early():
+    with Throwaway() as node:
+        node.close()
