@@ -29,7 +29,7 @@ enum {
     STATE_SIZE_USER = 256,
     STATE_SIZE_RULE = 96, /* a setting, pause, pin or drain */
     STATE_SIZE_SEEK = 320,
-    STATE_SIZE_SEEK_SHARD = 72,
+    STATE_SIZE_SEEK_SHARD = 80,
 };
 
 static inline int64_t state_size_of_topic(struct span name, int64_t partitions)

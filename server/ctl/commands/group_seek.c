@@ -200,6 +200,8 @@ static void add_if_finished(struct seek *seek, const json_t *row)
     json_t *added = seek_plan_add(seek->plan, row, ctl_integer(row, "committed"));
     json_object_set(added, "metadata", json_object_get(row, "metadata"));
     json_object_set(added, "kind", json_object_get(row, "kind"));
+    /* If another operator has reopened the shard meanwhile, this must not undo its progress. */
+    json_object_set(added, "if_offset", json_object_get(row, "committed"));
 }
 
 static enum ctl_status add_row(struct seek *seek, const json_t *row)

@@ -122,6 +122,7 @@ class Cursors(Case):
         saved = {"jobs/0": {**member.shards["jobs/0"], "offset": 10}}
         rewind = {"offset": 1, "if_offset": 9}
         self.assertEqual(self.post_seek(rewind, id="first").status, 202)
+        self.assert_rejected(self.post_seek({"offset": 1}, id="first"), 409, "Use a new id")
         self.wait(lambda: member.send_heartbeat().get("release"), 10, "nothing is revoked")
         member.send_heartbeat(offsets=saved)
         self.assertIn("is outdated", self.ctl("group seek g --status", status=REJECTED).stderr)

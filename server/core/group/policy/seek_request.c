@@ -81,7 +81,7 @@ static struct request_error check_conditions(struct coordinator *c,
     return response_format_error(
         req, KAFKA_OPERATION_NOT_ATTEMPTED,
         "The position of %.*s has changed: it is not at offset %lld. Nothing was changed.",
-        RESPONSE_SPAN(name), (long long)shard->previous);
+        RESPONSE_SPAN(name), (long long)shard->if_offset);
 }
 
 static struct request_error check_cursors(struct coordinator *c,
@@ -161,6 +161,15 @@ static struct request_error reserve_quota(struct coordinator *c,
                                request->group_id, group_seek_size(seek) - old_size);
 }
 
+static bool is_same_position(const struct group_seek_request_offset *item,
+                             const struct seek_shard *shard)
+{
+    bool is_same_offset = item->offset < 0 || item->offset == shard->offset;
+    bool is_same_kind = item->kind == POSITION_UNSTATED || item->kind == shard->kind;
+    bool is_same_metadata = is_same_kind && span_compare(item->metadata, shard->metadata) == 0;
+    return is_same_offset && is_same_metadata && item->is_finished == shard->is_finished;
+}
+
 static bool is_same_seek(const struct coordinator *c,
                          const struct group_seek_request *request,
                          const struct seek_state *seek)
@@ -179,11 +188,8 @@ static bool is_same_seek(const struct coordinator *c,
         }
         bool is_same_shard = span_equal(item->topic, topic->name) &&
                              shard_requests_seek_partition(item, topic) == shard->partition;
-        bool is_same_offset = item->offset < 0 || item->offset == shard->offset;
-        bool is_same_kind = item->kind == POSITION_UNSTATED || item->kind == shard->kind;
-        bool is_same_metadata = is_same_kind && span_compare(item->metadata, shard->metadata) == 0;
-        bool is_same_position = is_same_offset && is_same_metadata;
-        if (!is_same_shard || !is_same_position || item->is_finished != shard->is_finished) {
+        int64_t if_offset = item->is_conditional ? item->if_offset : -1;
+        if (!is_same_shard || !is_same_position(item, shard) || if_offset != shard->if_offset) {
             return false;
         }
     }

@@ -149,12 +149,12 @@ const struct seek_shard *group_seek_outdated_shard(const struct group *group,
 {
     for (int32_t i = 0; i < seek->shards_count; i++) {
         const struct seek_shard *shard = &seek->shards[i];
-        if (shard->previous < 0) {
+        if (shard->if_offset < 0) {
             continue;
         }
         const struct offset_row *row =
             offsets_find(&group->offsets, shard->topic, shard->partition);
-        if (row == NULL || row->offset != shard->previous) {
+        if (row == NULL || row->offset != shard->if_offset) {
             return shard;
         }
     }
@@ -225,6 +225,7 @@ static uint64_t hash_of(uint64_t group, const struct seek_state *seek)
         hash = hash_word(hash, shard->topic);
         hash = hash_word(hash, (uint64_t)shard->partition);
         hash = hash_word(hash, (uint64_t)shard->offset);
+        hash = hash_word(hash, (uint64_t)shard->if_offset);
         hash = hash_word(hash, (uint64_t)shard->previous);
         hash = hash_span(hash, shard->metadata);
         hash += (uint64_t)shard->is_finished << 1 | shard->was_finished;

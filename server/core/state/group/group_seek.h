@@ -69,8 +69,7 @@ bool group_seek_rewinds_retired(const struct state *state, const struct seek_sta
 const struct seek_shard *group_seek_erased_cursor(const struct state *state,
                                                   const struct group *group,
                                                   const struct seek_state *seek);
-/* Until a seek is done, a shard's [previous] is the offset at which it must be, or -1 for any.
- * Returns the first shard that is at another one, or NULL. O(shards). */
+/* Returns the first shard that is not at the [if_offset] that it requires, or NULL. O(shards). */
 const struct seek_shard *group_seek_outdated_shard(const struct group *group,
                                                    const struct seek_state *seek);
 /* Copies the group's present position to the shard's previous one, with strings in [arena]. */

@@ -80,6 +80,8 @@ static void seek_running(struct sim *sim)
                                                         .name = worker_set_name(shard),
                                                         .offset = rng_below(&sim->rng, 20),
                                                         .metadata = SPAN_EMPTY};
+        offsets[i].if_offset = sim->worker_set->shard_models[shard].offset;
+        offsets[i].is_conditional = offsets[i].if_offset >= 0 && rng_per_mille(&sim->rng, 200);
     }
     request.timeout_ms = (int32_t)rng_between(&sim->rng, 1, 2 * sim->options.session_ms);
     request.remove_owner = rng_per_mille(&sim->rng, 150);

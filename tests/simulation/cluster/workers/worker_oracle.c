@@ -91,6 +91,11 @@ static bool check_sought(struct sim *sim, const struct seek_state *seek, int sha
             sim_fail(sim, "a seek leaves %.3s at offset %" PRId64 " and owner epoch %" PRId64,
                      worker_set_shard(shard).data, now->offset, now->epoch);
         }
+        int64_t required = seek->shards[i].if_offset;
+        if (required >= 0 && required != seek->shards[i].previous) {
+            sim_fail(sim, "a seek of %.3s requires offset %" PRId64 ", but has replaced %" PRId64,
+                     worker_set_shard(shard).data, required, seek->shards[i].previous);
+        }
         return true;
     }
     return false;
