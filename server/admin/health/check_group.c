@@ -51,7 +51,7 @@ static void check_no_topics(struct check *check)
         return;
     }
 
-    if (group->members_count == 0 && group_ext(group)->empty_since_ms < 0) {
+    if (!group_has_had_members(group)) {
         finding->count = 1;
         finding_set_detail(finding, "no member has joined");
     } else if (group->members_count > 0 &&

@@ -40,8 +40,7 @@ bool check_stops_may_have_work(const struct check *check,
         return true;
     }
     /* An operator may set offsets long before the first member starts. */
-    bool had_members = group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
-    if (!had_members) {
+    if (!group_has_had_members(group)) {
         return false;
     }
     /* Nobody needs to report the ends of Roster's own topics either. Consumers that have committed

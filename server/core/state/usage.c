@@ -22,8 +22,7 @@ bool usage_may_claim(const struct group *group, uint64_t account)
     if (usage_is_user(account) && !usage_is_user(group->account)) {
         return true;
     }
-    bool has_had_members = group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
-    return !has_had_members;
+    return !group_has_had_members(group);
 }
 
 struct usage usage_of_group(const struct group *group)

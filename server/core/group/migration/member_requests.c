@@ -79,8 +79,7 @@ static bool may_downgrade(const struct coordinator *c,
     if (group->members_count > 0 || policy_applies(c, group, request)) {
         return false;
     }
-    bool had_members = group_ext(group)->empty_since_ms >= 0;
-    return !had_members || !has_operator_pause(c->state, group);
+    return !group_has_had_members(group) || !has_operator_pause(c->state, group);
 }
 
 /* A classic group ignores its policy, so it is upgraded at the first opportunity. */

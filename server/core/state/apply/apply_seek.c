@@ -30,12 +30,6 @@ void apply_store_seek(struct state *state, struct group_slot *slot, const struct
     state_account_group(state, group, group->members_count);
 }
 
-/* The protocol type does not tell, since a setting or a pause already makes it a consumer group. */
-static bool has_had_members(const struct group *group)
-{
-    return group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
-}
-
 /* Commits the seek's offsets, and stores it as done with those that it has replaced. */
 static void complete(struct apply *apply, struct group_slot *slot, const struct seek_state *from)
 {
@@ -55,7 +49,7 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
         }
         /* Before the group's first member, offsets in Roster's own topics may be meant for workers,
          * and so do not expire. A Kafka client's commit restores the normal retention. */
-        if (!topic->is_upstream && !has_had_members(group)) {
+        if (!topic->is_upstream && !group_has_had_members(group)) {
             commit.retention_ms = OFFSET_RETENTION_MAX_MS;
         }
         offsets[i] = (struct record_offset){

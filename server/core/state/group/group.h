@@ -95,6 +95,12 @@ static inline const struct group_ext *group_ext(const struct group *group)
     return group->ext == NULL ? &none : group->ext;
 }
 
+/* The protocol type does not tell, since a setting or a pause already makes a consumer group. */
+static inline bool group_has_had_members(const struct group *group)
+{
+    return group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
+}
+
 /* Retained when the group becomes Empty. An empty string for an offsets-only group. */
 static inline struct span group_protocol_type(const struct group *group)
 {
