@@ -109,7 +109,7 @@ static void explain_unowned(struct check *check)
     }
 }
 
-/* Finds an imported group that has members both here and in Kafka. */
+/* Finds an imported group that has members both here and in Kafka. May yield. */
 static void check_split(struct check *check)
 {
     const struct server *server = check->health->server;
@@ -132,8 +132,9 @@ static void check_split(struct check *check)
     finding_set_detail(finding, "%d in Roster, and %d in Kafka:%.*s", group->members_count,
                        sync->direct_members, (int)sync->direct_names.len,
                        (const char *)sync->direct_names.data);
-    for (int32_t i = 0; i < group->members_count && i < FINDING_EXAMPLES; i++) {
-        finding_add_member(finding, group->members[i]->id);
+    for (int32_t i = 0; i < check->result.members.count; i++) {
+        check_name_member(check, FINDING_SPLIT_GROUP, check->result.members.at[i].id);
+        check_step(check, 0);
     }
 }
 

@@ -220,21 +220,54 @@ static void check_worker(struct check *check, const struct member *member)
     read_topics(check, member);
 }
 
-/* May yield. Lists the first consumer as an example of `mixed_subscriptions`, and then all whose
- * subscriptions differ from its [*first_hash]. */
-static void check_consumer(struct check *check, const struct member *member, uint64_t *first_hash)
+/* May yield. */
+static void check_consumer(struct check *check, const struct member *member)
 {
     /* A consumer sends its max.poll.interval.ms as the rebalance timeout. */
     check->track->poll_ms = member->rebalance_timeout_ms;
 
-    struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
-    uint64_t id = member->id;
+    struct member_health *listed = member_health_find(&check->result.members, member->id);
     uint64_t hash = read_topics(check, member);
-    if (mixed->members_count == 0) {
-        *first_hash = hash;
-        finding_add_member(mixed, id);
-    } else if (hash != *first_hash) {
-        finding_add_member(mixed, id);
+    if (listed != NULL) {
+        listed->is_kafka_consumer = true;
+        listed->subscription_hash = hash;
+    }
+}
+
+/* A consumer with the subscription of the majority, by the Boyer-Moore vote. Without a majority it
+ * is any consumer, and without consumers NULL. May yield. */
+static const struct member_health *find_usual_consumer(struct check *check)
+{
+    const struct member_health *candidate = NULL;
+    int32_t lead = 0;
+    for (int32_t i = 0; i < check->result.members.count; i++) {
+        const struct member_health *member = &check->result.members.at[i];
+        if (!member->is_kafka_consumer) {
+            continue;
+        }
+        if (lead == 0) {
+            candidate = member;
+        }
+        lead += member->subscription_hash == candidate->subscription_hash ? 1 : -1;
+        check_step(check, 0);
+    }
+    return candidate;
+}
+
+/* Names one consumer of the majority for comparison, and all that differ from it. May yield. */
+static void compare_subscriptions(struct check *check)
+{
+    const struct member_health *usual = find_usual_consumer(check);
+    if (usual == NULL) {
+        return;
+    }
+    check_name_member(check, FINDING_MIXED_SUBSCRIPTIONS, usual->id);
+    for (int32_t i = 0; i < check->result.members.count; i++) {
+        const struct member_health *member = &check->result.members.at[i];
+        if (member->is_kafka_consumer && member->subscription_hash != usual->subscription_hash) {
+            check_name_member(check, FINDING_MIXED_SUBSCRIPTIONS, member->id);
+        }
+        check_step(check, 0);
     }
 }
 
@@ -282,7 +315,6 @@ void check_members(struct check *check)
 {
     list_members(check); /* first, so that the findings below can mark them */
     bool is_stuck = time_rebalance(check);
-    uint64_t first_hash = 0;
     uint64_t members_sum = 0;
 
     /* Backwards, because a removal during a yield only shifts members to lower indexes. */
@@ -299,7 +331,7 @@ void check_members(struct check *check)
         if (consumer_is_worker(member)) {
             check_worker(check, member);
         } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
-            check_consumer(check, member, &first_hash);
+            check_consumer(check, member);
         }
 
         check_step(check, bytes);
@@ -308,5 +340,6 @@ void check_members(struct check *check)
 
     read_patterns(check);
     check_missing(check);
+    compare_subscriptions(check);
     check_settled(check, members_sum);
 }

@@ -14,6 +14,8 @@ struct member_health {
     int32_t restarts;     /* see check_restarts.c */
     uint64_t named_by;    /* a bit for each finding_code; see check_marks.c */
     struct finding_mark mark;
+    bool is_kafka_consumer;
+    uint64_t subscription_hash; /* of a Kafka consumer */
 };
 
 struct member_health_list {

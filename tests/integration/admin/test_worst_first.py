@@ -1,6 +1,6 @@
 """Lists mark all that a finding names, sort it first, and count the items of all their pages."""
 
-from tests.harness import http_api, worker_api
+from tests.harness import consumers, http_api, worker_api
 
 HOUR_MS = 3_600_000
 
@@ -75,6 +75,21 @@ class WorstFirst(worker_api.Case):
             self.join(name=f"w{n}", topics=["jobs", "misspelt"])
         expected = [(f"w{n}", "missing_topic") for n in range(12)] + [("good", None)]
         self.becomes(lambda: self.marks("groups/g?sort=health", "members", "instance_id"), expected)
+
+    def test_all_consumers_that_differ_from_the_majority_are_marked(self):
+        self.begin(settings={"health.threshold.ms": 240})
+        self.cluster.create_topic("other", 1)
+        for name, topics, count in ("usual", ["jobs", "other"], 13), ("odd", ["jobs"], 12):
+            for _ in range(count):
+                member = consumers.Member(self.cluster, "g", name, topics)
+                self.addCleanup(member.close)
+                member.send_heartbeat()
+
+        def mixed():
+            marks = self.marks("groups/g?sort=health", "members", "client_id")
+            return [name for name, code in marks if code == "mixed_subscriptions"]
+
+        self.becomes(mixed, ["usual"] + ["odd"] * 12)
 
     def test_a_crash_loop_marks_only_the_shard_with_the_most_strikes(self):
         self.begin(

@@ -9,7 +9,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from tests.harness import apis, http_api, logins, timing
+from tests.harness import apis, consumers, http_api, logins, timing
 from tests.harness.fake_kafka import (
     GROUP_ID_NOT_FOUND,
     HANG_UP,
@@ -783,6 +783,24 @@ class Warnings(Case):
         self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
         del self.kafka.members[self.group]
         self.assertEqual(client.fetched(), 9)
+
+
+class SplitGroup(Case):
+    MORE = {"health.threshold.ms": 1000}
+
+    def test_all_members_are_marked(self):
+        def marks():
+            members = http_api.get(self.cluster, 1, f"/v1/groups/{self.group}").json["members"]
+            return [member.get("finding", {}).get("code") for member in members]
+
+        self.client().fetched()
+        for _ in range(12):
+            member = consumers.Member(self.cluster, self.group, "app", ["t"])
+            self.addCleanup(member.close)
+            wait(lambda member=member: member.send_heartbeat() == 0, "no join")
+        self.kafka.members[self.group] = DIRECT_MEMBER
+        wait(lambda: "split_group" in marks(), self.cluster.tails)
+        self.assertEqual(marks(), ["split_group"] * 12)
 
 
 class MirrorLag(Case):
