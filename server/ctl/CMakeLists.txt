@@ -11,6 +11,7 @@ add_executable(rosterctl
     ../core/state/security/quota_entity.c
     ../core/state/topic/topic_name.c
     ../system/backup_file.c
+    ../system/log/warnings.c
     cli/completion.c
     cli/help.c
     cli/input.c

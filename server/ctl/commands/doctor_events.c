@@ -7,28 +7,13 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/ctl.h"
 #include "server/system/log/log.h"
+#include "server/system/log/warnings.h"
 
-enum { SIMILAR_REJECTIONS = 3, WRAP_INDENT = 6 };
+enum { SIMILAR_EVENTS = 3, WRAP_INDENT = 6 };
 
 static bool has_string(const json_t *object, const char *name)
 {
     return json_is_string(json_object_get(object, name));
-}
-
-/* The name in a log line "EVENT group=NAME ...", still escaped. Null: the line is not about a
- * group. Later fields are not searched, because they may quote a client. */
-static struct span logged_group(const char *line)
-{
-    static const char key[] = " group=";
-    const char *field = strchr(line, ' ');
-    if (field == NULL || strncmp(field, key, strlen(key)) != 0) {
-        return SPAN_NULL;
-    }
-    const char *value = field + strlen(key);
-    if (value[0] == '"') {
-        return span_of(value + 1, strcspn(value + 1, "\""));
-    }
-    return span_of(value, strcspn(value, " "));
 }
 
 /* The log may write any byte as \xNN, and cuts off a long name. */
@@ -56,7 +41,8 @@ void doctor_events_select(json_t *view, const char *group)
 {
     json_t *warnings = json_object_get(view, "warnings");
     for (size_t i = json_array_size(warnings); i > 0; i--) {
-        struct span logged = logged_group(ctl_text(json_array_get(warnings, i - 1), "line"));
+        const char *line = ctl_text(json_array_get(warnings, i - 1), "line");
+        struct span logged = warnings_group(span_from_cstr(line));
         if (!span_is_null(logged) && !is_logged_name(logged, group)) {
             json_array_remove(warnings, i - 1);
         }
@@ -77,26 +63,38 @@ static bool have_same(const json_t *a, const json_t *b, const char *name)
 }
 
 /* One host that tries many names, or one application on many hosts. */
-static bool are_similar(const json_t *a, const json_t *b)
+static bool are_similar_rejections(const json_t *a, const json_t *b)
 {
     bool is_same_application = have_same(a, b, "user") && have_same(a, b, "group");
     return have_same(a, b, "error") && (is_same_application || have_same(a, b, "address"));
 }
 
-/* Of similar rejections, only the most frequent are printed, so that they do not bury the rest. */
-static bool is_printed(const json_t *rejections, size_t at)
+/* They differ only in their group. */
+static bool are_similar_warnings(const json_t *a, const json_t *b)
 {
-    const json_t *rejection = json_array_get(rejections, at);
+    return have_same(a, b, "event") && have_same(a, b, "node");
+}
+
+struct event_list {
+    const char *field, *heading;
+    bool (*are_similar)(const json_t *a, const json_t *b);
+    void (*print)(const json_t *event);
+};
+
+/* Of similar events, only the most frequent are printed, so that they do not bury the rest. */
+static bool is_printed(const struct event_list *list, const json_t *events, size_t at)
+{
+    const json_t *event = json_array_get(events, at);
     int preceding = 0;
-    for (size_t i = 0; i < json_array_size(rejections); i++) {
-        const json_t *other = json_array_get(rejections, i);
-        json_int_t difference = ctl_integer(other, "count") - ctl_integer(rejection, "count");
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        const json_t *other = json_array_get(events, i);
+        json_int_t difference = ctl_integer(other, "count") - ctl_integer(event, "count");
         bool precedes = difference > 0 || (difference == 0 && i < at);
-        if (precedes && are_similar(rejection, other)) {
+        if (precedes && list->are_similar(event, other)) {
             preceding++;
         }
     }
-    return preceding < SIMILAR_REJECTIONS;
+    return preceding < SIMILAR_EVENTS;
 }
 
 static void print_occurrences(const json_t *event)
@@ -123,13 +121,27 @@ static void print_rejection(const json_t *rejection)
                            ctl_text(rejection, "listener"), ctl_text(rejection, "reason"));
 }
 
-static void print_rejections(const json_t *rejections)
+static void print_warning(const json_t *warning)
 {
+    terminal_print("  %s", ctl_text(warning, "event"));
+    print_occurrences(warning);
+    terminal_print_wrapped(WRAP_INDENT, "    %s", ctl_text(warning, "line"));
+    if (has_string(warning, "hint")) {
+        terminal_print_wrapped(WRAP_INDENT, "    Hint: %s", ctl_text(warning, "hint"));
+    }
+}
+
+static void print_list(const struct event_list *list, const json_t *view)
+{
+    const json_t *events = json_object_get(view, list->field);
+    if (json_array_size(events) == 0) {
+        return;
+    }
     size_t omitted = 0;
-    terminal_print("Rejected in the last ten minutes:\n");
-    for (size_t i = 0; i < json_array_size(rejections); i++) {
-        if (is_printed(rejections, i)) {
-            print_rejection(json_array_get(rejections, i));
+    terminal_print("%s in the last ten minutes:\n", list->heading);
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        if (is_printed(list, events, i)) {
+            list->print(json_array_get(events, i));
         } else {
             omitted++;
         }
@@ -140,29 +152,20 @@ static void print_rejections(const json_t *rejections)
     terminal_print("\n");
 }
 
-static void print_warnings(const json_t *warnings)
-{
-    terminal_print("Repeated in the nodes' logs in the last ten minutes:\n");
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const json_t *warning = json_array_get(warnings, i);
-        terminal_print("  %s", ctl_text(warning, "event"));
-        print_occurrences(warning);
-        terminal_print_wrapped(WRAP_INDENT, "    %s", ctl_text(warning, "line"));
-        if (has_string(warning, "hint")) {
-            terminal_print_wrapped(WRAP_INDENT, "    Hint: %s", ctl_text(warning, "hint"));
-        }
-    }
-    terminal_print("\n");
-}
-
 void doctor_events_print(const json_t *view)
 {
-    const json_t *rejections = json_object_get(view, "rejections");
-    if (json_array_size(rejections) > 0) {
-        print_rejections(rejections);
-    }
-    const json_t *warnings = json_object_get(view, "warnings");
-    if (json_array_size(warnings) > 0) {
-        print_warnings(warnings);
-    }
+    static const struct event_list rejections = {
+        .field = "rejections",
+        .heading = "Rejected",
+        .are_similar = are_similar_rejections,
+        .print = print_rejection,
+    };
+    static const struct event_list warnings = {
+        .field = "warnings",
+        .heading = "Repeated in the nodes' logs",
+        .are_similar = are_similar_warnings,
+        .print = print_warning,
+    };
+    print_list(&rejections, view);
+    print_list(&warnings, view);
 }

@@ -554,6 +554,19 @@ class Members(Case):
         self.assertFalse(is_listed("g"))
         self.assertEqual(json.loads(self.doctor("g", "-o", "json").stdout)["warnings"], [])
 
+    def test_a_later_log_line_of_another_group_hides_none(self):
+        def lines(*group):
+            return self.doctor(*group).stdout.count("commit_fenced group=")
+
+        self.watch()
+        for group in "abcde":
+            fenced = self.classic(group)
+            fenced.generation += 1
+            fenced.commit({JOBS[0]: 1})
+            time.sleep(0.3)  # lines within one second are no repetition
+        self.wait(lambda: lines("e"), 20, "no warning repeats")
+        self.assertEqual((lines("a"), lines()), (1, 3))
+
     def test_failures_on_one_member(self):
         bad, _ = self.two_workers()
         failures = report(bad, bad.shards, count=2, error="disk full")

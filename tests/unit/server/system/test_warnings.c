@@ -39,3 +39,21 @@ Test(warnings, a_further_event_replaces_the_oldest)
     warnings_add(SPAN_LITERAL("further"), 10, 100);
     cr_assert_eq(total_at(100), 10 * WARNINGS_EVENTS);
 }
+
+Test(warnings, an_event_may_repeat_in_different_groups)
+{
+    warnings_add(SPAN_LITERAL("event group=a"), 1, 0);
+    warnings_add(SPAN_LITERAL("event group=b"), 1, MINUTE_MS);
+    cr_assert_eq(total_at(MINUTE_MS), 2);
+}
+
+Test(warnings, many_groups_displace_no_other_event)
+{
+    warnings_add(SPAN_LITERAL("other"), 1000, 0);
+    for (int i = 1; i <= 2 * WARNINGS_EVENTS; i++) {
+        char line[32];
+        snprintf(line, sizeof line, "event group=g%d", i);
+        warnings_add(span_from_cstr(line), 1, i);
+    }
+    cr_assert_eq(total_at(MINUTE_MS), 1000 + WARNINGS_EVENTS - 1);
+}
