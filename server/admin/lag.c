@@ -168,10 +168,20 @@ static int64_t unread_ms(const struct health *health,
     }
 
     /* A new leader has seen no report. A time in the commit tells more than the commit's age. */
-    if (lag->time_ms < 0 && lacks_reader(group, topic, partition)) {
+    if (lag->time_ms >= 0 || !lacks_reader(group, topic, partition)) {
+        return -1;
+    }
+    if (lag->commit_age_ms >= 0) {
         return lag->commit_age_ms;
     }
-    return -1;
+
+    /* Without a commit, the time without a reader is all that is known. For an empty group that
+     * time is replicated, so it reaches back to before this leader. */
+    int64_t idle_ms = health_idle_ms(health, group->id, topic->id, partition);
+    if (idle_ms >= 0 && group->members_count == 0) {
+        return distance(group_ext(group)->empty_since_ms, wall_ms);
+    }
+    return idle_ms;
 }
 
 struct lag lag_of(const struct health *health,

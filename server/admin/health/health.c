@@ -216,6 +216,21 @@ int64_t health_read_until_ms(const struct health *health,
     return track->read_until_ms;
 }
 
+int64_t health_idle_ms(const struct health *health,
+                       uint64_t group,
+                       uint64_t topic,
+                       int32_t partition)
+{
+    const struct shard_track *track = check_track_of(health, group, topic, partition);
+    if (track == NULL || !shard_status_needs_owner(track->status)) {
+        return -1;
+    }
+    if (shard_status_is_running(track->status)) {
+        return -1;
+    }
+    return track_of(health, group)->now_ms - track->status_ms;
+}
+
 struct lag_history health_lag_history(const struct health *health, uint64_t group)
 {
     const struct group_track *track = track_of(health, group);

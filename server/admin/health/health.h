@@ -93,6 +93,12 @@ int64_t health_read_until_ms(const struct health *health,
                              uint64_t group,
                              uint64_t topic,
                              int32_t partition);
+/* For how long this leader has seen the shard wait for an owner, or be paused. -1: it runs, needs
+ * no owner, or is not monitored. */
+int64_t health_idle_ms(const struct health *health,
+                       uint64_t group,
+                       uint64_t topic,
+                       int32_t partition);
 /* Whether the latest check found that the group subscribes to the topic or has offsets in it. */
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic);
 

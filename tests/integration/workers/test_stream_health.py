@@ -144,6 +144,30 @@ class TimeLag(Case):
         elapsed_s = time.monotonic() - committed
         self.assertGreaterEqual(self.group_lag_s(), elapsed_s - 0.01)
 
+    def test_without_a_commit_a_new_leader_counts_from_the_last_leave(self):
+        self.watch()
+        self.declare(done=[], quiet=[], child=["quiet"])
+        member = self.reader(2)
+        self.finish(member, "s/done")
+        member.leave()
+        left = time.monotonic()
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.until("no_members")
+        elapsed_s = time.monotonic() - left
+        self.wait(lambda: self.group_lag_s() > 0, 10, "the metric is missing")
+        self.assertGreaterEqual(self.shown("lag_ms")["s/quiet"] / 1000, elapsed_s - 0.01)
+        self.assertIsNone(self.shown("lag_ms")["s/child"])
+
+    def test_without_a_commit_it_grows_while_no_reader_has_room(self):
+        self.watch()
+        self.configure(max_shards=1)
+        self.declare(a=[], b=[])
+        self.reader(1)
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.wait(lambda: self.group_lag_s() > 0.5, 10, "the time lag does not grow")
+
     def test_a_child_gets_time_to_catch_up(self):
         self.watch(3_600_000)
         self.declare(a=[], child=["a"], root=[])
