@@ -6,7 +6,7 @@
 #include "server/core/containers/hash.h"
 
 enum {
-    ENTRIES = 40,              /* the newest are examined */
+    ENTRIES = 40,              /* the newest are examined; but see entries_to_search() */
     DROPOUTS = 5,              /* this many recent ones are a finding */
     HARMLESS_RETURNS = 2,      /* of one consumer: a deploy and its rollback */
     WORKER_CRASHES = 3,        /* in a row single out a worker, whatever preceded them */
@@ -15,8 +15,9 @@ enum {
 
 /* The clients that joined after the present entry. */
 struct joins {
-    uint64_t clients[ENTRIES];
+    uint64_t clients[REBALANCE_HISTORY_ENTRIES];
     int32_t count;
+    int32_t members_max; /* the largest size of the group since that entry */
 };
 
 static uint64_t client_of(struct span client_id, struct span host)
@@ -24,18 +25,18 @@ static uint64_t client_of(struct span client_id, struct span host)
     return hash_span(hash_of_span(client_id), host);
 }
 
-/* How many members have this client id and host. May yield. */
-static int32_t count_members(struct check *check, uint64_t client)
+/* Whether at least [needed] members have this client id and host. May yield. */
+static bool has_members(struct check *check, uint64_t client, int32_t needed)
 {
     int32_t count = 0;
-    for (int32_t i = 0; count < ENTRIES && i < check->slot->committed->members_count; i++) {
+    for (int32_t i = 0; count < needed && i < check->slot->committed->members_count; i++) {
         const struct member *member = check->slot->committed->members[i];
         if (client_of(member->client_id, member->client_host) == client) {
             count++;
         }
         check_step(check, member->client_id.len);
     }
-    return count;
+    return count >= needed;
 }
 
 /* A rebalance has one entry, however many members join and leave until it is planned. This
@@ -127,7 +128,13 @@ static bool is_dropout(struct check *check,
         return false;
     }
     /* Consumers that share a client id and a host cannot be told apart, so their returns add up. */
-    return returns > HARMLESS_RETURNS * count_members(check, client);
+    int32_t needed = (returns + HARMLESS_RETURNS - 1) / HARMLESS_RETURNS;
+    /* If the group has been scaled down since, only a part of those that returned are left. */
+    int32_t members = check->slot->committed->members_count;
+    if (members < joins->members_max) {
+        needed = max(needed * members / joins->members_max, 1);
+    }
+    return !has_members(check, client, needed);
 }
 
 /* [stay_ms]: at most how long the member had been in the group. */
@@ -320,12 +327,20 @@ static int64_t departure_ms(const struct rebalance *dropout)
     return dropout->cause == CAUSE_JOIN ? dropout->planned_ms : dropout->began_ms;
 }
 
+/* Consumers that share a client id and a host fill four entries each with their harmless returns,
+ * so their dropouts lie further back. */
+static int32_t entries_to_search(const struct group *group)
+{
+    bool has_several_consumers = !group->had_workers && group->members_count > 1;
+    return has_several_consumers ? REBALANCE_HISTORY_ENTRIES : ENTRIES;
+}
+
 /* May yield. */
 static struct dropouts find_dropouts(struct check *check)
 {
     struct dropouts dropouts = {.oldest_ms = INT64_MAX, .stay_ms = -1};
     struct joins joins = {0};
-    struct history_cursor cursor = history_cursor_newest(ENTRIES);
+    struct history_cursor cursor = history_cursor_newest(entries_to_search(check->slot->committed));
 
     /* A single dropout never matters, so the search ends when it cannot find two. */
     while (dropouts.count + history_cursor_count_older(check, &cursor) >= 2) {
@@ -337,6 +352,7 @@ static struct dropouts find_dropouts(struct check *check)
             break;
         }
 
+        joins.members_max = max(joins.members_max, entry.members_before);
         if (entry.cause == CAUSE_JOIN || hides_replacement(&entry)) {
             joins.clients[joins.count++] = client_of(entry.client_id, entry.client_host);
         }

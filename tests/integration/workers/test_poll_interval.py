@@ -10,7 +10,7 @@ from tests.integration.workers.test_health import JOBS
 
 THRESHOLD_MS = 1200
 POLL_MS = 300
-SIZE = 12  # so many that the history cannot tell their returns from a deploy
+SIZE = 12
 
 
 class Case(test_health.Case):
@@ -112,8 +112,26 @@ class SlowBatches(Case):
         members = [self.modern_consumer() for _ in range(3)]
         self.expect_advice(lambda: self.rotate(members))
 
+    def test_many_consumers_without_a_known_lag(self):
+        self.start_node()
+        self.produce = lambda: None
+        members = [self.modern_consumer() for _ in range(SIZE)]
+        self.expect_advice(lambda: self.rotate(members))
+
 
 class Healthy(Case):
+    def test_a_deploy_before_scaling_down(self):
+        self.start_node()
+        members = [self.modern_consumer(poll_ms=600_000) for _ in range(SIZE)]
+        for _ in range(SIZE):
+            members.pop(0).leave()
+            members.append(self.modern_consumer(poll_ms=600_000))
+            time.sleep(THRESHOLD_MS / 10_000)  # closer leaves would count as one
+        for member in members[2:]:
+            member.leave()
+        time.sleep(THRESHOLD_MS / 3000)  # a few checks
+        self.assertNotIn("frequent_rebalances", self.findings())
+
     def test_a_deploy_and_a_rollback_of_idle_consumers_that_commit_nothing(self):
         self.start_node()
         self.produce()
