@@ -1869,6 +1869,16 @@ def ask_route(route, e, measured):
 for row in ROUTES:
     attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_route, row))
 
+# These queries visit every item of a list, however short the page is.
+for row in (
+    ("GET", "/v1/groups", "", "?limit=500&sort=health&total=true", None),
+    ("GET", "/v1/groups/{group}", "crowd", "?limit=500&sort=health&total=true", None),
+    ("GET", "/v1/cron", "", "?limit=500&total=true", None),
+    ("GET", "/v1/topics", "", "?limit=500&total=true", None),
+    ("GET", "/v1/topics/{topic}/shards", "", "?limit=500&total=true&search=9", None),
+):
+    attack("admin", f"{row[0]} {row[1]}{row[3]}")(functools.partial(ask_route, row))
+
 
 @attack("DescribeUserScramCredentials", "9,600 users, who come and go", is_sliced=True)
 def _(e, measured):
