@@ -112,6 +112,7 @@ struct check {
     int64_t progress;         /* offsets committed since the previous check; -1: unknown */
     int64_t backlog_ms;       /* the age of the oldest unprocessed record; INT64_MAX: unknown */
     int64_t longest_stall_ms; /* of the shards whose stall timers have expired; 0: none */
+    int64_t late_commits_ms;  /* see check_rejections_late_commits_ms() */
     int32_t shards_count;     /* that need an owner */
     int32_t finished_count;   /* without a lag, or that need no owner */
     int32_t waiting_count;    /* the others that are not paused */
@@ -223,6 +224,8 @@ void check_confined(struct check *check);
 void check_drains(struct check *check);
 void check_history(struct check *check);
 void check_rejections(struct check *check);
+/* For how long a consumer has kept committing after it lost its membership. 0: none does. */
+int64_t check_rejections_late_commits_ms(struct check *check);
 void check_rebalancing(struct check *check);
 void check_restarts(struct check *check);
 void check_foreign_changes(struct check *check);

@@ -81,11 +81,16 @@ static bool is_failure(int8_t cause)
     }
 }
 
+/* For how long a shard has been stalled. If the lag is unknown, only late commits show that. */
+static int64_t stall_ms(const struct check *check)
+{
+    return max(check->longest_stall_ms, check->late_commits_ms);
+}
+
 /* Whether a shard is stalled, and was not advancing at the time of the entry either. */
 static bool is_during_stall(const struct check *check, const struct rebalance *entry)
 {
-    return check->longest_stall_ms > 0 &&
-           check->wall_ms - entry->began_ms <= check->longest_stall_ms;
+    return stall_ms(check) > 0 && check->wall_ms - entry->began_ms <= stall_ms(check);
 }
 
 /* Whether a member has left against its will. May yield. */
@@ -153,7 +158,8 @@ static enum remedy_id remedy_of(const struct check *check,
             if (may_be_slow && entry->instance_id.len > 0 && is_during_stall(check, entry)) {
                 return REMEDY_POLL_INTERVAL;
             }
-            return REMEDY_SESSION_TIMEOUT;
+            /* A process that has crashed commits no more. */
+            return check->late_commits_ms > 0 ? REMEDY_BLOCKED_CONSUMER : REMEDY_SESSION_TIMEOUT;
         case CAUSE_WATCHDOG:
         case CAUSE_SYNC:
             return REMEDY_SESSION_TIMEOUT;
@@ -379,8 +385,7 @@ static struct dropouts find_dropouts(struct check *check)
 static bool are_frequent(const struct check *check, const struct dropouts *dropouts)
 {
     /* Two are enough if consumers are stalled, because the dropouts may be the reason. */
-    bool has_stalled_consumers =
-        !check->slot->committed->had_workers && check->longest_stall_ms > 0;
+    bool has_stalled_consumers = !check->slot->committed->had_workers && stall_ms(check) > 0;
     int32_t needed = has_stalled_consumers ? 2 : DROPOUTS;
     if (dropouts->count < needed) {
         return false;
@@ -413,6 +418,7 @@ void check_history(struct check *check)
     attribute_crashes(check);
     check_last_departure(check);
 
+    check->late_commits_ms = check_rejections_late_commits_ms(check);
     struct dropouts dropouts = find_dropouts(check);
     if (are_frequent(check, &dropouts)) {
         report_dropouts(check, &dropouts);

@@ -16,11 +16,16 @@ enum {
     SEARCH_BYTES = 1024,  /* the cost of both searches, for check_step() */
 };
 
+static bool is_rejected_list(const struct rejection *rejection, struct span topic)
+{
+    return rejection->kind == REJECTION_LIST && span_equal(rejection->topic, topic);
+}
+
 static void check_rejected(struct check *check, const struct topic *topic)
 {
     struct finding *finding = &check->findings[FINDING_LIST_REJECTED];
     const struct rejection *rejection =
-        cluster_rejections_find_list(check->health->collector, topic->name);
+        cluster_rejections_find_repeating(check->health->collector, is_rejected_list, topic->name);
     if (rejection == NULL || finding->count > 0) {
         return;
     }

@@ -1,9 +1,15 @@
 /* Reports rejected members as the cause of a group's other findings. */
+#include "rpc/kafka/errors.h"
 #include "server/admin/health/check.h"
 #include "server/admin/nodes/cluster_rejections.h"
 #include "server/system/clock.h"
 
-enum { SEARCH_STEPS = 16 };
+enum {
+    SEARCH_STEPS = 16,
+    /* A deploy and its rollback each replace a static member, which may have several requests in
+       flight. */
+    HARMLESS_CONFLICTS_PER_MEMBER = 10,
+};
 
 static bool has_finding(const struct check *check, enum finding_code code)
 {
@@ -35,8 +41,66 @@ static bool has_had_members_since(const struct check *check, const struct reject
     return group_ext(check->slot->committed)->empty_since_ms > check->wall_ms - age_ms;
 }
 
+static const struct rejection *find_repeating(struct check *check,
+                                              cluster_rejections_match_fn *matches)
+{
+    check->yield->steps += SEARCH_STEPS;
+    return cluster_rejections_find_repeating(check->health->collector, matches,
+                                             check->slot->committed->name);
+}
+
+static bool is_late_commit(const struct rejection *rejection, struct span group)
+{
+    return rejection->kind == REJECTION_LATE_COMMIT && span_equal(rejection->group, group);
+}
+
+int64_t check_rejections_late_commits_ms(struct check *check)
+{
+    const struct rejection *rejection = find_repeating(check, is_late_commit);
+    if (rejection == NULL) {
+        return 0;
+    }
+    return clock_monotonic_ms() - rejection->first_ms;
+}
+
+static bool is_instance_conflict(const struct rejection *rejection, struct span group)
+{
+    bool is_conflict = rejection->error == KAFKA_FENCED_INSTANCE_ID ||
+                       rejection->error == KAFKA_UNRELEASED_INSTANCE_ID;
+    return is_conflict && span_equal(rejection->group, group);
+}
+
+/* Two consumers with one group.instance.id cause neither a rebalance nor a stall, although only one
+ * of them works at a time. Two workers with one name do rebalance: see check_rebalancing.c. */
+static void check_instance_conflicts(struct check *check)
+{
+    const struct group *group = check->slot->committed;
+    if (group->had_workers || group->members_count == 0) {
+        return;
+    }
+    const struct rejection *rejection = find_repeating(check, is_instance_conflict);
+    if (rejection == NULL) {
+        return;
+    }
+
+    /* After a crash, the next process is rejected until the old session has expired. */
+    bool has_lasted = rejection->last_ms - rejection->first_ms >= 2 * check->brief_ms;
+    uint64_t harmless_count = HARMLESS_CONFLICTS_PER_MEMBER * (uint64_t)group->members_count;
+    if (has_lasted && rejection->count > harmless_count) {
+        struct finding *finding = &check->findings[FINDING_REJECTED];
+        finding->count = 1;
+        finding->remedy = REMEDY_REUSED_NAME;
+        cluster_rejections_describe(finding, rejection);
+    }
+}
+
 void check_rejections(struct check *check)
 {
+    check_instance_conflicts(check);
+    if (check->findings[FINDING_REJECTED].count > 0) {
+        return;
+    }
+
     /* Any user can get itself rejected, which must not make a working group unhealthy. */
     const struct group *group = check->slot->committed;
     bool is_affected = has_symptom(check) || may_need_members(check);

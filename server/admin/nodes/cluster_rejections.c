@@ -67,8 +67,9 @@ static bool keeps_repeating(const struct rejection *rejection, int64_t threshold
     return absent_ms <= max(threshold_ms, 2 * interval_ms);
 }
 
-const struct rejection *cluster_rejections_find_list(const struct collector *collector,
-                                                     struct span topic)
+const struct rejection *cluster_rejections_find_repeating(const struct collector *collector,
+                                                          cluster_rejections_match_fn *matches,
+                                                          struct span name)
 {
     const struct server *server = collector->admin->server;
     int64_t threshold_ms = max(server->config->health_threshold_ms, ONGOING_MIN_MS);
@@ -77,8 +78,7 @@ const struct rejection *cluster_rejections_find_list(const struct collector *col
          reporter = TAILQ_NEXT(reporter, link)) {
         for (size_t i = 0; i < reporter->report.rejections_count; i++) {
             const struct rejection *rejection = &reporter->report.rejections[i];
-            bool matches = rejection->kind == REJECTION_LIST && span_equal(rejection->topic, topic);
-            if (!matches || !keeps_repeating(rejection, threshold_ms)) {
+            if (!matches(rejection, name) || !keeps_repeating(rejection, threshold_ms)) {
                 continue;
             }
             if (found == NULL || rejection->last_ms > found->last_ms) {

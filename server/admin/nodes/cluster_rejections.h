@@ -13,10 +13,15 @@ struct exchange;
 const struct rejection *cluster_rejections_find(const struct collector *collector,
                                                 enum rejection_kind kind,
                                                 struct span group);
-/* Returns the latest rejection of a list for [topic] that keeps repeating, or NULL. Lists come at
- * intervals of their own, so it is ongoing until it has been absent for two of these. */
-const struct rejection *cluster_rejections_find_list(const struct collector *collector,
-                                                     struct span topic);
+
+/* Whether a rejection is of the wanted kind, and about the group or topic [name]. */
+typedef bool cluster_rejections_match_fn(const struct rejection *rejection, struct span name);
+/* Returns the latest matching rejection that keeps repeating, or NULL. Lists, batches and restarts
+ * come at intervals of their own, so it is ongoing until it has been absent for two of these. */
+const struct rejection *cluster_rejections_find_repeating(const struct collector *collector,
+                                                          cluster_rejections_match_fn *matches,
+                                                          struct span name);
+
 /* Sets the finding's detail to who was rejected, from where and why. */
 void cluster_rejections_describe(struct finding *finding, const struct rejection *rejection);
 

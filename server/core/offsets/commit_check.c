@@ -102,7 +102,9 @@ void commit_check_log_fenced(struct coordinator *c, const struct request *req, i
     }
     const struct group_slot *slot = state_group(c->state, request->group_id);
     bool has_members = slot != NULL && slot->committed->members_count > 0;
-    if (request->member_id.len == 0 && has_members) {
+    /* A consumer that has left may omit its member id too, but still sends its generation. */
+    bool is_from_tool = request->member_id.len == 0 && request->generation_id_or_member_epoch < 0;
+    if (is_from_tool && has_members) {
         log_non_member(c, req, slot->committed);
         return;
     }

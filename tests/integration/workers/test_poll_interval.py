@@ -118,6 +118,39 @@ class SlowBatches(Case):
         members = [self.modern_consumer() for _ in range(SIZE)]
         self.expect_advice(lambda: self.rotate(members))
 
+    def test_late_commits_tell_an_expired_consumer_from_a_crashed_one(self):
+        def run_batch():
+            member = self.member(self.cluster, "g", "app", session_ms=1200)
+            member.join_begin()
+            member.join_end()
+            self.wait(lambda: self.get("/v1/groups/g")["state"] == "Empty", 10, "it stays")
+            member.commit(dict.fromkeys(JOBS, 8))
+
+        settings = {"group.min.session.timeout.ms": 1200, "raft.election.timeout.ms": 300}
+        self.watch(THRESHOLD_MS, settings=settings)
+        self.commit_once()
+        self.expect_advice(run_batch)
+
+
+class SharedInstanceId(Case):
+    def replace(self):
+        """Another process joins with the instance id, and the previous one notices."""
+        successor = self.member(self.cluster, "g", "app", instance="app", session_ms=600_000)
+        groups.rebalance([successor], JOBS)
+        if self.owner:
+            self.assertEqual(self.owner.send_heartbeat(), groups.FENCED_INSTANCE_ID)
+            self.owner.close()
+        self.owner = successor
+
+    def test_a_few_replacements_are_a_deploy_and_endless_ones_a_conflict(self):
+        self.start_node()
+        self.owner = None
+        for _ in range(6):
+            self.replace()
+            time.sleep(THRESHOLD_MS / 1000)
+            self.assertNotIn("rejected", self.findings())
+        self.assertIn("its own --name", self.until("rejected", step=self.replace)["advice"])
+
 
 class Healthy(Case):
     def test_a_deploy_before_scaling_down(self):
