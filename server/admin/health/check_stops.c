@@ -113,6 +113,20 @@ static bool has_blocking_parent(const struct topic *topic, const struct sample *
     return false;
 }
 
+static enum stop_reason reason_of_waiting(const struct check *check,
+                                          const struct topic *topic,
+                                          const struct sample *sample)
+{
+    if (has_blocking_parent(topic, sample)) {
+        return STOP_ANCESTOR_STOPPED;
+    }
+    /* Its ancestors will finish, but a paused child does not start even then. */
+    if (group_policy_pause(check->slot->committed, topic->id, sample->partition) != NULL) {
+        return reason_of_paused(check, sample);
+    }
+    return STOP_WAITING;
+}
+
 static enum stop_reason reason_of(const struct check *check,
                                   const struct topic *topic,
                                   const struct sample *sample)
@@ -125,7 +139,7 @@ static enum stop_reason reason_of(const struct check *check,
         case SHARD_STATUS_FINISHED:
             return reason_of_finished(topic, sample);
         case SHARD_STATUS_WAITING:
-            return has_blocking_parent(topic, sample) ? STOP_ANCESTOR_STOPPED : STOP_WAITING;
+            return reason_of_waiting(check, topic, sample);
         case SHARD_STATUS_MOVING:
             return STOP_MOVING;
         case SHARD_STATUS_PAUSED:

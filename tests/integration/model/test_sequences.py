@@ -16,6 +16,13 @@ class Sequences(node.Case):
         state.install(is_scanning)
         return state
 
+    def test_a_paused_child_does_not_resume_when_its_parent_finishes(self):
+        state = self.install(is_scanning=False)
+        state.start_consumer(group="g")
+        state.split(shard="jobs/0", end=8)
+        state.pause(group="g", scope="jobs/2")
+        state.ask_doctor()
+
     def test_a_start_at_latest_does_not_follow_the_end(self):
         state = self.install(is_scanning=False)
         state.report_end(shard="bots/a", end=4)
