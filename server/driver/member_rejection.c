@@ -17,8 +17,7 @@ static void note(const struct request *req, struct span group, int16_t error, st
     rejections_add(&rejection);
 }
 
-/* Unlike a heartbeat with this error, the commit shows that a process is alive and has lost work.
- */
+/* The error is routine, but in a commit it shows that a live process has lost work. */
 static void note_late_commit(const struct request *req, struct span group)
 {
     struct rejection rejection =

@@ -84,6 +84,9 @@ static bool is_failure(int8_t cause)
 /* For how long a shard has been stalled. If the lag is unknown, only late commits show that. */
 static int64_t stall_ms(const struct check *check)
 {
+    if (check->result.lag >= 0) {
+        return check->longest_stall_ms;
+    }
     return max(check->longest_stall_ms, check->late_commits_ms);
 }
 
@@ -136,8 +139,8 @@ static bool is_dropout(struct check *check,
     int32_t needed = (returns + HARMLESS_RETURNS - 1) / HARMLESS_RETURNS;
     /* If the group has been scaled down since, only a part of those that returned are left. */
     int32_t members = check->slot->committed->members_count;
-    if (members < joins->members_max) {
-        needed = max(needed * members / joins->members_max, 1);
+    if (members > 0 && members < joins->members_max) {
+        needed -= joins->members_max - members;
     }
     return !has_members(check, client, needed);
 }

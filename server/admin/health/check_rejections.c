@@ -1,4 +1,5 @@
-/* Reports rejected members as the cause of a group's other findings. */
+/* Draws conclusions from the rejections of a group's members: the cause of its other findings,
+ * consumers that share an instance id, and consumers that commit too late. */
 #include "rpc/kafka/errors.h"
 #include "server/admin/health/check.h"
 #include "server/admin/nodes/cluster_rejections.h"
@@ -6,9 +7,7 @@
 
 enum {
     SEARCH_STEPS = 16,
-    /* A deploy and its rollback each replace a static member, which may have several requests in
-       flight. */
-    HARMLESS_CONFLICTS_PER_MEMBER = 10,
+    HARMLESS_CONFLICTS = 20, /* from one address: a few crashes or replacements of static members */
 };
 
 static bool has_finding(const struct check *check, enum finding_code code)
@@ -85,8 +84,7 @@ static void check_instance_conflicts(struct check *check)
 
     /* After a crash, the next process is rejected until the old session has expired. */
     bool has_lasted = rejection->last_ms - rejection->first_ms >= 2 * check->brief_ms;
-    uint64_t harmless_count = HARMLESS_CONFLICTS_PER_MEMBER * (uint64_t)group->members_count;
-    if (has_lasted && rejection->count > harmless_count) {
+    if (has_lasted && rejection->count > HARMLESS_CONFLICTS) {
         struct finding *finding = &check->findings[FINDING_REJECTED];
         finding->count = 1;
         finding->remedy = REMEDY_REUSED_NAME;

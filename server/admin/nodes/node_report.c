@@ -132,7 +132,7 @@ static void read_item(struct node_report *report, uint8_t type, struct reader *i
         report->unreachable[report->unreachable_count++] = reader_be64(in);
     } else if (type == ITEM_FINDING && report->findings_count < NODE_REPORT_FINDINGS) {
         read_finding(report, in);
-    } else if (type == ITEM_WARNING && report->warnings_count < WARNINGS_EVENTS) {
+    } else if (type == ITEM_WARNING && report->warnings_count < WARNINGS_ENTRIES) {
         struct warning *warning = &report->warnings[report->warnings_count++];
         warning->line = reader_span(in);
         warning->count = reader_be64(in);

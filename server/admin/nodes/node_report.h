@@ -45,7 +45,7 @@ struct node_report {
     size_t findings_count;
     uint64_t unreachable[RAFTLOG_NODES_MAX];
     size_t unreachable_count;
-    struct warning warnings[WARNINGS_EVENTS];
+    struct warning warnings[WARNINGS_ENTRIES];
     size_t warnings_count;
     struct rejection rejections[REJECTIONS_MAX];
     size_t rejections_count;

@@ -21,7 +21,7 @@ struct entry {
     char line[WARNINGS_LINE_BYTES];
 };
 
-static struct entry entries[WARNINGS_EVENTS];
+static struct entry entries[WARNINGS_ENTRIES];
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 struct span warnings_event(struct span line)
@@ -62,7 +62,7 @@ static bool is_recent(int64_t ms, int64_t now_ms)
 static size_t count_entries(struct span event)
 {
     size_t count = 0;
-    for (size_t i = 0; i < WARNINGS_EVENTS; i++) {
+    for (size_t i = 0; i < WARNINGS_ENTRIES; i++) {
         if (span_equal(event_of(&entries[i]), event)) {
             count++;
         }
@@ -76,7 +76,7 @@ static struct entry *choose_victim(int64_t now_ms)
 {
     struct entry *victim = &entries[0];
     size_t most = 0;
-    for (size_t i = 0; i < WARNINGS_EVENTS; i++) {
+    for (size_t i = 0; i < WARNINGS_ENTRIES; i++) {
         struct entry *entry = &entries[i];
         if (!is_recent(entry->last_ms, now_ms)) {
             return entry;
@@ -95,7 +95,7 @@ static struct entry *find_or_insert(struct span line, int64_t now_ms)
 {
     struct span event = warnings_event(line);
     struct span group = warnings_group(line);
-    for (size_t i = 0; i < WARNINGS_EVENTS; i++) {
+    for (size_t i = 0; i < WARNINGS_ENTRIES; i++) {
         struct entry *entry = &entries[i];
         if (entry->line_len == 0) {
             return entry;
@@ -149,7 +149,7 @@ static void add_recent_lines(struct tally *tally, const struct entry *entry, int
 static bool has_repeated(struct span event, int64_t now_ms)
 {
     struct tally tally = {.first_ms = now_ms};
-    for (size_t i = 0; i < WARNINGS_EVENTS; i++) {
+    for (size_t i = 0; i < WARNINGS_ENTRIES; i++) {
         if (span_equal(event_of(&entries[i]), event)) {
             add_recent_lines(&tally, &entries[i], now_ms);
         }
@@ -161,7 +161,7 @@ static bool has_repeated(struct span event, int64_t now_ms)
 void warnings_visit(int64_t now_ms, void (*visit)(void *ctx, const struct warning *), void *ctx)
 {
     pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < WARNINGS_EVENTS && entries[i].line_len > 0; i++) {
+    for (size_t i = 0; i < WARNINGS_ENTRIES && entries[i].line_len > 0; i++) {
         const struct entry *entry = &entries[i];
         struct tally tally = {.first_ms = now_ms};
         add_recent_lines(&tally, entry, now_ms);

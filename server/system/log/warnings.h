@@ -8,7 +8,7 @@
 #include "rpc/base/span.h"
 
 enum {
-    WARNINGS_EVENTS = 64,       /* an event counts once for each of its groups */
+    WARNINGS_ENTRIES = 64,      /* an event counts once for each of its groups */
     WARNINGS_MINUTES = 10,      /* lines count for this many minutes after their own has ended */
     WARNINGS_LINE_BYTES = 1024, /* a longer line is truncated */
 };

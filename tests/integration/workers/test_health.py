@@ -96,7 +96,7 @@ class Consumers(Case):
         self.assertIn("lag of 993", found["message"])
         self.assertRegex(found["advice"], r"must be fixed\.$")
         self.assertIn("--disable-findings", found["alternatives"][-1])
-        self.assertIn("must be fixed.\n  - Only if such delays", self.doctor().stdout)
+        self.assertIn("must be fixed.\n  - If the work always stops", self.doctor().stdout)
         self.assertIn("Members: m@127.0.0.1\n", self.doctor().stdout)
         member.commit({JOBS[0]: 7})
         self.assertGreaterEqual(Metrics(self.cluster, 1)("roster_group_stalled_seconds"), 0.24)

@@ -190,3 +190,14 @@ class Healthy(Case):
         )
         # The run that has committed, and the interval before a check, may count too.
         self.assertLess(stalled_s, time.monotonic() - started + THRESHOLD_MS / 1000)
+
+    def test_late_commits_in_a_deploy_of_a_group_without_lag(self):
+        self.start_node()
+        self.report_ends(7, range(len(JOBS)))
+        self.commit_once()
+        for number in range(8):
+            member = self.classic(name=f"app-{number}")
+            time.sleep(THRESHOLD_MS / 1000)
+            self.assertNotIn("frequent_rebalances", self.findings())
+            member.leave()
+            member.commit(dict.fromkeys(JOBS, 7))

@@ -105,7 +105,7 @@ Test(node_report, excess_items_are_dropped)
     cr_assert(node_report_decode(&report, buf_span(&bytes)));
     cr_assert_eq(report.unreachable_count, RAFTLOG_NODES_MAX);
     cr_assert_eq(report.findings_count, NODE_REPORT_FINDINGS);
-    cr_assert_eq(report.warnings_count, WARNINGS_EVENTS);
+    cr_assert_eq(report.warnings_count, WARNINGS_ENTRIES);
     cr_assert_eq(report.rejections_count, REJECTIONS_MAX);
     buf_close(&bytes);
 }

@@ -30,14 +30,14 @@ Test(warnings, count_while_they_repeat)
 
 Test(warnings, a_further_event_replaces_the_oldest)
 {
-    for (int i = 0; i < WARNINGS_EVENTS; i++) {
+    for (int i = 0; i < WARNINGS_ENTRIES; i++) {
         char line[24];
         snprintf(line, sizeof line, "event%d", i);
         warnings_add(span_from_cstr(line), i == 0 ? 11 : 10, i);
     }
-    cr_assert_eq(total_at(100), 10 * WARNINGS_EVENTS + 1);
+    cr_assert_eq(total_at(100), 10 * WARNINGS_ENTRIES + 1);
     warnings_add(SPAN_LITERAL("further"), 10, 100);
-    cr_assert_eq(total_at(100), 10 * WARNINGS_EVENTS);
+    cr_assert_eq(total_at(100), 10 * WARNINGS_ENTRIES);
 }
 
 Test(warnings, an_event_may_repeat_in_different_groups)
@@ -50,10 +50,10 @@ Test(warnings, an_event_may_repeat_in_different_groups)
 Test(warnings, many_groups_displace_no_other_event)
 {
     warnings_add(SPAN_LITERAL("other"), 1000, 0);
-    for (int i = 1; i <= 2 * WARNINGS_EVENTS; i++) {
+    for (int i = 1; i <= 2 * WARNINGS_ENTRIES; i++) {
         char line[32];
         snprintf(line, sizeof line, "event group=g%d", i);
         warnings_add(span_from_cstr(line), 1, i);
     }
-    cr_assert_eq(total_at(MINUTE_MS), 1000 + WARNINGS_EVENTS - 1);
+    cr_assert_eq(total_at(MINUTE_MS), 1000 + WARNINGS_ENTRIES - 1);
 }
