@@ -107,6 +107,20 @@ static const char *user_of(const struct config *config)
     return config->gateway_ssl_keystore_location[0] == '\0' ? "ANONYMOUS" : NULL;
 }
 
+static void write_listener(struct buf *out, const struct server *server, size_t index)
+{
+    const struct config_listener *listener = &server->config->listener[index];
+    bool is_shared = config_listener_has_shared_host(listener);
+    json_writer_begin_object(out);
+    json_writer_set_string(out, "name", listener->name);
+    json_writer_set_string(out, "shared_host", is_shared ? listener->shared_host : NULL);
+    json_writer_set_number(out, "first_port", server->config->gateway.ports[index].advertised);
+    json_writer_set_bool(out, "has_tls", listener->has_tls);
+    json_writer_set_bool(out, "certificate_lacks_shared_host",
+                         server->tls.listener[index].info.lacks_shared_host);
+    json_writer_end_object(out);
+}
+
 static void respond(const struct check *check)
 {
     const struct server *server = check->exchange->server;
@@ -114,6 +128,13 @@ static void respond(const struct check *check)
     json_writer_set_unsigned(out, "node", server->driver.node_id);
     json_writer_set_string(out, "user", user_of(server->config));
     json_writer_set_bool(out, "has_sasl", server->config->listener[CONFIG_LISTENER_KAFKA].has_sasl);
+    json_writer_set_array(out, "listeners");
+    for (size_t i = 0; i < server->config->listeners_count; i++) {
+        if (server->config->gateway.ports[i].count > 0) {
+            write_listener(out, server, i);
+        }
+    }
+    json_writer_end_array(out);
     json_writer_set_array(out, "brokers");
     for (size_t i = 0; i < check->targets_count; i++) {
         write_target(out, &check->targets[i]);

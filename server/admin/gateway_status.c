@@ -74,7 +74,8 @@ static void write_endpoints(struct buf *out,
             json_writer_set_string(out, "listener", server->config->bound[i].name);
             json_writer_set_text(out, "host", endpoint->host);
             json_writer_set_number(out, "port", endpoint->port);
-            json_writer_set_unsigned(out, "node", endpoint->node_id);
+            bool is_shared = config_listener_has_shared_host(&server->config->listener[i]);
+            json_writer_set_optional(out, "node", is_shared ? -1 : (int64_t)endpoint->node_id);
             json_writer_set_bool(out, "is_served", endpoint->is_served);
             json_writer_end_object(out);
         }

@@ -1,4 +1,5 @@
 /* The keys that begin with "gateway.". */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -142,11 +143,37 @@ static void read_ports(struct config *config,
     }
 }
 
+static void read_shared_host(const struct config *config,
+                             struct config_listener *listener,
+                             struct buf *errors)
+{
+    const char *text = listener->gateway_shared_host;
+    if (text[0] == '\0' ||
+        !applies_to(config, listener, offsetof(struct config_listener, gateway_shared_host))) {
+        return;
+    }
+
+    struct endpoint shared;
+    const char *problem = endpoint_parse_host(span_from_cstr(text), &shared);
+    if (problem == NULL && endpoint_is_any(&shared)) {
+        problem = "this is a wildcard address; use the load balancer's name or address";
+    } else if (problem == NULL && config->gateway.ports[listener->index].count == 0) {
+        problem = "this listener has no gateway.ports; set the key for a listener that has";
+    }
+    if (problem != NULL) {
+        config_error(errors, "gateway.shared.host of %s: \"%.60s\": %s", listener->name, text,
+                     problem);
+        return;
+    }
+    snprintf(listener->shared_host, sizeof listener->shared_host, "%s", shared.host);
+}
+
 static void check_ports(struct config *config, struct buf *errors)
 {
     size_t errors_before = errors->len;
     for (size_t i = 0; i < config->listeners_count; i++) {
         read_ports(config, &config->listener[i], errors);
+        read_shared_host(config, &config->listener[i], errors);
     }
     if (config->gateway.slots == 0 && errors->len == errors_before) {
         config_error(errors,

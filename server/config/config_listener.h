@@ -38,6 +38,8 @@ struct config_listener {
     /* As in Kafka, a listener with SASL takes ssl.client.auth only with its prefix. This says that
      * the plain key asks for certificates in vain. */
     bool ignores_client_auth;
+    /* gateway.shared.host. Empty: it is not set, or does not apply to this listener. */
+    char shared_host[ENDPOINT_HOST_BYTES];
 
     /* The texts belong to the configuration. A reload may replace them, so keep no pointer. */
 #define SECTION(title)
@@ -52,6 +54,12 @@ struct config_listener {
 #undef LISTENER_INT
 #undef LISTENER_TEXT
 };
+
+/* Whether clients reach Kafka's brokers through a load balancer in front of all nodes. */
+static inline bool config_listener_has_shared_host(const struct config_listener *listener)
+{
+    return listener->shared_host[0] != '\0';
+}
 
 /* One key of the form listener.name.<name>.<key>. */
 struct config_override {

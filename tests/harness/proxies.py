@@ -28,7 +28,23 @@ def nginx(folder, host, routes):
     return ["/usr/sbin/nginx", "-p", folder, "-e", "nginx.log", "-c", "nginx.conf"]
 
 
-def haproxy(folder, host, routes):
+def haproxy_command(folder, text):
     path = folder / "haproxy.conf"
-    path.write_text("global\nmaxconn 400\n" + documented("haproxy", host, routes))
+    path.write_text(f"global\nmaxconn 400\n{text}")
     return ["/usr/sbin/haproxy", "-W", "-f", path]
+
+
+def haproxy(folder, host, routes):
+    return haproxy_command(folder, documented("haproxy", host, routes))
+
+
+def gateway_haproxy(folder, host, first_port, nodes):
+    """Balances the ports from [first_port] on among those of the GatewayCluster [nodes]."""
+    text = PAGE.read_text().split("```haproxy\n")[2].split("```")[0]
+    last_port = first_port + nodes.SLOTS - 1
+    text = text.replace("0.0.0.0:19200-19299", f"{host}:{first_port}-{last_port}")
+    for i in nodes.ids:
+        # With a sign, HAProxy adds the number to the port that the client has dialled.
+        address = f"127.0.0.1:{nodes.first_ports[i] - first_port:+}"
+        text = text.replace(f"node{i} port 9094", f"{address} port {nodes.admin_ports[i]}")
+    return haproxy_command(folder, text)

@@ -20,7 +20,10 @@ function brokerBadge({ is_listed, endpoints }) {
   return badge('good', 'Served');
 }
 
-const describeEndpoint = (endpoint) => `${address(endpoint)} (node ${endpoint.node})`;
+function describeEndpoint(endpoint) {
+  const node = endpoint.node === null ? 'any node' : `node ${endpoint.node}`;
+  return `${address(endpoint)} (${node})`;
+}
 
 function brokerTable(brokers) {
   const columns = {

@@ -126,6 +126,62 @@ static void add_permission(struct report *report,
     }
 }
 
+/* Whether two nodes would give the clients of one listener different addresses for a broker. */
+static bool has_other_shared_address(const json_t *listener, const json_t *other)
+{
+    if (!ctl_text_is(other, "name", ctl_text(listener, "name"))) {
+        return false;
+    }
+    const json_t *host = json_object_get(listener, "shared_host");
+    if (!json_equal(host, json_object_get(other, "shared_host"))) {
+        return true;
+    }
+    bool is_same_port = ctl_integer(listener, "first_port") == ctl_integer(other, "first_port");
+    return json_is_string(host) && !is_same_port;
+}
+
+static bool differs_on_any_node(const struct report *report, const json_t *listener)
+{
+    const char *node;
+    const json_t *response;
+    json_object_foreach(report->responses, node, response)
+    {
+        const json_t *others = json_object_get(response, "listeners");
+        for (size_t i = 0; i < json_array_size(others); i++) {
+            if (has_other_shared_address(listener, json_array_get(others, i))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void add_shared_host(struct report *report, const char *node, const json_t *listener)
+{
+    const char *host = json_string_value(json_object_get(listener, "shared_host"));
+    bool differs = differs_on_any_node(report, listener);
+    if (host == NULL && !differs) {
+        return;
+    }
+
+    json_t *check = json_sprintf("shared host of %s", ctl_text(listener, "name"));
+    if (host == NULL) {
+        add(report, node, "failed", check,
+            json_string("gateway.shared.host is not set, but another node has it"));
+    } else if (ctl_is_true(listener, "certificate_lacks_shared_host")) {
+        add(report, node, "failed", check,
+            json_sprintf("the certificate does not cover %s; add it as an alternative name", host));
+    } else if (differs) {
+        add(report, node, "failed", check,
+            json_sprintf("%s, from port %s; all nodes must advertise the same", host,
+                         ctl_text(listener, "first_port")));
+    } else if (ctl_is_true(listener, "has_tls")) {
+        add(report, node, "ok", check, json_sprintf("%s, which the certificate covers", host));
+    } else {
+        add(report, node, "ok", check, json_string(host));
+    }
+}
+
 static void add_node(struct report *report, const char *node, const json_t *response)
 {
     if (response == NULL) {
@@ -147,6 +203,11 @@ static void add_node(struct report *report, const char *node, const json_t *resp
     }
     for (size_t i = 0; i < json_array_size(brokers); i++) {
         add_broker(report, node, json_array_get(brokers, i), ctl_is_true(response, "has_sasl"));
+    }
+
+    const json_t *listeners = json_object_get(response, "listeners");
+    for (size_t i = 0; i < json_array_size(listeners); i++) {
+        add_shared_host(report, node, json_array_get(listeners, i));
     }
 
     const json_t *permissions = json_object_get(response, "permissions");
@@ -231,16 +292,23 @@ static void ask_nodes(struct ctl *ctl, struct report *report, const json_t *node
 
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *admin = json_object_get(json_array_get(nodes, i), "admin");
-        char id[24];
-        snprintf(id, sizeof id, "%s", ctl_text(json_array_get(nodes, i), "id"));
+        const char *id = ctl_text(json_array_get(nodes, i), "id");
         if (json_object_get(report->responses, id) == NULL && json_is_object(admin)) {
             int port = (int)ctl_integer(admin, "port");
             json_t *response = client_await_from(ctl->client, ctl_text(admin, "host"), port, path);
             keep(report, response);
         }
-        add_node(report, id, json_object_get(report->responses, id));
     }
     free(path);
+}
+
+static void add_nodes(struct report *report, const json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        char id[24];
+        snprintf(id, sizeof id, "%s", ctl_text(json_array_get(nodes, i), "id"));
+        add_node(report, id, json_object_get(report->responses, id));
+    }
 }
 
 static bool is_name(const char *option)
@@ -306,6 +374,7 @@ static enum ctl_status run_checks(struct ctl *ctl, const json_t *gateway, const 
                             "not_tested", not_tested(ctl));
     add_status(&report, gateway);
     ask_nodes(ctl, &report, json_object_get(cluster, "nodes"));
+    add_nodes(&report, json_object_get(cluster, "nodes"));
 
     if (ctl->is_json) {
         ctl_print_json(all);

@@ -93,6 +93,15 @@ struct kafka_client_status kafka_client_status(const struct kafka_client *kafka,
                         : (struct kafka_client_status){.error = UPSTREAM_ERROR_NO_BROKER};
 }
 
+bool kafka_client_has_lost(const struct kafka_client *kafka, int32_t id)
+{
+    const struct broker_pool *pool = kafka_client_find(kafka, id);
+    if (pool == NULL || pool->status.is_reachable) {
+        return false;
+    }
+    return (int64_t)uv_now(kafka->conns.loop) - pool->status.since_ms >= KAFKA_CLIENT_LOST_MS;
+}
+
 /* ---- Broker selection ---- */
 
 /* From worst to best. */

@@ -38,6 +38,8 @@ void kafka_client_set_brokers(struct kafka_client *kafka,
                               size_t count);
 /* An unknown broker is unreachable, with UPSTREAM_ERROR_NO_BROKER. */
 struct kafka_client_status kafka_client_status(const struct kafka_client *kafka, int32_t id);
+/* Whether a broker has been unreachable for KAFKA_CLIENT_LOST_MS. False for an unknown one. */
+bool kafka_client_has_lost(const struct kafka_client *kafka, int32_t id);
 
 /* Picks an address round-robin: a reachable broker, or else a bootstrap server. Returns false if
  * all are unreachable; the client keeps retrying in the background. */

@@ -15,6 +15,8 @@ enum {
     /* Sessions per broker. Each has at most one request in flight. */
     KAFKA_CLIENT_POOL_SIZE = 4,
     KAFKA_CLIENT_PROBE_MS = 1000, /* idle time until an ApiVersions health check */
+    /* How long a broker must be unreachable until a node stops serving it. */
+    KAFKA_CLIENT_LOST_MS = 1000,
     /* A new session is opened if all are busy and have received nothing for this long. */
     KAFKA_CLIENT_STUCK_MS = 2000,
     /* Bounds of the exponential backoff after a failure. */

@@ -175,10 +175,15 @@ static void warn_of_old_producer(struct intercept *intercept)
         intercept->client.memo->library != LIBRARY_OLD_LIBRDKAFKA) {
         return;
     }
+    const struct config *config = intercept->rewrite.config;
+    if (config_listener_has_shared_host(&config->listener[intercept->rewrite.listener])) {
+        return;
+    }
     struct log_text client_id;
     log_limited(&intercept->frontend->old_producer_log_rate, LOG_LEVEL_WARN,
                 "producer_needs_upgrade client_id=\"%s\" hint=\"its transactions stop while the "
-                "node of their coordinator is down; use librdkafka 2.10 or later\"",
+                "node of their coordinator is down; use librdkafka 2.10 or later, or "
+                "gateway.shared.host\"",
                 log_text(&client_id, intercept->rewrite.header.client_id));
 }
 

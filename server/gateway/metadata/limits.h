@@ -16,8 +16,7 @@ enum {
 
     METADATA_SYNC_MISSES = 2,                 /* consecutive absences until a broker is unlisted */
     METADATA_SYNC_SLOT_KEPT_MS = 3600000,     /* slot retention of an unlisted broker */
-    METADATA_SYNC_UNREACHED_MS = 1000,        /* until a node reports a broker as unserved */
-    METADATA_SYNC_REGISTRATION_GAP_MS = 3000, /* minimum time between such reports */
+    METADATA_SYNC_REGISTRATION_GAP_MS = 3000, /* between two reports of unserved brokers */
     METADATA_SYNC_ENDS_WANTED_MS = 60000,     /* a follower polls log ends this long after a read */
     METADATA_SYNC_FRESH_ROUNDS = 3            /* missed rounds until a log end is stale */
 };

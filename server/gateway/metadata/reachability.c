@@ -67,9 +67,10 @@ static bool is_unserved(const struct reachability *reachability,
     if (!broker->is_listed) {
         return false;
     }
-    struct kafka_client_status status = kafka_client_status(reachability->kafka, broker->id);
-    int64_t for_ms = driver_now_ms(&reachability->server->driver) - status.since_ms;
-    return !status.is_reachable && for_ms >= METADATA_SYNC_UNREACHED_MS;
+    /* update_client() leaves out a broker whose host is invalid. */
+    enum upstream_error error = kafka_client_status(reachability->kafka, broker->id).error;
+    return error == UPSTREAM_ERROR_NO_BROKER ||
+           kafka_client_has_lost(reachability->kafka, broker->id);
 }
 
 static bool lists(const struct node *node, const int32_t *ids, int32_t count)
@@ -117,7 +118,7 @@ int64_t reachability_step(struct reachability *reachability)
         update_client(reachability, known);
     }
     if (now_ms >= reachability->next_update_ms) {
-        reachability->next_update_ms = now_ms + METADATA_SYNC_UNREACHED_MS / 4;
+        reachability->next_update_ms = now_ms + KAFKA_CLIENT_LOST_MS / 4;
         update_registration(reachability, known, now_ms);
     }
     return reachability->next_update_ms;

@@ -51,8 +51,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
         log_limited(&proxy->rates.rejected, LOG_LEVEL_ERROR,
                     "accept_failed listener=%s error=\"%s\"",
                     proxy->server->config->listener[port->listener].name, strerror(errno));
-        uv_poll_stop(poll); /* avoids spinning until broker_listener_listen() retries */
-        alarm_schedule(&proxy->alarm, (int64_t)uv_now(poll->loop) + PROXY_BIND_RETRY_MS);
+        uv_poll_stop(poll); /* avoids spinning until the next broker_listener_update_ports() */
     }
 }
 
@@ -108,12 +107,48 @@ static void count_failed(struct broker_listener *endpoint, uint64_t failed)
     }
 }
 
-bool broker_listener_listen(struct broker_listener *endpoint)
+/* Sends the clients of one port to other nodes, because this one has lost the broker. */
+static void withdraw_port(struct broker_listener *endpoint, struct broker_listener_port **port)
 {
+    if (*port == NULL) {
+        return;
+    }
+    const struct proxy *proxy = endpoint->proxy;
+    const struct config_listener *listener = &proxy->server->config->listener[(*port)->listener];
+    enum upstream_error error = kafka_client_status(proxy->owner.kafka, endpoint->broker_id).error;
+    log_event(LOG_LEVEL_WARN, "endpoint_withdrawn broker=%d listener=%s error=%s",
+              endpoint->broker_id, listener->name, upstream_error_name(error));
+    close_port(port);
+
+    /* Clients would wait on a broken route until their own timeouts. Other errors, such as an
+     * expired certificate, leave the open connections intact. */
+    bool is_route_broken = error == UPSTREAM_ERROR_TIMEOUT || error == UPSTREAM_ERROR_CONNECT;
+    if (!is_route_broken) {
+        return;
+    }
+    for (struct downstream *downstream = LIST_FIRST(&endpoint->downstreams), *next;
+         downstream != NULL; downstream = next) {
+        next = LIST_NEXT(downstream, in_endpoint);
+        if (downstream->listener == listener) {
+            downstream_close(downstream, MESSAGE_CLOSE);
+        }
+    }
+}
+
+void broker_listener_update_ports(struct broker_listener *endpoint)
+{
+    const struct proxy *proxy = endpoint->proxy;
+    const struct config *config = proxy->server->config;
+    bool is_lost = kafka_client_has_lost(proxy->owner.kafka, endpoint->broker_id);
     uint64_t failed = 0;
-    for (size_t i = 0; i < endpoint->proxy->addresses_count; i++) {
+    for (size_t i = 0; i < proxy->addresses_count; i++) {
+        const struct config_listener *listener = &config->listener[proxy->addresses[i].listener];
+        if (is_lost && config_listener_has_shared_host(listener)) {
+            withdraw_port(endpoint, &endpoint->ports[i]);
+            continue;
+        }
         if (endpoint->ports[i] == NULL) {
-            endpoint->ports[i] = open_port(endpoint, &endpoint->proxy->addresses[i]);
+            endpoint->ports[i] = open_port(endpoint, &proxy->addresses[i]);
         }
         if (endpoint->ports[i] == NULL) {
             failed++;
@@ -122,7 +157,6 @@ bool broker_listener_listen(struct broker_listener *endpoint)
         }
     }
     count_failed(endpoint, failed);
-    return failed == 0;
 }
 
 void broker_listener_close_ports(struct broker_listener *endpoint)

@@ -48,7 +48,8 @@ enum {
     PROXY_DESCRIPTORS_RESERVED = 64,
     PROXY_MESSAGES_PER_ITERATION = 16,
     PROXY_TICK_MS = 250, /* an idle thread wakes this often, to tell idleness from a pause */
-    PROXY_BIND_RETRY_MS = 1000,
+    /* How often failed ports are retried, and those behind a shared host opened or closed. */
+    PROXY_PORTS_INTERVAL_MS = 1000,
     PROXY_EVICTION_CANDIDATES = 32 /* oldest unauthenticated connections considered */
 };
 

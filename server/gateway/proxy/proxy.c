@@ -9,18 +9,19 @@
 
 /* ---- Broker listeners ---- */
 
-static void listen_all(void *ctx)
+static void update_ports(void *ctx)
 {
     struct proxy *proxy = ctx;
-    uint64_t now_ms = uv_now(&proxy->server->loop);
-    for (size_t slot = 0; slot < CONFIG_GATEWAY_PORTS_MAX && !proxy->is_stopped; slot++) {
-        if (proxy->endpoints[slot] == NULL) {
-            continue;
-        }
-        if (!broker_listener_listen(proxy->endpoints[slot])) {
-            alarm_schedule(&proxy->alarm, (int64_t)now_ms + PROXY_BIND_RETRY_MS);
+    if (proxy->is_stopped) {
+        return;
+    }
+    for (size_t slot = 0; slot < CONFIG_GATEWAY_PORTS_MAX; slot++) {
+        if (proxy->endpoints[slot] != NULL) {
+            broker_listener_update_ports(proxy->endpoints[slot]);
         }
     }
+    int64_t now_ms = (int64_t)uv_now(&proxy->server->loop);
+    alarm_schedule(&proxy->alarm, now_ms + PROXY_PORTS_INTERVAL_MS);
 }
 
 /* Returns false if the broker was removed or has a different slot. */
@@ -66,7 +67,7 @@ void proxy_update_brokers(struct proxy *proxy, struct broker_map *broker_map)
             proxy->endpoints[broker->slot] = broker_listener_new(proxy, broker);
         }
     }
-    listen_all(proxy);
+    update_ports(proxy);
 }
 
 struct proxy_counters proxy_counters(const struct proxy *proxy, int32_t broker_id)
@@ -163,7 +164,7 @@ struct proxy *proxy_new(struct server *server,
     addresses_init(&proxy->clients);
     addresses_init(&proxy->networks);
     TAILQ_INIT(&proxy->unauthenticated);
-    alarm_init(&proxy->alarm, &server->loop, listen_all, proxy);
+    alarm_init(&proxy->alarm, &server->loop, update_ports, proxy);
 
     proxy->pool.pause_max_ms = server->config->gateway_pause_ms;
     mailbox_init(&proxy->pool.main, &server->loop, on_message, server);

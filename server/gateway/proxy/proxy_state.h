@@ -21,7 +21,7 @@ struct proxy {
     struct proxy_thread **threads;
 
     struct broker_listener *endpoints[CONFIG_GATEWAY_PORTS_MAX]; /* by slot; NULL: unused */
-    struct alarm alarm;                                          /* retries failed ports */
+    struct alarm alarm;                                          /* updates the ports */
     bool is_stopped;
 
     size_t downstreams, downstreams_max;      /* the limit derives from RLIMIT_NOFILE */

@@ -166,9 +166,16 @@ static void add_broker(struct broker_map *broker_map,
     snprintf(broker->at.host, sizeof broker->at.host, "%.*s", (int)stored->host.len,
              (const char *)stored->host.data);
     for (size_t i = 0; i < config->listeners_count && broker->slot >= 0; i++) {
-        if (config->gateway.ports[i].count > 0) {
-            choice.listener = span_from_cstr(config->bound[i].name);
-            broker->endpoints[i] = endpoint_of(&choice, arena);
+        if (config->gateway.ports[i].count == 0) {
+            continue;
+        }
+        struct broker_map_endpoint *endpoint = &broker->endpoints[i];
+        choice.listener = span_from_cstr(config->bound[i].name);
+        *endpoint = endpoint_of(&choice, arena);
+        if (config_listener_has_shared_host(&config->listener[i])) {
+            endpoint->host = arena_copy(arena, span_from_cstr(config->listener[i].shared_host));
+            endpoint->port = config->gateway.ports[i].advertised + broker->slot;
+            endpoint->alias_id = 0;
         }
     }
 }

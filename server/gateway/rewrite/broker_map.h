@@ -10,7 +10,10 @@
  * which may be any.
  *
  * franz-go takes a coordinator's address from its cached Metadata, and refreshes that only for an
- * unknown id. It gets the alias for transactions and for groups. */
+ * unknown id. It gets the alias for transactions and for groups.
+ *
+ * A listener with gateway.shared.host needs none of this. A load balancer chooses the node, so the
+ * address of an endpoint never changes. */
 #ifndef SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 #define SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 
@@ -26,7 +29,7 @@ struct node;
 struct broker_map_endpoint {
     struct span host;
     int32_t port;
-    uint64_t node_id; /* 0: no endpoint */
+    uint64_t node_id; /* 0: no endpoint. With a shared host, clients may reach any other node too */
     bool is_served;   /* false: no node reaches the broker, so it is probably dead */
     int32_t alias_id; /* 0: none is needed */
 };

@@ -219,8 +219,13 @@ static void describe(struct builder *builder, X509 *certificate)
         snprintf(info->serial + 2 * i, 3, "%02X", ASN1_STRING_get0_data(serial)[i]);
     }
 
-    info->lacks_host = builder->listener->host != NULL &&
-                       !tls_context_matches_host(certificate, builder->listener->host);
+    const struct config_listener *listener = builder->listener;
+    if (listener->host != NULL) {
+        info->lacks_host = !tls_context_matches_host(certificate, listener->host);
+    }
+    if (config_listener_has_shared_host(listener)) {
+        info->lacks_shared_host = !tls_context_matches_host(certificate, listener->shared_host);
+    }
 }
 
 /* The gateway is Kafka's client, peers have both roles, and all other listeners are servers. */

@@ -26,6 +26,7 @@ struct tls_info {
     int64_t chain_expires_s;   /* the earliest of the own certificates */
     int64_t trust_expires_s;   /* the earliest of the trusted ones that are valid now; 0: none */
     bool lacks_host;           /* clients that check listener->host will reject the certificate */
+    bool lacks_shared_host;    /* the same for listener->shared_host */
     bool asks_for_certificate; /* of clients */
     bool requires_certificate;
 };

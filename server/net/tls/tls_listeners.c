@@ -47,6 +47,15 @@ static struct tls_stamp stamp_of(const struct config_listener *config)
     return stamp;
 }
 
+/* The first advertised host that the certificate does not match, or NULL. */
+static const char *lacking_host(const struct config_listener *config, const struct tls_info *info)
+{
+    if (info->lacks_host) {
+        return config->host;
+    }
+    return info->lacks_shared_host ? config->shared_host : NULL;
+}
+
 static void log_loaded(const struct tls_listener *listener, const char *event)
 {
     const struct config_listener *config = listener->config;
@@ -56,9 +65,10 @@ static void log_loaded(const struct tls_listener *listener, const char *event)
               config->name, log_sentence(&subject, span_from_cstr(listener->info.subject)),
               listener->info.serial, tls_context_date(listener->info.chain_expires_s, date));
     audit_log_node(event, "listener", config->name, NULL);
-    if (listener->info.lacks_host) {
+    const char *host = lacking_host(config, &listener->info);
+    if (host != NULL) {
         log_event(LOG_LEVEL_WARN, "certificate_lacks_host listener=%s host=%s effect=\"%s\"",
-                  config->name, config->host, LACKS_HOST);
+                  config->name, host, LACKS_HOST);
     }
     if (config->ignores_client_auth) {
         log_event(LOG_LEVEL_WARN, "setting_ignored key=ssl.client.auth listener=%s reason=\"%s\"",
@@ -252,9 +262,9 @@ void tls_listeners_check(const struct config *config, struct buf *errors, FILE *
         SSL_CTX *context = tls_context_new(listener, &info, error);
         if (context == NULL) {
             config_error(errors, "TLS of %s: %s", listener->name, error);
-        } else if (info.lacks_host) {
+        } else if (lacking_host(listener, &info) != NULL) {
             fprintf(warnings, "warning: TLS of %s: the certificate does not match %s: %s\n",
-                    listener->name, listener->host, LACKS_HOST);
+                    listener->name, lacking_host(listener, &info), LACKS_HOST);
         }
         if (listener->ignores_client_auth) {
             fprintf(warnings, "warning: TLS of %s: ssl.client.auth is ignored: %s\n",

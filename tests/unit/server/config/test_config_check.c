@@ -435,6 +435,10 @@ Test(config_check, gateway)
     assert_rejected(GATEWAY "gateway.ports=20000\n", "expected FIRST-LAST");
     assert_rejected(GATEWAY "gateway.ports=\n", "no listener has a port range");
     assert_rejected(GATEWAY "gateway.advertised.port=65437\n", "would be above 65535");
+    assert_rejected(GATEWAY "gateway.shared.host=kafka:19200\n", "without a port");
+    assert_rejected(GATEWAY "gateway.shared.host=0.0.0.0\n", "is a wildcard address");
+    assert_rejected(GATEWAY "listeners=A://:1,B://:2\nlistener.name.b.gateway.shared.host=kafka\n",
+                    "this listener has no gateway.ports");
     assert_rejected(GATEWAY "listener.name.admin.gateway.ports=1-2\n", "cannot be a gateway");
     assert_rejected(GATEWAY "node.id=2099000000\n", "gateway.node.id.base: with the node");
     assert_rejected(GATEWAY "gateway.security.protocol=SASL_SSL\n", "needs its own credentials");
@@ -456,10 +460,13 @@ Test(config_check, only_the_first_listener_takes_the_plain_ports_of_a_gateway)
 {
     config_stage_load(GATEWAY
                       "listeners=A://:1,B://:2,C://:3\ngateway.ports=20000-20999\n"
-                      "gateway.advertised.port=64536\nlistener.name.c.gateway.ports=21000-21004\n");
+                      "gateway.advertised.port=64536\nlistener.name.c.gateway.ports=21000-21004\n"
+                      "gateway.shared.host=kafka\n");
     config_check(&config, &errors);
     assert_silent();
     const struct config_ports *ports = config.gateway.ports;
     cr_assert(ports[0].count == 1000 && ports[0].advertised == 64536 && ports[1].count == 0);
     cr_assert(ports[2].advertised == 21000 && config.gateway.slots == 5);
+    cr_assert_str_eq(config.listener[0].shared_host, "kafka");
+    cr_assert_not(config_listener_has_shared_host(&config.listener[2]));
 }
