@@ -97,6 +97,10 @@ gateway:
   # Clients reach Kafka's brokers through these ports of the pods. Each broker needs one.
   firstPort: 19200
   ports: 100
+  # Adds a Service for these ports, and advertises it as gateway.shared.host. A broker's address then
+  # stays the same when a pod is lost. For a load balancer of your own, set that key under `config`
+  # instead, and add the host to `extraHosts`.
+  service: false
 
 # Keys of rosterd, such as `log.format: json`. A change restarts the nodes one by one.
 config: {}

@@ -21,7 +21,11 @@
 {{- define "roster.hosts" -}}
 {{- $name := include "roster.name" . -}}
 {{- $hosts := list -}}
-{{- range list $name (print $name "-nodes") -}}
+{{- $services := list $name (print $name "-nodes") -}}
+{{- if .Values.gateway.service -}}
+{{- $services = print $name "-gateway" | append $services -}}
+{{- end -}}
+{{- range $services -}}
 {{- $short := print . "." $.Release.Namespace -}}
 {{- $hosts = concat $hosts (list . $short (print $short ".svc") (print $short ".svc." $.Values.clusterDomain)) -}}
 {{- end -}}
@@ -88,11 +92,23 @@ securityContext:
 {{- end -}}
 {{- end -}}
 
+{{/* The gateway's ports, as items of a Service. */}}
+{{- define "roster.gatewayPorts" -}}
+{{- with include "roster.gateway" . | fromJson }}
+{{- range untilStep (int .first) (add1 .last | int) 1 }}
+- {name: gateway-{{ . }}, port: {{ . }}, appProtocol: tcp}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{/* The flags of rosterd, one per line. In a shared file a mistake would reach all pods at once. */}}
 {{- define "roster.settings" -}}
 {{- $own := list "node.id" "cluster.id" "cluster.nodes" "cluster.nodes.strict" "peer.secret.file" "data.dir"
     "backup.dir" "listeners" "advertised.listeners" "admin.listen" "admin.advertised" "workers.listen"
     "gateway.bootstrap.servers" "gateway.ports" "http.allowed.hosts" -}}
+{{- if .Values.gateway.service -}}
+{{- $own = append $own "gateway.shared.host" -}}
+{{- end -}}
 {{- $secure := include "roster.securitySettings" . -}}
 {{- range splitList "\n" $secure | compact -}}
 {{- $own = splitList "=" . | first | append $own -}}
@@ -115,6 +131,9 @@ http.allowed.hosts={{ include "roster.hosts" . }}
 {{- with include "roster.gateway" . | fromJson }}
 gateway.bootstrap.servers={{ .servers }}
 gateway.ports={{ .first }}-{{ .last }}
+{{- if $.Values.gateway.service }}
+gateway.shared.host={{ include "roster.name" $ }}-gateway.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+{{- end }}
 {{- end }}
 {{- if and .Values.backup.s3.url .Values.backup.existingClaim }}
 {{- fail "backup: set either s3.url or existingClaim" }}

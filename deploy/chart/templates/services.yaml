@@ -40,8 +40,22 @@ spec:
     - {name: peer, port: 9093}
     - {name: admin, port: 9094, appProtocol: {{ $scheme }}}
     - {name: workers, port: 9095, appProtocol: {{ $scheme }}}
-    {{- with include "roster.gateway" . | fromJson }}
-    {{- range untilStep (int .first) (add1 .last | int) 1 }}
-    - {name: gateway-{{ . }}, port: {{ . }}, appProtocol: tcp}
-    {{- end }}
-    {{- end }}
+    {{- include "roster.gatewayPorts" . | indent 4 }}
+{{- if .Values.gateway.service }}
+{{- if not .Values.gateway.bootstrapServers }}
+{{- fail "gateway.service needs gateway.bootstrapServers" }}
+{{- end }}
+---
+# One address for Kafka's brokers. Without a majority no node is ready, but records still pass.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "roster.name" . }}-gateway
+  {{- include "roster.metadata" . | nindent 2 }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "roster.nodes" . | nindent 4 }}
+  ports:
+    {{- include "roster.gatewayPorts" . | indent 4 }}
+{{- end }}

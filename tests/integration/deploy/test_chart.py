@@ -105,3 +105,20 @@ def test_kafka_port_is_open_with_and_without_tls(template):
     for protocol, secret in ("PLAINTEXT", ""), ("SSL", "certificate"):
         text = run(template, json.dumps({"security": {"tlsSecret": secret}}))
         assert re.search(rf"ROSTER_LISTENERS\s+value: {protocol}://:9092", text)
+
+
+def test_gateway_service_is_advertised_and_certified(template):
+    host = "roster-gateway.default.svc.cluster.local"
+    values = {
+        "gateway": {"bootstrapServers": ["kafka:9092"], "ports": 2, "service": True},
+        "security": {"issuerRef": {"name": "ca"}},
+    }
+
+    def render(name):
+        return run(template.replace("statefulset", name), json.dumps(values))
+
+    assert f"gateway.shared.host={host}" in render("statefulset")
+    assert f'"{host}"' in render("certificate")
+    service = render("services").split("name: roster-gateway")[1]
+    assert "publishNotReadyAddresses: true" in service
+    assert re.findall(r"port: (\d+)", service) == ["19200", "19201"]
