@@ -402,6 +402,15 @@ KAFKA_TOOLS = Client(
     [_maven("kafka-tools")],
 )
 
+# An application for the gateway's tests. It obeys no commands.
+CLICKHOUSE = Client(
+    "clickhouse",
+    [*WITH_PACKAGES, f"{CACHE}/clickhouse/bin/python", f"{HERE}/clickhouse/ingest.py"],
+    [],
+    ["python3"],
+    _pip("clickhouse", "--no-compile"),
+)
+
 # The clients that test_common runs, and those of test_all. clients.md has
 # them all.
 USUAL = [

@@ -7,7 +7,7 @@ import logging
 from aiokafka import AIOKafkaProducer, TopicPartition
 from aiokafka.errors import KafkaError
 
-from tests.compatibility.clients.program import arguments, emit, failure
+from tests.compatibility.clients.program import arguments, emit, failure, security
 
 
 async def main(args):
@@ -16,6 +16,7 @@ async def main(args):
         bootstrap_servers=args["bootstrap"],
         transactional_id=name,
         request_timeout_ms=int(args.get("request_ms", 40_000)),
+        **security(args),
     )
     await producer.start()
     for number in itertools.count():

@@ -104,18 +104,11 @@ func (m member) Fetch(partitions map[string][]int32) (program.Offsets, error) {
 	return found, nil
 }
 
-func options(args map[string]string) []kgo.Opt {
+// connectionOptions are those that consumers and producers share.
+func connectionOptions(args map[string]string) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(strings.Split(args["bootstrap"], ",")...),
-		kgo.ClientID(args["client"]),
-		kgo.ConsumerGroup(args["group"]),
-		kgo.SessionTimeout(program.Milliseconds(args["session_ms"])),
-		kgo.HeartbeatInterval(program.Milliseconds(args["heartbeat_ms"])),
-		kgo.DisableAutoCommit(),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)),
-		kgo.OnPartitionsAssigned(reporter("assigned")),
-		kgo.OnPartitionsRevoked(reporter("revoked")),
-		kgo.OnPartitionsLost(reporter("lost")),
 	}
 	if config := program.TLS(args); config != nil {
 		options = append(options, kgo.DialTLSConfig(config))
@@ -126,14 +119,38 @@ func options(args map[string]string) []kgo.Opt {
 	case "SCRAM-SHA-512":
 		options = append(options, kgo.SASL(user.AsSha512Mechanism()))
 	}
+	if timeout, given := args["request_ms"]; given {
+		options = append(options, kgo.RequestTimeoutOverhead(program.Milliseconds(timeout)))
+	}
+	if timeout, given := args["dial_ms"]; given {
+		options = append(options, kgo.DialTimeout(program.Milliseconds(timeout)))
+	}
+	if args["retry_eof"] != "" {
+		options = append(options, kgo.AlwaysRetryEOF())
+	}
+	return options
+}
+
+func options(args map[string]string) []kgo.Opt {
+	options := append(connectionOptions(args),
+		kgo.ClientID(args["client"]),
+		kgo.ConsumerGroup(args["group"]),
+		kgo.SessionTimeout(program.Milliseconds(args["session_ms"])),
+		kgo.HeartbeatInterval(program.Milliseconds(args["heartbeat_ms"])),
+		kgo.DisableAutoCommit(),
+		kgo.OnPartitionsAssigned(reporter("assigned")),
+		kgo.OnPartitionsRevoked(reporter("revoked")),
+		kgo.OnPartitionsLost(reporter("lost")),
+	)
+	if args["busy_file"] != "" {
+		// Otherwise the library gives a partition away while the application is busy with it.
+		options = append(options, kgo.BlockRebalanceOnPoll())
+	}
 	if args["protocol"] == "consumer" {
 		options = append(options, kgo.ServerSideBalancer())
 	}
 	if instance, given := args["instance"]; given {
 		options = append(options, kgo.InstanceID(instance))
-	}
-	if timeout, given := args["request_ms"]; given {
-		options = append(options, kgo.RequestTimeoutOverhead(program.Milliseconds(timeout)))
 	}
 	if age, given := args["metadata_ms"]; given {
 		maximum := program.Milliseconds(age)
@@ -154,6 +171,7 @@ func poll(client *kgo.Client) {
 		program.Polls.Add(1)
 		fetches.EachRecord(func(r *kgo.Record) { program.ReportRecord(r.Topic, r.Partition, r.Offset, r.Value) })
 		fetches.EachError(func(_ string, _ int32, err error) { program.ReportError(err) })
+		client.AllowRebalance()
 	}
 }
 

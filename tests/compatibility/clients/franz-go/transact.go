@@ -3,9 +3,7 @@ package main
 import (
 	"context"
 	"log"
-	"os"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,16 +31,11 @@ func transactOnce(client *kgo.Client, args map[string]string, number int) error 
 
 // transact runs a transactional producer, and does not return.
 func transact(args map[string]string) {
-	options := []kgo.Opt{
-		kgo.SeedBrokers(strings.Split(args["bootstrap"], ",")...),
+	options := append(connectionOptions(args),
 		kgo.TransactionalID(args["transactional_id"]),
 		kgo.DefaultProduceTopic(args["topic"]),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)),
-	}
-	if timeout, given := args["request_ms"]; given {
-		options = append(options, kgo.RequestTimeoutOverhead(program.Milliseconds(timeout)))
-	}
+	)
 	client, err := kgo.NewClient(options...)
 	if err != nil {
 		log.Fatal(err)

@@ -100,13 +100,15 @@ async function main() {
   run(member, `kafkajs ${version}`);
   await consumer.run({
     autoCommit: false,
-    async eachMessage({ topic, partition, message }) {
+    async eachMessage({ topic, partition, message, heartbeat }) {
       records += 1;
       reportRecord({ topic, partition, ...message });
       const isBusy = () => existsSync(args.busy_file ?? '');
       if (!isBusy()) return;
       emit('busy', { partition: name({ topic, partition }) });
+      const timer = args.busy_heartbeats && setInterval(() => heartbeat().catch(() => {}), 1000);
       while (isBusy()) await sleep(100);
+      clearInterval(timer);
     },
   });
 }

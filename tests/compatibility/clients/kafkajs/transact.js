@@ -2,7 +2,7 @@
 'use strict';
 const { setTimeout: sleep } = require('timers/promises');
 const { Kafka } = require('kafkajs');
-const { args, emit, failure } = require('../program.js');
+const { args, tls, sasl, emit, failure } = require('../program.js');
 
 const { topic, transactional_id: name } = args;
 const log =
@@ -13,6 +13,9 @@ const log =
 async function main() {
   const kafka = new Kafka({
     brokers: args.bootstrap.split(','),
+    ssl: tls,
+    sasl,
+    ...(tls && { connectionTimeout: 10000 }), // as in client.js
     requestTimeout: Number(args.request_ms ?? 30000),
     logCreator: log,
   });

@@ -3,6 +3,7 @@
 // It has no rebalance listener. With the classic protocol its events tell: "consumer:group:join" names
 // all partitions, "consumer:group:rebalance" says that it joins again. With the new one it tells only
 // that something changes, so the program looks at its assignment often and reports differences.
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
@@ -20,6 +21,7 @@ const consumer = new Consumer({
   groupId: args.group,
   autocommit: false,
   ...(args.retries && { retries: Number(args.retries) }),
+  ...(args.request_ms && { requestTimeout: Number(args.request_ms) }),
   ...(tls && { tls }),
   ...(sasl && { sasl }),
   ...(isNew
@@ -87,6 +89,15 @@ consumer.on('consumer:heartbeat:error', ({ error }) =>
 );
 consumer.on('error', (error) => emit('error', coded(error)));
 
+// The library does not wait for a handler, so only one that blocks can delay a rebalance.
+function blockWhileBusy(record) {
+  const isBusy = () => existsSync(args.busy_file ?? '');
+  if (!isBusy()) return;
+  emit('busy', { partition: name(record) });
+  const neverNotified = new Int32Array(new SharedArrayBuffer(4));
+  while (isBusy()) Atomics.wait(neverNotified, 0, 0, 100);
+}
+
 const member = {
   commit: (offsets) =>
     consumer.commit({
@@ -124,6 +135,7 @@ try {
     if (places(consumer.assignments).map(name).includes(name(record))) {
       records += 1;
       reportRecord(record);
+      blockWhileBusy(record);
     }
   });
   stream.on('error', (error) => emit('error', coded(error)));

@@ -180,9 +180,8 @@ func (l *login) Begin(user, password, authzID string) error {
 }
 
 func configuration(args map[string]string) *sarama.Config {
-	config := sarama.NewConfig()
+	config := connectionConfig(args)
 	config.ClientID = args["client"]
-	config.Version = sarama.MaxVersion
 	config.Consumer.Return.Errors = true
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Group.ResetInvalidOffsets = false // an offset above the latest one is an error
@@ -190,6 +189,13 @@ func configuration(args map[string]string) *sarama.Config {
 	config.Consumer.Group.Session.Timeout = program.Milliseconds(args["session_ms"])
 	config.Consumer.Group.Heartbeat.Interval = program.Milliseconds(args["heartbeat_ms"])
 	config.Consumer.Group.InstanceId = args["instance"]
+	return config
+}
+
+// connectionConfig has the settings that consumers and producers share.
+func connectionConfig(args map[string]string) *sarama.Config {
+	config := sarama.NewConfig()
+	config.Version = sarama.MaxVersion
 	if timeout, given := args["request_ms"]; given {
 		config.Net.ReadTimeout = program.Milliseconds(timeout)
 	}

@@ -38,17 +38,13 @@ func transactOnce(producer sarama.SyncProducer, args map[string]string, number i
 
 // transact runs a transactional producer, and does not return.
 func transact(args map[string]string) {
-	config := sarama.NewConfig()
-	config.Version = sarama.MaxVersion
+	config := connectionConfig(args)
 	config.Net.MaxOpenRequests = 1
 	config.Producer.Idempotent = true
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Producer.Return.Successes = true
 	config.Producer.Partitioner = sarama.NewManualPartitioner
 	config.Producer.Transaction.ID = args["transactional_id"]
-	if timeout, given := args["request_ms"]; given {
-		config.Net.ReadTimeout = program.Milliseconds(timeout)
-	}
 	producer, err := sarama.NewSyncProducer(strings.Split(args["bootstrap"], ","), config)
 	if err != nil {
 		log.Fatal(err)
