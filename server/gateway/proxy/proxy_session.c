@@ -38,6 +38,16 @@ void proxy_session_intercept(struct proxy_session *session,
 
 /* ---- Closing ---- */
 
+/* Drops the requests that have not reached the broker. After an ordinary close, the kernel would
+ * still deliver them when a broken route heals. The client has by then repeated them through
+ * another node, so they could fail a producer or rewind a group. */
+static void abandon_broker(struct proxy_session *session)
+{
+    if (session->broker.fd >= 0) {
+        proxy_socket_reset(&session->broker);
+    }
+}
+
 void proxy_session_end(struct proxy_session *session,
                        enum proxy_session_end end,
                        const char *format,
@@ -63,9 +73,9 @@ void proxy_session_end(struct proxy_session *session,
     } else {
         proxy_socket_close(&session->client);
     }
-    if (session->broker.fd >= 0 && end == SESSION_END_PAUSE) {
-        /* Buffered requests are as old as the unread ones. */
-        proxy_socket_reset(&session->broker);
+    bool is_overdue = end == SESSION_END_PAUSE || end == SESSION_END_TIMEOUT;
+    if (is_overdue) {
+        abandon_broker(session);
     } else if (session->broker.fd >= 0) {
         proxy_socket_flush(&session->broker);
         proxy_socket_close(&session->broker);
@@ -499,6 +509,7 @@ void proxy_session_on_message(struct message *message)
     } else if (message->kind == MESSAGE_DRAIN && session->phase == SESSION_OPEN) {
         session->is_draining = true;
     } else {
+        abandon_broker(session);
         proxy_session_end(session, SESSION_END_NORMAL, "closed by the node");
     }
     process(session);
