@@ -28,9 +28,9 @@ def nginx(folder, host, routes):
     return ["/usr/sbin/nginx", "-p", folder, "-e", "nginx.log", "-c", "nginx.conf"]
 
 
-def haproxy_command(folder, text):
+def haproxy_command(folder, text, connections=400):
     path = folder / "haproxy.conf"
-    path.write_text(f"global\nmaxconn 400\n{text}")
+    path.write_text(f"global\nmaxconn {connections}\n{text}")
     return ["/usr/sbin/haproxy", "-W", "-f", path]
 
 
@@ -47,4 +47,4 @@ def gateway_haproxy(folder, host, first_port, nodes):
         # With a sign, HAProxy adds the number to the port that the client has dialled.
         address = f"127.0.0.1:{nodes.first_ports[i] - first_port:+}"
         text = text.replace(f"node{i} port 9094", f"{address} port {nodes.admin_ports[i]}")
-    return haproxy_command(folder, text)
+    return haproxy_command(folder, text, connections=1000)

@@ -72,33 +72,23 @@ class Consumer(Application):
         return "r" if self.group.rebalanced(since) else ""
 
 
-class Producer(Application):
-    """Its program ends if it can neither commit nor abort, and is then started again."""
+class Program(Application):
+    """It works without commands, and reports each step or error. If it ends, it is restarted."""
 
-    def __init__(self, stack, testbed, client, feed, topic, args, role):
+    def __init__(self, stack, testbed, client, role, feed, name, command, args):
         super().__init__(client, role)
-        self.feed, self.name = feed, f"{role.replace(' ', '-')}-{topic}-{client.name}"
-        self.log = testbed.directory / f"{self.name}.jsonl"
+        self.feed, self.name = feed, name
+        self.command = [*command, *(f"{key}={value}" for key, value in args.items())]
+        self.log = testbed.directory / f"{name}.jsonl"
         self.started_at = self.failed_at = 0
-        self.args = {
-            "bootstrap": feed.bootstrap,
-            "transactional_id": self.name,
-            "topic": topic,
-            "partitions": readers.PARTITIONS,
-            **args,
-        }
         self._start()
         stack.callback(lambda: testbed.kill(self.process))
         repeat(stack, self._supervise)
 
     def _start(self):
-        *command, member = self.client.command
-        folder, slash, program = member.rpartition("/")
-        command.append(folder + slash + PRODUCER_PROGRAMS.get(program, program))
-        command += [f"{key}={value}" for key, value in self.args.items()]
         self.started_at = time.monotonic()
         self.process = self.feed.spawn(
-            self.name, command, self.client.environment, stdout=subprocess.PIPE
+            self.name, self.command, self.client.environment, stdout=subprocess.PIPE
         )
         threading.Thread(target=self._listen, args=(self.process,), daemon=True).start()
 
@@ -110,12 +100,58 @@ class Producer(Application):
         with open(self.log, "a", buffering=1) as log:
             for line in process.stdout:
                 log.write(line)
-                if json.loads(line)["event"] == "transacted":
-                    self.progress.append(time.monotonic())
-                else:
-                    self.failed_at = time.monotonic()
+                self._see(json.loads(line))
+
+    def _see(self, event):
+        if event["event"] == "error":
+            self.failed_at = time.monotonic()
+        else:
+            self.progress.append(time.monotonic())
 
     def remarks(self, since):
         if self.started_at > since:
             return "x"
         return "a" if self.failed_at > since else ""
+
+
+class Producer(Program):
+    """Its program ends if it can neither commit nor abort."""
+
+    def __init__(self, stack, testbed, client, feed, topic, args, role):
+        name = f"{role.replace(' ', '-')}-{topic}-{client.name}"
+        *command, member = client.command
+        folder, slash, program = member.rpartition("/")
+        command.append(folder + slash + PRODUCER_PROGRAMS.get(program, program))
+        args = {
+            "bootstrap": feed.bootstrap,
+            "transactional_id": name,
+            "topic": topic,
+            "partitions": readers.PARTITIONS,
+            **args,
+        }
+        super().__init__(stack, testbed, client, role, feed, name, command, args)
+
+
+class ClickHouse(Program):
+    """A table that the Kafka engine fills, as the only member of a group."""
+
+    def __init__(self, stack, testbed, client, role, feed, args):
+        self.twice = self.duplicated_at = 0
+        name = f"{role.replace(' ', '-')}-{feed.topic}-{client.name}"
+        args = {
+            "bootstrap": feed.bootstrap,
+            "group": name,
+            "topic": feed.topic,
+            "partitions": readers.PARTITIONS,
+            "directory": testbed.directory / name,
+            **args,
+        }
+        super().__init__(stack, testbed, client, role, feed, name, client.command, args)
+
+    def _see(self, event):
+        if event["twice"] > self.twice:
+            self.twice, self.duplicated_at = event["twice"], time.monotonic()
+        super()._see(event)
+
+    def remarks(self, since):
+        return "d" if self.duplicated_at > since else super().remarks(since)

@@ -2,6 +2,8 @@
 to it."""
 
 import collections
+import contextlib
+import dataclasses
 import functools
 import itertools
 import json
@@ -18,10 +20,16 @@ from tests.integration.gateway.testbed import expect
 PARTITIONS = 6
 KEYS = 24  # Java's partitioner spreads the numbers below this over all partitions
 
+# With RENAMED_ARGS, it stands for any program that embeds librdkafka under a name of its own.
+RENAMED = dataclasses.replace(clients.CONFLUENT, name="renamed", package="confluent-kafka")
+RENAMED_ARGS = {"set.client.software.name": "acme", "set.client.software.version": "1.0"}
+# Of two clients with one name, the later one counts.
+KNOWN = [*clients.DEBIAN, *clients.EVERY, clients.CLICKHOUSE, RENAMED]
+
 
 def install(names):
     """Installs the clients with these names, and returns them."""
-    known = {client.name: client for client in clients.EVERY}
+    known = {client.name: client for client in KNOWN}
     expect(set(names) <= set(known), f"clients.md has no client {set(names) - set(known)}.")
     chosen = [known[name] for name in names]
     clients.install_tools(chosen)
@@ -214,6 +222,52 @@ class Group:
                 and event["event"] in ("assigned", "revoked", "lost")
                 and event["partitions"]
             }
+
+
+class SlowGroup(Group):
+    """Its member "busy" joins with `busy_file`, and then finishes no record within busy()."""
+
+    def __init__(self, testbed, client, feed, session_ms):
+        super().__init__(testbed, client, feed, session_ms)
+        self.busy_file = testbed.directory / f"{self}.busy"
+        self.readers = set()  # the members that should get records
+
+    def join_as(self, member, client, **args):
+        usual = self.client, self.args
+        self.client, self.args = client, {**self.args, **args}
+        self.join(member)
+        self.client, self.args = usual
+
+    def reported(self, kind, since):
+        with self.lock:
+            return [
+                e for e in self.events if e["event"] == kind and e["wall_ms"] >= int(since * 1000)
+            ]
+
+    def await_readers(self, members, partitions=0):
+        since = time.time()
+
+        def have_read():
+            reads = self.reported("read", since)
+            has_all = len({read["partition"] for read in reads}) >= partitions
+            return has_all and members <= {read["member"] for read in reads}
+
+        self._until(have_read, f"has reading members {members}")
+
+    def await_all(self):
+        self.await_readers(self.readers, PARTITIONS)
+
+    @contextlib.contextmanager
+    def busy(self):
+        since = time.time()
+        self.busy_file.touch()
+        self._until(lambda: self.reported("busy", since), "has a busy member")
+        busy = self.reported("busy", since)[0]
+        yield
+        for read in self.reported("read", busy["wall_ms"] / 1000):
+            overlaps = read["partition"] == busy["partition"] and read["member"] != "busy"
+            expect(not overlaps, f"{self}: two members process one partition: {read}")
+        self.busy_file.unlink()
 
 
 def work(feed, groups):

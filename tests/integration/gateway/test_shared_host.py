@@ -1,12 +1,16 @@
-"""gateway.shared.host. scenarios/node_loss.py has the load balancer and the real clients."""
+"""gateway.shared.host and its HAProxy. scenarios/load_balancer.py has the real clients."""
 
+import concurrent.futures
 import json
+import queue
 import signal
 import socket
+import subprocess
 import tempfile
+import threading
 import unittest
 
-from tests.harness import apis, wire
+from tests.harness import apis, proxies, wire
 from tests.harness.certificates import Authority
 from tests.harness.fake_kafka import SILENCE, FakeKafka, GatewayCluster, wait
 from tests.harness.programs import ROSTERD, rosterctl
@@ -40,9 +44,9 @@ class Case(unittest.TestCase):
     def port(self, broker):
         return self.nodes.first_ports[1] + BROKERS.index(broker)
 
-    def is_open(self, broker):
+    def is_open(self, broker, host="127.0.0.1"):
         with socket.socket() as client:
-            return client.connect_ex(("127.0.0.1", self.port(broker))) == 0
+            return client.connect_ex((host, self.port(broker))) == 0
 
     def wait_open(self, brokers):
         """Waits until node 1 has the ports of exactly these brokers open."""
@@ -93,6 +97,63 @@ class Ports(Case):
             self.wait_open([1, 3])
             with self.assertRaises(wire.ClosedError):
                 apis.receive(connection, "Produce", 7)
+
+    def test_a_lost_broker_gets_no_old_request_later(self):
+        """Only a reset keeps the node's kernel from delivering what it still has to send."""
+        self.start(1)
+        broker, calls, is_over = self.kafka.brokers[2], queue.Queue(), threading.Event()
+        self.addCleanup(is_over.set)
+
+        def hold(call):
+            calls.put(call)
+            is_over.wait()
+            return SILENCE
+
+        with wire.Connection("127.0.0.1", self.port(2)) as connection:
+            broker.hooks["Produce"] = hold
+            apis.send(connection, "Produce", 7, acks=1)
+            at_broker = calls.get(timeout=60).socket
+            for api in "ApiVersions", "Metadata":
+                broker.hooks[api] = lambda _: SILENCE
+            at_broker.settimeout(60)
+            self.assertRaises(ConnectionResetError, at_broker.recv, 1)
+
+
+class LoadBalancer(Case):
+    # Node 1's ports on another host, so that the test needs no further ones.
+    BALANCER = "127.0.78.2"
+
+    def start_haproxy(self):
+        nodes = self.nodes
+        command = proxies.gateway_haproxy(nodes.directory, self.BALANCER, self.port(1), nodes)
+        process = self.enterContext(subprocess.Popen(command))
+        self.addCleanup(process.terminate)
+        wait(lambda: self.is_open(1, self.BALANCER), nodes.tails)
+
+    def call(self, broker):
+        with wire.Connection(self.BALANCER, self.port(broker)) as connection:
+            apis.call(connection, "ApiVersions", 2)
+
+    def test_no_connection_fails_while_one_node_has_the_port_open(self):
+        self.start(3)
+        # These nodes pass the health check, and refuse every connection to a broker's port.
+        self.nodes.reconfigure({"gateway.security.protocol": "SSL"})
+        for i in 2, 3:
+            self.nodes.kill(i)
+            self.nodes.restart(i)
+            self.nodes.wait_logged(i, "endpoint_withdrawn broker=2")
+        self.start_haproxy()
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            list(pool.map(self.call, [2] * 400))
+
+    def test_a_dead_broker_fails_its_own_connections_only(self):
+        self.start(3)
+        self.start_haproxy()
+        self.kafka.brokers[2].stop()
+        for i in self.nodes.ids:
+            self.nodes.wait_logged(i, "endpoint_withdrawn broker=2")
+        self.assertRaises(OSError, self.call, 2)
+        self.call(1)
 
 
 class Check(Case):

@@ -139,7 +139,8 @@ class Testbed(contextlib.ExitStack):
         self.upstream = self.bootstrap = self.kafka.bootstrap() if kafka else self.options.kafka
         self.kafka_host = self.upstream.split(":")[0]
         protocol = settings.get("gateway.security.protocol", "PLAINTEXT")
-        if protocol != "PLAINTEXT":
+        self.is_secured = protocol != "PLAINTEXT"
+        if self.is_secured:
             self.bootstrap = self.kafka.bootstrap(protocol)  # its listener has this name
         if self.options.direct:
             return
@@ -168,7 +169,7 @@ class Testbed(contextlib.ExitStack):
                 "Nothing keeps the clients from Kafka: this needs root, and a Kafka that is"
                 " not on 127.0.0.1."
             )
-        if protocol == "PLAINTEXT":
+        if not self.is_secured:
             self.until(
                 lambda: all(self.shows_kafka(i) for i in self.roster.ids),
                 "the nodes show Kafka's brokers",
@@ -300,6 +301,7 @@ class Testbed(contextlib.ExitStack):
                     {"Name": topic, "NumPartitions": partitions, "ReplicationFactor": replicas}
                 ]
             },
+            self.upstream if self.is_secured else self.bootstrap,  # request() cannot log in
         )["Topics"]
         expect(made["ErrorCode"] == 0, f"CreateTopics: {made}")
         for broker in self.upstream.split(","):

@@ -56,19 +56,20 @@ SETTINGS = {
 }
 
 
-def install(_):
-    """Kafka and the nodes have different authorities, and clients trust only the nodes'."""
-    shutil.rmtree(CACHE / "keys", ignore_errors=True)
-    of_kafka = Authority(CACHE / "keys", "Kafka's CA")
+def issue_certificates(folder, kafka_settings, settings, node_hosts=("localhost", "127.0.0.1")):
+    """Adds certificates to the settings of Kafka and of the nodes. The two have different
+    authorities. Returns that of the nodes, which is the only one that clients trust."""
+    shutil.rmtree(folder, ignore_errors=True)
+    of_kafka, of_nodes = Authority(folder, "Kafka's CA"), Authority(folder, "Roster's CA")
     hosts = [f"127.0.77.{100 + i}" for i in range(len(BASE_PORTS))]
-    KEYS["nodes"] = Authority(CACHE / "keys", "Roster's CA")
-    KAFKA["settings"]["ssl.keystore.location"] = of_kafka.node(hosts=hosts).pem
-    SETTINGS.update(
-        {
-            "gateway.ssl.truststore.location": of_kafka.ca,
-            "ssl.keystore.location": KEYS["nodes"].node().pem,
-        }
-    )
+    kafka_settings["ssl.keystore.location"] = of_kafka.node(hosts=hosts).pem
+    settings["gateway.ssl.truststore.location"] = of_kafka.ca
+    settings["ssl.keystore.location"] = of_nodes.node(hosts=node_hosts).pem
+    return of_nodes
+
+
+def install(_):
+    KEYS["nodes"] = issue_certificates(CACHE / "keys", KAFKA["settings"], SETTINGS)
 
 
 def kcat(testbed, mechanism, *args, password=None):

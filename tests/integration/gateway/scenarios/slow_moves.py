@@ -6,7 +6,6 @@ group also subscribes to an empty topic, in which most clients never commit.
 """
 
 import concurrent.futures
-import contextlib
 import threading
 import time
 
@@ -35,11 +34,10 @@ def install(_):
     return {client.name: client for client in readers.install(names)}
 
 
-class Group(readers.Group):
+class Group(readers.SlowGroup):
     def __init__(self, testbed, clients, feed, empty_topic):
         super().__init__(testbed, clients[0], feed, session_ms=120_000)
         self.is_classic = clients[0].protocol == "classic"
-        self.busy_file = testbed.directory / f"{self}.busy"
         self.args.update(topics=f"{feed.topic},{empty_topic}", strict="true")
         # Without a listener, a fenced Java client rejoins while the application is still busy.
         self.args.update(auto_commit="true", listener="false")
@@ -50,43 +48,6 @@ class Group(readers.Group):
         self.readers = set(self.members)
         if not self.is_classic:
             self.join_as("idle", clients[0], topics=testbed.name("missing"))
-
-    def join_as(self, member, client, **args):
-        usual = self.client, self.args
-        self.client, self.args = client, {**self.args, **args}
-        self.join(member)
-        self.client, self.args = usual
-
-    def reported(self, kind, since):
-        with self.lock:
-            return [
-                e for e in self.events if e["event"] == kind and e["wall_ms"] >= int(since * 1000)
-            ]
-
-    def await_readers(self, members, partitions=0):
-        since = time.time()
-
-        def have_read():
-            reads = self.reported("read", since)
-            has_all = len({read["partition"] for read in reads}) >= partitions
-            return has_all and members <= {read["member"] for read in reads}
-
-        self._until(have_read, f"has reading members {members}")
-
-    def await_all(self):
-        self.await_readers(self.readers, readers.PARTITIONS)
-
-    @contextlib.contextmanager
-    def busy(self):
-        since = time.time()
-        self.busy_file.touch()
-        self._until(lambda: self.reported("busy", since), "has a busy member")
-        busy = self.reported("busy", since)[0]
-        yield
-        for read in self.reported("read", busy["wall_ms"] / 1000):
-            overlaps = read["partition"] == busy["partition"] and read["member"] != "busy"
-            expect(not overlaps, f"{self}: two members process one partition: {read}")
-        self.busy_file.unlink()
 
     def begin_move(self, to):
         roster = self.testbed.roster
