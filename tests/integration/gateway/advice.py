@@ -17,6 +17,7 @@ GATEWAY = {
         "busy_heartbeats": "true",
     },
 }
+IDLE_PRODUCER = {"set.connections.max.idle.ms": 10_000}  # librdkafka, if it commits offsets
 # What docs/getting-started/kafka.md adds, under "Timeouts"
 GETTING_STARTED = {
     "franz-go": {"dial_ms": 2000},

@@ -87,11 +87,14 @@ class Matrix(contextlib.ExitStack):
         self.name, self.clients, self.arguments_of = name, clients, arguments_of
         self.testbed, self.absent_s, self.is_direct = testbed, absent_s, is_direct
         self.servers = testbed.kafka if is_direct else testbed.roster
+        self.kills_broker = False
         self.applications = []
         self.outcomes = {}  # by fault and server, then by application
 
     def measure(self, faults):
         """Takes pairs of a fault and a server, and returns the outcomes."""
+        faults = list(faults)
+        self.kills_broker = any(fault == "broker" for fault, _ in faults)
         with self:
             self.start()
             self.callback(self.report)
@@ -134,7 +137,10 @@ class Matrix(contextlib.ExitStack):
         if client.name == "confluent-kafka" and not self.is_direct:
             # It commits to a group of Roster's, and is mostly idle when that loses its leader. The
             # guide advises the idle timeout, which it needs with Kafka alone too.
-            producers["Roster offsets"] = {"idle_s": 5, "set.connections.max.idle.ms": 10_000}
+            producers["Roster offsets"] = {"idle_s": 5} | advice.IDLE_PRODUCER
+        if advice.library_of(client) == "librdkafka" and self.kills_broker:
+            # A coordinator of Kafka's is lost too, so the other producers need the same advice.
+            return {role: args | advice.IDLE_PRODUCER for role, args in producers.items()}
         return producers
 
     def wait_working(self):

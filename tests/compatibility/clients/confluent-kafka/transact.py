@@ -1,6 +1,7 @@
 """A transactional producer by confluent-kafka (librdkafka)."""
 
 import itertools
+import os
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
@@ -39,6 +40,8 @@ def main(args):
             emit("transacted", number=number)
         except KafkaException as error:
             emit("error", **failure(error))
+            if error.args[0].fatal():
+                os._exit(1)  # an abort and an ordinary exit can hang after such an error
             with_retries(producer.abort_transaction)
         time.sleep(int(args.get("idle_s", 1)))
 

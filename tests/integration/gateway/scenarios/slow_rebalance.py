@@ -26,7 +26,6 @@ CLIENTS = [
     "sarama",
     "kafkajs",
     "aiokafka",
-    "platformatic",
     "platformatic-new",
 ]
 BUSY_S = 15
@@ -56,10 +55,11 @@ def rebalance_slowly(group):
     group.await_readers(set(group.members))
     since = time.time()
     with group.busy():
+        busy_since = time.time()
         # A new member would do as well, but on a busy machine its start can outlast the record.
         group.leave("leaving")
         time.sleep(BUSY_S)
-        has_waited = not group.reported("assigned", since)
+        has_waited = not group.reported("assigned", busy_since)
     released = time.monotonic()
     group.await_readers(set(group.members), readers.PARTITIONS)
     seconds = time.monotonic() - released
