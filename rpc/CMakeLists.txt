@@ -10,6 +10,7 @@ add_library(rpc STATIC
     base/ensure.c
     kafka/errors.c
     kafka/frame.c
+    kafka/grant.c
     base/memory.c
     base/reader.c
     kafka/schema.c

@@ -13,6 +13,7 @@ add_library(admin STATIC
     health/backlog.c
     health/check_confined.c
     health/check_cron.c
+    health/check_denial.c
     health/check_departure.c
     health/check_drains.c
     health/check_ejected.c

@@ -8,6 +8,7 @@
 #include "server/gateway/client/broker_session.h"
 #include "server/gateway/client/kafka_client.h"
 #include "server/gateway/listener/txn_authz.h"
+#include "server/gateway/offsets/denial.h"
 #include "server/gateway/offsets/ledger.h"
 #include "server/gateway/rewrite/acl_probe.h"
 #include "server/http/exchange.h"
@@ -97,16 +98,6 @@ static void write_permission(struct buf *out, const struct permission *permissio
     json_writer_end_object(out);
 }
 
-/* The gateway's user in Kafka. NULL: Kafka derives it from a token or a certificate. */
-static const char *user_of(const struct config *config)
-{
-    if (config->listener[CONFIG_LISTENER_KAFKA].has_sasl) {
-        return config->gateway.mechanism == CONFIG_OAUTHBEARER ? NULL
-                                                               : config->gateway_sasl_username;
-    }
-    return config->gateway_ssl_keystore_location[0] == '\0' ? "ANONYMOUS" : NULL;
-}
-
 static void write_listener(struct buf *out, const struct server *server, size_t index)
 {
     const struct config_listener *listener = &server->config->listener[index];
@@ -126,7 +117,7 @@ static void respond(const struct check *check)
     const struct server *server = check->exchange->server;
     struct buf *out = respond_begin_json(check->exchange);
     json_writer_set_unsigned(out, "node", server->driver.node_id);
-    json_writer_set_string(out, "user", user_of(server->config));
+    json_writer_set_string(out, "user", denial_user(server->config));
     json_writer_set_bool(out, "has_sasl", server->config->listener[CONFIG_LISTENER_KAFKA].has_sasl);
     json_writer_set_array(out, "listeners");
     for (size_t i = 0; i < server->config->listeners_count; i++) {

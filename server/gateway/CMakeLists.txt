@@ -54,6 +54,7 @@ add_library(gateway STATIC
     # Offset import and mirroring
     offsets/activity.c
     offsets/conflict_check.c
+    offsets/denial.c
     offsets/expected_offsets.c
     offsets/foreign_changes.c
     offsets/group_scan.c

@@ -229,6 +229,7 @@ int64_t check_rejections_late_commits_ms(struct check *check);
 void check_rebalancing(struct check *check);
 void check_restarts(struct check *check);
 void check_foreign_changes(struct check *check);
+void check_denial(struct check *check);
 void check_marks(struct check *check);
 
 #endif

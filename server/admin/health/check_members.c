@@ -5,10 +5,12 @@
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/admin/group_state.h"
+#include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/view/member_view.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/metadata/metadata_sync.h"
+#include "server/gateway/offsets/denial.h"
 #include "server/server.h"
 
 /* A deploy counts as over once the members have been the same for this many thresholds. */
@@ -35,6 +37,13 @@ static struct topic_track *subscribe_by_name(struct check *check, struct span na
         finding_set_text(finding, name);
     }
     check_name_member(check, FINDING_MISSING_TOPIC, member);
+
+    /* Kafka's list of topics silently omits those that the gateway may not describe. */
+    const struct gateway *gateway = check->health->server->to_kafka;
+    const struct group *group = check->slot->committed;
+    if (gateway != NULL && group_cutover_of(group)->stage == CUTOVER_TAKEN) {
+        denial_suspect_topic(gateway->offset_sync, group->name, name);
+    }
     return NULL;
 }
 

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/kafka/grant.h"
+
 const struct finding_kind finding_kinds[FINDING_CODES] = {
 #define FINDING(id_, code_, severity_, ...) \
     {code_, SEVERITY_##severity_, REMEDY_##id_, __VA_ARGS__},

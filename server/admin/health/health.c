@@ -459,6 +459,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_restarts(&check);
     }
     check_foreign_changes(&check);
+    check_denial(&check);
     check_marks(&check);
 
     /* A group whose consumer was blocked in its first batch has no offsets that would keep it. */

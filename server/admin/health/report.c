@@ -11,6 +11,8 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/offsets/denial.h"
 #include "server/gateway/offsets/foreign_changes.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
@@ -218,12 +220,39 @@ static void put_options(struct buf *line, const struct finding *finding)
     }
 }
 
-/* Returns the command, which is in [line], or null. */
+/* The denial behind the finding `kafka_denied`. NULL: it has expired, or is hidden from the user.
+ */
+static const struct denial *find_denial(const struct exchange *exchange, const struct group *group)
+{
+    const struct denial *denial = denial_find(exchange->server->to_kafka->offset_sync, group->name);
+    if (denial == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name)) {
+        return NULL;
+    }
+    bool is_topic = denial->kind == DENIAL_READ_TOPIC;
+    if (is_topic && !authz_may_describe(exchange, ACL_TOPIC, buf_span(&denial->name))) {
+        return NULL;
+    }
+    return denial;
+}
+
+static struct span grant_of(const struct exchange *exchange, const struct group *group)
+{
+    const struct denial *denial = find_denial(exchange, group);
+    if (denial == NULL || denial->grant.len == 0) {
+        return SPAN_NULL;
+    }
+    return buf_span(&denial->grant);
+}
+
+/* Returns the command, which may be in [line], or null. */
 static struct span format_command(struct buf *line,
                                   struct exchange *exchange,
                                   const struct group *group,
                                   const struct finding *finding)
 {
+    if (finding->code == FINDING_KAFKA_DENIED) {
+        return grant_of(exchange, group);
+    }
     const struct remedy *remedy = &finding_remedies[finding->remedy];
     if (remedy->verb == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name)) {
         return SPAN_NULL;
@@ -363,6 +392,21 @@ static void add_failed_login(struct finding *finding,
     cluster_rejections_describe(finding, login);
 }
 
+static void add_denial(struct finding *finding,
+                       const struct exchange *exchange,
+                       const struct group *group)
+{
+    if (finding->code != FINDING_KAFKA_DENIED) {
+        return;
+    }
+    const struct denial *denial = find_denial(exchange, group);
+    if (denial != NULL) {
+        finding_set_detail(finding, "%s on the %s %.*s", denial_operation(denial->kind),
+                           denial_resource(denial->kind), (int)denial->name.len,
+                           (const char *)denial->name.data);
+    }
+}
+
 void health_report_rejected_group(struct exchange *exchange, const struct rejection *rejection)
 {
     struct finding finding = {.code = FINDING_REJECTED, .remedy = REMEDY_REJECTED, .count = 1};
@@ -407,6 +451,7 @@ void health_report_set(struct exchange *exchange, const struct group *group)
                 .code = finding.code, .remedy = finding.remedy, .count = finding.count};
         }
         add_failed_login(&finding, exchange, group);
+        add_denial(&finding, exchange, group);
         write_finding(out, exchange, group, &finding);
     }
     json_writer_end_array(out);

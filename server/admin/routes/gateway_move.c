@@ -111,7 +111,7 @@ void gateway_move_respond(struct exchange *exchange, const void *response)
     const struct request_error *result = response;
     bool is_done = result->error == KAFKA_NONE;
     if (result->error == KAFKA_POLICY_VIOLATION) {
-        respond_error(exchange, 409, result->error, "The group cannot move: %.*s.",
+        respond_error(exchange, 409, result->error, "The group cannot move: %.*s",
                       (int)result->text.len, (const char *)result->text.data);
     } else if (result->error == KAFKA_INVALID_GROUP_ID) {
         respond_error(exchange, 400, result->error, "The group's name is empty or too long.");

@@ -28,16 +28,16 @@ static const char *find_rejection(const struct coordinator *c, const struct requ
     const struct group_move_request *request = req->body;
     const struct group_slot *slot = state_group(c->state, request->group_id);
     if (!import_waits_has_observer(c) || kafka_cluster_of(c->state) == NULL) {
-        return "no-kafka: the leader is not a gateway, or has not reached Kafka yet";
+        return "no-kafka: the leader is not a gateway, or has not reached Kafka yet.";
     }
     if (req->api_key != REQUEST_GROUP_MARK) {
         return NULL;
     }
     if (slot != NULL && !deletable_group(slot)) {
-        return "members-in-roster: stop the group's members, or wait until their sessions expire";
+        return "members-in-roster: stop the group's members, or wait until their sessions expire.";
     }
     if (!group_routes_has_room(c->state, request->group_id, GROUP_ROUTE_MARKED)) {
-        return "over-limit: too many share and streams groups; leave them out of gateway.groups";
+        return "over-limit: too many share and streams groups; leave them out of gateway.groups.";
     }
     return NULL;
 }

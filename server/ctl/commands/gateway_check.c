@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "rpc/base/shell.h"
+#include "rpc/kafka/grant.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -49,14 +49,15 @@ static void add(struct report *report,
 
 static void add_grant(struct report *report, const char *user, const json_t *permission)
 {
-    json_t *principal = json_sprintf("User:%s", user != NULL ? user : "<the gateway's principal>");
+    struct grant grant = {
+        .user = user,
+        .operation = ctl_text(permission, "operation"),
+        .resource = ctl_text(permission, "resource"),
+        .name = ctl_text(permission, "name"),
+    };
     struct buf line = BUF_EMPTY;
-    shell_put(&line, "kafka-acls.sh $KAFKA --add");
-    shell_put_option(&line, "operation", ctl_text(permission, "operation"));
-    shell_put_option(&line, ctl_text(permission, "resource"), ctl_text(permission, "name"));
-    shell_put_option(&line, "allow-principal", json_string_value(principal));
+    grant_put_command(&line, grant);
     buf_put_u8(&line, '\0');
-    json_decref(principal);
 
     const char *text = (const char *)line.data;
     bool is_new = true;
@@ -349,10 +350,8 @@ static void print_lines(const json_t *lines)
 static void print_advice(const json_t *grants, const json_t *untested)
 {
     if (json_array_size(grants) > 0) {
-        terminal_print(
-            "\nGrant these, with KAFKA='--bootstrap-server BROKER --command-config FILE' of an "
-            "administrator.\n"
-            "A matching DENY rule must be removed, too.\n");
+        terminal_print("\nGrant these, with %s.\n%s\n%s\n", GRANT_VARIABLE, GRANT_DENY_RULE,
+                       GRANT_LOCK_OUT);
         print_lines(grants);
     }
     if (json_array_size(untested) > 0) {

@@ -6,6 +6,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
+#include "rpc/kafka/grant.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
@@ -57,6 +58,8 @@ void group_sync_release(struct offset_sync *sync, struct group_sync *group_sync)
     table_remove(&sync->groups.by_name, key_hash(group_sync->name), group_sync);
     sorted_array_remove(&sync->groups.by_number, group_sync->number);
     buf_close(&group_sync->move_rejection);
+    buf_close(&group_sync->suspects);
+    denial_close(&group_sync->denial);
     free(group_sync);
 }
 
@@ -192,15 +195,31 @@ void group_sync_clear_direct_members(struct offset_sync *sync, struct group_sync
     group_sync_set_direct_members(sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
 }
 
+/* Adds what is too long for the warning's log line, and has a line of its own. A command comes
+ * last, so that it can be copied. */
+static const char *add_commands(struct sync_task *task, const char *warning)
+{
+    if (task->grant.len == 0) {
+        return warning;
+    }
+    return sync_task_format(task, "%s %s Run: %.*s", warning, GRANT_ADVICE, (int)task->grant.len,
+                            (const char *)task->grant.data);
+}
+
 bool group_sync_warn(struct sync_task *task,
                      const char *event,
                      const char *why,
                      const char *what_to_do)
 {
+    if (task->denied != NULL) {
+        why = task->denied;
+        what_to_do = "the gateway's user lacks a permission, which is logged as kafka_denied";
+    }
     if (task->note != NULL) {
         what_to_do = sync_task_format(task, "%s. %s", what_to_do, task->note);
     }
-    task->warning = span_from_cstr(sync_task_format(task, "%s: %s", why, what_to_do));
+    const char *warning = sync_task_format(task, "%s: %s.", why, what_to_do);
+    task->warning = span_from_cstr(add_commands(task, warning));
     if (task->is_cancelled) {
         return false;
     }

@@ -9,6 +9,7 @@
 #include "rpc/base/span.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"
+#include "server/gateway/offsets/denial.h"
 
 struct group;
 struct offset_sync;
@@ -20,7 +21,8 @@ enum group_sync_need {
     GROUP_SYNC_RESOLVE = 2, /* read the outcome of pending transactions */
     GROUP_SYNC_CHECK = 4,   /* look for clients that use Kafka directly */
     GROUP_SYNC_AUDIT = 8,   /* the same, and mirror all offsets again */
-    GROUP_SYNC_UNMARK = 16  /* see move_unmark() */
+    GROUP_SYNC_UNMARK = 16, /* see move_unmark() */
+    GROUP_SYNC_PROBE = 32,  /* see denial_suspect_topic() */
 };
 enum { GROUP_SYNC_TEXT_BYTES = 64 };
 
@@ -49,6 +51,9 @@ struct group_sync {
     int64_t direct_members_ms; /* when they were counted */
     struct group_sync_text client_id, client_host;
     struct buf direct_names; /* " CLIENT-ID@HOST" for as many as fit into a finding */
+
+    struct denial denial;
+    struct buf suspects; /* topics for GROUP_SYNC_PROBE, each followed by a NUL */
 
     bool has_move_import_failed; /* the last move has ended because its import failed */
     struct buf move_rejection; /* why the last move failed, for the other tasks that wait for it */
@@ -96,7 +101,8 @@ void group_sync_set_direct_members(struct offset_sync *sync,
                                    struct span client_host);
 void group_sync_clear_direct_members(struct offset_sync *sync, struct group_sync *group_sync);
 
-/* Log a warning about the task's group, at most once a minute. Both return false. */
+/* Log a warning about the task's group, at most once a minute. Both return false. If Kafka has
+ * denied the task's last request, that replaces the reason and the advice. */
 bool group_sync_warn(struct sync_task *task,
                      const char *event,
                      const char *why,

@@ -1,7 +1,5 @@
 /* Imports a group's offsets from Kafka: R28 (import). An import may span many log entries. Only
  * the last marks the group as imported, so after a failover the next leader starts again. */
-#include <stdio.h>
-
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
@@ -203,6 +201,19 @@ static bool drop_unseen(struct copy *copy)
     return true;
 }
 
+static bool reject_undescribed(struct sync_task *task)
+{
+    /* Kafka withholds a KIP-848 group's whole description if one assigned topic is denied. */
+    const char *error = task->group_sync->error;
+    if (strcmp(error, kafka_error_name(KAFKA_TOPIC_AUTHORIZATION_FAILED)) == 0) {
+        return reject(task, "topic-denied",
+                      "the gateway's user may not describe one of the group's topics, and Kafka "
+                      "does not say which. Pass them all to rosterctl gateway check --topic, which "
+                      "prints the missing grant");
+    }
+    return reject(task, error, "check that the gateway can describe the group");
+}
+
 /* Counts the group's members in Kafka, and rejects a kind of group that cannot be imported. */
 static bool describe(struct sync_task *task)
 {
@@ -213,7 +224,7 @@ static bool describe(struct sync_task *task)
         is_described = kafka_group_find_type(task);
     }
     if (!is_described) {
-        return reject(task, group_sync->error, "check that the gateway can describe the group");
+        return reject_undescribed(task);
     }
     if (task->is_share_or_streams) {
         return reject(task, "share-or-streams",
@@ -511,10 +522,7 @@ static bool check_probe(struct sync_task *task,
 {
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, offsets, &offset);) {
         if (offset.error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
-            struct log_text name;
-            char why[sizeof name.bytes + 32];
-            snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
-            return reject(task, why, "grant the gateway's user Describe and Read on the topic");
+            return reject(task, "topic-denied", "grant the gateway's user Read on the topic");
         }
         /* import_is_stable() finds the open transactions only in the topics that Roster knows. */
         bool is_known = offset.item.topic != 0;

@@ -14,12 +14,22 @@ enum {
     OFFSET_FETCH_WITH_TOPIC_IDS = 10,
 };
 
-/* Frees the request, records any error, and returns whether it succeeded. */
-static bool finish(struct sync_task *task,
-                   struct kafka_request *req,
-                   const void *response,
-                   int16_t error)
+/* Frees the request, records any error, and returns whether it succeeded. The request has needed
+ * the permission [needed] on [group_id]. */
+static bool finish_for(struct sync_task *task,
+                       struct kafka_request *req,
+                       const void *response,
+                       int16_t error,
+                       enum denial_kind needed,
+                       struct span group_id)
 {
+    if (req->error == UPSTREAM_ERROR_DENIED) {
+        /* The lookup of the coordinator names the group itself, also for its ledger. */
+        denial_report(task, DENIAL_READ_GROUP, task->group_sync->name);
+    } else if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) {
+        denial_report(task, needed, group_id);
+    }
+
     if (response == NULL && req->error == UPSTREAM_ERROR_NONE) {
         /* The task was cancelled, or was not sure enough of its leadership to send a write. */
         task->group_sync->error = "leader";
@@ -30,6 +40,27 @@ static bool finish(struct sync_task *task,
     }
     kafka_request_free(req);
     return response != NULL && error == KAFKA_NONE;
+}
+
+static bool finish(struct sync_task *task,
+                   struct kafka_request *req,
+                   const void *response,
+                   int16_t error)
+{
+    return finish_for(task, req, response, error, DENIAL_READ_GROUP, task->group_sync->name);
+}
+
+/* Depending on its version, a response has the topic's name or its id. */
+static void report_denied_topic(struct sync_task *task, struct span name, const struct uuid *uuid)
+{
+    if (name.len == 0) {
+        const struct topic *topic = state_topic_by_uuid(offset_sync_state(task->sync), uuid);
+        if (topic == NULL) {
+            return;
+        }
+        name = topic->name;
+    }
+    denial_report(task, DENIAL_READ_TOPIC, name);
 }
 
 /* A group or topic that Kafka does not have has no members, and nothing to delete or mirror.
@@ -243,7 +274,7 @@ static bool send_fetch(struct sync_task *task,
     }
     int16_t error = has_groups ? response->groups->error_code : response->error_code;
     if (error != KAFKA_NONE) {
-        return finish(task, req, response, error);
+        return finish_for(task, req, response, error, DENIAL_READ_GROUP, group_id);
     }
 
     offsets->req = req;
@@ -268,6 +299,18 @@ static struct kafka_request *new_fetch(struct sync_task *task,
         request->topics_count = batch->topics_count;
     }
     return req;
+}
+
+static void report_denied_probe(struct sync_task *task, const struct kafka_group_offsets *offsets)
+{
+    for (int32_t i = 0; i < offsets->topics_count; i++) {
+        const struct offset_fetch_response_topic *topic = &offsets->topics[i];
+        if (topic->partitions_count > 0 &&
+            topic->partitions->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+            denial_report(task, DENIAL_READ_TOPIC, topic->name);
+            return;
+        }
+    }
 }
 
 bool kafka_group_probe(struct sync_task *task,
@@ -296,7 +339,11 @@ bool kafka_group_probe(struct sync_task *task,
         request->topics[i].partition_indexes_count = 1;
         name += strlen(name) + 1;
     }
-    return send_fetch(task, req, task->group_sync->name, offsets);
+    if (!send_fetch(task, req, task->group_sync->name, offsets)) {
+        return false;
+    }
+    report_denied_probe(task, offsets);
+    return true;
 }
 
 bool kafka_group_fetch(struct sync_task *task,
@@ -449,13 +496,17 @@ static struct kafka_request *new_commit(struct sync_task *task, const struct off
     return req;
 }
 
-/* [response] may be NULL. */
-static int16_t first_commit_error(const struct offset_commit_response *response)
+/* Also reports it, if it is a denied topic. [response] may be NULL. */
+static int16_t first_commit_error(struct sync_task *task,
+                                  const struct offset_commit_response *response)
 {
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
         const struct offset_commit_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             int16_t error = topic->partitions[k].error_code;
+            if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+                report_denied_topic(task, topic->name, &topic->topic_id);
+            }
             /* A commit without a member creates its group, so here a missing group means that Kafka
              * has not stored the offset. */
             if (error == KAFKA_GROUP_ID_NOT_FOUND || unless_missing(error) != KAFKA_NONE) {
@@ -471,7 +522,7 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
     ensure(offset_batch_is_sorted(batch));
     struct kafka_request *req = new_commit(task, batch);
     const struct offset_commit_response *response = send_write(task, req);
-    int16_t error = first_commit_error(response);
+    int16_t error = first_commit_error(task, response);
 
     /* Whatever Kafka may have stored must not be reported as another client's change later. */
     bool is_acknowledged = response != NULL && error == KAFKA_NONE;
@@ -516,9 +567,12 @@ bool kafka_group_delete_offsets(struct sync_task *task, const struct offset_batc
         const struct offset_delete_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count && error == KAFKA_NONE; k++) {
             error = unless_missing(topic->partitions[k].error_code);
+            if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+                denial_report(task, DENIAL_READ_TOPIC, topic->name);
+            }
         }
     }
-    return finish(task, req, response, error);
+    return finish_for(task, req, response, error, DENIAL_DELETE_GROUP, task->group_sync->name);
 }
 
 bool kafka_group_delete_group(struct sync_task *task)
@@ -532,7 +586,8 @@ bool kafka_group_delete_group(struct sync_task *task)
     if (response == NULL || response->results_count != 1) {
         return finish(task, req, response, KAFKA_UNKNOWN_SERVER_ERROR);
     }
-    return finish(task, req, response, unless_missing(response->results->error_code));
+    int16_t error = unless_missing(response->results->error_code);
+    return finish_for(task, req, response, error, DENIAL_DELETE_GROUP, task->group_sync->name);
 }
 
 bool kafka_group_remove_members(struct sync_task *task,

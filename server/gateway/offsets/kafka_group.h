@@ -1,5 +1,5 @@
 /* Reads and writes the task's group in Kafka. Each request suspends the task until it completes. On
- * failure it returns false and sets group_sync.error. */
+ * failure it returns false and sets group_sync.error. Denials are reported (denial.h). */
 #ifndef SERVER_GATEWAY_OFFSETS_KAFKA_GROUP_H
 #define SERVER_GATEWAY_OFFSETS_KAFKA_GROUP_H
 

@@ -39,6 +39,12 @@ enum {
     /* Foreign changes that are kept per group: as many as one seek applies. */
     OFFSET_SYNC_FOREIGN_CHANGES = LIMIT_SEEK_SHARDS,
 
+    /* A denial is reported for this many mirror intervals, in which a round repeats it, plus this
+     * time, in which a client or the health check does. */
+    OFFSET_SYNC_DENIAL_INTERVALS = 2,
+    OFFSET_SYNC_DENIAL_MS = 15000,
+    OFFSET_SYNC_SUSPECTS = 32, /* unknown topics of a group that one round asks Kafka about */
+
     /* An adoption that Kafka does not respond to is retried with this delay, for this long. */
     OFFSET_SYNC_ADOPT_RETRY_MS = 500,
     OFFSET_SYNC_ADOPT_MS = 60000,

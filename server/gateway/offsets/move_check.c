@@ -190,6 +190,7 @@ struct description {
     struct buf keys, clients;     /* an activity_key() and a struct client for each member */
     struct offset_batch assigned; /* partitions whose offsets are yet to be fetched */
     bool is_stable;
+    const char *unknown_topic; /* an assigned one; NULL: none */
 
     bool is_classic;
     struct span protocol_type, assignor;
@@ -234,13 +235,17 @@ static bool add_assigned(struct description *described,
                          const int32_t *partitions,
                          int32_t count)
 {
+    struct sync_task *task = described->survey.task;
     for (int32_t i = 0; i < count; i++) {
         /* Looked up each time, since a fetch yields. */
-        const struct topic *topic =
-            state_topic(offset_sync_state(described->survey.task->sync), name);
+        const struct topic *topic = state_topic(offset_sync_state(task->sync), name);
         bool is_upstream = topic != NULL && topic->is_upstream;
         if (!is_upstream || partitions[i] >= topic->partitions_count) {
             described->survey.has_foreign_topic = true;
+            if (topic == NULL) {
+                described->unknown_topic =
+                    sync_task_format(task, "%.*s", (int)name.len, (const char *)name.data);
+            }
             return true;
         }
         struct offset_batch_item item = {topic->id, {.partition = (uint64_t)partitions[i]}};
@@ -324,8 +329,26 @@ static enum move_result check_activity(struct sync_task *task, struct descriptio
     return MOVE_OK;
 }
 
+/* Returns whether Kafka denies the topic. [name] may be NULL. */
+static bool probe_unknown_topic(struct sync_task *task, const char *name)
+{
+    if (name == NULL) {
+        return false;
+    }
+    struct kafka_group_offsets offsets;
+    kafka_group_probe(task, span_of(name, strlen(name) + 1), &offsets);
+    kafka_group_offsets_close(&offsets);
+    return task->denied != NULL;
+}
+
 static enum move_result check_description(struct sync_task *task, struct description *described)
 {
+    /* This comes first. The advice to stop the members would let the move succeed, since Kafka
+     * hides an empty group's offsets in a denied topic. */
+    bool is_denied = probe_unknown_topic(task, described->unknown_topic);
+    if (is_denied) {
+        return move_reject(task, "topic-denied", "grant the gateway's user Read on the topic");
+    }
     if (described->is_classic) {
         enum move_result result = check_classic(task, described->protocol_type, described->assignor,
                                                 described->is_stable);
@@ -341,7 +364,8 @@ static enum move_result check_description(struct sync_task *task, struct descrip
     }
     if (described->survey.has_foreign_topic) {
         return move_reject(task, "unknown-topic",
-                           "check that the gateway can describe the group's topics");
+                           "wait for a metadata refresh; if this persists, rosterctl gateway "
+                           "status shows which topic is hidden");
     }
     return check_activity(task, described);
 }

@@ -247,6 +247,9 @@ static void serve_needs(struct sync_task *task)
     if ((needs & GROUP_SYNC_UNMARK) != 0) {
         move_unmark(task);
     }
+    if ((needs & GROUP_SYNC_PROBE) != 0) {
+        denial_probe_suspects(task);
+    }
     /* These two queue the group again themselves if they leave work undone. */
     if ((needs & GROUP_SYNC_RESOLVE) != 0) {
         txn_outcome_resolve(task, TXN_OUTCOME_PENDING);
@@ -284,6 +287,10 @@ static void begin_rounds(struct offset_sync *sync, int64_t now_ms)
         struct group_sync *group_sync = group_sync_next_due(sync, now_ms);
         if (group_sync == NULL) {
             return;
+        }
+        /* The queue's reference keeps a denial until it expires. */
+        if (denial_find(sync, group_sync->name) != NULL) {
+            group_sync_queue(sync, group_sync, 0);
         }
         if (group_sync->needs != 0) {
             struct sync_task *task = sync_task_new(sync, group_sync, run_round);

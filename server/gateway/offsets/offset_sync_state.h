@@ -23,6 +23,7 @@ struct offset_sync {
     struct offset_sync_counters counters;
     struct activity activity;
     struct log_hints hints;
+    struct log_hints denial_hints; /* apart, so that their consequences do not suppress them */
     struct deadline tick;
 
     uint64_t term;       /* the term in which this node leads; 0: not leading */

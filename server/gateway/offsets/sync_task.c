@@ -264,6 +264,8 @@ static const void *await(struct sync_task *task, const struct kafka_request *req
 const void *sync_task_send(struct sync_task *task, struct kafka_request *req)
 {
     ensure(task->group_sync != NULL);
+    task->denied = NULL;
+    task->grant = SPAN_EMPTY;
     task->is_waiting = true;
     if (!task->is_cancelled) {
         req->backoff_budget_ms = OFFSET_SYNC_BACKOFF_MS;

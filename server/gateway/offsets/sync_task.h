@@ -30,6 +30,10 @@ struct sync_task {
     int32_t *slot_count;      /* decremented on exit; may be NULL */
     int64_t called_ms;        /* start of its last coordinator request (monotonic) */
 
+    /* Set by denial_report(), until the next request to Kafka. */
+    const char *denied; /* such as "topic-denied topic=orders"; NULL: nothing */
+    struct span grant;
+
     void (*run)(struct sync_task *task);
     LIST_ENTRY(sync_task) link;
     struct deadline wake;

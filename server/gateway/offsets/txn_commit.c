@@ -117,17 +117,35 @@ static bool refresh_leadership(struct sync_task *task)
     return sync_task_is_fresh(task); /* the confirmation itself may have been slow */
 }
 
-static int16_t first_error(const struct txn_offset_commit_response *response)
+/* Stores the name of that error's topic in [topic_name]. */
+static int16_t first_error(const struct txn_offset_commit_response *response,
+                           struct span *topic_name)
 {
     for (int32_t i = 0; i < response->topics_count; i++) {
         const struct txn_offset_commit_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             if (topic->partitions[k].error_code != KAFKA_NONE) {
+                *topic_name = topic->name;
                 return topic->partitions[k].error_code;
             }
         }
     }
     return KAFKA_NONE;
+}
+
+/* The client gets this error too, but it is the gateway's user that lacks the permission. */
+static void report_if_denied(struct sync_task *task,
+                             const struct txn_offset_commit_request *request,
+                             int16_t error,
+                             struct span topic)
+{
+    if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+        denial_report(task, DENIAL_READ_TOPIC, topic);
+    } else if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) {
+        denial_report(task, DENIAL_READ_GROUP, request->group_id);
+    } else if (error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED) {
+        denial_report(task, DENIAL_WRITE_TRANSACTIONAL_ID, request->transactional_id);
+    }
 }
 
 /* Sends the offsets to the ledger, or to the group itself if [series] is NULL. Returns Kafka's
@@ -158,7 +176,11 @@ static int16_t relay(struct sync_task *task,
     const struct txn_offset_commit_response *response = sync_task_send(task, sent);
     int16_t error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     if (response != NULL) {
-        error = first_error(response);
+        struct span topic = SPAN_EMPTY;
+        error = first_error(response, &topic);
+        report_if_denied(task, request, error, topic);
+    } else if (sent->error == UPSTREAM_ERROR_DENIED) {
+        denial_report(task, DENIAL_READ_GROUP, task->group_sync->name);
     }
     kafka_request_free(sent);
     return error;

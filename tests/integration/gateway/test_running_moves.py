@@ -27,14 +27,14 @@ def assignment(*numbers):
     return bytes(2) + partitions(*numbers) + bytes(4)
 
 
-def subscribe(client, topic):
+def subscribe(client, *topics):
     return client.call(
         "ConsumerGroupHeartbeat",
         1,
         group_id=client.group,
         member_id="m",
         rebalance_timeout_ms=600000,
-        subscribed_topic_names=[topic],
+        subscribed_topic_names=list(topics),
         topic_partitions=[],
     )["error_code"]
 
@@ -500,7 +500,7 @@ class Consumers(Running):
         self.run_consumers("kafka").is_busy = False
         self.kafka.hooks["LeaveGroup"] = lambda _: {"error_code": GROUP_DENIED}
         self.begin_consumers("roster")
-        self.heartbeat_until(lambda: self.cluster.logged(1, self.group, "has Read on the group"))
+        self.heartbeat_until(lambda: self.cluster.logged(1, self.group, "why=group-denied"))
         self.await_shared()
 
     @both_directions
