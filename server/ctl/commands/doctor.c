@@ -87,6 +87,10 @@ static void add_connection(const struct ctl *ctl, json_t *finding)
     if (command == NULL) {
         return;
     }
+    /* This command is one of Kafka's tools, which would reject them. */
+    if (ctl_text_is(finding, "code", "kafka_denied")) {
+        return;
+    }
     struct buf line = BUF_EMPTY;
     /* Options end at "--". If the command has that, they go right after the program's name. */
     bool has_separator = strstr(command, " -- ") != NULL;

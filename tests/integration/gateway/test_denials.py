@@ -25,7 +25,8 @@ class Denials(Running):
     """Kafka denies the topic n, and so does not list it. A class may cause five denials, which is
     the rate limit of the log."""
 
-    OPTIONS = {"workers_base": 30770}
+    KAFKA, NODE_PORT = {"port": 30020, "wide_partitions": 1}, 30030
+    OPTIONS = {"workers_base": 30090}
     MORE = {**Running.MORE, "health.threshold.ms": 1000}
 
     def setUp(self):
@@ -84,12 +85,7 @@ class Subscriptions(Denials):
 
     def test_a_worker(self):
         worker = worker_api.Member(self.cluster, self.group, topics=["t", "n"])
-
-        def join():
-            port = self.cluster.workers_ports[1]
-            self.addCleanup(worker_api.Held(port, "PUT", worker.path, worker.body()).close)
-
-        self.assert_reported("topic", "n", repeat=join)
+        self.assert_reported("topic", "n", repeat=lambda: self.addCleanup(worker.hold().close))
 
     def test_the_limit_of_unknown_topics(self):
         def probed_counts():
