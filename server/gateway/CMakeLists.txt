@@ -65,6 +65,7 @@ add_library(gateway STATIC
     offsets/mirror.c
     offsets/move.c
     offsets/move_check.c
+    offsets/move_recovery.c
     offsets/move_result.c
     offsets/move_starts.c
     offsets/offset_batch.c

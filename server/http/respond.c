@@ -57,12 +57,20 @@ void respond_error(struct exchange *exchange,
     va_end(arguments);
     ensure(len >= 0);
     size_t used = min((size_t)len, sizeof message - 1);
+    respond_error_text(exchange, status, code, span_of(message, used));
+}
 
+void respond_error_text(struct exchange *exchange,
+                        unsigned status,
+                        int16_t code,
+                        struct span message)
+{
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "error", kafka_error_name(code));
     json_writer_set_number(out, "code", code);
-    json_writer_set_text(out, "message", span_of(message, used));
+    json_writer_set_text(out, "message", message);
     exchange->error = code;
-    exchange->why = arena_copy(&exchange->arena, span_of(message, used));
+    struct span logged = span_of(message.data, min(message.len, (size_t)MESSAGE_BYTES));
+    exchange->why = arena_copy(&exchange->arena, logged);
     respond_end_json(exchange, status);
 }

@@ -28,5 +28,10 @@ void respond_error(struct exchange *exchange,
                    int16_t code,
                    const char *format,
                    ...) __attribute__((format(printf, 4, 5)));
+/* The same for a message that must not be shortened. */
+void respond_error_text(struct exchange *exchange,
+                        unsigned status,
+                        int16_t code,
+                        struct span message);
 
 #endif

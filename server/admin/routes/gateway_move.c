@@ -105,14 +105,24 @@ static bool is_cancellation(const struct request_error *result)
     return result->text.len >= len && memcmp(result->text.data, GROUP_MOVE_CANCELS, len) == 0;
 }
 
+/* The reason may end with a long command. */
+static void respond_rejected(struct exchange *exchange, const struct request_error *result)
+{
+    struct span prefix = SPAN_LITERAL("The group cannot move: ");
+    struct buf message = BUF_EMPTY;
+    buf_append(&message, prefix.data, prefix.len);
+    buf_append(&message, result->text.data, result->text.len);
+    respond_error_text(exchange, 409, result->error, buf_span(&message));
+    buf_close(&message);
+}
+
 void gateway_move_respond(struct exchange *exchange, const void *response)
 {
     const struct group_move_request *request = exchange->req.body;
     const struct request_error *result = response;
     bool is_done = result->error == KAFKA_NONE;
     if (result->error == KAFKA_POLICY_VIOLATION) {
-        respond_error(exchange, 409, result->error, "The group cannot move: %.*s",
-                      (int)result->text.len, (const char *)result->text.data);
+        respond_rejected(exchange, result);
     } else if (result->error == KAFKA_INVALID_GROUP_ID) {
         respond_error(exchange, 400, result->error, "The group's name is empty or too long.");
     } else if (is_done || result->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {

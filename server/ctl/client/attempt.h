@@ -10,8 +10,8 @@
 #include "server/ctl/client/client.h"
 
 enum {
-    ATTEMPT_MS = 2000, /* timeout of a read in the first round */
-    ATTEMPT_MESSAGE_BYTES = 1024,
+    ATTEMPT_MS = 2000,            /* timeout of a read in the first round */
+    ATTEMPT_MESSAGE_BYTES = 8192, /* a rejected move may end with a long command */
 };
 
 /* The HTTP statuses that the client tells apart. */

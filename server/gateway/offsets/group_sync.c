@@ -6,7 +6,6 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
-#include "rpc/kafka/grant.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
@@ -195,17 +194,6 @@ void group_sync_clear_direct_members(struct offset_sync *sync, struct group_sync
     group_sync_set_direct_members(sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
 }
 
-/* Adds what is too long for the warning's log line, and has a line of its own. A command comes
- * last, so that it can be copied. */
-static const char *add_commands(struct sync_task *task, const char *warning)
-{
-    if (task->grant.len == 0) {
-        return warning;
-    }
-    return sync_task_format(task, "%s %s Run: %.*s", warning, GRANT_ADVICE, (int)task->grant.len,
-                            (const char *)task->grant.data);
-}
-
 bool group_sync_warn(struct sync_task *task,
                      const char *event,
                      const char *why,
@@ -219,7 +207,7 @@ bool group_sync_warn(struct sync_task *task,
         what_to_do = sync_task_format(task, "%s. %s", what_to_do, task->note);
     }
     const char *warning = sync_task_format(task, "%s: %s.", why, what_to_do);
-    task->warning = span_from_cstr(add_commands(task, warning));
+    task->warning = span_from_cstr(sync_task_with_commands(task, warning));
     if (task->is_cancelled) {
         return false;
     }

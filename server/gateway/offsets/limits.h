@@ -56,6 +56,8 @@ enum {
     /* The assigned partitions without an offset, in a move of a running group. */
     OFFSET_SYNC_MOVE_STARTS = 10000, /* more reject the move */
     OFFSET_SYNC_LIST_BYTES = 400, /* a message lists them up to this length, and counts the rest */
+    /* A log line takes no further start at this length. A message has them if one line does. */
+    OFFSET_SYNC_STARTS_BYTES = 3000,
 
     /* These make delayed writes to Kafka rare. R30 (transactions) does not depend on them. */
     OFFSET_SYNC_FRESH_MS = 1000, /* maximum age of the leadership check before a write */

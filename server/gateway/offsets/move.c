@@ -9,6 +9,7 @@
 #include "server/core/gateway/group_move.h"
 #include "server/gateway/offsets/kafka_group.h"
 #include "server/gateway/offsets/move_check.h"
+#include "server/gateway/offsets/move_recovery.h"
 #include "server/gateway/offsets/move_starts.h"
 #include "server/gateway/rewrite/rewrite_heartbeat.h"
 
@@ -119,10 +120,11 @@ enum move_result move_import(struct sync_task *task)
     if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
         return import_offsets(task);
     }
-    move_starts_note_route(task);
+    move_recovery_prepare(task);
     enum move_result result = import_final_offsets(task);
     task->group_sync->has_move_import_failed = result != MOVE_OK;
     if (result != MOVE_OK) {
+        move_recovery_log(task);
         /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. If
          * this fails too, the route stays MOVING_IN, and the next request or leader tries again. */
         set_route(task, GROUP_ROUTE_KAFKA);
@@ -447,6 +449,7 @@ static void restore_route(struct sync_task *task, enum group_route_kind leaving)
     }
     bool is_inbound = leaving == GROUP_ROUTE_LEAVING_KAFKA;
     while (pause_leaving(task, leaving)) {
+        move_recovery_log(task);
         set_route(task, is_inbound ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_ROSTER);
     }
 }
@@ -485,7 +488,7 @@ static enum move_result finish_leaving(struct sync_task *task)
     ensure(leaving == GROUP_ROUTE_LEAVING_KAFKA || leaving == GROUP_ROUTE_LEAVING_ROSTER);
     int64_t until_ms = sync_tasks_now_ms(task->sync) + task->sync->server->config->gateway_move_ms;
     sync_task_mark_stalled(task); /* slow members must not keep other moves from starting */
-    move_starts_note_route(task);
+    move_recovery_prepare(task);
 
     enum move_result result = try_leave(task, until_ms);
     while (result == MOVE_RETRY) {
@@ -565,25 +568,15 @@ void move_resume_all(struct offset_sync *sync)
 /* ---- Warnings for the operator ---- */
 
 /* Members that have released their partitions get them back without the starts. */
-static void warn_if_cancelling(struct sync_task *task)
+static void warn_if_cancelling(struct sync_task *task, struct move_options options)
 {
     if (!group_routes_is_moving(offset_sync_state(task->sync), task->group_sync->name)) {
         return;
     }
     sync_task_add_caveat(task, GROUP_MOVE_CANCELS);
-    move_starts_note_route(task);
-    if (task->note != NULL) {
-        sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));
-    }
-}
-
-/* The same risk, while the operator can still avoid it. */
-static void warn_of_cancellation(struct sync_task *task)
-{
-    if (task->note != NULL) {
-        sync_task_add_caveat(
-            task, "A move stores the missing offsets, but not if it is cancelled or times out.");
-        sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));
+    move_recovery_add_caveat(task);
+    if (!options.is_dry_run) {
+        move_recovery_log(task);
     }
 }
 
@@ -655,7 +648,7 @@ static enum move_result move_in_running(struct sync_task *task, struct move_opti
         return result;
     }
     if (options.is_dry_run) {
-        warn_of_cancellation(task);
+        move_recovery_warn_of_risk(task);
         return MOVE_OK;
     }
     return begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA, starts);
@@ -665,7 +658,7 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
 {
     /* The group is Roster's already. Storing that route cancels any move to Kafka. */
     if (sync_task_owned_group(task) != NULL) {
-        warn_if_cancelling(task);
+        warn_if_cancelling(task, options);
         if (options.is_dry_run) {
             return MOVE_OK;
         }
@@ -722,7 +715,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
         return result;
     }
     if (options.is_dry_run) {
-        warn_of_cancellation(task);
+        move_recovery_warn_of_risk(task);
         return MOVE_OK;
     }
 
@@ -750,7 +743,7 @@ enum move_result move_out(struct sync_task *task, struct move_options options)
     if (sync_task_owned_group(task) != NULL) {
         warn_if_start_is_unused(task, options);
     } else {
-        warn_if_cancelling(task);
+        warn_if_cancelling(task, options);
     }
     if (options.is_dry_run) {
         return check_move_out(task);

@@ -20,7 +20,7 @@ static void append_start(struct buf *starts, struct range partition, int64_t off
     buf_put_be64(starts, (uint64_t)offset);
 }
 
-static struct offset_batch_item read_start(struct reader *starts)
+struct offset_batch_item move_starts_read(struct reader *starts)
 {
     struct offset_batch_item start = {.value.leader_epoch = -1};
     start.topic = reader_be64(starts);
@@ -35,7 +35,7 @@ struct span move_starts_of_route(struct sync_task *task)
     return arena_copy(&task->arena, starts);
 }
 
-static struct reader entries_of_route(struct sync_task *task)
+struct reader move_starts_entries(struct sync_task *task)
 {
     struct reader starts = reader_of(move_starts_of_route(task));
     if (reader_left(&starts) > 0) {
@@ -75,28 +75,34 @@ static const char *partitions_text(struct sync_task *task, const struct range_se
     return text;
 }
 
+static const char *risk_text(struct sync_task *task, const struct range_set *missing)
+{
+    return sync_task_format(task,
+                            "The group had no offset in %s. Unless it commits there, the "
+                            "next owner begins at auto.offset.reset, which may skip records",
+                            partitions_text(task, missing));
+}
+
 void move_starts_note(struct sync_task *task, const struct range_set *missing)
 {
-    if (missing->count == 0) {
-        return;
+    if (missing->count > 0) {
+        task->note = sync_task_format(task, "%s; a reset to the earliest offset recovers them",
+                                      risk_text(task, missing));
     }
-    task->note = sync_task_format(task,
-                                  "The group had no offset in %s. Unless it commits there, the "
-                                  "next owner begins at auto.offset.reset, which may skip records; "
-                                  "a reset to the earliest offset recovers them",
-                                  partitions_text(task, missing));
 }
 
 void move_starts_note_route(struct sync_task *task)
 {
-    struct reader starts = entries_of_route(task);
+    struct reader starts = move_starts_entries(task);
     struct range_set missing = {0};
     while (reader_left(&starts) > 0) {
-        struct offset_batch_item start = read_start(&starts);
+        struct offset_batch_item start = move_starts_read(&starts);
         struct range partition = {start.topic, (int32_t)start.value.partition, 1};
         range_set_push(&missing, &task->arena, partition);
     }
-    move_starts_note(task, &missing);
+    if (missing.count > 0) {
+        task->note = risk_text(task, &missing);
+    }
 }
 
 /* ---- Choosing ---- */
@@ -284,12 +290,12 @@ static enum move_result commit_batch(struct sync_task *task, struct offset_batch
 
 enum move_result move_starts_commit(struct sync_task *task)
 {
-    struct reader starts = entries_of_route(task);
+    struct reader starts = move_starts_entries(task);
     enum move_result result = MOVE_OK;
     struct offset_batch batch;
     offset_batch_init(&batch);
     while (result == MOVE_OK && reader_left(&starts) > 0) {
-        struct offset_batch_item start = read_start(&starts);
+        struct offset_batch_item start = move_starts_read(&starts);
         offset_batch_add(&batch, start);
         if (offset_batch_is_full(&batch) || reader_left(&starts) == 0) {
             result = commit_batch(task, &batch);

@@ -11,9 +11,11 @@
 #ifndef SERVER_GATEWAY_OFFSETS_MOVE_STARTS_H
 #define SERVER_GATEWAY_OFFSETS_MOVE_STARTS_H
 
+#include "rpc/base/reader.h"
 #include "server/core/state/group/group_start.h"
 #include "server/core/state/ranges/range_set.h"
 #include "server/gateway/offsets/move_result.h"
+#include "server/gateway/offsets/offset_batch.h"
 
 /* Looks up a start for each partition of [missing], and stores the list in the task's arena. An
  * empty partition gets its log start. One with records gets what [choice] names, and rejects the
@@ -26,6 +28,9 @@ enum move_result move_starts_choose(struct sync_task *task,
 enum move_result move_starts_check_choice(struct sync_task *task, enum group_start choice);
 /* Returns the starts of the group's route, copied into the task's arena. */
 struct span move_starts_of_route(struct sync_task *task);
+/* The same without the choice, for move_starts_read(). */
+struct reader move_starts_entries(struct sync_task *task);
+struct offset_batch_item move_starts_read(struct reader *starts);
 /* Commits those starts in Kafka, where the group must be empty. It can be repeated. */
 enum move_result move_starts_commit(struct sync_task *task);
 

@@ -7,6 +7,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
+#include "rpc/kafka/grant.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 #include "server/system/clock.h"
@@ -126,6 +127,25 @@ const char *sync_task_format(struct sync_task *task, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, size, format, arguments);
     va_end(arguments);
+    return text;
+}
+
+const char *sync_task_with_commands(struct sync_task *task, const char *sentences)
+{
+    bool has_grant = task->grant.len > 0;
+    bool has_recovery = task->recovery_steps != NULL;
+    const char *text = sentences;
+    if (has_recovery) {
+        text = sync_task_format(task, "%s %s", text, task->recovery_steps);
+    }
+    if (has_grant) {
+        text = sync_task_format(task, "%s %s Run: %.*s", text, GRANT_ADVICE, (int)task->grant.len,
+                                (const char *)task->grant.data);
+    }
+    if (has_recovery) {
+        const char *separator = has_grant ? "; " : " Run: ";
+        text = sync_task_format(task, "%s%s%s", text, separator, task->recovery_command);
+    }
     return text;
 }
 

@@ -1,0 +1,115 @@
+#include "server/gateway/offsets/move_recovery.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "rpc/base/shell.h"
+#include "rpc/kafka/grant.h"
+#include "server/gateway/offsets/move_starts.h"
+
+#define STEPS                                                                                  \
+    "To recover skipped records, stop all members, reset the group to the move's starts, and " \
+    "start them again. What they have read in these partitions from the starts on is then "    \
+    "read twice."
+#define SAVE_STARTS \
+    "First save the offsets of move_starts in the leader's log as starts.csv, one per line."
+
+static bool stays_in_kafka(const struct sync_task *task)
+{
+    const struct state *state = offset_sync_state(task->sync);
+    return group_routes_kind(state, task->group_sync->name) != GROUP_ROUTE_LEAVING_ROSTER;
+}
+
+static const char *steps_of(const struct sync_task *task)
+{
+    return stays_in_kafka(task) ? STEPS " The reset needs " GRANT_VARIABLE "." : STEPS;
+}
+
+static const char *reset_command(struct sync_task *task)
+{
+    struct span group = task->group_sync->name;
+    if (stays_in_kafka(task)) {
+        return sync_task_format(task,
+                                "kafka-consumer-groups.sh $KAFKA --group=%s --reset-offsets "
+                                "--from-file=starts.csv --execute",
+                                shell_value(group).text);
+    }
+    return sync_task_format(task, "rosterctl group import --execute %s starts.csv",
+                            shell_operand(group).text);
+}
+
+/* Takes as many starts as fit into a log line, and returns them as "orders,0,17 orders,1,0". A
+ * valid topic name needs no quoting. */
+static const char *take_offsets(struct sync_task *task, struct reader *starts)
+{
+    enum { ENTRY_BYTES = LIMIT_TOPIC_NAME_BYTES + 64 };
+    char *text = arena_alloc(&task->arena, OFFSET_SYNC_STARTS_BYTES + ENTRY_BYTES);
+    int len = 0;
+    while (reader_left(starts) > 0 && len < OFFSET_SYNC_STARTS_BYTES) {
+        struct offset_batch_item start = move_starts_read(starts);
+        const struct topic *topic = state_topic_by_id(offset_sync_state(task->sync), start.topic);
+        if (topic == NULL) {
+            continue; /* deleted during the move */
+        }
+        len += snprintf(text + len, ENTRY_BYTES, "%s%.*s,%" PRIu64 ",%" PRId64, len == 0 ? "" : " ",
+                        (int)topic->name.len, (const char *)topic->name.data, start.value.partition,
+                        start.value.offset);
+    }
+    return text;
+}
+
+void move_recovery_warn_of_risk(struct sync_task *task)
+{
+    if (task->note != NULL) {
+        sync_task_add_caveat(
+            task, "A move stores the missing offsets, but not if it is cancelled or times out.");
+        sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));
+    }
+}
+
+void move_recovery_prepare(struct sync_task *task)
+{
+    struct reader starts = move_starts_entries(task);
+    if (reader_left(&starts) == 0) {
+        return;
+    }
+    move_starts_note_route(task);
+    const char *offsets = take_offsets(task, &starts);
+    bool has_all = reader_left(&starts) == 0;
+    if (has_all) {
+        task->recovery_steps = steps_of(task);
+        task->recovery_command = sync_task_format(task, "echo %s | xargs -n1 >starts.csv && %s",
+                                                  offsets, reset_command(task));
+    } else {
+        task->recovery_steps = sync_task_format(task, "%s %s", steps_of(task), SAVE_STARTS);
+        task->recovery_command = reset_command(task);
+    }
+}
+
+void move_recovery_add_caveat(struct sync_task *task)
+{
+    move_recovery_prepare(task);
+    if (task->recovery_steps != NULL) {
+        const char *note = sync_task_format(task, "%s.", task->note);
+        sync_task_add_caveat(task, sync_task_with_commands(task, note));
+    }
+}
+
+void move_recovery_log(struct sync_task *task)
+{
+    /* A task that has lost leadership restores no route. The next leader continues the move. */
+    struct reader starts = move_starts_entries(task);
+    if (task->is_cancelled || reader_left(&starts) == 0) {
+        return;
+    }
+    struct log_text name;
+    struct log_sentence command;
+    const char *group = log_text(&name, task->group_sync->name);
+    log_event(LOG_LEVEL_WARN, "move_cancelled group=%s hint=\"%s %s\" command=\"%s\"", group,
+              steps_of(task), SAVE_STARTS,
+              log_sentence(&command, span_from_cstr(reset_command(task))));
+    while (reader_left(&starts) > 0) {
+        const char *offsets = take_offsets(task, &starts);
+        log_event(LOG_LEVEL_WARN, "move_starts group=%s offsets=\"%s\"", group, offsets);
+    }
+}
