@@ -7,6 +7,8 @@
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group_routes.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/offsets/denial.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -270,9 +272,14 @@ static bool has_work(const struct state *state, const struct group *group)
     return !is_stale_copy;
 }
 
-/* A group that was moved while stopped has only offsets, and these can be changed in Kafka. */
+/* A group that was moved while stopped has only offsets. These can be changed in Kafka, and a
+ * denial can keep its first member from joining. */
 static bool is_monitored(const struct health *health, const struct group *group)
 {
+    const struct gateway *gateway = health->server->to_kafka;
+    if (gateway != NULL && denial_find(gateway->offset_sync, group->name) != NULL) {
+        return true;
+    }
     return has_work(driver_state(&health->server->driver), group) ||
            health_foreign_changes(health, group) != NULL;
 }
