@@ -9,11 +9,22 @@ from tests.integration.gateway.scenarios import check, permissions
 from tests.integration.gateway.testbed import ROOT, expect
 
 NEEDS_ROSTER = True
-KAFKA = {**check.KAFKA, "scram_users": {"roster": "secret", "root": "secret"}}
-SETTINGS = {**check.SETTINGS, "gateway.offsets.mirror.interval.ms": 1000}
+# Kafka 4 rejects the SCRAM nonce of the librdkafka in Debian's kcat.
+MECHANISMS = {"sasl.enabled.mechanisms": f"PLAIN,{logins.SHA_512}"}
+KAFKA = {
+    **check.KAFKA,
+    "settings": {
+        **check.KAFKA["settings"],
+        **MECHANISMS,
+        "listener.name.sasl_plaintext.plain.sasl.jaas.config": (
+            'org.apache.kafka.common.security.plain.PlainLoginModule required user_root="secret";'
+        ),
+    },
+}
+SETTINGS = {**check.SETTINGS, **MECHANISMS, "gateway.offsets.mirror.interval.ms": 1000}
 MEMBER = {
     "security.protocol": permissions.SASL,
-    "sasl.mechanism": logins.SHA_512,
+    "sasl.mechanism": "PLAIN",
     "sasl.username": "root",
     "sasl.password": "secret",
     "auto.offset.reset": "earliest",
