@@ -68,12 +68,25 @@ class BeforeTheTimeout(Cancelled):
         self.assertEqual(self.cluster.logged(1, "move_cancelled", self.group), [])
 
     def test_a_denied_handover_needs_a_grant_too(self):
-        self.begin("roster", self.run_in_kafka(0, 1, 2), start="latest")
+        member = self.run_in_kafka(0, 1, 2)
+        members = self.kafka.members[self.group]
+        describe = self.kafka.hooks["DescribeGroups"]
+
+        def describe_released(call):
+            """The member is gone only during a move, so a repeated move fails alike."""
+            routes = self.cluster.logged(1, f"group_routed group={self.group} ")
+            is_moving = routes and "route=leaving-kafka" in routes[-1]
+            self.kafka.members[self.group] = [] if is_moving else members
+            return describe(call)
+
+        def is_rejected():
+            member.heartbeat()
+            return commands in self.step("roster", start="latest").json["message"]
+
         denied = commit_error(TOPIC_DENIED, name="t", topic_id=self.kafka.topics["t"].id)
-        self.kafka.hooks["OffsetCommit"] = lambda _: denied
-        self.kafka.members[self.group] = []
+        self.kafka.hooks.update(DescribeGroups=describe_released, OffsetCommit=lambda _: denied)
         commands = f"Run: {grant('topic', 't')}; {self.command('kafka', STARTS)}"
-        self.assert_rejected("roster", commands, start="latest")
+        wait(is_rejected, self.cluster.tails)
         self.assert_logged("kafka", STARTS)
 
 
