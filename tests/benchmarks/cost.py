@@ -2,7 +2,7 @@
 
     /usr/bin/python3 -m tests.benchmarks.cost [ROSTERD]    default: the one that deploy/build makes
 
-One client sends them to a cluster of one node, each when the one before gets its response. The node
+A Kafka client and a worker send them to a cluster of one node, one request at a time. The node
 runs under callgrind, which counts its instructions, then with an allocator that counts its
 allocations. Its own log says how many batches and bytes it gave to the replicated log. cost.json
 has what each may cost. A start counts the instructions for each offset that it loads from the log,
@@ -10,11 +10,14 @@ or from a snapshot. Exit status 1: something costs more. If a change is worth it
 new numbers there.
 """
 
+import http.client
+import itertools
 import json
 import os
 import pathlib
 import re
 import signal
+import socket
 import struct
 import subprocess
 import sys
@@ -22,7 +25,7 @@ import tempfile
 import time
 
 from tests.benchmarks import status
-from tests.harness import groups
+from tests.harness import groups, worker_api
 from tests.harness.cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -31,6 +34,8 @@ MALLOC_COUNT = BUILD / "shipped/tests/benchmarks/libmalloc_count.so"
 
 
 PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24700"))
+WORKERS_PORT = PORT + 20
+WORKER_SHARDS = 10
 TIMES = 2000
 SNAPSHOT_BYTES = 660_000  # of log, which the commits of measure_start() reach near their end
 # The functions that load the state, in whichever thread. None of them calls another.
@@ -55,8 +60,9 @@ def wrapper(directory, name, line):
     return path
 
 
-def operations(cluster):
+def kafka_operations(cluster):
     """{name: a function that does the operation once}, of a member that has joined its group."""
+    cluster.create_topic("jobs", 1, MAX_WAIT_S)
     client = groups.connect(cluster, 1, MAX_WAIT_S)
     joined = client.join("group", session_ms=1_800_000, rebalance_ms=1_800_000, version=3)
     member, generation = joined.member, joined.generation
@@ -72,6 +78,39 @@ def operations(cluster):
         assert set(response.values()) == {0}, response
 
     return {"heartbeat": heartbeat, "commit": commit}
+
+
+def worker_operations(cluster):
+    """The same for a worker that has its shards, on one connection."""
+    cluster.create_topic("tenants", WORKER_SHARDS, MAX_WAIT_S)
+    member = worker_api.Member(cluster, "workers", topics=["tenants"], session_ms=1_800_000)
+    connection = socket.create_connection(("127.0.0.1", cluster.workers_ports[1]), MAX_WAIT_S)
+    offsets = itertools.count(1_000_000)
+
+    def heartbeat(**fields):
+        body = json.dumps(member.body(wait_ms=0, **fields), separators=",:").encode()
+        headers = {"Host": "localhost", "Content-Type": "application/json"}
+        lines = [f"PUT {member.path} HTTP/1.1", f"Content-Length: {len(body)}"]
+        lines += [f"{name}: {value}" for name, value in headers.items()]
+        # One write, since the number of the node's reads would otherwise depend on timing.
+        connection.sendall("\r\n".join([*lines, "", ""]).encode() + body)
+        response = http.client.HTTPResponse(connection)
+        response.begin()
+        content = json.load(response)
+        assert response.status == 200 and "refused" not in content, content
+        member.take(content)
+
+    def save():
+        offset = next(offsets)
+        positions = {
+            name: {"owner_epoch": shard["owner_epoch"], "offset": offset}
+            for name, shard in member.shards.items()
+        }
+        heartbeat(offsets=positions)
+
+    while len(member.shards) < WORKER_SHARDS:
+        heartbeat()
+    return {"worker's idle heartbeat": heartbeat, "worker's heartbeat that saves ten shards": save}
 
 
 class Instructions:
@@ -132,11 +171,10 @@ def growth(counter, cluster, work):
     return {what: after[what] - before[what] for what in after}, time.monotonic() - began
 
 
-def measure(counter, costs):
+def measure(counter, operations, costs):
     """Adds to costs[operation] what each of them makes the counter grow by. The instructions that
     the node spends by the clock meanwhile are taken off, since a busy machine adds to them."""
-    with Cluster(1, counter.program, PORT, settings=SETTINGS) as cluster:
-        cluster.create_topic("jobs", 1, MAX_WAIT_S)
+    with Cluster(1, counter.program, PORT, settings=SETTINGS, workers_base=WORKERS_PORT) as cluster:
         named, idle_per_s = operations(cluster), {}
         if isinstance(counter, Instructions):
             grown, seconds = growth(counter, cluster, lambda: time.sleep(IDLE_S))
@@ -187,12 +225,10 @@ def evaluate(costs):
 def main(rosterd=BUILD / "release/server/rosterd"):
     costs = {}
     with tempfile.TemporaryDirectory() as directory:
-        for counter in (
-            Log(rosterd),
-            Allocations(rosterd, directory, MALLOC_COUNT),
-            Instructions(rosterd, directory),
-        ):
-            measure(counter, costs)
+        for operations in kafka_operations, worker_operations:
+            measure(Log(rosterd), operations, costs)
+            measure(Allocations(rosterd, directory, MALLOC_COUNT), operations, costs)
+            measure(Instructions(rosterd, directory), operations, costs)
         costs["start from the log"] = measure_start(rosterd, directory, 1 << 26)
         costs["start from a snapshot"] = measure_start(rosterd, directory, SNAPSHOT_BYTES)
     return 0 if evaluate(costs) else 1
