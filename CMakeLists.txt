@@ -11,6 +11,7 @@ option(ROSTER_WERROR "Treat warnings as errors" OFF)
 option(ROSTER_TESTS "Build the tests" ON)
 option(ROSTER_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 set(ROSTER_RAFT_SOURCE "" CACHE PATH "Source of canonical/raft 0.15.0, instead of the system's libraft")
+set(ROSTER_YYJSON_SOURCE "" CACHE PATH "Source of yyjson 0.10.0, instead of the system's or a download")
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)

@@ -6,15 +6,19 @@ if ! mkdir -p .build 2>/dev/null || [ ! -w .build ]; then
     exit 1
 fi
 
-is_debian_12() { grep -qs '^12\.' /etc/debian_version; }
+is_debian() { grep -qs "^$1\." /etc/debian_version; }
 
 build_tools=(gcc cmake ninja-build pkg-config)
 build_libraries=(libc6-dev libuv1-dev liblz4-dev libssl-dev libpcre2-dev libjansson-dev libcjose-dev
     libcurl4-openssl-dev libyaml-dev)
-if is_debian_12; then
+if is_debian 12; then
     build_libraries+=(libraft-dev node-llhttp)
     raft_source=${ROSTER_RAFT_SOURCE-}
 else
     build_libraries+=(libllhttp-dev)
-    raft_source=$(deploy/raft)
+    raft_source=$(deploy/source raft)
+fi
+# On other systems, CMake gets yyjson's source from deploy/source.
+if is_debian 13; then
+    build_libraries+=(libyyjson-dev)
 fi

@@ -1,3 +1,5 @@
+include(json/yyjson.cmake)
+
 # What both HTTP ports share. Simulated nodes have no HTTP.
 add_library(http STATIC
     access_log.c
@@ -28,7 +30,7 @@ add_library(http STATIC
     json/json_body.c
     json/json_writer.c
     json/page.c)
-target_link_libraries(http PUBLIC http_request_parser auth server tls PkgConfig::JANSSON)
+target_link_libraries(http PUBLIC http_request_parser auth server tls yyjson_library)
 
 # Makes a file a part of the target, as the bytes NAME[] and their number NAME_len.
 function(embed target name file)

@@ -10,7 +10,6 @@
 #ifndef SERVER_HTTP_EXCHANGE_H
 #define SERVER_HTTP_EXCHANGE_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
@@ -44,7 +43,7 @@ struct exchange {
     struct span parts[ROUTE_PARTS];     /* what each {…} of the route stands for, decoded */
     struct query query;
     struct buf body;
-    json_t *json; /* the parsed body; nobody may change it */
+    struct yyjson_val *json; /* the parsed body; nobody may change it */
     struct arena json_arena;
     int64_t began_ms;
     bool is_served;     /* it has an in-flight slot (inflight.h) */

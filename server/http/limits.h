@@ -19,8 +19,8 @@ enum {
     HTTP_SHORT_BODY_BYTES = 1024,
     /* Lists and objects of a body that lie within each other. More get status 400. */
     HTTP_JSON_DEPTH = 16,
-    /* The same for the items of one list or object, and for the bytes of one text or number. The
-     * library copies either as a whole, and cannot yield meanwhile. */
+    /* The same for the items of one list or object, and for the bytes of one text or number. A
+     * lookup of a key, or the conversion of a number, cannot yield. */
     HTTP_JSON_ITEMS = 16000,
     HTTP_JSON_VALUE_BYTES = 256 << 10,
     /* The body of a sync, whatever the port's request.max.bytes. It holds the longest listing of a

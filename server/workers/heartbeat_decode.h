@@ -3,8 +3,6 @@
 #ifndef SERVER_WORKERS_HEARTBEAT_DECODE_H
 #define SERVER_WORKERS_HEARTBEAT_DECODE_H
 
-#include <jansson.h>
-
 #include "server/core/group/worker/worker_requests.h"
 
 struct exchange;

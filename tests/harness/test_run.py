@@ -40,7 +40,7 @@ test(cluster.longer integration true)
 """
 FAKED = (
     "deploy/need",
-    "deploy/raft",
+    "deploy/source",
     "tests/simulation/cluster/agree.py",
     ".build/dev/tests/simulation/core/sim_random",
     ".build/shipped/tests/simulation/core/sim_random",

@@ -19,7 +19,7 @@
 /* Rejects null: as an omitted field, it would widen the grant. */
 static bool read_text(struct exchange *exchange, const char *name, struct span *text)
 {
-    if (json_object_get(exchange->json, name) == NULL) {
+    if (yyjson_obj_get(exchange->json, name) == NULL) {
         return true;
     }
     return body_text(exchange, exchange->json, name, text);
@@ -39,9 +39,9 @@ enum grant_use { AS_ACLS, AS_FILTERS };
 /* Returns false after sending an error response. */
 static bool read_grant(struct exchange *exchange, enum grant_use use, struct grant *grant)
 {
-    const json_t *cluster = json_object_get(exchange->json, "cluster");
+    yyjson_val *cluster = yyjson_obj_get(exchange->json, "cluster");
     struct grant_fields fields = {.has_cluster = cluster != NULL,
-                                  .is_cluster = json_is_true(cluster),
+                                  .is_cluster = yyjson_is_true(cluster),
                                   .are_filters = use == AS_FILTERS};
     const char *names = fields.are_filters
                             ? "user host role allow deny groups topics cluster dry_run"
@@ -72,7 +72,7 @@ static bool read_grant(struct exchange *exchange, enum grant_use use, struct gra
         return false;
     }
 
-    if (cluster != NULL && !json_is_boolean(cluster)) {
+    if (cluster != NULL && !yyjson_is_bool(cluster)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"cluster\" must be true or false.");
         return false;
     }
@@ -182,15 +182,15 @@ void acl_routes_remove_begin(struct exchange *exchange)
         return;
     }
 
-    const json_t *dry_run = json_object_get(exchange->json, "dry_run");
-    if (dry_run != NULL && !json_is_boolean(dry_run)) {
+    yyjson_val *dry_run = yyjson_obj_get(exchange->json, "dry_run");
+    if (dry_run != NULL && !yyjson_is_bool(dry_run)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"dry_run\" must be true or false.");
         return;
     }
 
     /* DeleteAcls has no dry run, so that is a read whose body carries the filters to respond(). */
-    if (json_is_true(dry_run)) {
+    if (yyjson_is_true(dry_run)) {
         struct grant *filters = arena_alloc(&exchange->arena, sizeof *filters);
         *filters = grant;
         exchange_call_large(exchange, REQUEST_READ, 0, filters);

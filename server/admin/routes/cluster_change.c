@@ -58,13 +58,14 @@ static void respond(struct exchange *exchange, enum raftlog_outcome outcome, con
 /* ---- The nodes ---- */
 
 /* Returns false unless [list] is a short enough array of valid ids. */
-static bool parse_ids(const json_t *list, uint64_t ids[RAFTLOG_NODES_MAX])
+static bool parse_ids(yyjson_val *list, uint64_t ids[RAFTLOG_NODES_MAX])
 {
-    if (!json_is_array(list) || json_array_size(list) > RAFTLOG_NODES_MAX) {
+    if (!yyjson_is_arr(list) || yyjson_arr_size(list) > RAFTLOG_NODES_MAX) {
         return false;
     }
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        ids[i] = (uint64_t)json_integer_value(json_array_get(list, i)); /* 0 for any other type */
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
+    for (size_t i = 0; i < yyjson_arr_size(list); i++) {
+        ids[i] = (uint64_t)yyjson_get_sint(yyjson_arr_iter_next(&items)); /* 0: no integer */
         if (ids[i] < 1 || ids[i] > INT32_MAX) {
             return false;
         }
@@ -77,10 +78,10 @@ static bool read_ids(struct exchange *exchange,
                      const uint64_t **out,
                      size_t *count)
 {
-    const json_t *list = json_object_get(exchange->json, name);
+    yyjson_val *list = yyjson_obj_get(exchange->json, name);
     uint64_t *ids = arena_alloc(&exchange->arena, RAFTLOG_NODES_MAX * sizeof *ids);
     *out = ids;
-    *count = json_array_size(list);
+    *count = yyjson_arr_size(list);
     if (list == NULL) {
         return true;
     }
@@ -96,10 +97,10 @@ static bool read_ids(struct exchange *exchange,
 void cluster_change_nodes_begin(struct exchange *exchange)
 {
     struct raftlog_change *change = arena_alloc(&exchange->arena, sizeof *change);
-    const json_t *force = json_object_get(exchange->json, "force");
+    yyjson_val *force = yyjson_obj_get(exchange->json, "force");
     *change =
-        (struct raftlog_change){.nodes_max = CONFIG_PEERS_MAX, .is_forced = json_is_true(force)};
-    if (force != NULL && !json_is_boolean(force)) {
+        (struct raftlog_change){.nodes_max = CONFIG_PEERS_MAX, .is_forced = yyjson_is_true(force)};
+    if (force != NULL && !yyjson_is_bool(force)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"force\" must be true or false.");
         return;
     }

@@ -15,7 +15,7 @@
 static bool read_start(struct exchange *exchange, enum group_start *start)
 {
     *start = GROUP_START_UNSET;
-    if (json_object_get(exchange->json, "start") == NULL) {
+    if (yyjson_obj_get(exchange->json, "start") == NULL) {
         return true;
     }
     struct span name;
@@ -35,7 +35,7 @@ static bool read_start(struct exchange *exchange, enum group_start *start)
 
 void gateway_move_begin(struct exchange *exchange)
 {
-    const json_t *dry_run = json_object_get(exchange->json, "dry_run");
+    yyjson_val *dry_run = yyjson_obj_get(exchange->json, "dry_run");
     struct span to;
     if (!body_has_only(exchange, exchange->json, "to dry_run start")) {
         return;
@@ -46,7 +46,7 @@ void gateway_move_begin(struct exchange *exchange)
 
     bool to_kafka = span_equal(to, SPAN_LITERAL("kafka"));
     bool is_to_valid = to_kafka || span_equal(to, SPAN_LITERAL("roster"));
-    bool is_dry_run_valid = dry_run == NULL || json_is_boolean(dry_run);
+    bool is_dry_run_valid = dry_run == NULL || yyjson_is_bool(dry_run);
     if (!is_to_valid || !is_dry_run_valid) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"to\" must be roster or kafka, and \"dry_run\" true or false.");
@@ -62,7 +62,7 @@ void gateway_move_begin(struct exchange *exchange)
     *request = (struct group_move_request){
         .group_id = exchange->parts[0],
         .to_kafka = to_kafka,
-        .is_dry_run = json_is_true(dry_run),
+        .is_dry_run = yyjson_is_true(dry_run),
         .start = start,
     };
     exchange_call(exchange, REQUEST_GROUP_MOVE, 0, request);

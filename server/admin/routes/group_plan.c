@@ -18,7 +18,7 @@ void group_plan_route_begin(struct exchange *exchange)
     if (!body_has_only(exchange, exchange->json, "without")) {
         return;
     }
-    if (json_object_get(exchange->json, "without") != NULL) {
+    if (yyjson_obj_get(exchange->json, "without") != NULL) {
         if (!body_text(exchange, exchange->json, "without", &request->without)) {
             return;
         }

@@ -142,13 +142,13 @@ void group_settings_begin(struct exchange *exchange)
 
     for (int32_t key = 0; key < GROUP_SETTINGS; key++) {
         const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
-        const json_t *given = json_object_get(exchange->json, info->name);
+        yyjson_val *given = yyjson_obj_get(exchange->json, info->name);
         if (given == NULL) {
             continue; /* the setting stays as it is */
         }
 
         int64_t value = -1; /* null restores the default */
-        if (!json_is_null(given)) {
+        if (!yyjson_is_null(given)) {
             if (!read_setting(exchange, info, request, &value)) {
                 return;
             }
@@ -162,7 +162,7 @@ void group_settings_begin(struct exchange *exchange)
 static void change_pauses(struct exchange *exchange, enum rule_change change)
 {
     struct group_policy_request *request = request_new(exchange, POLICY_PAUSE, change);
-    const json_t *json = exchange->json;
+    yyjson_val *json = exchange->json;
     const char *fields = "shards topics all reason force";
     const char *reason_field = "reason";
     if (change == REMOVE_RULES) {

@@ -23,7 +23,7 @@
 
 /* ---- The request ---- */
 
-static bool read_cursor(struct exchange *exchange, const json_t *json, struct span *metadata)
+static bool read_cursor(struct exchange *exchange, yyjson_val *json, struct span *metadata)
 {
     if (!body_text(exchange, json, "cursor", metadata)) {
         return false;
@@ -37,7 +37,7 @@ static bool read_cursor(struct exchange *exchange, const json_t *json, struct sp
     return true;
 }
 
-static bool read_start_time(struct exchange *exchange, const json_t *json, struct span *metadata)
+static bool read_start_time(struct exchange *exchange, yyjson_val *json, struct span *metadata)
 {
     int64_t time_ms;
     if (!body_number(exchange, json, "start_time_ms", 0, LIMIT_START_TIME_MS, NULL, &time_ms)) {
@@ -59,7 +59,7 @@ static int8_t kind_named(struct span name)
 
 /* Call after the metadata has been read. */
 static bool read_kind(struct exchange *exchange,
-                      const json_t *json,
+                      yyjson_val *json,
                       struct group_seek_request_offset *item)
 {
     item->kind = POSITION_UNSTATED;
@@ -88,7 +88,7 @@ static bool read_kind(struct exchange *exchange,
 
 /* Reads a position in the form in which it is stored, as an export or an undo has it. */
 static bool read_stored(struct exchange *exchange,
-                        const json_t *json,
+                        yyjson_val *json,
                         struct group_seek_request_offset *item)
 {
     if (!body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL, &item->offset)) {
@@ -101,7 +101,7 @@ static bool read_stored(struct exchange *exchange,
 }
 
 static bool read_position(struct exchange *exchange,
-                          const json_t *json,
+                          yyjson_val *json,
                           struct group_seek_request_offset *item)
 {
     bool has_cursor = body_has_field(json, "cursor");
@@ -127,7 +127,7 @@ static bool read_position(struct exchange *exchange,
 }
 
 static bool read_condition(struct exchange *exchange,
-                           const json_t *json,
+                           yyjson_val *json,
                            struct group_seek_request_offset *item)
 {
     item->is_conditional = body_has_field(json, "if_offset");
@@ -139,7 +139,7 @@ static bool read_condition(struct exchange *exchange,
 }
 
 static bool read_offset(struct exchange *exchange,
-                        const json_t *json,
+                        yyjson_val *json,
                         struct group_seek_request_offset *item)
 {
     if (!body_has_only(exchange, json,
@@ -189,8 +189,8 @@ static struct span random_id(struct arena *arena)
 
 static bool read_request(struct exchange *exchange, struct group_seek_request *request)
 {
-    const json_t *json = exchange->json;
-    const json_t *list = json_object_get(json, "offsets");
+    yyjson_val *json = exchange->json;
+    yyjson_val *list = yyjson_obj_get(json, "offsets");
     const int64_t unset = 0;
     int64_t timeout_ms;
     request->group_id = exchange->parts[0];
@@ -223,7 +223,7 @@ static bool read_request(struct exchange *exchange, struct group_seek_request *r
         return false;
     }
 
-    if (json_array_size(list) == 0 || json_array_size(list) > LIMIT_SEEK_SHARDS) {
+    if (yyjson_arr_size(list) == 0 || yyjson_arr_size(list) > LIMIT_SEEK_SHARDS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"offsets\" must be an array of 1 to %d offsets.",
                       LIMIT_SEEK_SHARDS);
@@ -231,11 +231,12 @@ static bool read_request(struct exchange *exchange, struct group_seek_request *r
     }
 
     request->timeout_ms = (int32_t)timeout_ms;
-    request->offsets_count = (int32_t)json_array_size(list);
+    request->offsets_count = (int32_t)yyjson_arr_size(list);
     request->offsets =
         codec_new(&exchange->arena, group_seek_request_offset_schema(), request->offsets_count);
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (int32_t i = 0; i < request->offsets_count; i++) {
-        if (!read_offset(exchange, json_array_get(list, (size_t)i), &request->offsets[i])) {
+        if (!read_offset(exchange, yyjson_arr_iter_next(&items), &request->offsets[i])) {
             return false;
         }
         request->offsets[i].discards_cursor |= discards_cursors;

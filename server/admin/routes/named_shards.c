@@ -50,14 +50,15 @@ static bool read_condition(struct exchange *exchange, struct shard_names_request
     return true;
 }
 
-static bool is_list_of_shards(const json_t *list)
+static bool is_list_of_shards(yyjson_val *list)
 {
-    if (!json_is_array(list) || json_array_size(list) > LIMIT_SHARD_NAMES) {
+    if (!yyjson_is_arr(list) || yyjson_arr_size(list) > LIMIT_SHARD_NAMES) {
         return false;
     }
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *item = json_array_get(list, i);
-        if (!json_is_string(item) && !json_is_object(item)) {
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
+    for (size_t i = 0; i < yyjson_arr_size(list); i++) {
+        yyjson_val *item = yyjson_arr_iter_next(&items);
+        if (!yyjson_is_str(item) && !yyjson_is_obj(item)) {
             return false;
         }
     }
@@ -66,7 +67,7 @@ static bool is_list_of_shards(const json_t *list)
 
 /* These four return false after sending an error response. */
 static bool read_parents(struct exchange *exchange,
-                         const json_t *json,
+                         yyjson_val *json,
                          struct shard_declaration *declaration)
 {
     declaration->is_stream = true;
@@ -75,7 +76,7 @@ static bool read_parents(struct exchange *exchange,
 }
 
 static bool read_parent_keys(struct exchange *exchange,
-                             const json_t *item,
+                             yyjson_val *item,
                              struct shard_declaration *declaration)
 {
     struct span *texts;
@@ -98,7 +99,7 @@ static bool read_parent_keys(struct exchange *exchange,
 }
 
 static bool read_declaration(struct exchange *exchange,
-                             const json_t *item,
+                             yyjson_val *item,
                              struct span *name,
                              struct shard_declaration *declaration)
 {
@@ -123,7 +124,7 @@ static bool read_declaration(struct exchange *exchange,
 
 static bool read_creations(struct exchange *exchange, struct shard_names_request *request)
 {
-    const json_t *list = json_object_get(exchange->json, "create");
+    yyjson_val *list = yyjson_obj_get(exchange->json, "create");
     if (!body_has_field(exchange->json, "create")) {
         return true;
     }
@@ -135,14 +136,15 @@ static bool read_creations(struct exchange *exchange, struct shard_names_request
         return false;
     }
 
-    size_t count = json_array_size(list);
+    size_t count = yyjson_arr_size(list);
     request->create_count = (int32_t)count;
     request->create = arena_alloc(&exchange->arena, count * sizeof *request->create);
     request->declarations = arena_alloc(&exchange->arena, count * sizeof *request->declarations);
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (size_t i = 0; i < count; i++) {
-        const json_t *item = json_array_get(list, i);
-        if (json_is_string(item)) {
-            request->create[i] = span_of(json_string_value(item), json_string_length(item));
+        yyjson_val *item = yyjson_arr_iter_next(&items);
+        if (yyjson_is_str(item)) {
+            request->create[i] = json_body_text(item);
             continue;
         }
         request->declarations_count = request->create_count;

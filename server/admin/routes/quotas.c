@@ -55,13 +55,13 @@ static bool read_entity(struct exchange *exchange, struct alter_client_quotas_re
 {
     entry->entity = arena_alloc(&exchange->arena, QUOTA_TYPES * sizeof *entry->entity);
     for (int type = 0; type < QUOTA_TYPES; type++) {
-        const json_t *name = json_object_get(exchange->json, members[type]);
+        yyjson_val *name = yyjson_obj_get(exchange->json, members[type]);
         if (name == NULL) {
             continue;
         }
         struct client_quota_part *part = &entry->entity[entry->entity_count++];
         part->entity_type = span_from_cstr(quota_entity_types[type]);
-        if (json_is_null(name)) {
+        if (yyjson_is_null(name)) {
             continue; /* the default entity of this type */
         }
         if (!body_text(exchange, exchange->json, members[type], &part->entity_name)) {
@@ -75,12 +75,12 @@ static bool read_values(struct exchange *exchange, struct alter_client_quotas_re
 {
     entry->ops = arena_alloc(&exchange->arena, QUOTA_KEYS * sizeof *entry->ops);
     for (int key = 0; key < QUOTA_KEYS; key++) {
-        const json_t *value = json_object_get(exchange->json, quota_entity_keys[key]);
-        if (json_is_number(value) || json_is_null(value)) {
+        yyjson_val *value = yyjson_obj_get(exchange->json, quota_entity_keys[key]);
+        if (yyjson_is_num(value) || yyjson_is_null(value)) {
             entry->ops[entry->ops_count++] = (struct alter_client_quotas_request_op){
                 .key = span_from_cstr(quota_entity_keys[key]),
-                .value = json_number_value(value),
-                .remove = json_is_null(value)};
+                .value = yyjson_get_num(value),
+                .remove = yyjson_is_null(value)};
         } else if (value != NULL) {
             respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                           "The field \"%s\" must be a number, or null to remove the quota.",

@@ -24,12 +24,12 @@ static const char *allowed_fields(bool is_named, bool may_retire)
 
 /* A shard that is being sealed may omit its end: -1 stands for the end that was reported before. */
 static bool read_shard(struct exchange *exchange,
-                       const json_t *json,
+                       yyjson_val *json,
                        bool seals,
                        struct shard_request_end *shard)
 {
     static const int64_t reported = -1;
-    bool is_named = json_object_get(json, "name") != NULL;
+    bool is_named = yyjson_obj_get(json, "name") != NULL;
     /* A retired shard lets its children start at once. That is for imports, not for writers. */
     bool may_retire = seals && strcmp(exchange->port->options.name, "admin") == 0;
     if (!body_has_only(exchange, json, allowed_fields(is_named, may_retire))) {
@@ -58,7 +58,7 @@ static bool read_shard(struct exchange *exchange,
 static void begin_change(struct exchange *exchange, int16_t key)
 {
     struct shard_request *request = arena_alloc(&exchange->arena, sizeof *request);
-    const json_t *list = json_object_get(exchange->json, "shards");
+    yyjson_val *list = yyjson_obj_get(exchange->json, "shards");
     bool seals = key != SHARD_REQUEST_ShardEnd; /* a split and a merge seal the parents */
     const char *fields = seals ? "shards children" : "shards";
     if (!body_has_only(exchange, exchange->json, fields)) {
@@ -69,7 +69,7 @@ static void begin_change(struct exchange *exchange, int16_t key)
         return;
     }
 
-    size_t count = json_array_size(list); /* 0 if it is not an array */
+    size_t count = yyjson_arr_size(list); /* 0 if it is not an array */
     if (count == 0 || count > ADMIN_CHANGED_SHARDS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"shards\" must be an array of 1 to %d shards.",
@@ -81,8 +81,9 @@ static void begin_change(struct exchange *exchange, int16_t key)
     request->shards_count = (int32_t)count;
     request->shards =
         arena_alloc(&exchange->arena, (size_t)request->shards_count * sizeof *request->shards);
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (int32_t i = 0; i < request->shards_count; i++) {
-        if (!read_shard(exchange, json_array_get(list, (size_t)i), seals, &request->shards[i])) {
+        if (!read_shard(exchange, yyjson_arr_iter_next(&items), seals, &request->shards[i])) {
             return;
         }
     }

@@ -19,11 +19,11 @@ enum { ITEM_STEPS = 8, REASON_BYTES = 200 };
 
 /* These three return false after sending an error response. */
 static bool read_stream_shard(struct exchange *exchange,
-                              const json_t *item,
+                              yyjson_val *item,
                               struct span *name,
                               struct shard_sync_request_parents *parents)
 {
-    if (!json_is_object(item)) {
+    if (!yyjson_is_obj(item)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "Each of \"stream_shards\" must be an object with \"name\" and \"parents\".");
         return false;
@@ -40,19 +40,20 @@ static bool read_stream_shard(struct exchange *exchange,
 
 static bool read_stream_shards(struct exchange *exchange, struct shard_sync_request *request)
 {
-    const json_t *list = json_object_get(exchange->json, "stream_shards");
-    if (!json_is_array(list)) {
+    yyjson_val *list = yyjson_obj_get(exchange->json, "stream_shards");
+    if (!yyjson_is_arr(list)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"stream_shards\" must be an array.");
         return false;
     }
-    size_t count = json_array_size(list);
+    size_t count = yyjson_arr_size(list);
     request->names = arena_alloc_raw(&exchange->arena, count * sizeof *request->names);
     request->parents = arena_alloc_raw(&exchange->arena, count * sizeof *request->parents);
     request->names_count = (int32_t)count;
     request->parents_count = (int32_t)count;
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (size_t i = 0; i < count; i++) {
-        if (!read_stream_shard(exchange, json_array_get(list, i), &request->names[i],
+        if (!read_stream_shard(exchange, yyjson_arr_iter_next(&items), &request->names[i],
                                &request->parents[i])) {
             return false;
         }

@@ -212,15 +212,15 @@ void incoming_body(struct exchange *exchange, struct span chunk)
 
 static void read_json(struct exchange *exchange, const void *response)
 {
-    json_error_t error;
+    char error[JSON_BODY_ERROR_BYTES];
     (void)response;
-    exchange->json = json_body_parse(exchange, &error);
+    exchange->json = json_body_parse(exchange, error);
     if (!exchange_charge(exchange)) {
         reject_memory_limit(exchange);
     } else if (exchange->json == NULL) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The body is not a JSON object: %s.", error.text);
-    } else if (!json_is_object(exchange->json)) {
+                      "The body is not a JSON object: %s.", error);
+    } else if (!yyjson_is_obj(exchange->json)) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                       "The body is not a JSON object.");
     }

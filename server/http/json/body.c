@@ -7,9 +7,11 @@
 #include "server/http/exchange.h"
 #include "server/http/respond.h"
 
-static bool is_absent(const json_t *value)
+bool body_reject(struct exchange *exchange, const char *name, const char *expected)
 {
-    return value == NULL || json_is_null(value);
+    respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                  "The field \"%s\" must be %s.", name, expected);
+    return false;
 }
 
 /* Whether [name] is a whole word of [names], which are separated by blanks. */
@@ -29,19 +31,17 @@ static bool is_among(const char *names, const char *name)
     return false;
 }
 
-bool body_has_only(struct exchange *exchange, const json_t *object, const char *names)
+bool body_has_only(struct exchange *exchange, yyjson_val *object, const char *names)
 {
-    const char *name;
-    json_t *value;
-    if (!json_is_object(object)) {
+    if (!yyjson_is_obj(object)) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                       "Expected a JSON object with the fields %s.", names);
         return false;
     }
 
-    /* Jansson has no iterator for a const object. */
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
+    yyjson_obj_iter members = yyjson_obj_iter_with(object);
+    while (yyjson_obj_iter_has_next(&members)) {
+        const char *name = yyjson_get_str(yyjson_obj_iter_next(&members));
         if (!is_among(names, name)) {
             respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                           "Unknown field \"%.60s\". Valid fields are: %s.", name, names);
@@ -51,65 +51,60 @@ bool body_has_only(struct exchange *exchange, const json_t *object, const char *
     return true;
 }
 
-bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out)
+bool body_text(struct exchange *exchange, yyjson_val *object, const char *name, struct span *out)
 {
-    const json_t *value = json_object_get(object, name);
-    if (!json_is_string(value)) {
-        respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The field \"%s\" must be a string.", name);
-        return false;
+    yyjson_val *value = body_field(object, name);
+    if (!yyjson_is_str(value)) {
+        return body_reject(exchange, name, "a string");
     }
-    *out = span_of(json_string_value(value), json_string_length(value));
+    *out = json_body_text(value);
     return true;
 }
 
 bool body_optional_text(struct exchange *exchange,
-                        const json_t *object,
+                        yyjson_val *object,
                         const char *name,
                         struct span *out)
 {
-    const json_t *value = json_object_get(object, name);
-    if (is_absent(value)) {
+    if (!body_has_field(object, name)) {
         return true;
     }
     return body_text(exchange, object, name, out);
 }
 
-bool body_has_field(const json_t *object, const char *name)
+bool body_has_field(yyjson_val *object, const char *name)
 {
-    const json_t *value = json_object_get(object, name);
-    return value != NULL && !json_is_null(value);
+    return body_field(object, name) != NULL;
 }
 
-bool body_flag(struct exchange *exchange, const json_t *object, const char *name, bool *out)
+bool body_flag(struct exchange *exchange, yyjson_val *object, const char *name, bool *out)
 {
-    const json_t *value = json_object_get(object, name);
-    *out = json_is_true(value);
-    if (!is_absent(value) && !json_is_boolean(value)) {
-        respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The field \"%s\" must be true or false.", name);
-        return false;
+    yyjson_val *value = body_field(object, name);
+    *out = yyjson_is_true(value);
+    if (value != NULL && !yyjson_is_bool(value)) {
+        return body_reject(exchange, name, "true or false");
     }
     return true;
 }
 
 bool body_texts(struct exchange *exchange,
-                const json_t *object,
+                yyjson_val *object,
                 const char *name,
                 int32_t max,
                 struct span **out,
                 int32_t *count)
 {
-    const json_t *list = json_object_get(object, name);
-    bool is_short_array = json_is_array(list) && json_array_size(list) <= (size_t)max;
-    bool is_good = is_absent(list) || is_short_array;
+    yyjson_val *list = body_field(object, name);
+    bool is_short_array = yyjson_is_arr(list) && yyjson_arr_size(list) <= (size_t)max;
+    bool is_good = list == NULL || is_short_array;
 
-    *count = is_good ? (int32_t)json_array_size(list) : 0;
+    *count = is_good ? (int32_t)yyjson_arr_size(list) : 0;
     *out = arena_alloc_raw(&exchange->arena, (size_t)*count * sizeof **out);
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (int32_t i = 0; is_good && i < *count; i++) {
-        const json_t *text = json_array_get(list, (size_t)i);
-        is_good = json_is_string(text);
-        (*out)[i] = span_of(json_string_value(text), json_string_length(text));
+        yyjson_val *text = yyjson_arr_iter_next(&items);
+        is_good = yyjson_is_str(text);
+        (*out)[i] = json_body_text(text);
     }
     if (!is_good) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
@@ -119,27 +114,41 @@ bool body_texts(struct exchange *exchange,
 }
 
 bool body_number(struct exchange *exchange,
-                 const json_t *object,
+                 yyjson_val *object,
                  const char *name,
                  int64_t min,
                  int64_t max,
                  const int64_t *absent,
                  int64_t *out)
 {
-    const json_t *value = json_object_get(object, name);
-    if (absent != NULL && is_absent(value)) {
+    yyjson_val *value = body_field(object, name);
+    if (absent != NULL && value == NULL) {
         *out = *absent;
         return true;
     }
 
-    int64_t number = json_integer_value(value);
+    int64_t number = yyjson_get_sint(value);
     bool is_in_range = number >= min && number <= max;
-    if (!json_is_integer(value) || !is_in_range) {
+    if (!yyjson_is_sint(value) || !is_in_range) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                       "The field \"%s\" must be an integer from %" PRId64 " to %" PRId64 ".", name,
                       min, max);
         return false;
     }
     *out = number;
+    return true;
+}
+
+bool body_optional_int32(struct exchange *exchange,
+                         yyjson_val *object,
+                         const char *name,
+                         int32_t *out)
+{
+    const int64_t absent = *out;
+    int64_t number;
+    if (!body_number(exchange, object, name, 0, INT32_MAX, &absent, &number)) {
+        return false;
+    }
+    *out = (int32_t)number;
     return true;
 }

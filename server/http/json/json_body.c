@@ -1,151 +1,269 @@
+/* yyjson cannot yield while it reads, so it does only what is fast for any input:
+ *
+ *   1. check_text() applies the limits that bound the work of the next steps.
+ *   2. yyjson checks the syntax and decodes the strings. It leaves numbers as text, since a crafted
+ *      fraction takes microseconds to round.
+ *   3. check_value() converts the numbers, and applies the other limits and the rules for keys. */
 #include "server/http/json/json_body.h"
 
+#include <errno.h>
+#include <math.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "rpc/base/decimal.h"
 #include "rpc/base/minmax.h"
+#include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 
-/* To parse so many bytes takes about as long as other steps. */
-enum { STEP_BYTES = 2 };
+enum { COPY_BYTES = 64 << 10 }; /* between two yields */
 
-/* Where the library allocates; NULL: on the heap. */
-static _Thread_local struct arena *current;
+struct body_parser {
+    struct exchange *exchange;
+    bool is_sync; /* HTTP_SYNC_JSON_VALUES applies instead of HTTP_JSON_ITEMS */
+    char *error;
+};
 
-static void *allocate(size_t size)
+/* Always returns false, for the caller to pass on. */
+__attribute__((format(printf, 2, 3))) static bool reject(const struct body_parser *parser,
+                                                         const char *format,
+                                                         ...)
 {
-    return current != NULL ? arena_alloc_raw(current, size) : malloc(size);
-}
-
-static void release(void *memory)
-{
-    if (current == NULL) {
-        free(memory);
-    }
-}
-
-__attribute__((constructor)) static void install_allocator(void)
-{
-    json_set_alloc_funcs(allocate, release);
-}
-
-static bool reject(json_error_t *error, const char *what, int max, const char *unit)
-{
-    snprintf(error->text, sizeof error->text, "%s more than %d %s", what, max, unit);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(parser->error, JSON_BODY_ERROR_BYTES, format, arguments);
+    va_end(arguments);
     return false;
 }
 
-/* The position of is_within_limits() in the structure of a text. */
+/* ---- The text ---- */
+
 struct scan {
-    int depth;
-    int commas[HTTP_JSON_DEPTH + 1]; /* of each open array or object, by depth */
-    bool is_sync;                    /* [values] is limited instead of [commas] */
-    int values;                      /* commas, arrays and objects so far */
-    size_t value_bytes;              /* of the current string or number */
+    bool is_in_string;
+    bool is_escaped;    /* the previous byte began an escape sequence */
+    int values;         /* commas, arrays and objects so far */
+    size_t value_bytes; /* of the current string or number */
 };
 
-/* Counts a byte that is not part of a string. Returns false if it exceeds a limit. */
-static bool scan_outside_string(struct scan *scan, uint8_t ch, json_error_t *error)
+static void scan_byte(struct scan *scan, uint8_t ch)
 {
-    if (ch == '[' || ch == '{' || ch == ',') {
+    if (ch == '"' && !scan->is_escaped) {
+        scan->is_in_string = !scan->is_in_string;
+    } else if (scan->is_in_string) {
+        scan->is_escaped = ch == '\\' && !scan->is_escaped;
+        scan->value_bytes++;
+    } else if (ch == '[' || ch == '{' || ch == ',') {
         scan->values++;
-    }
-    if (scan->is_sync && scan->values > HTTP_SYNC_JSON_VALUES) {
-        snprintf(error->text, sizeof error->text,
-                 "it is longer than a list of %d names or %d stream shards", LIMIT_SYNC_NAMES,
-                 LIMIT_SYNC_STREAM_SHARDS);
-        return false;
-    }
-
-    if (ch == '[' || ch == '{') {
-        if (scan->depth == HTTP_JSON_DEPTH) {
-            return reject(error, "its depth is", HTTP_JSON_DEPTH, "arrays and objects");
-        }
-        scan->depth++;
-        scan->commas[scan->depth] = 0;
-    } else if (ch == ']' || ch == '}') {
-        if (scan->depth > 0) {
-            scan->depth--;
-        }
-    } else if (ch == ',') {
-        scan->commas[scan->depth]++;
-        if (!scan->is_sync && scan->commas[scan->depth] == HTTP_JSON_ITEMS) {
-            return reject(error, "an array or an object has", HTTP_JSON_ITEMS, "items");
-        }
         scan->value_bytes = 0;
     } else if (ch == ':' || ch <= ' ') {
         scan->value_bytes = 0;
-    } else {
+    } else if (ch != ']' && ch != '}') {
         scan->value_bytes++;
     }
-    return true;
 }
 
-/* Jansson's depth limit is too high for the stack of a task, and it has no other limits. Invalid
- * JSON may pass this check, since Jansson stops at the first error. */
-static bool is_within_limits(const struct exchange *exchange, struct span text, json_error_t *error)
+/* Invalid JSON may pass this check, since yyjson stops at the first error. */
+static bool check_text(const struct body_parser *parser, struct span text)
 {
-    struct scan scan = {.is_sync = exchange->route->kind == ROUTE_SYNC};
-    bool is_in_string = false;
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t ch = text.data[i];
-        /* Two adjacent positions count, because an escape sequence can skip one of them. */
-        bool counts_step = i % YIELD_STEP_BYTES < 2;
-        yield_steps(exchange->yield, counts_step ? 1 : 0);
+    bool can_reach_limit = text.len > HTTP_SYNC_JSON_VALUES || text.len > HTTP_JSON_VALUE_BYTES;
+    if (!can_reach_limit) {
+        return true;
+    }
 
-        if (ch == '"') {
-            is_in_string = !is_in_string;
-        } else if (is_in_string && ch == '\\') {
-            i++; /* the escaped byte may be a quote */
-            scan.value_bytes += 2;
-        } else if (is_in_string) {
-            scan.value_bytes++;
-        } else if (!scan_outside_string(&scan, ch, error)) {
-            return false;
+    struct scan scan = {0};
+    for (size_t i = 0; i < text.len; i++) {
+        if (i % YIELD_STEP_BYTES == 0) {
+            yield_step(parser->exchange->yield, YIELD_STEP_BYTES);
+        }
+        scan_byte(&scan, text.data[i]);
+        if (parser->is_sync && scan.values > HTTP_SYNC_JSON_VALUES) {
+            return reject(parser, "it is longer than a list of %d names or %d stream shards",
+                          LIMIT_SYNC_NAMES, LIMIT_SYNC_STREAM_SHARDS);
         }
         if (scan.value_bytes > HTTP_JSON_VALUE_BYTES) {
-            return reject(error, "a string or a number has", HTTP_JSON_VALUE_BYTES, "bytes");
+            return reject(parser, "a string or a number has more than %d bytes",
+                          HTTP_JSON_VALUE_BYTES);
         }
     }
     return true;
 }
 
-struct input {
-    struct span rest;
-    struct exchange *exchange;
-};
+/* ---- yyjson's allocator ---- */
 
-static size_t read_more(void *to, size_t max, void *ctx)
+/* Returns NULL if the port has no memory left, which stops yyjson. */
+static void *allocate(void *ctx, size_t size)
 {
-    struct input *input = ctx;
-    size_t len = min(input->rest.len, max);
-
-    /* Other code uses Jansson while this task yields, and must not allocate in this arena. */
-    current = NULL;
-    yield_steps(input->exchange->yield, (int64_t)len / STEP_BYTES);
-    current = &input->exchange->json_arena;
-
-    /* Ending the input stops the parser. */
-    if (!exchange_charge(input->exchange)) {
-        return 0;
-    }
-    memcpy(to, input->rest.data, len);
-    input->rest = span_of(input->rest.data + len, input->rest.len - len);
-    return len;
-}
-
-json_t *json_body_parse(struct exchange *exchange, json_error_t *error)
-{
-    struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
-    if (!is_within_limits(exchange, text, error)) {
+    struct exchange *exchange = ctx;
+    /* Page faults take longer than parsing. Zeroing causes them here, where the task can yield. */
+    void *memory = arena_alloc_yielding(&exchange->json_arena, size, exchange->yield);
+    if (!exchange_charge(exchange)) {
         return NULL;
     }
-    struct input input = {text, exchange};
-    current = &exchange->json_arena;
-    json_t *json =
-        json_load_callback(read_more, &input, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, error);
-    current = NULL;
-    return json;
+    return memory;
+}
+
+static void *reallocate(void *ctx, void *old, size_t old_size, size_t size)
+{
+    struct exchange *exchange = ctx;
+    uint8_t *memory = allocate(exchange, size);
+    if (memory == NULL) {
+        return NULL;
+    }
+    size_t kept = min(old_size, size);
+    for (size_t at = 0; at < kept; at += COPY_BYTES) {
+        size_t len = min(kept - at, COPY_BYTES);
+        memcpy(memory + at, (const uint8_t *)old + at, len);
+        yield_step(exchange->yield, len);
+    }
+    return memory;
+}
+
+static void release(void *ctx, void *memory)
+{
+    (void)ctx;
+    (void)memory; /* it is freed with the arena */
+}
+
+/* ---- The values ---- */
+
+/* [value] is the text of a valid JSON number, followed by NUL. */
+static bool convert_number(const struct body_parser *parser, yyjson_val *value)
+{
+    const char *text = yyjson_get_raw(value);
+    size_t len = yyjson_get_len(value);
+    /* Nearly all numbers are offsets and epochs, and strtoll() costs twice as much. */
+    int64_t natural = decimal_parse(span_of(text, len), INT64_MAX);
+    if (natural >= 0) {
+        yyjson_set_sint(value, natural);
+        return true;
+    }
+
+    yield_steps(parser->exchange->yield, (int64_t)len);
+    bool is_integer = strpbrk(text, ".eE") == NULL;
+    bool is_in_range;
+    if (is_integer) {
+        errno = 0;
+        yyjson_set_sint(value, strtoll(text, NULL, 10));
+        is_in_range = errno == 0;
+    } else {
+        double real = strtod(text, NULL);
+        yyjson_set_real(value, real);
+        is_in_range = isfinite(real);
+    }
+    if (!is_in_range) {
+        return reject(parser, "the number %.60s is out of range", text);
+    }
+    return true;
+}
+
+/* The keys of one object, in a hash table with linear probing that is at most half full. */
+struct key_set {
+    yyjson_val **slots;
+    size_t slots_count;
+};
+
+static bool add_key(const struct body_parser *parser, struct key_set *keys, yyjson_val *key)
+{
+    struct span text = json_body_text(key);
+    const char *name = yyjson_get_str(key);
+    yield_step(parser->exchange->yield, text.len);
+    if (strlen(name) < text.len) {
+        return reject(parser, "a key has a NUL character after \"%.60s\"", name);
+    }
+
+    size_t at = key_hash(text) % keys->slots_count;
+    while (keys->slots[at] != NULL) {
+        if (span_equal(json_body_text(keys->slots[at]), text)) {
+            return reject(parser, "duplicate key \"%.60s\"", name);
+        }
+        at = (at + 1) % keys->slots_count;
+    }
+    keys->slots[at] = key;
+    return true;
+}
+
+static bool check_value(const struct body_parser *parser, yyjson_val *value, int depth);
+
+static bool check_object(const struct body_parser *parser, yyjson_val *object, int depth)
+{
+    struct exchange *exchange = parser->exchange;
+    struct key_set keys = {.slots_count = 2 * yyjson_obj_size(object)};
+    keys.slots = arena_alloc_yielding(&exchange->json_arena,
+                                      keys.slots_count * sizeof(yyjson_val *), exchange->yield);
+
+    yyjson_obj_iter members = yyjson_obj_iter_with(object);
+    while (yyjson_obj_iter_has_next(&members)) {
+        yyjson_val *key = yyjson_obj_iter_next(&members);
+        if (!add_key(parser, &keys, key)) {
+            return false;
+        }
+        if (!check_value(parser, yyjson_obj_iter_get_val(key), depth + 1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool check_array(const struct body_parser *parser, yyjson_val *array, int depth)
+{
+    yyjson_arr_iter items = yyjson_arr_iter_with(array);
+    while (yyjson_arr_iter_has_next(&items)) {
+        yield_steps(parser->exchange->yield, 1);
+        if (!check_value(parser, yyjson_arr_iter_next(&items), depth + 1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* [depth]: the number of arrays and objects around the value. */
+static bool check_value(const struct body_parser *parser, yyjson_val *value, int depth)
+{
+    if (yyjson_is_raw(value)) {
+        return convert_number(parser, value);
+    }
+    if (!yyjson_is_ctn(value)) {
+        return true;
+    }
+
+    if (depth == HTTP_JSON_DEPTH) {
+        return reject(parser, "its depth is more than %d arrays and objects", HTTP_JSON_DEPTH);
+    }
+    if (!parser->is_sync && yyjson_get_len(value) > HTTP_JSON_ITEMS) {
+        return reject(parser, "an array or an object has more than %d items", HTTP_JSON_ITEMS);
+    }
+    if (yyjson_is_arr(value)) {
+        return check_array(parser, value, depth);
+    }
+    return check_object(parser, value, depth);
+}
+
+yyjson_val *json_body_parse(struct exchange *exchange, char error[JSON_BODY_ERROR_BYTES])
+{
+    struct body_parser parser = {exchange, exchange->route->kind == ROUTE_SYNC, error};
+    struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
+    if (!check_text(&parser, text)) {
+        return NULL;
+    }
+
+    /* Without YYJSON_READ_INSITU, yyjson does not write to its input. */
+    char *input = (char *)(uintptr_t)text.data;
+    yyjson_alc allocator = {allocate, reallocate, release, exchange};
+    yyjson_read_err failure;
+    yyjson_doc *document =
+        yyjson_read_opts(input, text.len, YYJSON_READ_NUMBER_AS_RAW, &allocator, &failure);
+    yield_step(exchange->yield, text.len);
+    if (document == NULL) {
+        reject(&parser, "%s, after %zu bytes", failure.msg, failure.pos);
+        return NULL;
+    }
+
+    yyjson_val *root = yyjson_doc_get_root(document);
+    if (!check_value(&parser, root, 0)) {
+        return NULL;
+    }
+    return root;
 }

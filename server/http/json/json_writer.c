@@ -1,6 +1,6 @@
 #include "server/http/json/json_writer.h"
 
-#include <jansson.h>
+#include <math.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -164,12 +164,14 @@ void json_writer_set_optional(struct buf *out, const char *name, int64_t number)
 void json_writer_set_real(struct buf *out, const char *name, double number)
 {
     char text[32];
-    json_t *real = json_real(number);
-    size_t len = json_dumpb(real, text, sizeof text, JSON_ENCODE_ANY);
-    ensure(len > 0 && len <= sizeof text);
-    json_decref(real);
+    ensure(isfinite(number));
+    int len = snprintf(text, sizeof text, "%.17g", number);
     json_writer_name(out, span_from_cstr(name));
-    buf_append(out, text, len);
+    buf_append(out, text, (size_t)len);
+    /* Many parsers choose a number's type by its form. */
+    if (strpbrk(text, ".e") == NULL) {
+        buf_append(out, ".0", 2);
+    }
 }
 
 void json_writer_set_time(struct buf *out, const char *name, int64_t wall_ms)

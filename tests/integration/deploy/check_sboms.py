@@ -23,6 +23,7 @@ PROGRAMS = {
     "roster-*-linux-*.tar.gz": [ROSTERD, ROSTERCTL],
     "roster-*-image-*.tar": [ROSTERD, ROSTERCTL],
 }
+STATIC_SYMBOLS = {"raft": "raft_init", "llhttp": "llhttp_init", "yyjson": "yyjson_read_opts"}
 
 
 def unpack(file, tree):
@@ -48,9 +49,9 @@ def related(document, relationship):
 def check_static_libraries(document, programs):
     symbols = subprocess.check_output(["nm", "--defined-only", *programs], text=True).split()
     static = related(document, "STATIC_LINK")
-    for library in ("raft", "llhttp"):
+    for library, symbol in STATIC_SYMBOLS.items():
         is_listed = any(library in name for name in static)
-        assert is_listed == (f"{library}_init" in symbols), (library, list(static))
+        assert is_listed == (symbol in symbols), (library, list(static))
     assert all(package["versionInfo"] for package in static.values())
 
 
