@@ -29,8 +29,9 @@ def install(options):
 
 
 def login_of(client):
-    # Kafka 4 rejects the SCRAM of Debian's librdkafka.
-    mechanism = "PLAIN" if client.name == "confluent-kafka-1.7" else "SCRAM-SHA-256"
+    # Kafka 4 rejects the SCRAM of Debian's librdkafka, and chdb is built without it.
+    lacks_scram = client.name in ("confluent-kafka-1.7", "clickhouse")
+    mechanism = "PLAIN" if lacks_scram else "SCRAM-SHA-256"
     user = logins.MECHANISMS[mechanism]
     password, ca = f"{user}-secret", KEYS["nodes"].ca
     properties = {"set.security.protocol": "SASL_SSL", "set.sasl.mechanism": mechanism}
