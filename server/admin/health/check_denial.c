@@ -16,10 +16,7 @@ void check_denial(struct check *check)
     /* report.c adds the name and the grant, since only some users may see them. */
     check->findings[FINDING_KAFKA_DENIED].count = 1;
 
-    /* That finding would advise creating a topic that probably exists. */
-    struct finding *missing = &check->findings[FINDING_MISSING_TOPIC];
-    bool has_same_name = span_equal(span_from_cstr(missing->detail), buf_span(&denial->name));
-    if (denial->kind == DENIAL_READ_TOPIC && has_same_name) {
-        missing->count = 0;
-    }
+    /* That finding would advise creating a topic that probably exists. Only one denial is kept, so
+     * any other unknown topic may be denied too. */
+    check->findings[FINDING_MISSING_TOPIC].count = 0;
 }

@@ -232,6 +232,11 @@ static const struct denial *find_denial(const struct exchange *exchange, const s
     if (is_topic && !authz_may_describe(exchange, ACL_TOPIC, buf_span(&denial->name))) {
         return NULL;
     }
+    /* Roster has no ACLs for transactional ids. */
+    bool is_transactional_id = denial->kind == DENIAL_WRITE_TRANSACTIONAL_ID;
+    if (is_transactional_id && !authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return NULL;
+    }
     return denial;
 }
 

@@ -72,7 +72,7 @@ static void log_denial(struct sync_task *task)
     struct log_sentence grant;
     log_limited(&hints->rate, LOG_LEVEL_WARN,
                 "kafka_denied group=%s why=%s hint=\"%s\" command=\"%s\"", log_text(&name, group),
-                task->denied, GRANT_ADVICE, log_sentence(&grant, task->grant));
+                task->denied, GRANT_ADVICE, log_command(&grant, task->grant));
 }
 
 void denial_report(struct sync_task *task, enum denial_kind kind, struct span name)

@@ -112,6 +112,7 @@ static enum move_result import_final_offsets(struct sync_task *task)
     if (starts != MOVE_OK) {
         return starts;
     }
+    move_recovery_dismiss(task);
     return import_offsets(task);
 }
 
@@ -574,7 +575,7 @@ static void warn_if_cancelling(struct sync_task *task, struct move_options optio
         return;
     }
     sync_task_add_caveat(task, GROUP_MOVE_CANCELS);
-    move_recovery_add_caveat(task);
+    move_recovery_add_caveat(task, options.is_dry_run);
     if (!options.is_dry_run) {
         move_recovery_log(task);
     }

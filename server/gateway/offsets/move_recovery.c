@@ -10,9 +10,10 @@
 #define STEPS                                                                                  \
     "To recover skipped records, stop all members, reset the group to the move's starts, and " \
     "start them again. What they have read in these partitions from the starts on is then "    \
-    "read twice."
-#define SAVE_STARTS \
-    "First save the offsets of move_starts in the leader's log as starts.csv, one per line."
+    "read twice. With auto.offset.reset=earliest, nothing is skipped, so do not reset."
+#define SAVE_STARTS                                                                           \
+    "First save the offsets of move_starts in the leader's log as starts.csv, one per line. " \
+    "Take only those that follow this group's last move_cancelled."
 
 static bool stays_in_kafka(const struct sync_task *task)
 {
@@ -86,20 +87,31 @@ void move_recovery_prepare(struct sync_task *task)
     }
 }
 
-void move_recovery_add_caveat(struct sync_task *task)
+void move_recovery_add_caveat(struct sync_task *task, bool is_dry_run)
 {
     move_recovery_prepare(task);
-    if (task->recovery_steps != NULL) {
-        const char *note = sync_task_format(task, "%s.", task->note);
-        sync_task_add_caveat(task, sync_task_with_commands(task, note));
+    if (task->recovery_steps == NULL) {
+        return;
     }
+    const char *caveat = sync_task_format(task, "%s.", task->note);
+    /* After a dry run the move goes on, and the reset would only rewind the group. */
+    if (!is_dry_run) {
+        caveat = sync_task_with_commands(task, caveat);
+    }
+    sync_task_add_caveat(task, caveat);
+}
+
+void move_recovery_dismiss(struct sync_task *task)
+{
+    task->note = NULL;
+    task->recovery_steps = NULL;
 }
 
 void move_recovery_log(struct sync_task *task)
 {
     /* A task that has lost leadership restores no route. The next leader continues the move. */
     struct reader starts = move_starts_entries(task);
-    if (task->is_cancelled || reader_left(&starts) == 0) {
+    if (task->is_cancelled || task->recovery_steps == NULL) {
         return;
     }
     struct log_text name;
@@ -107,7 +119,7 @@ void move_recovery_log(struct sync_task *task)
     const char *group = log_text(&name, task->group_sync->name);
     log_event(LOG_LEVEL_WARN, "move_cancelled group=%s hint=\"%s %s\" command=\"%s\"", group,
               steps_of(task), SAVE_STARTS,
-              log_sentence(&command, span_from_cstr(reset_command(task))));
+              log_command(&command, span_from_cstr(reset_command(task))));
     while (reader_left(&starts) > 0) {
         const char *offsets = take_offsets(task, &starts);
         log_event(LOG_LEVEL_WARN, "move_starts group=%s offsets=\"%s\"", group, offsets);

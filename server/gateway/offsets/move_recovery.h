@@ -15,10 +15,12 @@
 void move_recovery_warn_of_risk(struct sync_task *task);
 /* Makes the task's later warnings end with the steps, since any rejection now cancels the move. */
 void move_recovery_prepare(struct sync_task *task);
-/* Adds the steps to task->caveat, for an operator who cancels the move. */
-void move_recovery_add_caveat(struct sync_task *task);
-/* Logs the steps and all starts. There is no rate limit, since no request may be waiting, and
- * nothing else remains of the starts. */
+/* Prepares the steps and adds them to task->caveat, for an operator who cancels the move. */
+void move_recovery_add_caveat(struct sync_task *task, bool is_dry_run);
+/* Drops the steps. Call it once the starts are committed, after which nothing can be skipped. */
+void move_recovery_dismiss(struct sync_task *task);
+/* Logs the prepared steps and all starts. There is no rate limit, since no request may be waiting,
+ * and nothing else remains of the starts. */
 void move_recovery_log(struct sync_task *task);
 
 #endif

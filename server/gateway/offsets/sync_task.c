@@ -134,17 +134,19 @@ const char *sync_task_with_commands(struct sync_task *task, const char *sentence
 {
     bool has_grant = task->grant.len > 0;
     bool has_recovery = task->recovery_steps != NULL;
+    int grant_len = (int)task->grant.len;
+    const char *grant = (const char *)task->grant.data;
     const char *text = sentences;
-    if (has_recovery) {
-        text = sync_task_format(task, "%s %s", text, task->recovery_steps);
+    if (has_grant && has_recovery) {
+        /* They stay apart, since an operator who runs the grant may not want the reset. */
+        text = sync_task_format(task, "%s %s The grant is `%.*s`.", text, GRANT_ADVICE, grant_len,
+                                grant);
+    } else if (has_grant) {
+        text = sync_task_format(task, "%s %s Run: %.*s", text, GRANT_ADVICE, grant_len, grant);
     }
-    if (has_grant) {
-        text = sync_task_format(task, "%s %s Run: %.*s", text, GRANT_ADVICE, (int)task->grant.len,
-                                (const char *)task->grant.data);
-    }
     if (has_recovery) {
-        const char *separator = has_grant ? "; " : " Run: ";
-        text = sync_task_format(task, "%s%s%s", text, separator, task->recovery_command);
+        text = sync_task_format(task, "%s %s Run: %s", text, task->recovery_steps,
+                                task->recovery_command);
     }
     return text;
 }

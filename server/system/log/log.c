@@ -315,3 +315,10 @@ const char *log_sentence(struct log_sentence *sentence, struct span from)
 {
     return escape(sentence->bytes, sizeof sentence->bytes, LOG_SENTENCE_BYTES_MAX, from, ' ');
 }
+
+const char *log_command(struct log_sentence *sentence, struct span command)
+{
+    const char *logged = log_sentence(sentence, command);
+    bool is_intact = span_equal(span_from_cstr(logged), command);
+    return is_intact ? logged : "";
+}

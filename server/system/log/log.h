@@ -85,5 +85,8 @@ struct log_sentence {
     char bytes[LOG_SENTENCE_BYTES_MAX * 4 + sizeof "..."];
 };
 const char *log_sentence(struct log_sentence *sentence, struct span from);
+/* The same for a shell command. It is empty if it would be escaped or cut: that breaks its quoting,
+ * so a name that a client has chosen could run as code when the command is pasted. */
+const char *log_command(struct log_sentence *sentence, struct span command);
 
 #endif

@@ -48,7 +48,9 @@ class BeforeTheTimeout(Cancelled):
     @both_directions
     def test_the_opposite_move(self, side, to):
         self.begin(to, self.run_classic(side, 0, 1, 2), start="latest")
-        self.move(side, dry_run=True)
+        preview = self.ctl("gateway", "move", self.group, "--to", side)
+        self.assertIn("auto.offset.reset", preview)
+        self.assertNotIn("starts.csv", preview)
         self.assertEqual(self.logged_starts(), set())
         self.assert_printed(self.execute(side, self.group), side, STARTS)
         self.assert_logged(side, STARTS)
@@ -81,11 +83,12 @@ class BeforeTheTimeout(Cancelled):
 
         def is_rejected():
             member.heartbeat()
-            return commands in self.step("roster", start="latest").json["message"]
+            message = self.step("roster", start="latest").json["message"]
+            return all(command in message for command in commands)
 
         denied = commit_error(TOPIC_DENIED, name="t", topic_id=self.kafka.topics["t"].id)
         self.kafka.hooks.update(DescribeGroups=describe_released, OffsetCommit=lambda _: denied)
-        commands = f"Run: {grant('topic', 't')}; {self.command('kafka', STARTS)}"
+        commands = f"`{grant('topic', 't')}`", f"Run: {self.command('kafka', STARTS)}"
         wait(is_rejected, self.cluster.tails)
         self.assert_logged("kafka", STARTS)
 

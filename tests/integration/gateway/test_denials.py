@@ -150,6 +150,13 @@ class MovesToRoster(Denials):
         self.assert_rejected("roster", "unknown-topic")
         self.assertNotIn("kafka-acls.sh", self.ctl("gateway", "move", self.group, "--to", "roster"))
 
+    def test_a_grant_is_not_logged_with_broken_quotes(self):
+        topic = b"a';id;'"
+        self.kafka.denied = {topic.decode()}
+        self.move("roster")
+        self.run_in_roster(0, topic=topic)
+        self.cluster.wait_logged(1, f"kafka_denied group={self.group} ", 'command=""')
+
     def test_a_topic_that_kafka_does_not_name(self):
         response = {"groups": [{"error_code": TOPIC_DENIED}]}
         self.kafka.hooks["ConsumerGroupDescribe"] = lambda _: response
