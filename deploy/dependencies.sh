@@ -18,7 +18,8 @@ else
     build_libraries+=(libllhttp-dev)
     raft_source=$(deploy/source raft)
 fi
-# On other systems, CMake gets yyjson's source from deploy/source.
 if is_debian 13; then
     build_libraries+=(libyyjson-dev)
+else
+    deploy/source yyjson >/dev/null # CMake would too, but then a failure is harder to explain
 fi

@@ -23,6 +23,9 @@ enum {
      * lookup of a key, or the conversion of a number, cannot yield. */
     HTTP_JSON_ITEMS = 16000,
     HTTP_JSON_VALUE_BYTES = 256 << 10,
+    /* Escapes and non-ASCII characters in one body. yyjson cannot yield, and each takes it as long
+     * as dozens of other bytes. No body of up to 1 MiB has more. */
+    HTTP_JSON_SLOW_CHARACTERS = 512 << 10,
     /* The body of a sync, whatever the port's request.max.bytes. It holds the longest listing of a
      * stream, even if all its names have the maximum length (status 413). */
     HTTP_SYNC_BODY_BYTES = 16 << 20,

@@ -88,7 +88,7 @@ def worker_operations(cluster):
     offsets = itertools.count(1_000_000)
 
     def heartbeat(**fields):
-        body = json.dumps(member.body(wait_ms=0, **fields), separators=",:").encode()
+        body = json.dumps(member.body(wait_ms=0, **fields), separators=(",", ":")).encode()
         headers = {"Host": "localhost", "Content-Type": "application/json"}
         lines = [f"PUT {member.path} HTTP/1.1", f"Content-Length: {len(body)}"]
         lines += [f"{name}: {value}" for name, value in headers.items()]

@@ -5,6 +5,7 @@ import functools
 import http.client
 import json
 import pathlib
+import random
 import resource
 import socket
 import time
@@ -385,6 +386,15 @@ def _(e, measured):
         sync(e, topic, names=names[:1])
         sync(e, topic, names=names)
     delete_topics(e, [[topic]])
+
+
+@attack("workers", "PUT /v1/topics/{topic}/shards, 15 MB with the most escapes", is_sliced=True)
+def _(e, measured):
+    """The JSON parser cannot yield, and is slowest if it cannot predict the next character."""
+    text = "".join("a" * random.randrange(56) + random.choice("\n\té") for _ in range(8000))
+    body = {"unknown": [text] * e.part(64)}
+    with measured():
+        ask(e, "PUT", f"/v1/topics/{e.new_name()}/shards", body, (400,))
 
 
 def reopen_root(parents_of, e, measured):

@@ -1,4 +1,4 @@
-/* yyjson cannot yield while it reads, so it does only what is fast for any input:
+/* yyjson cannot yield while it reads, so its part of the work is kept short:
  *
  *   1. check_text() applies the limits that bound the work of the next steps.
  *   2. yyjson checks the syntax and decodes the strings. It leaves numbers as text, since a crafted
@@ -19,7 +19,10 @@
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 
-enum { COPY_BYTES = 64 << 10 }; /* between two yields */
+enum {
+    PAGE_BYTES = 4096,
+    UTF8_LEAD_MIN = 0xc0, /* of the first byte of a non-ASCII character */
+};
 
 struct body_parser {
     struct exchange *exchange;
@@ -43,8 +46,9 @@ __attribute__((format(printf, 2, 3))) static bool reject(const struct body_parse
 
 struct scan {
     bool is_in_string;
-    bool is_escaped;    /* the previous byte began an escape sequence */
-    int values;         /* commas, arrays and objects so far */
+    bool is_escaped; /* the previous byte began an escape sequence */
+    int values;      /* commas, arrays and objects so far */
+    int slow_characters;
     size_t value_bytes; /* of the current string or number */
 };
 
@@ -55,6 +59,9 @@ static void scan_byte(struct scan *scan, uint8_t ch)
     } else if (scan->is_in_string) {
         scan->is_escaped = ch == '\\' && !scan->is_escaped;
         scan->value_bytes++;
+        if (scan->is_escaped || ch >= UTF8_LEAD_MIN) {
+            scan->slow_characters++;
+        }
     } else if (ch == '[' || ch == '{' || ch == ',') {
         scan->values++;
         scan->value_bytes = 0;
@@ -68,8 +75,11 @@ static void scan_byte(struct scan *scan, uint8_t ch)
 /* Invalid JSON may pass this check, since yyjson stops at the first error. */
 static bool check_text(const struct body_parser *parser, struct span text)
 {
-    bool can_reach_limit = text.len > HTTP_SYNC_JSON_VALUES || text.len > HTTP_JSON_VALUE_BYTES;
-    if (!can_reach_limit) {
+    /* All that is counted takes at least a byte, so a short text is within the lowest limit. */
+    _Static_assert(HTTP_SYNC_JSON_VALUES <= HTTP_JSON_VALUE_BYTES &&
+                       HTTP_SYNC_JSON_VALUES <= HTTP_JSON_SLOW_CHARACTERS,
+                   "the lowest limit");
+    if (text.len <= HTTP_SYNC_JSON_VALUES) {
         return true;
     }
 
@@ -82,6 +92,10 @@ static bool check_text(const struct body_parser *parser, struct span text)
         if (parser->is_sync && scan.values > HTTP_SYNC_JSON_VALUES) {
             return reject(parser, "it is longer than a list of %d names or %d stream shards",
                           LIMIT_SYNC_NAMES, LIMIT_SYNC_STREAM_SHARDS);
+        }
+        if (scan.slow_characters > HTTP_JSON_SLOW_CHARACTERS) {
+            return reject(parser, "it has more than %d escapes and non-ASCII characters",
+                          HTTP_JSON_SLOW_CHARACTERS);
         }
         if (scan.value_bytes > HTTP_JSON_VALUE_BYTES) {
             return reject(parser, "a string or a number has more than %d bytes",
@@ -97,10 +111,15 @@ static bool check_text(const struct body_parser *parser, struct span text)
 static void *allocate(void *ctx, size_t size)
 {
     struct exchange *exchange = ctx;
-    /* Page faults take longer than parsing. Zeroing causes them here, where the task can yield. */
-    void *memory = arena_alloc_yielding(&exchange->json_arena, size, exchange->yield);
+    yield_step(exchange->yield, size); /* first, so that a queued task holds no memory */
+    uint8_t *memory = arena_alloc_raw(&exchange->json_arena, size);
     if (!exchange_charge(exchange)) {
         return NULL;
+    }
+    /* Page faults take longer than parsing, so cause them here, where the task can yield. */
+    for (size_t at = PAGE_BYTES; at < size; at += PAGE_BYTES) {
+        memory[at] = 0;
+        yield_step(exchange->yield, PAGE_BYTES);
     }
     return memory;
 }
@@ -113,8 +132,8 @@ static void *reallocate(void *ctx, void *old, size_t old_size, size_t size)
         return NULL;
     }
     size_t kept = min(old_size, size);
-    for (size_t at = 0; at < kept; at += COPY_BYTES) {
-        size_t len = min(kept - at, COPY_BYTES);
+    for (size_t at = 0; at < kept; at += PAGE_BYTES) {
+        size_t len = min(kept - at, PAGE_BYTES);
         memcpy(memory + at, (const uint8_t *)old + at, len);
         yield_step(exchange->yield, len);
     }
@@ -255,12 +274,13 @@ yyjson_val *json_body_parse(struct exchange *exchange, char error[JSON_BODY_ERRO
     yyjson_read_err failure;
     yyjson_doc *document =
         yyjson_read_opts(input, text.len, YYJSON_READ_NUMBER_AS_RAW, &allocator, &failure);
-    yield_step(exchange->yield, text.len);
     if (document == NULL) {
+        /* No yield may follow, or the caller might no longer see that memory was the cause. */
         reject(&parser, "%s, after %zu bytes", failure.msg, failure.pos);
         return NULL;
     }
 
+    yield_step(exchange->yield, text.len);
     yyjson_val *root = yyjson_doc_get_root(document);
     if (!check_value(&parser, root, 0)) {
         return NULL;

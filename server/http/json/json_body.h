@@ -18,8 +18,9 @@ struct exchange;
 enum { JSON_BODY_ERROR_BYTES = 200 };
 
 /* The exchange owns the result, which is read-only. Returns NULL and fills [error] if the body is
- * invalid or exceeds an HTTP_JSON_* limit. Values can take eighty times the memory of their text,
- * so parsing stops when exchange_charge() fails. Check that before using the result. May yield. */
+ * invalid or exceeds an HTTP_JSON_* limit. Values can take dozens of times the memory of their
+ * text, so parsing stops when exchange_charge() fails. Check that before using the result. May
+ * yield. */
 yyjson_val *json_body_parse(struct exchange *exchange, char error[JSON_BODY_ERROR_BYTES]);
 
 /* The bytes of a string or a key, which may include NUL. Null for any other value, and for NULL. */

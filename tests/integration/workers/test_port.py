@@ -71,6 +71,13 @@ class Port(worker_api.Case):
         self.assert_rejected(put(body, Host="site.example:9095"), 421, "http.allowed.hosts")
         self.assertNotIn("workers_request", base.log_text(self.cluster, 1))
 
+    def test_escapes_and_non_ascii_characters(self):
+        self.begin(settings={"workers.request.max.bytes": 2 * MIB})
+        texts = ["é\\" * 512] * 512
+        for last, phrase in ("", 'Unknown field "x"'), ("€", "524288 escapes"):
+            body = json.dumps({"x": [*texts, last]}, ensure_ascii=False).encode()
+            self.assert_rejected(http_api.send(self.port, "PUT", MEMBER, body), 400, phrase)
+
     def test_connections(self):
         self.begin(settings={"workers.max.connections": 80})
         held = [self.watch() for _ in range(40)]
@@ -158,6 +165,14 @@ class Port(worker_api.Case):
         self.assertIn(b" 429 ", self.connect(UPLOAD % 50_000 + b" " * 50_000).recv(100))
         body = json.dumps(one.body(wait_ms=0)).encode().ljust(50_000)
         self.assertEqual(worker_api.call(self.cluster, "PUT", one.path, body).status, 200)
+
+    def test_parsed_values_count_as_memory(self):
+        self.begin(settings={"workers.queued.max.bytes": MIB})
+        self.connect(UPLOAD % MIB + b" " * 500_000)
+        self.wait(lambda: self.queued() >= MIB // 2, 5, "the body does not count")
+        sparse, dense = b"[0]".ljust(3000), b"[" + b"0," * 1498 + b"10]"
+        for body, status in (sparse, b" 400 "), (dense, b" 429 "):
+            self.assertIn(status, self.connect(UPLOAD % len(body) + body).recv(100))
 
     def test_the_parser_stops_when_memory_is_used_up(self):
         self.begin(settings={"workers.queued.max.bytes": 8 * MIB})
