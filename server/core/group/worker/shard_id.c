@@ -44,14 +44,7 @@ const struct assigned_range *shard_id_held(struct shard_id id,
         return NULL;
     }
 
-    /* A worker holds a revoked shard until it releases it. */
-    struct assigned_lists lists = consumer_lists(member);
-    struct assigned_ranges owned = lists.of[ASSIGNED_OWNED];
-    struct assigned_ranges revoking = lists.of[ASSIGNED_REVOKING];
-    const struct assigned_range *range = assigned_ranges_find(revoking, id.topic->id, id.partition);
-    if (range == NULL) {
-        range = assigned_ranges_find(owned, id.topic->id, id.partition);
-    }
+    const struct assigned_range *range = consumer_held_range(member, id.topic->id, id.partition);
     if (range == NULL || range->owner_epoch != (uint64_t)owner_epoch) {
         return NULL;
     }

@@ -17,10 +17,10 @@ static void store(struct state *state,
 {
     const struct group *group = slot->committed;
     int32_t partition = ranges_bounded(reported->partition);
-    if (consumer_owner(group, reported->topic, partition) != member) {
+    const struct assigned_range *range = consumer_held_range(member, reported->topic, partition);
+    if (range == NULL) {
         return;
     }
-    const struct assigned_range *range = consumer_assigned_range(group, reported->topic, partition);
     const struct offset_row *row = offsets_find(&group->offsets, reported->topic, partition);
     if (range->owner_epoch != reported->owner_epoch) {
         return;

@@ -150,6 +150,13 @@ const struct assigned_range *consumer_assigned_range(const struct group *group,
     if (member == NULL) {
         return NULL;
     }
+    return consumer_held_range(member, topic, partition);
+}
+
+const struct assigned_range *consumer_held_range(const struct member *member,
+                                                 uint64_t topic,
+                                                 int32_t partition)
+{
     struct assigned_ranges owned = consumer_owned(member);
     struct assigned_ranges revoking = consumer_revoking(member);
     const struct assigned_range *range = assigned_ranges_find(owned, topic, partition);

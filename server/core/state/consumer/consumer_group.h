@@ -192,6 +192,11 @@ const struct member *consumer_owner(const struct group *group, uint64_t topic, i
 const struct assigned_range *consumer_assigned_range(const struct group *group,
                                                      uint64_t topic,
                                                      int32_t partition);
+/* The same if [member] owns the partition or has yet to release it, and otherwise NULL. Its cost
+ * does not depend on the size of the group. */
+const struct assigned_range *consumer_held_range(const struct member *member,
+                                                 uint64_t topic,
+                                                 int32_t partition);
 
 /* NULL: no member has this regular expression. */
 const struct consumer_pattern *consumer_pattern(const struct group *group, struct span regex);
