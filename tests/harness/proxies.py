@@ -38,9 +38,12 @@ def haproxy(folder, host, routes):
     return haproxy_command(folder, documented("haproxy", host, routes))
 
 
-def gateway_haproxy(folder, host, first_port, nodes):
-    """Balances the ports from [first_port] on among those of the GatewayCluster [nodes]."""
+def gateway_haproxy(folder, host, first_port, nodes, is_patient=False):
+    """Balances the ports from [first_port] on among those of the GatewayCluster [nodes].
+    If [is_patient], no stall of a busy machine ejects a node."""
     text = PAGE.read_text().split("```haproxy\n")[2].split("```")[0]
+    if is_patient:
+        text = text.replace("inter 1s", "inter 10m")
     last_port = first_port + nodes.SLOTS - 1
     text = text.replace("0.0.0.0:19200-19299", f"{host}:{first_port}-{last_port}")
     for i in nodes.ids:

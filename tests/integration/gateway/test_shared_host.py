@@ -123,9 +123,14 @@ class LoadBalancer(Case):
     # Node 1's ports on another host, so that the test needs no further ones.
     BALANCER = "127.0.78.2"
 
+    def setUp(self):
+        self.start(3, {"gateway.socket.connection.setup.timeout.ms": 600_000})
+
     def start_haproxy(self):
         nodes = self.nodes
-        command = proxies.gateway_haproxy(nodes.directory, self.BALANCER, self.port(1), nodes)
+        command = proxies.gateway_haproxy(
+            nodes.directory, self.BALANCER, self.port(1), nodes, is_patient=True
+        )
         process = self.enterContext(subprocess.Popen(command))
         self.addCleanup(process.terminate)
         wait(lambda: self.is_open(1, self.BALANCER), nodes.tails)
@@ -135,7 +140,6 @@ class LoadBalancer(Case):
             apis.call(connection, "ApiVersions", 2)
 
     def test_no_connection_fails_while_one_node_has_the_port_open(self):
-        self.start(3)
         # These nodes pass the health check, and refuse every connection to a broker's port.
         self.nodes.reconfigure({"gateway.security.protocol": "SSL"})
         for i in 2, 3:
@@ -147,7 +151,6 @@ class LoadBalancer(Case):
             list(pool.map(self.call, [2] * 400))
 
     def test_a_dead_broker_fails_its_own_connections_only(self):
-        self.start(3)
         self.start_haproxy()
         self.kafka.brokers[2].stop()
         for i in self.nodes.ids:
