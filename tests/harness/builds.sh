@@ -37,6 +37,7 @@ install_for() { # PRESET OPTION...
     local names
     names=$(test_names "$@")
     [[ $names != *workers.forwarding* ]] || deploy/need nginx haproxy
+    [[ $names != *gateway.shared_host* ]] || deploy/need haproxy
     [[ $names != *docs.operations* ]] || deploy/need haproxy curl jq openssl
     [[ $names != *admin.command_line* ]] || deploy/need zsh fish
 }
