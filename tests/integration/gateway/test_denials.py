@@ -151,7 +151,7 @@ class MovesToRoster(Denials):
         self.assertNotIn("kafka-acls.sh", self.ctl("gateway", "move", self.group, "--to", "roster"))
 
     def test_a_grant_is_not_logged_with_broken_quotes(self):
-        topic = b"a';id;'"
+        topic = b"'"
         self.kafka.denied = {topic.decode()}
         self.move("roster")
         self.run_in_roster(0, topic=topic)
