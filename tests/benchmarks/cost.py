@@ -2,7 +2,7 @@
 
     /usr/bin/python3 -m tests.benchmarks.cost [ROSTERD]    default: the one that deploy/build makes
 
-A Kafka client and a worker send them to a cluster of one node, one request at a time. The node
+A Kafka client and workers send them to a cluster of one node, one request at a time. The node
 runs under callgrind, which counts its instructions, then with an allocator that counts its
 allocations. Its own log says how many batches and bytes it gave to the replicated log. cost.json
 has what each may cost. A start counts the instructions for each offset that it loads from the log,
@@ -35,12 +35,13 @@ MALLOC_COUNT = BUILD / "shipped/tests/benchmarks/libmalloc_count.so"
 
 PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24700"))
 WORKERS_PORT = PORT + 20
+WORKERS = 128  # so that none reaches LIMIT_IDLE_HEARTBEATS, beyond which the node would delay it
 WORKER_SHARDS = 10
 TIMES = 2000
 SNAPSHOT_BYTES = 660_000  # of log, which the commits of measure_start() reach near their end
 # The functions that load the state, in whichever thread. None of them calls another.
 STARTING = ("fsm_unpack_ahead", "fsm_read_ahead", "load_ahead", "raft_start")
-IDLE_S = 3  # for which the instructions of a node without requests are counted
+IDLE_S = 5  # for which a node without requests is measured; it includes one health check
 MARGIN, SPARE = 1.03, 0.1
 MAX_WAIT_S = 300  # for a node under callgrind, on a machine that has others to serve
 SETTINGS = {
@@ -49,6 +50,9 @@ SETTINGS = {
     "group.min.session.timeout.ms": 60_000,
     "group.initial.rebalance.delay.ms": 0,
     "group.max.session.timeout.ms": 1_800_000,
+    "group.max.rebalances.per.minute": 0,
+    "health.max.shards": 0,
+    "workers.request.timeout.ms": 3_600_000,
 }
 
 
@@ -80,37 +84,50 @@ def kafka_operations(cluster):
     return {"heartbeat": heartbeat, "commit": commit}
 
 
+def send_heartbeat(connection, worker, **fields):
+    body = json.dumps(worker.body(wait_ms=0, **fields), separators=(",", ":"))
+    head = f"PUT {worker.path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+    # One write, since the number of the node's reads would otherwise depend on timing.
+    connection.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+    response = http.client.HTTPResponse(connection)
+    response.begin()
+    content = json.load(response)
+    assert response.status == 200 and "refused" not in content, content
+    worker.take(content)
+
+
+def join_workers(cluster, connection):
+    """Each has a topic of its own, so that the assignment is the same in every run."""
+    workers = []
+    for number in range(WORKERS):
+        topic = f"jobs{number:03}"
+        cluster.create_topic(topic, WORKER_SHARDS, MAX_WAIT_S)
+        workers.append(worker_api.Member(cluster, topics=[topic], session_ms=1_800_000))
+        send_heartbeat(connection, workers[-1])
+    for worker in workers:
+        while len(worker.shards) < WORKER_SHARDS:
+            send_heartbeat(connection, worker)
+    return workers
+
+
 def worker_operations(cluster):
-    """The same for a worker that has its shards, on one connection."""
-    cluster.create_topic("tenants", WORKER_SHARDS, MAX_WAIT_S)
-    member = worker_api.Member(cluster, "workers", topics=["tenants"], session_ms=1_800_000)
+    """Like kafka_operations(), for the workers of one group in turn."""
     connection = socket.create_connection(("127.0.0.1", cluster.workers_ports[1]), MAX_WAIT_S)
+    workers = itertools.cycle(join_workers(cluster, connection))
     offsets = itertools.count(1_000_000)
 
-    def heartbeat(**fields):
-        body = json.dumps(member.body(wait_ms=0, **fields), separators=(",", ":")).encode()
-        headers = {"Host": "localhost", "Content-Type": "application/json"}
-        lines = [f"PUT {member.path} HTTP/1.1", f"Content-Length: {len(body)}"]
-        lines += [f"{name}: {value}" for name, value in headers.items()]
-        # One write, since the number of the node's reads would otherwise depend on timing.
-        connection.sendall("\r\n".join([*lines, "", ""]).encode() + body)
-        response = http.client.HTTPResponse(connection)
-        response.begin()
-        content = json.load(response)
-        assert response.status == 200 and "refused" not in content, content
-        member.take(content)
+    def idle():
+        send_heartbeat(connection, next(workers))
 
     def save():
-        offset = next(offsets)
+        worker, offset = next(workers), next(offsets)
         positions = {
             name: {"owner_epoch": shard["owner_epoch"], "offset": offset}
-            for name, shard in member.shards.items()
+            for name, shard in worker.shards.items()
         }
-        heartbeat(offsets=positions)
+        send_heartbeat(connection, worker, offsets=positions)
 
-    while len(member.shards) < WORKER_SHARDS:
-        heartbeat()
-    return {"worker's idle heartbeat": heartbeat, "worker's heartbeat that saves ten shards": save}
+    return {"worker's idle heartbeat": idle, "worker's heartbeat that saves ten shards": save}
 
 
 class Instructions:
