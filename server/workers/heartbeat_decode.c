@@ -5,7 +5,6 @@
 #include "rpc/kafka/errors.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/limits.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 #include "server/system/clock.h"
@@ -73,7 +72,7 @@ static bool copy_texts(struct exchange *exchange,
                        struct span **texts,
                        int32_t *count)
 {
-    if (!body_texts(exchange, json, name, HTTP_JSON_ITEMS, texts, count)) {
+    if (!body_texts(exchange, json, name, INT32_MAX, texts, count)) {
         return false;
     }
     for (int32_t i = 0; i < *count; i++) {

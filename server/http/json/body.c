@@ -106,7 +106,9 @@ bool body_texts(struct exchange *exchange,
         is_good = yyjson_is_str(text);
         (*out)[i] = json_body_text(text);
     }
-    if (!is_good) {
+    if (!is_good && max == INT32_MAX) {
+        body_reject(exchange, name, "an array of strings");
+    } else if (!is_good) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                       "The field \"%s\" must be an array of at most %d strings.", name, max);
     }

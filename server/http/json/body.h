@@ -39,7 +39,8 @@ bool body_optional_text(struct exchange *exchange,
 /* A boolean, which is false if the member is missing or null. */
 bool body_flag(struct exchange *exchange, yyjson_val *object, const char *name, bool *out);
 
-/* A list of strings, which borrow from the exchange. It is empty if the member is missing. */
+/* A list of strings, which borrow from the exchange. It is empty if the member is missing.
+ * [max] is INT32_MAX if the coordinator checks the length. */
 bool body_texts(struct exchange *exchange,
                 yyjson_val *object,
                 const char *name,

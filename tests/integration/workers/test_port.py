@@ -176,7 +176,7 @@ class Port(worker_api.Case):
 
     def test_the_parser_stops_when_memory_is_used_up(self):
         self.begin(settings={"workers.queued.max.bytes": 8 * MIB})
-        body = b"[" + (b"[" + b"{}," * 9999 + b"{}],") * 17  # its values take more than 30 MiB
+        body = b"[" + (b"[" + b"{}," * 9999 + b"{}],") * 17  # its values take about 7 MiB
         clients = [self.connect(UPLOAD % (len(body) + 1) + body) for _ in range(4)]
         self.wait(lambda: self.queued() >= 4 * len(body), 5, "the bodies do not count")
         self.cluster.kill(1, signal.SIGSTOP)
