@@ -325,7 +325,9 @@ static void add_line(json_t *lines, const char *line)
 static json_t *not_tested(const struct ctl *ctl)
 {
     json_t *lines = json_array();
-    add_line(lines, "the clients' logins and permissions, and their route to the nodes");
+    add_line(lines,
+             "the clients' logins and permissions, and their route to the nodes, such as a load "
+             "balancer");
     if (!is_name(ctl->gateway_check.group)) {
         add_line(lines, "ACLs on particular groups: add --group");
     }

@@ -110,6 +110,15 @@ const struct denial *denial_find(const struct offset_sync *sync, struct span gro
     return &group_sync->denial;
 }
 
+void denial_add_caveat(struct sync_task *task)
+{
+    if (denial_find(task->sync, task->group_sync->name) != NULL) {
+        sync_task_add_caveat(task,
+                             "Kafka has just denied the gateway's user a permission, so the move "
+                             "may be rejected. rosterctl doctor prints the grant.");
+    }
+}
+
 /* ---- Topics that Roster does not know ---- */
 
 static void add_suspect(struct buf *suspects, struct span topic)

@@ -39,6 +39,8 @@ const char *denial_user(const struct config *config);
 void denial_report(struct sync_task *task, enum denial_kind kind, struct span name);
 /* NULL: the group has no recent denial. Valid until the next loop iteration. */
 const struct denial *denial_find(const struct offset_sync *sync, struct span group);
+/* Adds the group's recent denial to task->caveat. A dry run writes nothing, and so meets none. */
+void denial_add_caveat(struct sync_task *task);
 
 /* Makes the group's next round ask Kafka about a subscribed topic that Roster does not know. Where
  * Roster assigns, no member gets its partitions, so no request of theirs would reveal a denial. */

@@ -717,6 +717,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
     }
     if (options.is_dry_run) {
         move_recovery_warn_of_risk(task);
+        denial_add_caveat(task);
         return MOVE_OK;
     }
 
@@ -747,6 +748,7 @@ enum move_result move_out(struct sync_task *task, struct move_options options)
         warn_if_cancelling(task, options);
     }
     if (options.is_dry_run) {
+        denial_add_caveat(task);
         return check_move_out(task);
     }
     return hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);

@@ -117,6 +117,7 @@ class Offsets(Denials):
         self.deny("OffsetCommit", commit_error(TOPIC_DENIED, name="t", topic_id=topic_id))
         self.client().commit(6)
         self.assert_reported("topic", "t")
+        self.assertIn("may be rejected", self.ctl("gateway", "move", self.group, "--to", "kafka"))
         self.assert_move_prints("kafka", grant("topic", "t"))
 
     def test_a_group(self):
