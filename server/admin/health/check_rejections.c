@@ -84,7 +84,9 @@ static void check_instance_conflicts(struct check *check)
 
     /* After a crash, the next process is rejected until the old session has expired. */
     bool has_lasted = rejection->last_ms - rejection->first_ms >= 2 * check->brief_ms;
-    if (has_lasted && rejection->count > HARMLESS_CONFLICTS) {
+    /* A deploy and its rollback may each fence every member once, all behind one address. */
+    uint64_t harmless_count = HARMLESS_CONFLICTS + 2 * (uint64_t)group->members_count;
+    if (has_lasted && rejection->count > harmless_count) {
         struct finding *finding = &check->findings[FINDING_REJECTED];
         finding->count = 1;
         finding->remedy = REMEDY_REUSED_NAME;
