@@ -1,5 +1,6 @@
 /* The parts of the admin port that need no node: paths, parameters and texts. */
 #include <criterion/criterion.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
