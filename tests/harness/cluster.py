@@ -126,10 +126,11 @@ class Cluster:
         text = "".join(f"{name}={value}\n" for name, value in lines.items())
         self.config(i).write_text(text)
 
-    def reconfigure(self, settings):
-        """Changes settings of all nodes, from their next start on."""
+    def reconfigure(self, settings, nodes=None):
+        """Changes settings of [nodes], or of all nodes, from their next start on. Leave out a node
+        that has just been spawned, since it may be reading its file."""
         self.settings.update(settings)
-        for i in self.ids:
+        for i in nodes or self.ids:
             self._configure(i)
 
     def tails(self):

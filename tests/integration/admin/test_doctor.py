@@ -57,7 +57,7 @@ class Case(worker_api.Case):
 
     def restart_with(self, node, settings):
         self.cluster.kill(node)
-        self.cluster.reconfigure(settings)
+        self.cluster.reconfigure(settings, [node])
         self.cluster.spawn(node)
 
 
