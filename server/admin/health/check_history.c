@@ -421,7 +421,6 @@ void check_history(struct check *check)
     attribute_crashes(check);
     check_last_departure(check);
 
-    check->late_commits_ms = check_rejections_late_commits_ms(check);
     struct dropouts dropouts = find_dropouts(check);
     if (are_frequent(check, &dropouts)) {
         report_dropouts(check, &dropouts);

@@ -460,6 +460,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_ejected(&check);
         check_confined(&check);
         check_drains(&check);
+        check.late_commits_ms = check_rejections_late_commits_ms(&check);
         check_history(&check);
         check_rejections(&check);
         check_rebalancing(&check);
