@@ -406,6 +406,22 @@ static bool is_console_consumer(const struct group *group)
     return span_equal(start, prefix) && group->offsets.count == 0;
 }
 
+/* Runs after the members and shards. A step may refine the findings of those before it. */
+static void draw_conclusions(struct check *check)
+{
+    check_group(check);
+    check_numbers(check);
+    check_lists(check);
+    check_ejected(check);
+    check_confined(check);
+    check_drains(check);
+    check->late_commits_ms = check_rejections_late_commits_ms(check);
+    check_history(check);
+    check_rejections(check);
+    check_rebalancing(check);
+    check_restarts(check);
+}
+
 static void run_check(struct health *health, const struct group_slot *slot, struct yield *yield)
 {
     int64_t now_ms = driver_now_ms(&health->server->driver);
@@ -454,17 +470,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_departure(&check);
         check_shards(&check);
         record_history(&check, seeks);
-        check_group(&check);
-        check_numbers(&check);
-        check_lists(&check);
-        check_ejected(&check);
-        check_confined(&check);
-        check_drains(&check);
-        check.late_commits_ms = check_rejections_late_commits_ms(&check);
-        check_history(&check);
-        check_rejections(&check);
-        check_rebalancing(&check);
-        check_restarts(&check);
+        draw_conclusions(&check);
     }
     check_foreign_changes(&check);
     check_denial(&check);
