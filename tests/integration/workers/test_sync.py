@@ -69,6 +69,8 @@ class Unlisted(Case):
 
         owner = worker_api.call(self.cluster, "GET", "/v1/groups/g/owners/bots/b").json
         self.assertTrue(owner["missing"])
+        # A group's lag is that of its last health check, which may predate the ends.
+        self.wait(lambda: self.get("/v1/groups/g")["lag"] is not None, 10, "no lag is known")
         self.until(step=member.send_heartbeat)
         page = self.get("/v1/groups/g/shards")
         rows = [(row["shard"], row["status"], row["lag"]) for row in page["shards"]]
