@@ -29,6 +29,23 @@ pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.42)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson>=2.14)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.88)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1>=0.2.5)
+
+# For all code in the programs, including the libraries that are compiled from source.
+#
+# No object may be marked as fit for a shadow stack (SHSTK on amd64, GCS on arm64). The coroutines
+# switch stacks with longjmp(), which a shadow stack would take for an attack.
+set(hardening_options -fstack-protector-strong)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    # From gcc 14 on, values of this option add up. "none" discards a distribution's "full".
+    list(APPEND hardening_options -fcf-protection=none -fcf-protection=branch)
+elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    list(APPEND hardening_options -mbranch-protection=pac-ret+bti) # "standard" includes GCS
+endif()
+include(CheckCCompilerFlag)
+check_c_compiler_flag("-Werror -fstack-clash-protection" HAS_STACK_CLASH_PROTECTION)
+if(HAS_STACK_CLASH_PROTECTION) # not in clang before 18 on arm64
+    list(APPEND hardening_options -fstack-clash-protection)
+endif()
 include(raftlog/libraft.cmake)
 
 add_library(roster_options INTERFACE)
@@ -39,8 +56,7 @@ target_include_directories(roster_options INTERFACE
 target_compile_options(roster_options INTERFACE
     -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wundef -Wstrict-prototypes
     -Wmissing-prototypes -Wold-style-definition -Wwrite-strings -Wformat=2 -Wvla
-    -Wimplicit-fallthrough -fno-strict-aliasing -fno-omit-frame-pointer
-    -fstack-protector-strong)
+    -Wimplicit-fallthrough -fno-strict-aliasing -fno-omit-frame-pointer ${hardening_options})
 if(ROSTER_WERROR)
     target_compile_options(roster_options INTERFACE -Werror)
 endif()

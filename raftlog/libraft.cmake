@@ -17,7 +17,7 @@ if(ROSTER_RAFT_SOURCE)
     target_compile_definitions(raft_library PRIVATE _GNU_SOURCE NDEBUG LZ4_AVAILABLE LZ4_ENABLED
         HAVE_LINUX_AIO_ABI_H)
     target_compile_options(raft_library PRIVATE -O2 -fno-lto -fno-strict-aliasing
-        -fstack-protector-strong -fstack-clash-protection -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+        ${hardening_options} -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
     target_link_libraries(raft_library PUBLIC PkgConfig::UV PkgConfig::LZ4)
 else()
     pkg_check_modules(RAFT raft=0.15.0)
