@@ -412,48 +412,76 @@ void batch_close(struct consumer_batch *batch)
     batch->cause = CAUSE_NONE;
 }
 
-/* Creates or renews the session of a member that has joined, and ends that of a replaced one. */
-static void session_put(struct coordinator *c,
-                        struct group_runtime *runtime,
-                        const struct batch_claim *claim)
+/* Ends the session of a static member whose instance id a joining member has claimed. */
+static void end_replaced_session(struct coordinator *c,
+                                 const struct group *group,
+                                 struct member_session *session)
+{
+    bool is_still_member = group_find_member(group, session_id(session)) != NULL;
+    if (is_still_member) {
+        return; /* the join had no effect */
+    }
+    session->is_replaced = true;
+    long_poll_wake(c, session);
+    session_free(c, session);
+}
+
+/* A client that joins again under its member id keeps its session, but may be a new member in the
+ * state: a new incarnation. What the leader knows of the previous one must not apply to it. */
+static void bind_to_incarnation(struct coordinator *c,
+                                struct member_session *session,
+                                const struct member *member)
+{
+    /* The previous incarnation was to be removed because it had not revoked its partitions. The
+     * client gave them up in time by joining again, and only the record was late. */
+    bool is_new_incarnation = session->member != member->id;
+    if (is_new_incarnation && session->removal == CAUSE_REJOIN) {
+        session_cancel_removal(session);
+    }
+    session->member = member->id;
+
+    /* A join that arrived before now may be a duplicate, and must not create another one. */
+    session->consumer->progress.created = c->next_sequence;
+
+    /* It has been sent no assignment, so it has acknowledged none, and owes no SyncGroup. */
+    session->consumer->progress.acknowledged = 0;
+    session->consumer->uncertain_epoch = 0;
+    session->has_synced = true;
+}
+
+/* The state has the members, and only the leader has their sessions. Once a join is applied, this
+ * gives its member a session with running timeouts. */
+static void start_joined_session(struct coordinator *c,
+                                 struct group_runtime *runtime,
+                                 const struct batch_claim *claim)
 {
     const struct member *member = group_find_member(runtime->slot->committed, id_of(claim));
-    struct member_session *old = claim->replaced;
-    if (old != NULL && group_find_member(runtime->slot->committed, session_id(old)) == NULL) {
-        old->is_replaced = true;
-        long_poll_wake(c, old);
-        session_free(c, old);
-    }
     if (member == NULL) {
         return; /* the join had no effect */
     }
 
     struct member_session *session = session_of(runtime, member);
-    bool is_new = session == NULL;
-    if (is_new) {
+    bool is_first_join = session == NULL;
+    if (is_first_join) {
         session = session_add(runtime, member->member_id, SESSION_MEMBER);
         rebalance_limiter_record_join(c, session, member->client_host);
     }
-    if (session->member != member->id && session->removal == CAUSE_REJOIN) {
-        session_cancel_removal(session); /* the rejoin revoked in time; only its record was late */
-    }
-
-    c->runtime.named += member->consumer->subscription->topics_count; /* scan budget */
     member_principal_set(c, session, claim->principal);
-    session->member = member->id;
-    session->consumer->progress.created = c->next_sequence;
+    bind_to_incarnation(c, session, member);
 
-    /* These describe the previous incarnation. The new one has acknowledged nothing. */
-    session->consumer->progress.acknowledged = 0;
-    session->consumer->uncertain_epoch = 0;
-    session->has_synced = true;
+    /* A long subscription was costly to apply, which leaves less for this input's scans. */
+    c->runtime.named += member->consumer->subscription->topics_count;
+
     consumer_session_arm(c, session, member);
     if (!consumer_is_worker(member)) {
-        consumer_session_extend(c, session, member); /* its request still waits for a target */
+        /* A Kafka client sends no heartbeat while its join waits for a target. */
+        consumer_session_extend(c, session, member);
     }
 
-    /* A returning static member is kept even if its join is abandoned. */
-    session->consumer->awaits_first_response = is_new && claim->replaced == NULL;
+    /* If the client disconnects before the response, a new member is removed at once. A returning
+     * static member is kept, with the partitions that it has taken over. This comes last, because
+     * starting the session timeout clears it. */
+    session->consumer->awaits_first_response = is_first_join && claim->replaced == NULL;
 }
 
 /* Call once a record of the session's member is applied. */
@@ -514,7 +542,10 @@ static void on_applied(struct coordinator *c,
     }
 
     for (const struct batch_claim *claim = cg->batch.claims; claim != NULL; claim = claim->next) {
-        session_put(c, runtime, claim);
+        if (claim->replaced != NULL) {
+            end_replaced_session(c, runtime->slot->committed, claim->replaced);
+        }
+        start_joined_session(c, runtime, claim);
     }
     consumer_runtime_count_epoch(c, runtime, cg->batch.cause);
     batch_close(&cg->batch);

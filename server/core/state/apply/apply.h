@@ -103,11 +103,16 @@ void apply_put_start(struct state *state,
                      const struct record_topic_offsets *offsets);
 /* Replaces the group's seek with the valid [from], without its deleted shards. */
 void apply_store_seek(struct state *state, struct group_slot *slot, const struct seek_state *from);
-/* Call before the group's offset changes to [offset] (-1: removed) and its mark to [is_finished].
- * Fires state_events.shards_changed if that may change what is assignable. If the group may need
- * the shard again, it bumps the shard's version, which cancels a retirement in flight: R5
- * (conditional decisions). Returns whether a sealed shard is reopened; apply_revoke_grants() must
- * follow then. */
+/* Applies what a group's new offset means for a shard that can end: R21 (lineage). Call it before
+ * storing [offset] (-1: removed) and [is_finished], because it compares them with the stored ones.
+ *
+ * Take a shard that was split at offset 100. A commit from 80 to 90 changes nothing. At 100 the
+ * group has consumed the shard, and its children become assignable, so state_events.shards_changed
+ * fires. A seek back to 50 reopens the shard. The event fires again, and a retirement that is in
+ * flight is cancelled: R5 (conditional decisions).
+ *
+ * Returns whether a sealed shard is reopened. Its children must then stop, for which the caller
+ * calls apply_revoke_grants(). The topic may have been copied, so look it up again. */
 bool apply_shard_offset_change(struct state *state,
                                struct group_slot *slot,
                                uint64_t topic_id,

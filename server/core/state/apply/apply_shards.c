@@ -215,6 +215,21 @@ void apply_shards_retired(struct apply *apply, const void *body)
     }
 }
 
+/* ---- A group's offset in a shard ---- */
+
+/* The leader may have found the shard consumed by all groups, and proposed to retire it.
+ * apply_shards_retired() skips a shard whose version has changed since. */
+static void cancel_retirement(struct state *state, const struct topic *topic, int32_t partition)
+{
+    if (topic->lineage == NULL) {
+        return; /* no shard of this topic can be retired */
+    }
+    struct shard shard = *lineage_shard(topic, partition);
+    shard.version = state->totals.index;
+    struct topic *edited = state_edit_topic(state, topic);
+    shard_edit_set(state, edited, partition, shard);
+}
+
 bool apply_shard_offset_change(struct state *state,
                                struct group_slot *slot,
                                uint64_t topic_id,
@@ -227,36 +242,38 @@ bool apply_shard_offset_change(struct state *state,
         return false;
     }
     const struct group *group = slot->committed;
-    const struct offset_row *before = offsets_find(&group->offsets, topic_id, partition);
-    struct shard shard = *lineage_shard(topic, partition);
+    const struct offset_row *old_row = offsets_find(&group->offsets, topic_id, partition);
+    const struct shard shard = *lineage_shard(topic, partition);
+    bool was_finished = offset_row_is_finished(old_row);
+
+    /* The usual case: the shard goes on, so no offset completes it. Only a finish does. */
     bool is_sealed = shard.state == SHARD_SEALED;
-    bool changes_mark = offset_row_is_finished(before) != is_finished;
     bool may_retire = is_sealed || shard.is_unlisted;
-    if (!may_retire && !changes_mark) {
+    if (!may_retire && was_finished == is_finished) {
         return false;
     }
 
-    /* A group without marks compares its target with the topics only if they have changed. */
-    bool clears_mark = changes_mark && !is_finished;
-    if (clears_mark && group_ext(group)->finished_count == 1) {
+    /* For a group without finished shards, topic_changes.c looks for new work only if the topics'
+     * version has changed. It would miss that the last finished shard needs an owner again. */
+    bool undoes_finish = was_finished && !is_finished;
+    if (undoes_finish && group_ext(group)->finished_count == 1) {
         state_touch_topics(state);
     }
 
-    bool was_past = lineage_is_consumed(group, topic, partition);
-    bool is_past = is_finished || lineage_is_at_end(&shard, offset);
-    /* Adding or removing an offset always counts, since it changes whether the group holds the
-     * shard. */
-    bool is_moved = before != NULL && offset >= 0;
-    if (is_moved && was_past == is_past) {
+    /* An offset that moves, but stays on the same side of the shard's end, changes nothing. A first
+     * or a removed offset does, since it decides whether the group holds the shard. */
+    bool was_consumed = lineage_is_consumed(group, topic, partition);
+    bool is_consumed = is_finished || lineage_is_at_end(&shard, offset);
+    bool adds_or_removes_offset = old_row == NULL || offset < 0;
+    if (was_consumed == is_consumed && !adds_or_removes_offset) {
         return false;
     }
 
-    /* The group may need the shard again. A new version cancels a retirement in flight. */
-    if (!is_past && topic->lineage != NULL) {
-        shard.version = state->totals.index;
-        struct topic *edited = state_edit_topic(state, topic);
-        shard_edit_set(state, edited, partition, shard);
+    if (!is_consumed) {
+        cancel_retirement(state, topic, partition);
     }
     shards_changed(state, slot);
-    return is_sealed && was_past && !is_past;
+
+    bool is_reopened = was_consumed && !is_consumed;
+    return is_sealed && is_reopened;
 }
