@@ -67,7 +67,8 @@ add_library(server_base STATIC
     system/tasks/coroutine.c
     system/tasks/fair_queue.c
     system/tasks/lazy_free.c
-    system/tasks/scheduler.c)
+    system/tasks/scheduler.c
+    system/tasks/stack_pool.c)
 target_link_libraries(server_base PUBLIC threads core raftlog)
 
 # A library of its own, so that rosterctl and its fuzzer need no node.

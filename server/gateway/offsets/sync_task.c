@@ -45,6 +45,7 @@ static void on_alarm(void *ctx)
 void sync_tasks_init(struct offset_sync *sync)
 {
     LIST_INIT(&sync->tasks.all);
+    stack_pool_init(&sync->tasks.stacks, STACK_BYTES);
     deadlines_init(&sync->tasks.deadlines);
     alarm_init(&sync->tasks.alarm, sync->server->driver.loop, on_alarm, sync);
 }
@@ -77,7 +78,7 @@ static void step(void *ctx, struct deadline *deadline)
     principal_release(task->req.principal);
     arena_close(&task->arena);
     arena_close(&task->call_arena);
-    free(task->stack);
+    stack_pool_release(&sync->tasks.stacks, task->stack);
     free(task);
 }
 
@@ -90,6 +91,7 @@ void sync_tasks_close(struct offset_sync *sync)
         step(sync, &task->wake);
         ensure(LIST_FIRST(&sync->tasks.all) != task);
     }
+    stack_pool_close(&sync->tasks.stacks);
     deadlines_close(&sync->tasks.deadlines);
 }
 
@@ -107,10 +109,10 @@ struct sync_task *sync_task_new(struct offset_sync *sync,
     *task = (struct sync_task){.sync = sync, .group_sync = group_sync, .run = run};
     task->req.client_id = SPAN_LITERAL("gateway");
     task->req.client_host = SPAN_EMPTY;
-    task->stack = memory_alloc(STACK_BYTES);
+    task->stack = stack_pool_acquire(&sync->tasks.stacks);
     arena_init(&task->arena, SIZE_MAX);
     arena_init(&task->call_arena, SIZE_MAX);
-    coroutine_init(&task->coroutine, begin, task, task->stack, STACK_BYTES);
+    coroutine_init(&task->coroutine, begin, task, task->stack.base, STACK_BYTES);
     deadline_init(&task->wake, step);
     LIST_INSERT_HEAD(&sync->tasks.all, task, link);
     sync_tasks_schedule(sync, &task->wake, 0);

@@ -12,6 +12,7 @@
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/gateway/client/kafka_request.h"
 #include "server/system/tasks/coroutine.h"
+#include "server/system/tasks/stack_pool.h"
 
 struct offset_sync;
 struct group_sync;
@@ -40,7 +41,7 @@ struct sync_task {
     LIST_ENTRY(sync_task) link;
     struct deadline wake;
     struct coroutine coroutine;
-    void *stack;
+    struct task_stack stack;
     struct arena call_arena;
     bool is_waiting; /* for the coordinator or for Kafka */
     const void *response;
@@ -50,6 +51,7 @@ struct sync_tasks {
     LIST_HEAD(, sync_task) all;
     struct deadlines deadlines; /* their context is the offset_sync */
     struct alarm alarm;
+    struct stack_pool stacks;
     bool is_running;
 };
 

@@ -24,7 +24,7 @@ struct scheduler_task {
     int64_t used_us;
     const struct task_kind *kind;
     void *data;
-    void *stack; /* NULL: not started */
+    struct task_stack stack; /* its base is NULL until the task starts */
     struct coroutine coroutine;
 };
 
@@ -42,25 +42,15 @@ static void work(void *arg)
     task->kind->work(task->data, &task->yield);
 }
 
-static void *take_stack(struct scheduler *scheduler)
-{
-    void *stack = scheduler->spare_stack;
-    if (stack == NULL) {
-        return memory_alloc(STACK_BYTES);
-    }
-    scheduler->spare_stack = NULL;
-    return stack;
-}
-
 /* Returns whether there is more to do. */
 static bool run_slice(struct scheduler *scheduler, struct scheduler_task *task)
 {
     if (task->is_cancelled) {
         return false;
     }
-    if (task->stack == NULL) {
-        task->stack = take_stack(scheduler);
-        coroutine_init(&task->coroutine, work, task, task->stack, STACK_BYTES);
+    if (task->stack.base == NULL) {
+        task->stack = stack_pool_acquire(&scheduler->stacks);
+        coroutine_init(&task->coroutine, work, task, task->stack.base, STACK_BYTES);
     }
     task->yield.pause_at = task->yield.steps + SCHEDULER_SLICE_STEPS;
     return coroutine_resume(&task->coroutine);
@@ -76,10 +66,8 @@ static void end(struct scheduler *scheduler, struct scheduler_task *task)
 {
     scheduler->queues[task->queue].running = NULL;
     scheduler->count--;
-    if (scheduler->spare_stack == NULL) {
-        scheduler->spare_stack = task->stack;
-    } else {
-        free(task->stack);
+    if (task->stack.base != NULL) {
+        stack_pool_release(&scheduler->stacks, task->stack);
     }
     task->kind->done(task->data, task->coroutine.is_over);
     free(task);
@@ -134,6 +122,7 @@ void scheduler_init(struct scheduler *scheduler, uv_loop_t *loop, int64_t (*mono
     *scheduler = (struct scheduler){.monotonic_us = monotonic_us};
     fair_queue_init(&scheduler->queues[QUEUE_SHORT].waiting);
     fair_queue_init(&scheduler->queues[QUEUE_LONG].waiting);
+    stack_pool_init(&scheduler->stacks, STACK_BYTES);
     ensure(uv_idle_init(loop, &scheduler->idle) == 0);
 }
 
@@ -145,7 +134,7 @@ void scheduler_close(struct scheduler *scheduler)
     }
     fair_queue_close(&scheduler->queues[QUEUE_SHORT].waiting);
     fair_queue_close(&scheduler->queues[QUEUE_LONG].waiting);
-    free(scheduler->spare_stack);
+    stack_pool_close(&scheduler->stacks);
     uv_close((uv_handle_t *)&scheduler->idle, NULL);
 }
 

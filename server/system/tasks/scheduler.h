@@ -13,6 +13,7 @@
 #include "rpc/base/network.h"
 #include "rpc/base/yield.h"
 #include "server/system/tasks/fair_queue.h"
+#include "server/system/tasks/stack_pool.h"
 
 enum {
     SCHEDULER_SLICE_STEPS = 512, /* between two yields */
@@ -39,11 +40,11 @@ struct scheduler {
     struct scheduler_queue queues[2]; /* short tasks, long tasks */
     int last_queue;                   /* the one that got the last slice */
     size_t count;
+    struct stack_pool stacks;
     int64_t (*monotonic_us)(void);
-    uv_idle_t idle;    /* keeps the loop from blocking while there are tasks */
-    void *spare_stack; /* cached for the next task, or NULL */
-    int64_t began_us;  /* start of the current slice, minus the task's earlier run time */
-    uint64_t pauses;   /* total yields */
+    uv_idle_t idle;   /* keeps the loop from blocking while there are tasks */
+    int64_t began_us; /* start of the current slice, minus the task's earlier run time */
+    uint64_t pauses;  /* total yields */
 };
 
 void scheduler_init(struct scheduler *scheduler, uv_loop_t *loop, int64_t (*monotonic_us)(void));

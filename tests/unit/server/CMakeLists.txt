@@ -22,6 +22,7 @@ add_executable(test_server
     net/test_listener.c
     system/test_log_json.c
     system/test_rejections.c
+    system/test_stack_pool.c
     system/test_warnings.c
     driver/test_pattern.c
     driver/test_pattern_limits.c

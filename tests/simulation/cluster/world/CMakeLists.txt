@@ -41,7 +41,7 @@ target_link_libraries(sim PRIVATE roster_options
 # Functions that a node must not get from the real machine (heap.c, system.c, files.c,
 # stream.c, pool.c), and functions whose calls an oracle sees (coordinator_tap.c).
 set(SIM_WRAPPED
-        malloc calloc realloc aligned_alloc strdup free
+        malloc calloc realloc aligned_alloc strdup free mmap mprotect munmap
         _exit abort pthread_sigmask clock_gettime gettimeofday getrandom rand srand getrlimit setrlimit gethostname
         signal getenv poll __poll_chk
         open __open_2 openat __openat_2 close read __read_chk write pwrite fsync ftruncate mkdir rename

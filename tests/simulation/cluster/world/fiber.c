@@ -8,6 +8,10 @@
 #include "server/system/tasks/coroutine.h"
 #include "tests/simulation/cluster/world/heap.h"
 
+void *__real_mmap(void *address, size_t size, int protection, int flags, int fd, off_t offset);
+int __real_mprotect(void *memory, size_t size, int protection);
+int __real_munmap(void *memory, size_t size);
+
 /* The guard is a multiple of every page size of amd64 and arm64. */
 enum { STACK_BYTES = HAS_ASAN ? 1024 * 1024 : 256 * 1024, GUARD_BYTES = 64 * 1024 };
 
@@ -33,10 +37,10 @@ static struct stack *take_stack(void)
         return stack;
     }
     stack = heap_world_calloc(sizeof *stack);
-    char *memory = mmap(NULL, STACK_BYTES + GUARD_BYTES, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
+    char *memory = __real_mmap(NULL, STACK_BYTES + GUARD_BYTES, PROT_READ | PROT_WRITE,
+                               MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
     ensure(memory != MAP_FAILED);
-    ensure(mprotect(memory, GUARD_BYTES, PROT_NONE) == 0);
+    ensure(__real_mprotect(memory, GUARD_BYTES, PROT_NONE) == 0);
     stack->base = memory + GUARD_BYTES;
     return stack;
 }
@@ -63,7 +67,7 @@ void fiber_close_all(void)
     while (kept != NULL) {
         struct stack *stack = kept;
         kept = stack->next;
-        munmap(stack->base - GUARD_BYTES, STACK_BYTES + GUARD_BYTES);
+        __real_munmap(stack->base - GUARD_BYTES, STACK_BYTES + GUARD_BYTES);
         heap_world_free(stack);
     }
 }

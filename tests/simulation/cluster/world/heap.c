@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "rpc/base/ensure.h"
 
@@ -19,6 +20,9 @@ void *__wrap_realloc(void *memory, size_t size);
 void *__wrap_aligned_alloc(size_t alignment, size_t size);
 char *__wrap_strdup(const char *text);
 void __wrap_free(void *memory);
+void *__wrap_mmap(void *address, size_t size, int protection, int flags, int fd, off_t offset);
+int __wrap_mprotect(void *memory, size_t size, int protection);
+int __wrap_munmap(void *memory, size_t size);
 
 /* Stands before each block. Its size is a multiple of 16, so that the block is aligned. */
 struct heap_block {
@@ -156,6 +160,31 @@ void __wrap_free(void *memory)
         unlink_block(block);
         __real_free(block->base);
     }
+}
+
+/* A node maps only the stacks of its tasks. They are ordinary blocks here, without a guard, so that
+ * they end with the node. */
+void *__wrap_mmap(void *address, size_t size, int protection, int flags, int fd, off_t offset)
+{
+    (void)protection;
+    (void)flags;
+    ensure(address == NULL && fd == -1 && offset == 0);
+    void *memory = __wrap_calloc(1, size);
+    return memory == NULL ? MAP_FAILED : memory;
+}
+
+int __wrap_mprotect(void *memory, size_t size, int protection)
+{
+    (void)protection;
+    ensure(size <= block_of(memory)->size);
+    return 0;
+}
+
+int __wrap_munmap(void *memory, size_t size)
+{
+    ensure(size == block_of(memory)->size);
+    __wrap_free(memory);
+    return 0;
 }
 
 void heap_end(struct heap *heap)
