@@ -5,6 +5,7 @@ package roster
 import (
 	"fmt"
 	"path"
+	"reflect"
 	"runtime/debug"
 	"runtime/pprof"
 	"strings"
@@ -16,6 +17,9 @@ const (
 	groupLabel = "roster_group"
 	shardLabel = "roster_shard"
 )
+
+// A profile names a function with the whole path of its package.
+var memberRun = reflect.TypeOf((*member)(nil)).Elem().PkgPath() + ".(*member).run"
 
 var mainModule = sync.OnceValue(func() string {
 	if build, ok := debug.ReadBuildInfo(); ok && build.Main.Path != "" {
@@ -45,7 +49,7 @@ func (m *member) stacksByShard() map[string][]string {
 func locate(stacks []string) (location string) {
 	for _, stack := range stacks {
 		frame := applicationFrame(stack)
-		if frame != "" && strings.Contains(stack, "roster.(*member).run") {
+		if frame != "" && strings.Contains(stack, memberRun) {
 			return frame
 		}
 		if location == "" {

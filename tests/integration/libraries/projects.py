@@ -4,11 +4,15 @@ A project is in the current directory. It has the commands of the library's `exa
 `counter` for the conformance suite.
 """
 
+import re
 import shutil
 import subprocess
 
-from tests.harness.programs import need
+from tests.harness.programs import ROOT, need
 from tests.harness.timing import IS_FULL
+
+# deploy/release/set-address changes it.
+GO_MODULE = re.match("module (.*)", (ROOT / "rpc/clients/go/go.mod").read_text())[1]
 
 
 def shell(*lines):
@@ -88,17 +92,17 @@ class Go:
         shell(
             "cp -r $LIBRARY_DIR/{example,internal/counter} .",
             "go mod init project",
-            "go mod edit -require roster@v0.0.0 -replace roster=$LIBRARY_DIR",
+            f"go mod edit -require {GO_MODULE}@v0.0.0 -replace {GO_MODULE}=$LIBRARY_DIR",
             "go build -o bin/ ./example ./counter",
         )
 
     def lint(self):
-        shell("diff /dev/null <(gofmt -d $LIBRARY_DIR)", "go vet roster/...")
+        shell("diff /dev/null <(gofmt -d $LIBRARY_DIR)", f"go vet {GO_MODULE}/...")
         if IS_FULL:
-            shell("go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 roster/...")
+            shell(f"go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 {GO_MODULE}/...")
 
     def test(self):
-        shell("go test -vet=off -count=1 roster/...")
+        shell(f"go test -vet=off -count=1 {GO_MODULE}/...")
 
 
 class Java:

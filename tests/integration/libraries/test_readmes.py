@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from tests.harness.programs import ROOT, ROSTERD
+from tests.integration.libraries.projects import GO_MODULE
 
 pytestmark = pytest.mark.slow
 
@@ -79,7 +80,7 @@ import (
     "github.com/prometheus/client_golang/prometheus"
     "github.com/prometheus/client_golang/prometheus/promhttp"
 
-    "roster"
+    "GO_MODULE"
 )
 
 func scrape(handler http.Handler) string {
@@ -105,10 +106,10 @@ def test_two_go_workers_share_a_registry(tmp_path):
     (tmp_path / "metrics.go").write_text(
         re.search("`metrics.go`:\n\n```go\n(.*?)```", page, re.S)[1]
     )
-    (tmp_path / "main.go").write_text(GO_REGISTRY)
+    (tmp_path / "main.go").write_text(GO_REGISTRY.replace("GO_MODULE", GO_MODULE))
     commands = f"""
         go mod init service
-        go mod edit -require roster@v0.0.0 -replace roster={library}
+        go mod edit -require {GO_MODULE}@v0.0.0 -replace {GO_MODULE}={library}
         go get github.com/prometheus/client_golang@v1.25.0
         go mod tidy
         go run .

@@ -95,7 +95,7 @@ def test_unit_and_lint(library, monkeypatch):
 
 
 def test_each_property_is_described_for_ides(library):
-    starter = library / "spring-boot-starter/target/roster-spring-boot-starter-0.1.0.jar"
+    [starter] = library.glob("spring-boot-starter/target/roster-spring-boot-starter-*[0-9].jar")
     with zipfile.ZipFile(starter) as archive:
         metadata = json.loads(archive.read("META-INF/spring-configuration-metadata.json"))
     descriptions = {entry["name"]: entry.get("description") for entry in metadata["properties"]}
@@ -105,7 +105,7 @@ def test_each_property_is_described_for_ides(library):
 
 def test_the_library_is_a_nested_jar(jar):
     with zipfile.ZipFile(jar) as archive:
-        assert "BOOT-INF/lib/roster-client-0.1.0.jar" in archive.namelist()
+        assert any(name.startswith("BOOT-INF/lib/roster-client-") for name in archive.namelist())
 
 
 def test_spring_starts_and_closes_the_worker(jar, node, tmp_path):

@@ -8,8 +8,9 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/kinesis v1.58.0
 	github.com/aws/smithy-go v1.28.11
 	google.golang.org/protobuf v1.36.12
-	roster v0.0.0
 )
+
+require roster v0.1.0
 
 require (
 	github.com/aws/aws-sdk-go-v2/aws/protocol/eventstream v1.7.27 // indirect

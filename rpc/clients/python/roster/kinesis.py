@@ -392,7 +392,7 @@ def _default_client() -> Any:
         import boto3  # type: ignore[import, unused-ignore]
         from botocore.config import Config  # type: ignore[import, unused-ignore]
     except ImportError as error:
-        raise ImportError("roster.kinesis needs boto3: install roster-client[kinesis]") from error
+        raise ImportError("roster.kinesis needs boto3: pip install boto3") from error
     config = Config(connect_timeout=5, read_timeout=15, max_pool_connections=MAX_CONNECTIONS)
     # The default session is not safe for threads.
     return boto3.Session().client("kinesis", config=config)
