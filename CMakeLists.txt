@@ -82,7 +82,7 @@ add_subdirectory(rpc)
 add_subdirectory(server/core)
 add_subdirectory(raftlog)
 add_subdirectory(server)
-foreach(program rosterd rosterctl) # for deploy/static-libraries
+foreach(program rosterd rosterctl) # for deploy/packaging/static-libraries
     target_link_options(${program} PRIVATE -Wl,-Map=${PROJECT_BINARY_DIR}/${program}.map)
 endforeach()
 if(ROSTER_TESTS)

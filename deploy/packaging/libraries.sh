@@ -1,0 +1,37 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # deploy/package lists the shared variables
+# Packages the worker libraries, each with its ecosystem's tool. Go needs no package, only a tag.
+
+package_python() { # DIRECTORY
+    local tools=$temporary/python
+    "$root/deploy/need" python3-venv
+    /usr/bin/python3 -m venv "$tools"
+    "$tools/bin/pip" install --quiet --disable-pip-version-check build==1.6.1
+    "$tools/bin/python" -m build --quiet --outdir "$made" "$1"
+}
+
+package_node() { # DIRECTORY
+    command -v npm >/dev/null || "$root/deploy/need" npm
+    npm pack --loglevel=warn --pack-destination "$made" "$1"
+}
+
+# It also installs the jar into Maven's local repository, where the starter finds the client.
+package_java() { # DIRECTORY
+    command -v javadoc >/dev/null || "$root/deploy/need" default-jdk-headless
+    command -v mvn >/dev/null || "$root/deploy/need" maven
+    mvn --batch-mode --quiet --file "$1" -Dmaven.test.skip \
+        -Dproject.build.outputTimestamp="$SOURCE_DATE_EPOCH" install javadoc:jar
+    cp "$1"/target/*.jar "$made"
+}
+
+make_libraries() {
+    # The tools write beside the sources, and would pack what an earlier build has left there.
+    local copy=$temporary/clients
+    mkdir "$copy"
+    git -C "$root/rpc/clients" ls-files -z |
+        env --chdir="$root/rpc/clients" xargs -0 cp --parents --target-directory="$copy"
+
+    package_python "$copy/python"
+    package_node "$copy/node"
+    package_java "$copy/java"
+    package_java "$copy/java/spring-boot-starter"
+}

@@ -1,0 +1,175 @@
+"""Publishes to each ecosystem with its standard tool. Every function can be repeated."""
+
+import dataclasses
+import hashlib
+import os
+import re
+import sys
+from collections.abc import Callable
+
+import project
+from release import Release, need, query, run
+
+TWINE = "twine==7.0.0"
+MAVEN_SIGN = "org.apache.maven.plugins:maven-gpg-plugin:3.2.8:sign"
+MAVEN_PUBLISH = "org.sonatype.central:central-publishing-maven-plugin:0.12.0:publish"
+MAVEN_SETTINGS = """\
+<settings><servers><server>
+  <id>central</id>
+  <username>${env.CENTRAL_USER}</username>
+  <password>${env.CENTRAL_PASSWORD}</password>
+</server></servers></settings>
+"""
+
+
+def log_in_to_registry(release):
+    """Returns a file with the login, in the format that Docker, Buildah and Helm share."""
+    need("skopeo")
+    login = release.scratch / "registry.json"
+    host, _, _ = release.address.registry.partition("/")
+    options = ["--authfile", login, "--username", os.environ["REGISTRY_USER"], "--password-stdin"]
+    run("skopeo", "login", *options, host, stdin=os.environ["REGISTRY_PASSWORD"])
+    return login
+
+
+def is_in_registry(reference, login):
+    return query("skopeo", "inspect", "--raw", "--authfile", login, reference).returncode == 0
+
+
+def publish_image(release):
+    login = log_in_to_registry(release)
+    reference = release.expand("docker://{registry}/roster:{version}")
+    if is_in_registry(reference, login):
+        return
+
+    need("buildah")
+    storage = release.scratch / "containers"
+    buildah = ["buildah", "--storage-driver=vfs", f"--root={storage}", f"--runroot={storage}/run"]
+    run(*buildah, "manifest", "create", "release")
+    for architecture in ("amd64", "arm64"):
+        archive = release.file(f"roster-{release.version}-image-{architecture}.tar")
+        run(*buildah, "manifest", "add", "release", f"docker-archive:{archive}")
+    run(*buildah, "manifest", "push", "--all", "--authfile", login, "release", reference)
+
+
+def publish_chart(release):
+    login = log_in_to_registry(release)
+    if is_in_registry(release.expand("docker://{registry}/charts/roster:{version}"), login):
+        return
+    chart = release.file("roster-{version}.tgz")
+    run(
+        "helm", "push", "--registry-config", login, chart, release.expand("oci://{registry}/charts")
+    )
+
+
+def publish_python(release):
+    need("python3-venv")
+    tools = release.scratch / "twine"
+    run(sys.executable, "-m", "venv", tools)
+    run(tools / "bin/pip", "install", "--quiet", "--disable-pip-version-check", TWINE)
+    # PyPI accepts the same file again, and rejects another one of that name. --skip-existing would
+    # hide the difference.
+    options = ["--non-interactive", "--disable-progress-bar", "--username=__token__"]
+    wheel = release.file("roster_client-{version}-py3-none-any.whl")
+    source = release.file("roster_client-{version}.tar.gz")
+    run(tools / "bin/twine", "upload", *options, wheel, source)
+
+
+def publish_node(release):
+    package = release.file("roster-client-{version}.tgz")
+    settings = release.scratch / "npmrc"
+    npm = ["npm", "--userconfig", settings]
+    registry = query(*npm, "config", "get", "registry").stdout.strip()
+    _, _, location = registry.rstrip("/").partition(":")
+    settings.write_text(location + "/:_authToken=${NPM_TOKEN}\n")  # npm expands the variable
+
+    # If the version exists with another content, the registry rejects this one.
+    published = query(*npm, "view", f"roster-client@{release.version}", "dist.shasum")
+    if published.stdout.strip() != hashlib.sha1(package.read_bytes()).hexdigest():
+        run(*npm, "publish", "--loglevel=warn", "--access=public", package)
+
+
+def publish_java(release):
+    """Central's plugin publishes only what Maven has just built. With the commit's time and the
+    same JDK, that gives the same jars as deploy/package."""
+    source = release.unpack("roster-{version}-source.tar.gz")
+    settings = release.scratch / "settings.xml"
+    settings.write_text(MAVEN_SETTINGS)
+    properties = {
+        "maven.test.skip": "true",
+        "project.build.outputTimestamp": project.git("log", "-1", "--format=%ct"),
+        "gpg.homedir": release.keyring,
+        "gpg.passphraseEnvName": "SIGNING_PASSPHRASE",
+        "ignorePublishedComponents": "true",
+        "autoPublish": "true",
+        "waitUntil": "published",
+    }
+    if os.environ.get("CENTRAL_URL"):
+        properties["centralBaseUrl"] = os.environ["CENTRAL_URL"]
+
+    maven = ["mvn", "--batch-mode", "--no-transfer-progress", "--global-settings", settings]
+    maven += [f"-D{name}={value}" for name, value in properties.items()]
+    for folder in project.MAVEN_PROJECTS:
+        run(*maven, "install", "javadoc:jar", MAVEN_SIGN, MAVEN_PUBLISH, cwd=source / folder)
+
+
+def publish_go(release):
+    """Go finds a module in a subdirectory by a tag that begins with that directory. Git rejects
+    the push if such a tag is on another commit."""
+    tags = [f"HEAD:refs/tags/{folder}/{release.tag}" for folder in project.GO_MODULES]
+    project.git("push", "--atomic", "origin", *tags)
+
+
+def publish_site(release):
+    tags = project.git("ls-remote", "--tags", "--sort=-version:refname", "origin")
+    newest = re.search(r"refs/tags/(v\d+\.\d+\.\d+)$", tags, re.MULTILINE)[1]
+    if newest != release.tag:
+        print(f"The site is left to the newer release {newest}.")
+        return
+
+    need("ghp-import")
+    site = release.unpack("roster-{version}-site.tar.gz")
+    options = ["--no-jekyll", "--no-history", "--push", f"--message=Roster {release.version}"]
+    # A workflow's clone has no user, so the commit is that of the release's committer.
+    committer = project.git("log", "-1", "--format=GIT_COMMITTER_NAME=%cn%nGIT_COMMITTER_EMAIL=%ce")
+    run("env", *committer.splitlines(), "ghp-import", *options, site)
+
+
+@dataclasses.dataclass(frozen=True)
+class Destination:
+    publish: Callable[[Release], None]
+    usage: str = ""  # a line of the release notes, for Release.expand()
+    secrets: tuple[str, ...] = ()  # environment variables
+    program: str = ""  # one that the caller must have installed
+
+
+REGISTRY_LOGIN = ("REGISTRY_USER", "REGISTRY_PASSWORD")
+# The image and the chart can be deleted again, so they precede what cannot be taken back.
+DESTINATIONS = {
+    "image": Destination(publish_image, "Image: `{registry}/roster:{version}`", REGISTRY_LOGIN),
+    "chart": Destination(
+        publish_chart,
+        "Chart: `helm install roster oci://{registry}/charts/roster --version {version}`",
+        secrets=REGISTRY_LOGIN,
+        program="helm",
+    ),
+    "python": Destination(
+        publish_python,
+        "Python: `pip install roster-client=={version}`",
+        secrets=("TWINE_PASSWORD",),
+    ),
+    "node": Destination(
+        publish_node,
+        "Node: `npm install roster-client@{version}`",
+        secrets=("NPM_TOKEN",),
+        program="npm",
+    ),
+    "java": Destination(
+        publish_java,
+        "Java: `{maven_group}:roster-client:{version}`",
+        secrets=("CENTRAL_USER", "CENTRAL_PASSWORD"),
+        program="mvn",
+    ),
+    "go": Destination(publish_go, "Go: `go get {go_module}@v{version}`"),
+    "site": Destination(publish_site),
+}
