@@ -1,1 +1,1 @@
-integration_tests(deploy)
+integration_tests(deploy ROSTER_BUILD=${PROJECT_BINARY_DIR})
