@@ -54,10 +54,11 @@ jobs:
     if: github.ref_type == 'tag'
     needs: build
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 300 # it waits for Maven Central twice
     environment: release
     permissions:
       contents: write # the release's page, Go's tags and the site's branch
+      id-token: write # npm's trusted publishing
     container:
       image: debian:12
       options: --init --privileged # Buildah creates namespaces
@@ -74,7 +75,7 @@ jobs:
           path: .build/files
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24 # the first whose npm has trusted publishing
       - uses: azure/setup-helm@v4
         with:
           version: v4.2.0
@@ -88,6 +89,5 @@ jobs:
           REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
           TWINE_PASSWORD: ${{ secrets.TWINE_PASSWORD }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           CENTRAL_USER: ${{ secrets.CENTRAL_USER }}
           CENTRAL_PASSWORD: ${{ secrets.CENTRAL_PASSWORD }}

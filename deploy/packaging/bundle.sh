@@ -3,16 +3,15 @@
 
 prefix=/opt/roster
 
-# Copies libraries, and those that they need, into the bundle.
+# Copies the libraries that standard input names, and those that they need, into the bundle.
 # ldd cannot read the programs of another architecture.
-copy_libraries() { # NAME...
-    local name file needed
-    for name; do
+copy_libraries() {
+    local name file
+    while read -r name; do
         if [ -e "$home/lib/$name" ]; then continue; fi
         file=$(find_library "$name")
         cp -L "$file" "$home/lib"
-        mapfile -t needed < <(patchelf --print-needed "$file")
-        copy_libraries "${needed[@]}"
+        patchelf --print-needed "$file" | copy_libraries
     done
 }
 
@@ -34,17 +33,17 @@ describe_component() { # COMPONENT
 # a kernel, and run with the very libraries with which they are tested. The price is a fixed place,
 # because a program names its loader by an absolute path. $work/components lists what is in it.
 bundle() {
-    local home=$work/bundle$prefix loader needed component
+    local home=$work/bundle$prefix loader component
     if [ -d "$home" ]; then return 0; fi # the tarball and the image share it
     install_into "$home" --strip
     install -m 644 "$root/LICENSE" "$home/share/doc/roster"
 
     loader=$(patchelf --print-interpreter "$home/bin/rosterd")
     mkdir "$home/lib" "$home/share/packages"
-    mapfile -t needed < <(shared_libraries "$home"/bin/*)
+    basename "$loader" | copy_libraries
+    shared_libraries "$home"/bin/* | copy_libraries
     # The host's modules for name lookups ask for these, which must match the C library.
-    needed+=(lib{dl.so.2,m.so.6,pthread.so.0,rt.so.1})
-    copy_libraries "${loader##*/}" "${needed[@]}"
+    printf '%s\n' libdl.so.2 libm.so.6 libpthread.so.0 librt.so.1 | copy_libraries
 
     {
         "$root/deploy/packaging/static-libraries" "$build" rosterd rosterctl | sed 's/^/STATIC_LINK /'

@@ -1,6 +1,21 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # deploy/package lists the shared variables
 # Packages the worker libraries, each with its ecosystem's tool. Go needs no package, only a tag.
 
+# PyPI and npm show a package's README. That of the source has paths and links into the clone.
+write_registry_readme() { # DIRECTORY LANGUAGE EXAMPLE
+    cat >"$1/README.md" <<END
+# roster-client
+
+[Roster]($repository) gives every partition, tenant or job one owner and a durable offset, through
+crashes and deploys. This is its worker library. See the
+[guide]($repository/blob/v$version/rpc/clients/$(basename "$1")/README.md).
+
+~~~$2
+$(cat "$1/$3")
+~~~
+END
+}
+
 package_python() { # DIRECTORY
     local tools=$temporary/python
     "$root/deploy/need" python3-venv
@@ -29,6 +44,10 @@ make_libraries() {
     mkdir "$copy"
     git -C "$root/rpc/clients" ls-files -z |
         env --chdir="$root/rpc/clients" xargs -0 cp --parents --target-directory="$copy"
+    if [ -n "$repository" ]; then
+        write_registry_readme "$copy/python" python example.py
+        write_registry_readme "$copy/node" javascript example.mjs
+    fi
 
     package_python "$copy/python"
     package_node "$copy/node"

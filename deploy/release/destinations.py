@@ -3,7 +3,6 @@
 import dataclasses
 import hashlib
 import os
-import re
 import sys
 from collections.abc import Callable
 
@@ -32,16 +31,9 @@ def log_in_to_registry(release):
     return login
 
 
-def is_in_registry(reference, login):
-    return query("skopeo", "inspect", "--raw", "--authfile", login, reference).returncode == 0
-
-
 def publish_image(release):
     login = log_in_to_registry(release)
     reference = release.expand("docker://{registry}/roster:{version}")
-    if is_in_registry(reference, login):
-        return
-
     need("buildah")
     storage = release.scratch / "containers"
     buildah = ["buildah", "--storage-driver=vfs", f"--root={storage}", f"--runroot={storage}/run"]
@@ -54,12 +46,12 @@ def publish_image(release):
 
 def publish_chart(release):
     login = log_in_to_registry(release)
-    if is_in_registry(release.expand("docker://{registry}/charts/roster:{version}"), login):
-        return
     chart = release.file("roster-{version}.tgz")
-    run(
-        "helm", "push", "--registry-config", login, chart, release.expand("oci://{registry}/charts")
-    )
+    # Helm puts the file's time into the manifest, whose digest must not change on a repetition.
+    commit_time = project.commit_time()
+    os.utime(chart, (commit_time, commit_time))
+    repository = release.expand("oci://{registry}/charts")
+    run("helm", "push", "--registry-config", login, chart, repository)
 
 
 def publish_python(release):
@@ -76,17 +68,12 @@ def publish_python(release):
 
 
 def publish_node(release):
+    """npm finds its own login: the workflow's identity, or that of `npm login`."""
     package = release.file("roster-client-{version}.tgz")
-    settings = release.scratch / "npmrc"
-    npm = ["npm", "--userconfig", settings]
-    registry = query(*npm, "config", "get", "registry").stdout.strip()
-    _, _, location = registry.rstrip("/").partition(":")
-    settings.write_text(location + "/:_authToken=${NPM_TOKEN}\n")  # npm expands the variable
-
     # If the version exists with another content, the registry rejects this one.
-    published = query(*npm, "view", f"roster-client@{release.version}", "dist.shasum")
+    published = query("npm", "view", f"roster-client@{release.version}", "dist.shasum")
     if published.stdout.strip() != hashlib.sha1(package.read_bytes()).hexdigest():
-        run(*npm, "publish", "--loglevel=warn", "--access=public", package)
+        run("npm", "publish", "--loglevel=warn", "--access=public", package)
 
 
 def publish_java(release):
@@ -97,12 +84,13 @@ def publish_java(release):
     settings.write_text(MAVEN_SETTINGS)
     properties = {
         "maven.test.skip": "true",
-        "project.build.outputTimestamp": project.git("log", "-1", "--format=%ct"),
+        "project.build.outputTimestamp": project.commit_time(),
         "gpg.homedir": release.keyring,
         "gpg.passphraseEnvName": "SIGNING_PASSPHRASE",
         "ignorePublishedComponents": "true",
         "autoPublish": "true",
         "waitUntil": "published",
+        "waitMaxTime": 7200,  # seconds; Central can take more than an hour
     }
     if os.environ.get("CENTRAL_URL"):
         properties["centralBaseUrl"] = os.environ["CENTRAL_URL"]
@@ -121,14 +109,18 @@ def publish_go(release):
 
 
 def publish_site(release):
-    tags = project.git("ls-remote", "--tags", "--sort=-version:refname", "origin")
-    newest = re.search(r"refs/tags/(v\d+\.\d+\.\d+)$", tags, re.MULTILINE)[1]
-    if newest != release.tag:
-        print(f"The site is left to the newer release {newest}.")
+    if not release.is_latest():
+        print("The site is left to a release with a higher version.")
         return
 
     need("ghp-import")
     site = release.unpack("roster-{version}-site.tar.gz")
+    # GitHub keeps a custom domain in this file of the branch.
+    if project.git("ls-remote", "--heads", "origin", "gh-pages"):
+        project.git("fetch", "--quiet", "origin", "gh-pages")
+        if project.git("ls-tree", "FETCH_HEAD", "CNAME"):
+            (site / "CNAME").write_text(project.git("show", "FETCH_HEAD:CNAME"))
+
     options = ["--no-jekyll", "--no-history", "--push", f"--message=Roster {release.version}"]
     # A workflow's clone has no user, so the commit is that of the release's committer.
     committer = project.git("log", "-1", "--format=GIT_COMMITTER_NAME=%cn%nGIT_COMMITTER_EMAIL=%ce")
@@ -153,15 +145,9 @@ DESTINATIONS = {
         secrets=REGISTRY_LOGIN,
         program="helm",
     ),
-    "python": Destination(
-        publish_python,
-        "Python: `pip install roster-client=={version}`",
-        secrets=("TWINE_PASSWORD",),
-    ),
     "node": Destination(
         publish_node,
         "Node: `npm install roster-client@{version}`",
-        secrets=("NPM_TOKEN",),
         program="npm",
     ),
     "java": Destination(
@@ -169,6 +155,11 @@ DESTINATIONS = {
         "Java: `{maven_group}:roster-client:{version}`",
         secrets=("CENTRAL_USER", "CENTRAL_PASSWORD"),
         program="mvn",
+    ),
+    "python": Destination(
+        publish_python,
+        "Python: `pip install roster-client=={version}`",
+        secrets=("TWINE_PASSWORD",),
     ),
     "go": Destination(publish_go, "Go: `go get {go_module}@v{version}`"),
     "site": Destination(publish_site),

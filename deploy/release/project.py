@@ -44,6 +44,11 @@ def git(*arguments):
     return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).strip()
 
 
+def commit_time():
+    """In seconds since the epoch. deploy/package gives all files this time."""
+    return int(git("log", "-1", "--format=%ct"))
+
+
 class Edits:
     """Collects changes to tracked files, so that none is written unless all are possible."""
 

@@ -2,13 +2,14 @@
 
 import dataclasses
 import os
+import re
 import subprocess
 from pathlib import Path
 
 import project
 
 
-def run(*command, stdin="", cwd=project.ROOT):
+def run(*command, stdin=None, cwd=project.ROOT):
     """Raises CalledProcessError if it fails. Other users can see arguments, so pass no secret."""
     subprocess.run(command, input=stdin, cwd=cwd, text=True, check=True)
 
@@ -37,6 +38,12 @@ class Release:
     def keyring(self):
         """A home directory for GnuPG that has only the signing key."""
         return self.scratch / "gnupg"
+
+    def is_latest(self):
+        """False for a fix of an older release."""
+        tags = project.git("ls-remote", "--tags", "--sort=-version:refname", "origin")
+        highest = re.search(r"refs/tags/(v\d+\.\d+\.\d+)$", tags, re.MULTILINE)[1]
+        return highest == self.tag
 
     def expand(self, text):
         """Fills in {version} and the fields of the address."""

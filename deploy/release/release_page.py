@@ -67,4 +67,5 @@ def announce(release, destinations):
     if not _find(release)["isDraft"]:
         return
     usages = "".join(f"- {each.usage}\n" for each in destinations if each.usage)
-    run(*_gh(release, "edit", "--draft=false", "--notes", release.expand(NOTES + usages)))
+    latest = "--latest" if release.is_latest() else "--latest=false"
+    run(*_gh(release, "edit", "--draft=false", latest, "--notes", release.expand(NOTES + usages)))

@@ -139,7 +139,9 @@ class StandIns(contextlib.ExitStack):
         account = json.dumps({"name": USER, "password": PASSWORD})
         signup = f"{self.npm_url}/-/user/org.couchdb.user:{USER}"
         token = json.loads(run(f"curl --fail -X PUT --json @- {signup}", account))["token"]
-        self.environment.update(npm_config_registry=self.npm_url, NPM_TOKEN=token)
+        login = self.directory / "npmrc"
+        login.write_text(f"//127.0.0.1:{port}/:_authToken={token}")
+        self.environment.update(npm_config_registry=self.npm_url, npm_config_userconfig=login)
 
     def _start_central(self, port):
         self.central = self.enter_context(Central(("127.0.0.1", port), self.directory / "central"))

@@ -112,7 +112,13 @@ def test_publishing_again_changes_nothing(published):
             "site": run(f"git -C {published.origin} ls-tree gh-pages"),
         }
 
+    run(f"""
+        git clone --quiet --branch gh-pages {published.origin} .build/pages
+        rm -rf .build/pages/.git
+        ghp-import --cname docs.{HOST} --push .build/pages
+    """)
     before = contents()
+    assert "CNAME" in before["site"]
     run(f"touch {FILES}/*")  # as a new download of the workflow's artifact would
     run(published.as_publisher(PUBLISH))
     assert contents() == before

@@ -17,7 +17,7 @@ from tests.integration.release.clone import (
 )
 
 SECRETS = (
-    "GH_TOKEN SIGNING_KEY REGISTRY_USER REGISTRY_PASSWORD TWINE_PASSWORD NPM_TOKEN"
+    "GH_TOKEN SIGNING_KEY REGISTRY_USER REGISTRY_PASSWORD TWINE_PASSWORD"
     " CENTRAL_USER CENTRAL_PASSWORD"
 ).split()
 STAND_INS = ("TWINE_REPOSITORY_URL", "npm_config_registry", "CENTRAL_URL")
@@ -60,6 +60,7 @@ class TestNames:
 
     def test_a_failure_changes_no_file(self):
         rejected("deploy/release/set-version 1.0.0-rc1", "MAJOR.MINOR.PATCH")
+        rejected("deploy/release/set-version 2.0.0", "/v2")
         run(f"sed -i '/\"version\"/d' rpc/clients/node/package.json; {COMMIT}")
         rejected("deploy/release/set-version 1.22.333", "package.json")
         assert run("git diff") == ""
@@ -117,7 +118,7 @@ class TestRejections:
 
     def test_secrets_and_files_are_checked_before_anything_is_sent(self):
         run(f"{SET_ADDRESS}; {COMMIT}")
-        rejected(f"TWINE_PASSWORD= NPM_TOKEN= {REHEARSE}", "Set TWINE_PASSWORD.")
+        rejected(f"TWINE_PASSWORD= CENTRAL_USER= {REHEARSE}", "Set TWINE_PASSWORD.")
         rejected(REHEARSE, "Run deploy/package --release")
         run(f"deploy/package --out .build/roster-{VERSION} chart source")
         rejected(REHEARSE, f"has no tag v{VERSION}")

@@ -253,8 +253,8 @@ bool apply_shard_offset_change(struct state *state,
         return false;
     }
 
-    /* For a group without finished shards, topic_changes.c looks for new work only if the topics'
-     * version has changed. It would miss that the last finished shard needs an owner again. */
+    /* For a group without finished shards, topic_changes.c may wait for a change of the topics'
+     * version. It would miss that the last finished shard needs an owner again. */
     bool undoes_finish = was_finished && !is_finished;
     if (undoes_finish && group_ext(group)->finished_count == 1) {
         state_touch_topics(state);
