@@ -22,11 +22,12 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: .ci/run
+          fetch-depth: 0 # with the tags, against which the frozen files of releases are checked
       - uses: actions/setup-go@v5
         with:
           go-version: stable
           cache: false
+      - run: .ci/run
       - uses: actions/setup-node@v4
         with:
           node-version: 20

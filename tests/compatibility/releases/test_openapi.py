@@ -1,0 +1,124 @@
+"""oasdiff finds no breaking change between each release's OpenAPI documents and today's."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from tests.compatibility.releases.fixtures import FOLDERS, OPENAPI_DOCUMENTS, RELEASES
+from tests.harness.programs import ROOT
+
+pytestmark = pytest.mark.slow  # Debian 12's Go cannot build oasdiff
+
+OASDIFF_VERSION = "1.39.0"
+OASDIFF = ROOT / f".cache/oasdiff-{OASDIFF_VERSION}/oasdiff"
+ACCEPTED = RELEASES / "accepted-breaks.txt"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def install_oasdiff():
+    if OASDIFF.exists():
+        return
+    hint = "Cannot build oasdiff. It needs Go 1.26 or later on the PATH."
+    assert shutil.which("go"), hint
+    status = subprocess.call(
+        ["go", "install", f"github.com/oasdiff/oasdiff@v{OASDIFF_VERSION}"],
+        env={**os.environ, "GOBIN": str(OASDIFF.parent)},
+    )
+    assert status == 0, hint
+
+
+def breaks(old, new, accepted=os.devnull):
+    """Returns oasdiff's report, or "" if the new document is compatible."""
+    options = [
+        "--fail-on=WARN",
+        "--flatten-params",
+        "--format=singleline",
+        f"--severity-levels={RELEASES / 'oasdiff-levels.txt'}",
+        f"--err-ignore={accepted}",
+        f"--warn-ignore={accepted}",
+    ]
+    done = subprocess.run(
+        [OASDIFF, "breaking", *options, old, new], capture_output=True, text=True, check=False
+    )
+    if done.returncode == 0:
+        return ""
+    assert done.stdout, done.stderr
+    return done.stdout
+
+
+@pytest.mark.parametrize("name", OPENAPI_DOCUMENTS)
+def test_the_api_is_compatible_with_each_release(name):
+    assert FOLDERS
+    for folder in FOLDERS:
+        report = breaks(folder / name, ROOT / "docs" / name, ACCEPTED)
+        if report:
+            hint = f"If that is deliberate, see {RELEASES}/README.md."
+            pytest.fail(f"docs/{name} breaks clients of {folder.name}. {hint}\n{report}")
+
+
+class TestTheCheck:
+    """What oasdiff rejects depends on its version and on oasdiff-levels.txt."""
+
+    ORIGINAL = RELEASES / "0.1.0/workers.openapi.json"
+
+    @pytest.fixture(autouse=True)
+    def load(self, tmp_path):
+        self.edited = tmp_path / "edited.json"
+        self.document = json.loads(self.ORIGINAL.read_text())
+        self.routes = self.document["paths"]
+        self.request = self.document["components"]["schemas"]["Heartbeat"]
+        self.response = self.document["components"]["schemas"]["Assignment"]
+
+    def report(self, **options):
+        self.edited.write_text(json.dumps(self.document))
+        return breaks(self.ORIGINAL, self.edited, **options)
+
+    def test_a_removed_route(self):
+        del self.routes["/leaderz"]
+        assert "api-path-removed" in self.report()
+
+    def test_a_removed_response_field(self):
+        del self.response["properties"]["valid_ms"]
+        self.response["required"].remove("valid_ms")
+        assert "response-required-property-removed" in self.report()
+
+    def test_a_renamed_optional_response_field(self):
+        self.response["properties"]["is_drained"] = self.response["properties"].pop("drained")
+        assert "response-optional-property-removed" in self.report()
+
+    def test_a_removed_request_field(self):
+        del self.request["properties"]["rack"]
+        assert "request-property-removed" in self.report()
+
+    def test_a_request_field_that_becomes_required(self):
+        self.request["required"] = ["rack"]
+        assert "request-property-became-required" in self.report()
+
+    def test_a_changed_type(self):
+        self.response["properties"]["drained"]["type"] = "string"
+        assert "response-property-type-changed" in self.report()
+
+    def test_a_removed_field_of_the_values_of_a_map(self):
+        del self.document["components"]["schemas"]["Offset"]["properties"]["text"]
+        assert "request-property-removed" in self.report()
+
+    def test_additions_pass(self):
+        self.routes["/new"] = {"get": {"responses": {"204": {"description": "Done."}}}}
+        self.request["properties"]["new"] = {"type": "string"}
+        self.response["properties"]["new"] = {"type": "string"}
+        self.response["required"].append("new")
+        assert self.report() == ""
+
+    def test_only_accepted_breaks_pass(self, tmp_path):
+        del self.request["properties"]["rack"]
+        del self.response["properties"]["drained"]
+        accepted = tmp_path / "accepted.txt"
+        accepted.write_text("\n".join(re.findall("in API (.*)", self.report())))
+        assert self.report(accepted=accepted) == ""
+
+        del self.response["properties"]["stall_ms"]
+        assert "stall_ms" in self.report(accepted=accepted)
