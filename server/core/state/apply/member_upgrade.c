@@ -54,29 +54,32 @@ static struct ranges targets_of(const struct assigned_range *held,
     return (struct ranges){ranges, count};
 }
 
-static bool can_convert_assignment(const struct group *group,
-                                   const struct member *member,
-                                   struct arena *arena)
+static int64_t count_listed(const struct consumer_protocol_assignment *assignment)
 {
-    struct consumer_protocol_assignment assignment;
-    if (!consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
-        return false;
+    int64_t count = 0;
+    for (int32_t i = 0; i < assignment->assigned_partitions_count; i++) {
+        count += assignment->assigned_partitions[i].partitions_count;
     }
-    /* A custom assignor may depend on its user data, which the server's assignors cannot
-     * produce. */
-    return assignment.user_data.len == 0 || !group_has_custom_assignor(group);
+    return count;
 }
 
-/* The member owns the free part of [assigned]. That is also its target, so it starts reconciled. */
+/* The member owns the free part of [assigned], which is also its target. Its client was given
+ * [listed_count] partitions, including any that do not exist. */
 static void keep_assigned(struct state *state,
                           struct group *next,
                           const struct member *member,
                           struct ranges assigned,
+                          int64_t listed_count,
                           struct arena *arena)
 {
     int32_t epoch = next->consumer->assignment_epoch;
     struct assigned_ranges held = find_free(state, next, assigned, arena);
     struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
+    /* The client has partitions that the member loses here, such as those of a deleted topic. No
+     * new target need follow, so only this state makes the client rejoin and give them up. */
+    if (assigned_ranges_partitions(held) < listed_count) {
+        step.state = CONSUMER_UNREVOKED;
+    }
     consumer_step_compare(&step, member, arena);
     consumer_step_member(&state->cow, next, member, &step);
 
@@ -99,7 +102,13 @@ static bool convert_member(struct state *state,
     if (!consumer_protocol_read_subscription(metadata, arena, &subscription)) {
         return false;
     }
-    if (!can_convert_assignment(group, old, arena)) {
+    struct consumer_protocol_assignment assignment;
+    if (!consumer_protocol_read_assignment(member_assignment(old), arena, &assignment)) {
+        return false;
+    }
+    /* A custom assignor may depend on its user data, which the server's assignors cannot
+     * produce. */
+    if (assignment.user_data.len > 0 && group_has_custom_assignor(group)) {
         return false;
     }
 
@@ -116,7 +125,7 @@ static bool convert_member(struct state *state,
 
     struct member *member = member_new(cow, next, &fields);
     consumer_add_member(cow, next, member);
-    keep_assigned(state, next, member, assigned, arena);
+    keep_assigned(state, next, member, assigned, count_listed(&assignment), arena);
     return true;
 }
 
