@@ -44,6 +44,7 @@ struct feed_context {
     struct parser *parser;
     struct parser_part *part;
     struct span name; /* of the header whose value comes next */
+    bool must_close;
 };
 
 static int on_name(llhttp_t *lib, const char *at, size_t len)
@@ -57,6 +58,11 @@ static int on_value(llhttp_t *lib, const char *at, size_t len)
 {
     struct feed_context *feed_context = lib->data;
     struct parser_part *part = feed_context->part;
+    /* Before 9.4.2, llhttp overlooks "close" if a tab follows it. A server may always close. */
+    if (is_word(feed_context->name, "Connection") && memchr(at, '\t', len) != NULL) {
+        feed_context->must_close = true;
+    }
+
     while (len > 0 && (at[len - 1] == ' ' || at[len - 1] == '\t')) {
         len--;
     }
@@ -84,7 +90,8 @@ static int on_length(llhttp_t *lib)
 static int on_head(llhttp_t *lib)
 {
     struct feed_context *feed_context = lib->data;
-    feed_context->parser->keeps_alive = lib->http_minor == 1 && llhttp_should_keep_alive(lib);
+    bool is_persistent = lib->http_minor == 1 && llhttp_should_keep_alive(lib);
+    feed_context->parser->keeps_alive = is_persistent && !feed_context->must_close;
     return 0;
 }
 
@@ -98,7 +105,7 @@ static int on_end(llhttp_t *lib)
 /* Returns false if the bytes are wrong. */
 static bool feed(struct parser *parser, struct span bytes, struct parser_part *part)
 {
-    struct feed_context feed_context = {parser, part, SPAN_EMPTY};
+    struct feed_context feed_context = {.parser = parser, .part = part, .name = SPAN_EMPTY};
     llhttp_t *lib = &parser->lib;
     lib->data = &feed_context;
     llhttp_errno_t error = llhttp_execute(lib, (const char *)bytes.data, bytes.len);

@@ -13,7 +13,7 @@ PROBE = b"GET /livez HTTP/1.1\r\nHost: x\r\n"
 LAST = PROBE + b"Connection: close\r\n\r\n"
 
 
-class Framing(http_api.SingleNodeTest):
+class Case(http_api.SingleNodeTest):
     def setUp(self):
         super().setUp()
         self.begin()
@@ -31,6 +31,15 @@ class Framing(http_api.SingleNodeTest):
     def statuses(self, sent):
         return [int(found) for found in re.findall(rb"HTTP/1.1 (\d+) ", self.responses(sent))]
 
+    def assert_malformed(self, sent, reason=b""):
+        """The node rejects the request, and does not read the one that follows it."""
+        responses = self.responses(sent)
+        self.assertRegex(responses, rb"(?s)^HTTP/1.1 400 .*Connection: close.*Malformed request")
+        self.assertIn(reason, responses)
+        self.assertEqual(responses.count(b"\r\nDate: "), 1)
+
+
+class Framing(Case):
     def test_what_can_be_read_in_two_ways_ends_the_connection(self):
         heads = (
             b"Content-Length: 0\r\nContent-Length: 53",
@@ -44,10 +53,8 @@ class Framing(http_api.SingleNodeTest):
             b"Transfer-Encoding: identity",
             b"X: a\nY: b",
             b"X: a\rY: b",
-            b"X: a\r\n Content-Length: 53",
             b"X: \0",
             b"X",
-            b": x",
             b"Host: y",
             b"Authorization: a\r\nAuthorization: b",
         )
@@ -82,11 +89,7 @@ class Framing(http_api.SingleNodeTest):
             *(line + b"\r\n\r\n" for line in lines),
         ):
             with self.subTest(sent):
-                responses = self.responses(sent)
-                self.assertRegex(
-                    responses, rb"(?s)^HTTP/1.1 400 .*Connection: close.*Malformed request"
-                )
-                self.assertEqual(responses.count(b"\r\nDate: "), 1)
+                self.assert_malformed(sent)
 
     def test_a_body_is_never_taken_for_a_request(self):
         length = b"Content-Length: %d\r\n\r\n" % len(LAST)
@@ -143,3 +146,45 @@ class Framing(http_api.SingleNodeTest):
         for one in clients:
             self.assertRegex(one.recv(12), rb"HTTP/1.1 (200|503)")
         self.assertEqual(self.cluster.processes[1].wait(timing.RESPONSE_S), 0)
+
+
+class LlhttpFaults(Case):
+    """The faults that docs/SECURITY.md lists. The reasons show that Roster's own checks reject the
+    requests, whichever release of llhttp it was built with."""
+
+    BAD_LINE_END = b"does not end in CR LF"
+    BAD_NAME = b"does not begin with a name and a colon"
+
+    def test_cve_2023_30589_cr_ends_a_header(self):
+        sent = PROBE + b"X:\r_Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n"
+        self.assert_malformed(sent, self.BAD_LINE_END)
+
+    def test_cve_2024_22019_long_chunk_extension(self):
+        for size, statuses in (HEAD_BYTES, [201, 200]), (HEAD_BYTES + 1, [431]):
+            line = b"e;".ljust(size - 2, b"x") + b"\r\n"
+            sent = CHUNKED + line + b'{"topic": "a"}\r\n0\r\n\r\n'
+            self.assertEqual(self.statuses(sent), statuses)
+
+    def test_cve_2024_27982_folded_header(self):
+        for start in b"X: a\r\n ", b"X: a\r\n\t", b"X:\r\n ":
+            sent = PROBE + start + b"Content-Length: %d\r\n\r\n" % len(LAST)
+            self.assert_malformed(sent, self.BAD_NAME)
+
+    def test_cve_2025_23167_cr_ends_the_head(self):
+        self.assert_malformed(PROBE + b"\r_", self.BAD_LINE_END)
+
+    def test_lf_without_cr(self):
+        for sent in b"GET /livez HTTP/1.1\nHost: x\r\n\r\n", PROBE + b"\n":
+            self.assert_malformed(sent, self.BAD_LINE_END)
+
+    def test_empty_header_name(self):
+        self.assert_malformed(PROBE + b": x\r\n\r\n", self.BAD_NAME)
+
+    def test_empty_transfer_encoding(self):
+        # No reason is expected, since a release without this fault rejects the request first.
+        for rest in b"\r\n", b" \r\nContent-Length: 0\r\n":
+            self.assert_malformed(PROBE + b"Transfer-Encoding:" + rest + b"\r\n")
+
+    def test_tab_after_connection_close(self):
+        for value in b"close\t", b"close\t, TE":
+            self.assertEqual(self.statuses(PROBE + b"Connection: " + value + b"\r\n\r\n"), [200])
