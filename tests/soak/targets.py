@@ -56,6 +56,7 @@ RAFTLOG_WORKLOADS = {
     "paced": "30 3 faults=7ff one=1 pace=2",
     "five": "30 5 faults=7ff one=1 hostile=2",
 }
+SANITIZER_OPTIONS = "ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1"
 
 
 def simulation(name, program, arguments):
@@ -74,6 +75,16 @@ def simulations():
         yield simulation(f"raftlog.{name}", "raftlog/raftlog_sim", "{seed} {seed} " + options)
     # It fails unless it also detects each missing rule, which can take thousands of seeds.
     yield simulation("raftlog.epochs", "raftlog/config_epoch_model", "{seed} 50000")
+
+
+def sanitized_simulations():
+    """Their names differ from those of the plain ones, so they get other seeds."""
+    for target in simulations():
+        yield dataclasses.replace(
+            target,
+            name=target.name.replace("simulation.", "sanitized."),
+            command=f"env {SANITIZER_OPTIONS} {target.command}",
+        )
 
 
 def model_tests():
@@ -116,6 +127,7 @@ def kinds(**chaos_options):
     chaos = list(chaos_suites(chaos_options))
     return [
         Kind("simulation", list(simulations()), "shipped", shipped),
+        Kind("sanitized", list(sanitized_simulations()), "dev", "tests/soak/build dev {programs}"),
         Kind("model", list(model_tests()), "shipped", shipped + " server/rosterctl"),
         Kind("fuzz", list(fuzzers()), "fuzz", "tests/soak/build fuzz {programs}"),
         Kind("chaos", chaos, "jepsen", "jepsen/run --prepare", is_parallel=False),

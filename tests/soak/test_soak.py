@@ -1,5 +1,6 @@
 """The soak reports failures so that they can be replayed, and leaves out no randomized test."""
 
+import json
 import pathlib
 import re
 import subprocess
@@ -103,6 +104,17 @@ def test_no_simulation_is_missing():
     defined = found_in(SIMULATION.rglob("CMakeLists.txt"), r"add_executable\((\w+)")
     defined.remove("raftlog_figure8")  # a fixed sequence, without a seed
     assert {pathlib.Path(target.program).name for target in targets.simulations()} == defined
+
+
+def test_every_simulation_also_runs_with_sanitizers():
+    _, [plain, sanitized] = main.parse(["simulation", "sanitized"])
+    for plain_target, sanitized_target in zip(plain.targets, sanitized.targets, strict=True):
+        assert sanitized_target.command.endswith(plain_target.command)
+
+    presets = json.loads((ROOT / "CMakePresets.json").read_text())["configurePresets"]
+    [preset] = [each for each in presets if each["name"] == sanitized.build]
+    assert preset["cacheVariables"].get("ROSTER_SANITIZE")
+    assert sanitized.prepare.startswith(f"tests/soak/build {sanitized.build} ")
 
 
 def test_no_workload_is_missing():
