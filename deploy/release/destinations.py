@@ -9,7 +9,7 @@ from collections.abc import Callable
 import project
 from release import Release, need, query, run
 
-TWINE = "twine==7.0.0"
+TWINE_VERSION = "7.0.0"
 MAVEN_SIGN = "org.apache.maven.plugins:maven-gpg-plugin:3.2.8:sign"
 MAVEN_PUBLISH = "org.sonatype.central:central-publishing-maven-plugin:0.12.0:publish"
 MAVEN_SETTINGS = """\
@@ -55,10 +55,12 @@ def publish_chart(release):
 
 
 def publish_python(release):
-    need("python3-venv")
-    tools = release.scratch / "twine"
-    run(sys.executable, "-m", "venv", tools)
-    run(tools / "bin/pip", "install", "--quiet", "--disable-pip-version-check", TWINE)
+    tools = project.ROOT / f".cache/twine-{TWINE_VERSION}"
+    if not (tools / "bin/twine").exists():
+        need("python3-venv")
+        run(sys.executable, "-m", "venv", tools)
+        run(tools / "bin/pip", "install", "--quiet", f"twine=={TWINE_VERSION}")
+
     # PyPI accepts the same file again, and rejects another one of that name. --skip-existing would
     # hide the difference.
     options = ["--non-interactive", "--disable-progress-bar", "--username=__token__"]

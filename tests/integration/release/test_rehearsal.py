@@ -90,7 +90,10 @@ def published(workspace):
         # With this, git can fetch from a server of plain files.
         run(f"git -C {stand_ins.origin} config receive.updateServerInfo true")
         with contextlib.chdir(workspace / "clone"):
-            run(f"{SET_ADDRESS}; deploy/release/set-version {VERSION}; {COMMIT}")
+            run(f"{SET_ADDRESS}; deploy/release/set-version {VERSION}")
+            run(
+                f"ROSTER_BUILD={BUILD} tests/compatibility/releases/freeze; git add --all; {COMMIT}"
+            )
             run(f"git tag --annotate --message Roster v{VERSION}; git push origin main v{VERSION}")
             build_release()
             publish_through_failures(stand_ins)
