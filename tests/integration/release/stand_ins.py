@@ -33,7 +33,7 @@ class StandIns(contextlib.ExitStack):
         self.origin = directory / "github/owner/roster.git"
         self.authority = Authority(directory)
         self.public_key = directory / "public-key.gpg"
-        self.environment = {}
+        self.environment = {"MAVEN_OPTS": "-XX:TieredStopAtLevel=1"}  # it starts faster
 
     def start(self):
         need("apache2-utils", "docker-registry", "gnupg", "python3-venv")

@@ -140,7 +140,8 @@ def test_the_jars_meet_the_requirements_of_central(published):
             assert f"\n  <{element}>" in pom.read_text()
         jars = [pom.with_name(f"{pom.stem}{kind}.jar") for kind in ("", "-sources", "-javadoc")]
         for file in (pom, *jars):
-            run(f"gpgv --keyring {published.public_key} {file}.asc; ls {file}.md5 {file}.sha1")
+            run(f"gpgv --keyring {published.public_key} {file}.asc {file}")
+            run(f"ls {file}.md5 {file}.sha1")
         for jar in jars:
             run(f"cmp {jar} {FILES / jar.name}")
 
