@@ -48,6 +48,7 @@ import time
 
 from tests.benchmarks.generator import default_build
 from tests.harness import apis, brokers, certificates, fake_kafka, groups, wire
+from tests.harness.timing import wait_until
 
 PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24600"))
 CPUS = sorted(os.sched_getaffinity(0))
@@ -270,11 +271,11 @@ def real_kafka(certificate):
             "topics": [{"name": "read"}, {"name": "written"}],
             "allow_auto_topic_creation": True,
         }
-        topics = fake_kafka.wait(lambda: call("Metadata", 12, asked), "no topics")["topics"]
+        topics = wait_until(lambda: call("Metadata", 12, asked), 20, "no topics")["topics"]
         records = batch(LARGE)
         for topic in ("read", "read", "written"):
             for i in range(PARTITIONS):
-                fake_kafka.wait(lambda: call(*produce(topic, records, i)), "no leader")
+                wait_until(lambda: call(*produce(topic, records, i)), 20, "no leader")
         topic_id = next(topic["topic_id"] for topic in topics if topic["name"] == "read")
         yield lambda has_tls: (
             kafka.processes[1].pid,

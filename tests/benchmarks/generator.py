@@ -8,6 +8,8 @@ import subprocess
 import sys
 import time
 
+from tests.harness.timing import wait_until
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 
@@ -119,15 +121,14 @@ def measure(programs, mode, bootstrap, pids, **settings):
 
 
 def wait_for_port(port):
-    deadline = time.monotonic() + 30
-    while True:
+    def is_open():
         try:
             socket.create_connection(("127.0.0.1", port), timeout=1).close()
-            return
         except OSError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.05)
+            return False
+        return True
+
+    wait_until(is_open, 30, f"nothing listens on port {port}", error=TimeoutError)
 
 
 class Floor:

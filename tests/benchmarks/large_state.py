@@ -6,12 +6,12 @@ import concurrent.futures
 import contextlib
 import os
 import struct
-import time
 
 from tests.benchmarks import status
 from tests.harness import consumers, groups
 from tests.harness.cluster import ClusterError
 from tests.harness.groups import int64
+from tests.harness.timing import wait_until
 from tests.harness.wire import CREATE_TOPICS, Reader, WireError, array, int16, int32, string
 
 AT_ONCE = 16
@@ -271,12 +271,13 @@ class LargeState:
         )
 
     def until(self, holds, problem):
-        deadline = time.monotonic() + MAX_WAIT_S
-        while not holds():
+        def probe():
+            if holds():
+                return True
             self.check_alive()
-            if time.monotonic() > deadline:
-                raise RuntimeError(problem)
-            time.sleep(0.05)
+            return False
+
+        wait_until(probe, MAX_WAIT_S, problem, interval_s=0.05, factor=1, error=RuntimeError)
 
     def fill(self):
         self.add_topics(self.topics, 1)

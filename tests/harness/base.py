@@ -14,14 +14,15 @@ them.
 """
 
 import fcntl
+import math
 import pathlib
 import re
-import time
 import unittest
 
 from tests.harness import groups, timing
 from tests.harness.cluster import Cluster, ClusterError
 from tests.harness.programs import CRASH_REPORT, ROSTERD
+from tests.harness.timing import wait_until
 
 # Blocks of a hundred ports, one for each running test class. The benchmarks use 24000 to 24999.
 PORTS = (*range(25000, 26000, 100), *range(23000, 24000, 100))
@@ -39,16 +40,19 @@ class Ports:
     process."""
 
     def __init__(self):
-        while True:
-            for base in PORTS:
-                self.file = open(f"/tmp/roster-test-ports-{base}.lock", "w", encoding="ascii")
-                try:
-                    fcntl.flock(self.file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                    self.base = base
-                    return
-                except OSError:
-                    self.file.close()
-            time.sleep(0.5)
+        wait_until(self._lock_free_block, math.inf, "no ports are free", interval_s=0.5)
+
+    def _lock_free_block(self):
+        for base in PORTS:
+            file = open(f"/tmp/roster-test-ports-{base}.lock", "w", encoding="ascii")
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except OSError:
+                file.close()
+                continue
+            self.base, self.file = base, file
+            return True
+        return False
 
 
 class ClusterTest(unittest.TestCase):
@@ -117,16 +121,7 @@ class ClusterTest(unittest.TestCase):
                 ]
         self.assertEqual(problems, [])
 
-    def wait(self, probe, timeout_s, problem):
-        """Waits until probe() returns something true, and returns that."""
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while True:
-            result = probe()
-            if result:
-                return result
-            if time.monotonic() >= deadline:
-                self.fail(f"{problem} within {timeout_s} s")
-            time.sleep(0.03)
+    wait = staticmethod(wait_until)  # self.wait(probe, timeout_s, problem)
 
     def wait_log(self, cluster, i, text, count=1):
         """Waits until the log of node i has [text] this many times."""
@@ -149,33 +144,49 @@ def status(cluster, i, timeout_s=5.0):
     """Asks the node for its metrics. Returns {name: text}."""
     start = cluster.log(i).stat().st_size
     cluster.query_status(i)
-    deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-    while time.monotonic() < deadline:
+
+    def read_status():
         with open(cluster.log(i), "rb") as log:
             log.seek(start)
-            for line in log.read().decode(errors="replace").splitlines(keepends=True):
-                if " status role=" in line and line.endswith("\n"):
-                    return dict(re.findall(r"(\w+)=(\S+)", line))
-        time.sleep(0.02)
-    raise ClusterError(f"node {i} wrote no status\n" + cluster.tails())
+            lines = log.read().decode(errors="replace").splitlines(keepends=True)
+        for line in lines:
+            is_complete = line.endswith("\n")
+            if " status role=" in line and is_complete:
+                return dict(re.findall(r"(\w+)=(\S+)", line))
+        return None
+
+    return wait_until(
+        read_status,
+        timeout_s,
+        lambda: f"node {i} wrote no status\n{cluster.tails()}",
+        error=ClusterError,
+    )
 
 
 def settled(cluster, nodes=None, timeout_s=20.0):
     """Waits until all running nodes agree on a leader, have rejoined and stand at the same index.
     Returns {node: (index, hash)}. Use it only on a cluster without load."""
-    cluster.wait_agreed(nodes, timeout_s)
-    deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-    while True:
-        found, is_rejoining = {}, False
+    positions = {}
+
+    def is_settled():
+        positions.clear()
+        is_rejoining = False
         for i in nodes or cluster.alive():
             stats = status(cluster, i)
-            found[i] = int(stats["index"]), stats["state_hash"]
+            positions[i] = int(stats["index"]), stats["state_hash"]
             is_rejoining |= stats["rejoining"] != "0"
-        if not is_rejoining and len({index for index, _ in found.values()}) == 1:
-            return found
-        if time.monotonic() > deadline:
-            raise ClusterError(f"nodes do not come to the same index: {found}\n" + cluster.tails())
-        time.sleep(0.1)
+        indexes = {index for index, _ in positions.values()}
+        return len(indexes) == 1 and not is_rejoining
+
+    cluster.wait_agreed(nodes, timeout_s)
+    wait_until(
+        is_settled,
+        timeout_s,
+        lambda: f"nodes do not come to the same index: {positions}\n{cluster.tails()}",
+        interval_s=0.1,
+        error=ClusterError,
+    )
+    return positions
 
 
 def rss_kib(pid):

@@ -23,8 +23,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
+from tests.harness.timing import wait_until
 from tests.harness.wire import Connection
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -274,15 +274,29 @@ class Kafka:
     def start(self, *ids):
         """Like spawn(), and waits until each of them names all of them."""
         self.spawn(*ids)
-        ids, deadline = ids or self.ids, time.monotonic() + START_S
-        while waiting := [i for i in ids if not self._names(i, ids)]:
-            failed = [i for i in ids if not self.is_alive(i)]
-            if failed or time.monotonic() > deadline:
-                i = (failed or waiting)[0]
-                raise KafkaError(f"Broker {i} has not started:\n{self.log(i).read_text()[-3000:]}")
-            time.sleep(0.25)
+        ids = ids or self.ids
+        waiting = []
 
-    def _names(self, i, ids):
+        def describe_failure(i):
+            return f"Broker {i} has not started:\n{self.log(i).read_text()[-3000:]}"
+
+        def have_started():
+            for i in ids:
+                if not self.is_alive(i):
+                    raise KafkaError(describe_failure(i))
+            waiting[:] = [i for i in ids if not self._lists_brokers(i, ids)]
+            return not waiting
+
+        wait_until(
+            have_started,
+            START_S,
+            lambda: describe_failure(waiting[0]),
+            interval_s=0.25,
+            factor=1,
+            error=KafkaError,
+        )
+
+    def _lists_brokers(self, i, ids):
         try:
             with Connection(self.host_of(i), self.port(i), 2.0) as connection:
                 return set(ids) <= set(connection.metadata([])["brokers"])

@@ -27,6 +27,7 @@ import tempfile
 import time
 
 from tests.harness import timing
+from tests.harness.timing import wait_until
 from tests.harness.wire import Connection
 
 LOG_TAIL_BYTES = 2000
@@ -301,14 +302,14 @@ class Cluster:
             return False
 
     def _wait(self, probe, timeout_s, problem):
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while True:
-            result = probe()
-            if result:
-                return result
-            if time.monotonic() >= deadline:
-                raise ClusterError(f"{problem} within {timeout_s} s\n" + self.tails())
-            time.sleep(POLL_S)
+        """Adds the nodes' logs to the error of a wait."""
+        return wait_until(
+            probe,
+            timeout_s,
+            lambda: f"{problem}\n{self.tails()}",
+            interval_s=POLL_S,
+            error=ClusterError,
+        )
 
     def create_topic(self, name, partitions, timeout_s=10.0):
         """Creates a topic through the leader, or accepts an existing one. Waits until every running

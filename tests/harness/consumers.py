@@ -15,8 +15,9 @@ import threading
 import time
 import uuid
 
-from tests.harness import groups, timing
+from tests.harness import groups
 from tests.harness.groups import int64
+from tests.harness.timing import wait_until
 from tests.harness.wire import METADATA, compact_array, compact_string, int32, tags
 
 OFFSET_COMMIT, HEARTBEAT, DESCRIBE = 8, 68, 69
@@ -421,18 +422,20 @@ def is_settled(members, count, is_even=True):
 
 def settle(members, count, is_even=True, timeout_s=15.0):
     """Sends heartbeats for all members in turn until is_settled()."""
-    deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-    while not is_settled(members, count, is_even):
-        if time.monotonic() > deadline:
-            raise AssertionError(
-                f"{count} partitions are not settled in {timeout_s} s: "
-                + str({member.name: (member.epoch, len(member.owned)) for member in members})
-            )
+
+    def send_heartbeats():
         for member in members:
             error = member.send_heartbeat()
             if error not in (0, "broken", *RETRIABLE, *LOST):
                 raise groups.Rejected(f"{member.name}: heartbeat", error)
-        time.sleep(0.02)
+        return is_settled(members, count, is_even)
+
+    def describe_problem():
+        states = {member.name: (member.epoch, len(member.owned)) for member in members}
+        return f"{count} partitions are not settled; epochs and partitions: {states}"
+
+    if not is_settled(members, count, is_even):
+        wait_until(send_heartbeats, timeout_s, describe_problem)
 
 
 # Faults that a history can show

@@ -6,7 +6,7 @@
             kafka.brokers[2].stop()                     # and start(), hang_up()
             kafka.brokers[1].topics = {}                # this broker's own view; None: the common
             kafka.hooks["Metadata"] = lambda call: SILENCE
-            wait(lambda: kafka.calls("OffsetCommit"), "nothing is mirrored")
+            wait_until(lambda: kafka.calls("OffsetCommit"), 20, "nothing is mirrored")
 
 Requests and responses are the dicts of apis.py. A hook is found by the API's name or key, first
 in broker.hooks. It gets a Call, and returns a response, the bytes of a body, SILENCE, HANG_UP, or
@@ -25,7 +25,6 @@ import ssl
 import struct
 import subprocess
 import threading
-import time
 import urllib.request
 import zlib
 
@@ -33,22 +32,13 @@ from tests.harness import acls, timing, wire
 from tests.harness.apis import APIS, NO_ID, ROWS
 from tests.harness.cluster import Cluster
 from tests.harness.fake_kafka_sasl import Login
+from tests.harness.timing import wait_until
 
 HOST = "127.0.0.78"  # not Roster's, so that a test can look for it in responses
 SILENCE, HANG_UP = object(), object()
 UNKNOWN_TOPIC, NOT_LEADER, NOT_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED_VERSION = 3, 6, 16, 25, 35
 GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_ID = 69, 100
 TOPIC_DENIED, GROUP_DENIED = 29, 30
-
-
-def wait(probe, problem, timeout_s=20.0):
-    """Returns the first result of probe() that is true. [problem] may be a function."""
-    deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-    while not (result := probe()):
-        if time.monotonic() > deadline:
-            raise AssertionError(problem() if callable(problem) else problem)
-        time.sleep(0.02)
-    return result
 
 
 class Topic:
@@ -560,7 +550,7 @@ class GatewayCluster(Cluster):
         return [line for line in lines if all(phrase in line for phrase in phrases)]
 
     def wait_logged(self, i, *args):
-        return wait(lambda: self.logged(i, *args), lambda: f"no {args}\n{self.tails()}")
+        return wait_until(lambda: self.logged(i, *args), 20, lambda: f"no {args}\n{self.tails()}")
 
     def _query_admin(self, i):
         """Empty unless the node is ready."""

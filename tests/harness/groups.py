@@ -15,6 +15,7 @@ import threading
 import time
 
 from tests.harness import timing
+from tests.harness.timing import wait_until
 from tests.harness.wire import Connection, Reader, WireError, array, int16, int32, string
 
 LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH = 2, 8, 9
@@ -358,10 +359,13 @@ class Coordinator:
 
     def request(self, call, timeout_s=15.0, again=RETRIABLE):
         """Repeats call(client) until it succeeds or fails permanently. Returns its result."""
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while True:
+
+        def attempt():
+            """Returns None if the call must be repeated."""
             try:
-                if self.client is not None or self.find():
+                if self.client is None:
+                    self.find()
+                if self.client is not None:
                     result = call(self.client)
                     error = error_of(result)
                     self.seen[error] += 1
@@ -370,9 +374,15 @@ class Coordinator:
             except OSError:
                 self.seen["broken"] += 1
             self.close()
-            if time.monotonic() >= deadline:
-                raise WireError(f"no response within {timeout_s} s; seen: {dict(self.seen)}")
-            time.sleep(0.02)
+            return None
+
+        return wait_until(
+            attempt,
+            timeout_s,
+            lambda: f"no response; seen: {dict(self.seen)}",
+            accept=lambda result: result is not None,
+            error=WireError,
+        )
 
 
 class Rejected(AssertionError):
@@ -482,18 +492,20 @@ def rejoin(members, timeout_s=5.0):
     goes first, which starts a rebalance. The others follow when they have heard of it, as
     clients do. An unchanged follower that came earlier would get a response at once, and would not
     count as joined."""
-    first = [m for m in members if m.joined is not None and m.is_leader()]
-    for member in first:
+    leaders = [member for member in members if member.joined is not None and member.is_leader()]
+    followers = [member for member in members if member not in leaders]
+    for member in leaders:
         member.join_begin()
-    for member in members:
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while first and member.joined is not None and member not in first:
-            if member.send_heartbeat() == REBALANCE_IN_PROGRESS:
-                break
-            assert time.monotonic() < deadline, f"{member.name}: heard of no rebalance"
-            time.sleep(0.01)
-        if member not in first:
-            member.join_begin()
+    for member in followers:
+        if leaders and member.joined is not None:
+            wait_until(
+                member.send_heartbeat,
+                timeout_s,
+                f"{member.name}: heard of no rebalance",
+                accept=lambda error: error == REBALANCE_IN_PROGRESS,
+                interval_s=0.01,
+            )
+        member.join_begin()
 
 
 def assign(members, partitions):

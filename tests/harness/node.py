@@ -7,13 +7,13 @@ import socket
 import struct
 import subprocess
 import tempfile
-import time
 import unittest
 
 from tests.harness import base, timing
 from tests.harness.cluster import Cluster
 from tests.harness.groups import Client
 from tests.harness.programs import CRASH_REPORT, ROSTERD
+from tests.harness.timing import wait_until
 
 SECONDS = 20 * timing.TIMEOUT_FACTOR  # for anything that a test waits for
 
@@ -87,11 +87,18 @@ class Node(Cluster):
         self.wait(lambda: self.text().count(text) >= count, f"no {text!r} in the log")
 
     def wait(self, probe, problem):
-        deadline = time.monotonic() + SECONDS
-        while not probe():
-            if time.monotonic() > deadline or self.process.poll() is not None:
-                raise AssertionError(f"{problem}; the log ends with\n{self.text()[-3000:]}")
-            time.sleep(0.02)
+        """Waits for a condition that needs the node, and fails at once if the node ends."""
+
+        def describe_problem():
+            return f"{problem}; the log ends with\n{self.text()[-3000:]}"
+
+        def probe_while_running():
+            if probe():
+                return True
+            assert self.process.poll() is None, describe_problem()
+            return False
+
+        wait_until(probe_while_running, SECONDS, describe_problem, factor=1)
 
     def status(self):
         return base.status(self, 1, 20)

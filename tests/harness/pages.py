@@ -24,11 +24,11 @@ import select
 import shlex
 import signal
 import subprocess
-import time
 import unittest
 
 from tests.harness import machine, timing
 from tests.harness.programs import CRASH_REPORT, ROOT, ROSTERCTL, ROSTERD
+from tests.harness.timing import WaitTimeout, wait_until
 
 IS_BLESSING = os.environ.get("BLESS") == "1"
 COMMAND_TIMEOUT_S = 30 * timing.TIMEOUT_FACTOR
@@ -202,13 +202,17 @@ class Shell(contextlib.AbstractContextManager):
             assert not CRASH_REPORT.search(text), f"{name}:\n{text}"
 
     def _run_until_right(self, step, timeout_s):
-        deadline = time.monotonic() + timeout_s
-        while True:
+        """Returns the status and output of the last run, also if they are still wrong."""
+        status = output = None
+
+        def is_right():
+            nonlocal status, output
             status, output = self.run(step.command)
-            is_right = status == step.status and step.accepts(output)
-            if is_right or time.monotonic() >= deadline:
-                return status, output
-            time.sleep(QUERY_INTERVAL_S)
+            return status == step.status and step.accepts(output)
+
+        with contextlib.suppress(WaitTimeout):  # the caller reports or blesses the difference
+            wait_until(is_right, timeout_s, step.command, interval_s=QUERY_INTERVAL_S, factor=1)
+        return status, output
 
 
 def replace_output(path, position, old, new):

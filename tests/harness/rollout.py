@@ -5,9 +5,9 @@ A pod is made from a Rollout, and reports its shards to Rollout.assigned(). It h
 step(), begin_drain(), is_drained() and stop()."""
 
 import collections
-import time
 
-from tests.harness import http_api, timing, worker_api
+from tests.harness import http_api, worker_api
+from tests.harness.timing import wait_until
 
 # maxSurge and maxUnavailable, in percent.
 STRATEGIES = {"default": (25, 25), "surge": (10, 0), "unavailable": (0, 10), "blue-green": (100, 0)}
@@ -53,17 +53,19 @@ class Rollout:
         return counts == dict.fromkeys(self.pods, self.shards // self.replicas)
 
     def settle(self, condition=lambda: True):
-        end = time.monotonic() + 30 * timing.TIMEOUT_FACTOR
-        while True:
+        """Runs the pods, and stops those that are drained, until the group is stable and
+        condition() holds."""
+
+        def step():
             for pod in self.pods:
                 pod.step()
-            for pod in [pod for pod in self.draining if pod.is_drained()]:
+            drained = [pod for pod in self.draining if pod.is_drained()]
+            for pod in drained:
                 self.draining.remove(pod)
                 self.stop(pod)
-            if self.is_stable() and condition():
-                return
-            assert time.monotonic() < end, self.admin("GET")
-            time.sleep(0.02)
+            return self.is_stable() and condition()
+
+        wait_until(step, 30, lambda: f"the group does not settle: {self.admin('GET')}")
 
     def run(self, strategy, drains=True):
         """Returns {moves: shards that moved so often}. [drains] also sets a rebalance delay."""

@@ -36,8 +36,8 @@ def wait_until(
     factor=TIMEOUT_FACTOR,
     error=WaitTimeout,
 ):
-    """Calls probe() until its result is true, and returns that result. This is the only polling
-    loop of the tests.
+    """Calls probe() until its result is true, and returns that result. Tests use this instead of
+    writing a polling loop.
 
         leader = wait_until(cluster.leader, 20, "no node leads")
         wait_until(count_members, 10, "a member is missing", accept=lambda count: count == 3)

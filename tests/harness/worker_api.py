@@ -14,12 +14,12 @@ import json
 import select
 import signal
 import subprocess
-import time
 import uuid
 
 from tests.harness import http_api, timing
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 
 WORKERS_PORTS = 80
 SESSION_MS = 600_000  # no stall ends it, and an idle heartbeat is held for 25 s
@@ -29,16 +29,25 @@ ALONE = {"raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_
 
 def call(cluster, method, target, body=None):
     """Asks the leader, whichever node that is or becomes."""
-    end = time.monotonic() + timing.RESPONSE_S
-    for port in itertools.cycle(cluster.workers_ports.values()):
+    ports = itertools.cycle(cluster.workers_ports.values())
+
+    def ask_next_node():
         try:
-            response = http_api.send(port, method, target, body)
-            if response.status != 503:
-                return response
+            return http_api.send(next(ports), method, target, body)
         except ConnectionError as error:
-            response = error
-        assert time.monotonic() < end, response
-        time.sleep(0.002)
+            return error
+
+    def is_served(outcome):
+        return not isinstance(outcome, ConnectionError) and outcome.status != 503
+
+    return wait_until(
+        ask_next_node,
+        timing.RESPONSE_S,
+        f"no node serves {method} {target}",
+        accept=is_served,
+        interval_s=0.002,
+        factor=1,
+    )
 
 
 class Held(http.client.HTTPConnection):

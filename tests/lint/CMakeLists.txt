@@ -1,4 +1,4 @@
-python_test(lint.rules lint test_alerts.py test_lint.py test_purity.py)
+python_test(lint.rules lint test_alerts.py test_lint.py test_polling.py test_purity.py)
 add_test(NAME lint.tree COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py
          ${PROJECT_SOURCE_DIR})
 add_test(NAME docs.configuration

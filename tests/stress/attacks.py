@@ -36,6 +36,7 @@ from tests.benchmarks.large_state import (
 )
 from tests.harness import acls, consumers, groups, logins, quotas
 from tests.harness.groups import data, int64
+from tests.harness.timing import WaitTimeout, wait_until
 from tests.harness.wire import (
     array,
     compact_array,
@@ -961,11 +962,23 @@ def _(e, measured):
     gets neighbours under different owner epochs."""
 
     def go_to(partitions, response):
-        deadline = time.monotonic() + MAX_WAIT_S
-        while len(response.assigned or ()) < partitions:
-            if response.error != 0 or time.monotonic() > deadline:
+        def has_share():
+            nonlocal response
+            if len(response.assigned or ()) >= partitions:
+                return True
+            if response.error != 0:
                 raise RuntimeError(f"the member gets no share: error {response.error}")
             response = client.send_heartbeat(group, "m", response.epoch)
+            return False
+
+        wait_until(
+            has_share,
+            MAX_WAIT_S,
+            "the member gets no share",
+            interval_s=0,
+            factor=1,
+            error=RuntimeError,
+        )
         return response
 
     group, each = e.new_name(), 2500
@@ -1205,13 +1218,20 @@ def _(e, measured):
 
     def distribute():
         epochs = dict(e.subscribe(group, [{"names": names, "assignor": "range"}] * 25))
-        lacking, deadline = set(epochs), time.monotonic() + MAX_WAIT_S
-        while lacking and time.monotonic() < deadline:
+        lacking = set(epochs)
+
+        def send_heartbeats():
             for member in epochs:
                 body = consumers.heartbeat(group, member, epochs[member], owned=[])
                 error, epoch, topics = heartbeat_head(*e.send(consumers.HEARTBEAT, 1, [body], True))
-                epochs[member] = epochs[member] if error else epoch
-                lacking -= {member} if topics == len(names) else set()
+                if not error:
+                    epochs[member] = epoch
+                if topics == len(names):
+                    lacking.discard(member)
+            return not lacking
+
+        with contextlib.suppress(WaitTimeout):  # reported after the members have left
+            wait_until(send_heartbeats, MAX_WAIT_S, "topics are missing", interval_s=0, factor=1)
         e.leave_all(group, epochs.items())
         return not lacking and len(epochs) == 25
 
@@ -1413,10 +1433,15 @@ def _(e, measured):
         time.sleep(3)  # the group gets its target
         kept = sorted(first.assigned)[1::2]
         with measured():
-            response = client.send_heartbeat(group, "m", first.epoch, owned=kept)
-            deadline = time.monotonic() + MAX_WAIT_S
-            while response.epoch == first.epoch and time.monotonic() < deadline:
-                response = client.send_heartbeat(group, "m", first.epoch, owned=kept)
+            response = wait_until(
+                lambda: client.send_heartbeat(group, "m", first.epoch, owned=kept),
+                MAX_WAIT_S,
+                "the member gets no new epoch",
+                accept=lambda response: response.epoch != first.epoch,
+                interval_s=0,
+                factor=1,
+                error=RuntimeError,
+            )
             client.send_heartbeat(group, "m", response.epoch, owned=kept)
             time.sleep(0.5)
         client.send_heartbeat(group, "m", consumers.LEAVE)
@@ -1450,17 +1475,21 @@ def split_all(e, topic, count):
 
 def await_assignment(e, group, names, holds):
     """A member joins, and leaves when [holds] is true of its partitions."""
+
+    def is_final():
+        return response.error or holds(response.assigned or [])
+
+    def send_heartbeat():
+        nonlocal response
+        response = client.send_heartbeat(group, "m", response.epoch)
+        return is_final()
+
     port = e.cluster.ports[e.cluster.wait_leader()]
     with consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
         response = client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
-        deadline = time.monotonic() + 30
-        while (
-            not response.error
-            and not holds(response.assigned or [])
-            and time.monotonic() < deadline
-        ):
-            time.sleep(0.05)
-            response = client.send_heartbeat(group, "m", response.epoch)
+        if not is_final():
+            with contextlib.suppress(WaitTimeout):  # reported after the member has left
+                wait_until(send_heartbeat, 30, "no assignment", interval_s=0.05, factor=1)
         client.send_heartbeat(group, "m", consumers.LEAVE)
     if not holds(response.assigned or []):
         raise RuntimeError(f"the member does not get its assignment: error {response.error}")
@@ -1604,10 +1633,21 @@ def life_of_owner(regex, e, measured):
         return response
 
     def go_to(partitions, response, owned):
-        while len(owned := owned if response.assigned is None else response.assigned) != partitions:
-            time.sleep(0.05)
+        def has_partitions():
+            nonlocal response, owned
+            if response.assigned is not None:
+                owned = response.assigned
             response = send_heartbeat(response.epoch, owned=owned)
-        return send_heartbeat(response.epoch, owned=owned), owned
+            return len(owned) == partitions
+
+        wait_until(
+            has_partitions,
+            MAX_WAIT_S,
+            f"it does not get {partitions} partitions",
+            interval_s=0.05,
+            error=RuntimeError,
+        )
+        return response, owned
 
     group, names = e.new_name(), random.sample(e.topics, e.part(10_000))
     first, then = (

@@ -2,12 +2,14 @@
 ones move, disks are lost, and leadership is transferred."""
 
 import itertools
+import math
 import threading
 import time
 
 from tests.benchmarks.generator import TOPIC
 from tests.harness import groups
 from tests.harness.membership import DynamicCluster
+from tests.harness.timing import wait_until
 
 BASE_PORT = 26700
 PLACES = range(1, 8)
@@ -49,11 +51,15 @@ class Probe(threading.Thread):
 
     def mark(self):
         """Waits for a commit that begins after this call. Returns its number."""
-        count, deadline = len(self.times), time.monotonic() + 120
-        while len(self.times) < count + 2:
-            if time.monotonic() > deadline:
-                raise RuntimeError("no commit is acknowledged")
-            time.sleep(PROBE_S)
+        count = len(self.times)
+        wait_until(
+            lambda: len(self.times) >= count + 2,
+            120,
+            "no commit is acknowledged",
+            interval_s=PROBE_S,
+            factor=1,
+            error=RuntimeError,
+        )
         return count + 1
 
     def pause_ms(self, since):
@@ -103,8 +109,12 @@ class Operator:
                 log.seek(sizes[i])
                 return b"raftlog_config_epoch_closing" in log.read()
 
-        while command.poll() is None and not any(map(is_closing, sizes)):
-            time.sleep(0.001)
+        wait_until(
+            lambda: command.poll() is not None or any(map(is_closing, sizes)),
+            math.inf,  # the command has its own timeout
+            "the epoch does not end",
+            interval_s=0.001,
+        )
         time.sleep(self.random.random() ** 2 * 0.05)
         leaders = list(filter(is_closing, sizes))
         victims = self.random.choice([leaders, [*sizes], []]) or [self.random.choice([*sizes])]

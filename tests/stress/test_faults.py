@@ -16,7 +16,7 @@ from tests.benchmarks.generator import TOPIC, pairs
 from tests.harness import timing
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROSTERCTL, ROSTERD
-from tests.harness.timing import IS_FULL
+from tests.harness.timing import IS_FULL, wait_until
 from tests.stress import membership_changes
 from tests.stress.load import (
     ONE_ADDRESS,
@@ -180,12 +180,9 @@ class Snapshots(Scenario):
         return has_logged
 
     @staticmethod
-    def wait(condition):
+    def wait_phase(condition):
         """Polls often, because a phase lasts only milliseconds."""
-        deadline = time.monotonic() + RECOVERY_S
-        while not condition():
-            assert time.monotonic() < deadline, "timed out"
-            time.sleep(0.002)
+        wait_until(condition, RECOVERY_S, "the phase is not reached", interval_s=0.002, factor=1)
 
     def wipe_follower(self):
         follower = min(set(self.cluster.ids) - {self.cluster.wait_leader()})
@@ -197,7 +194,7 @@ class Snapshots(Scenario):
 
     def install(self):
         _, has_logged = self.wipe_follower()
-        self.wait(lambda: has_logged(self.RESTORED))
+        self.wait_phase(lambda: has_logged(self.RESTORED))
         return True
 
     def kill_while_taking(self):
@@ -205,7 +202,7 @@ class Snapshots(Scenario):
         before, has_logged = self.snapshot_files(leader), self.watch_log(leader)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             writer = pool.submit(offsets, self.cluster, self.stored_groups)
-            self.wait(lambda: self.snapshot_files(leader) - before)
+            self.wait_phase(lambda: self.snapshot_files(leader) - before)
             self.cluster.kill(leader)
             is_hit = not has_logged("raftlog_snapshot_taken")
             self.cluster.restart(leader)
@@ -215,19 +212,19 @@ class Snapshots(Scenario):
     def kill_while_sending(self):
         leader = self.cluster.wait_leader()
         _, has_logged = self.wipe_follower()
-        self.wait(lambda: has_logged("raftlog_started") and has_logged("leader node="))
+        self.wait_phase(lambda: has_logged("raftlog_started") and has_logged("leader node="))
         self.cluster.kill(self.cluster.leader() or leader)
         return not has_logged(self.RESTORED)
 
     def kill_while_receiving(self):
         follower, has_logged = self.wipe_follower()
-        self.wait(lambda: self.snapshot_files(follower) or has_logged(self.RESTORED))
+        self.wait_phase(lambda: self.snapshot_files(follower) or has_logged(self.RESTORED))
         self.cluster.kill(follower)
         return not has_logged(self.RESTORED)
 
     def kill_after_installing(self):
         follower, has_logged = self.wipe_follower()
-        self.wait(lambda: has_logged(self.RESTORED))
+        self.wait_phase(lambda: has_logged(self.RESTORED))
         self.cluster.kill(follower)
         return True
 

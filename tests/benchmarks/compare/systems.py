@@ -9,13 +9,13 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 import urllib.request
 
 from tests.benchmarks.generator import ROOT, TOPIC, floor_commit, need, wait_for_port
 from tests.harness import brokers, http_api
 from tests.harness.cluster import Cluster
 from tests.harness.metrics import Metrics
+from tests.harness.timing import wait_until
 from tests.harness.wire import Connection
 
 CACHE = ROOT / ".cache/compare"
@@ -28,15 +28,18 @@ def output(*command, **options):
     return subprocess.check_output(command, text=True, **options).strip()
 
 
-def wait_until(probe, what):
+def wait_for_server(probe, what):
     """Returns the probe's first true result. A network error counts as false."""
-    deadline = time.monotonic() + 300
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if result := probe():
-                return result
-        time.sleep(0.1)
-    raise TimeoutError(f"gave up waiting for {what}")
+
+    def ask():
+        try:
+            return probe()
+        except OSError:
+            return None
+
+    return wait_until(
+        ask, 300, f"gave up waiting for {what}", interval_s=0.1, factor=1, error=TimeoutError
+    )
 
 
 class System(contextlib.ExitStack):
@@ -253,12 +256,12 @@ class Kafka(System):
                     named.add(connection.find_coordinator(client)[1])
             return len(named) == 1 and named <= set(self.ports) and named.pop()
 
-        wait_until(coordinator, "the brokers to agree")
-        wait_until(
+        wait_for_server(coordinator, "the brokers to agree")
+        wait_for_server(
             lambda: not self.tool("topics", "--describe", "--under-replicated-partitions"),
             "all replicas to be in sync",
         )
-        return wait_until(coordinator, "a coordinator")
+        return wait_for_server(coordinator, "a coordinator")
 
 
 class Etcd(System):
@@ -300,7 +303,7 @@ class Etcd(System):
             leaders = [i for i in self.ports if b"\netcd_server_is_leader 1" in get(i, "metrics")]
             return len(leaders) == 1 and leaders[0]
 
-        return wait_until(probe, f"etcd, which logs to {CACHE}")
+        return wait_for_server(probe, f"etcd, which logs to {CACHE}")
 
 
 class Redis(System):
@@ -381,7 +384,7 @@ CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (
             stop=signal.SIGQUIT,
             user=user,
         )
-        wait_until(
+        wait_for_server(
             lambda: "ready" in (self.directory / "data/postmaster.pid").read_text(),
             f"PostgreSQL, which logs to {CACHE}",
         )

@@ -32,7 +32,8 @@ class Record:
 
 
 async def until(probe, timeout_s):
-    """Waits until probe() is true, and returns its last value."""
+    """Waits until probe() is true, and returns its last value. timing.wait_until() would block the
+    event loop, whose other tasks make the probe true."""
     deadline = time.monotonic() + timeout_s
     while not (value := probe()) and time.monotonic() < deadline:
         await asyncio.sleep(POLL_S)

@@ -3,11 +3,13 @@
 """
 
 import asyncio
+import contextlib
 
 from tests.compatibility.clients.member import until
 from tests.compatibility.clients.scenarios import Scenario, Unsettled
 from tests.compatibility.clients.tools import TIMEOUT_S, Tools
 from tests.harness import groups
+from tests.harness.timing import WaitTimeout, wait_until
 
 AHEAD, END = 5000, 300
 
@@ -29,6 +31,15 @@ class Positions:
         await asyncio.to_thread(
             self.request,
             lambda client: client.commit(f"{topic}-ahead", {(topic, 0): AHEAD, (topic, 1): AHEAD}),
+        )
+
+    def wait_stored(self):
+        wait_until(
+            lambda: None not in self.stored(),
+            2 * TIMEOUT_S,
+            "a partition has no offset",
+            interval_s=1,
+            factor=1,
         )
 
     def stored(self):
@@ -80,10 +91,8 @@ async def check_defaults(client, cluster, directory):
         await group.prepare()
         member = await group.scenario.start("a", auto_commit="true")
         await group.scenario.settle("one member joined")
-        for _ in range(TIMEOUT_S):
-            if None not in await asyncio.to_thread(group.stored):
-                break
-            await asyncio.sleep(1)
+        with contextlib.suppress(WaitTimeout):  # expect() reports what is stored instead
+            await asyncio.to_thread(group.wait_stored)
         await group.expect("the first auto-commit", [0, END])
         await member.request("commit", offsets={f"{group.tools.topic}:0": 1700})
         await member.leave()

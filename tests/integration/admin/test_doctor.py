@@ -47,13 +47,13 @@ class Case(worker_api.Case):
             (one["code"], one["name"]) for one in report["findings"] if one["severity"] != "info"
         ]
 
-    def until(self, *expected, node=1):
-        def is_reached():
-            found[:] = self.findings(node=node)
-            return found == list(expected)
-
-        found = []
-        self.wait(is_reached, 20, (expected, found))
+    def wait_findings(self, *expected, node=1):
+        self.wait(
+            lambda: self.findings(node=node),
+            20,
+            f"the findings are not {expected}",
+            accept=lambda found: found == list(expected),
+        )
 
     def restart_with(self, node, settings):
         self.cluster.kill(node)
@@ -75,11 +75,11 @@ class Nodes(Case):
             ("cluster health", signal.SIGSTOP, 0),
             ("doctor", signal.SIGSTOP, 1),
         ):
-            self.until()
+            self.wait_findings()
             victim = (self.cluster.wait_leader() - 1 + offset) % 3 + 1
             self.cluster.kill(victim, sig)
             self.assertNotEqual(self.findings(*command.split(), node=victim % 3 + 1), [])
-            self.until(("node_down", str(victim)), node=victim % 3 + 1)
+            self.wait_findings(("node_down", str(victim)), node=victim % 3 + 1)
             self.cluster.kill(victim)
             self.cluster.restart(victim)
 
@@ -88,23 +88,23 @@ class Nodes(Case):
         self.cluster.kill(2)
         self.cluster.kill(3)
         expected = [("node_down", "2"), ("node_down", "3"), NO_LEADER]
-        self.until(*expected)
+        self.wait_findings(*expected)
         self.assertEqual(self.findings("doctor", "g", "--timeout", "1h"), expected)
         self.assertIn("Cluster: unhealthy. Groups: not checked.", self.ctl("doctor").stdout)
         self.cluster.wipe(2)
         self.cluster.spawn(2)
-        self.until(("node_not_voting", "2"), *expected[1:])
+        self.wait_findings(("node_not_voting", "2"), *expected[1:])
 
     def test_a_removed_node_is_only_information(self):
         def is_reported():
             return "node 3: info: node_not_member" in self.ctl("doctor").stdout
 
         self.begin(3)
-        self.until()
+        self.wait_findings()
         done = self.ctl("cluster", "remove", "3", "--force")
         self.assertEqual(done.returncode, OK, done)
         self.wait(is_reported, 20, "no finding")
-        self.until()
+        self.wait_findings()
 
     def test_full_disks(self):
         self.begin(3)
@@ -112,7 +112,7 @@ class Nodes(Case):
         for node in self.cluster.ids:
             self.restart_with(node, {"disk.free.min.bytes": 2**62})
             full.append(("disk_full", str(node)))
-            self.until(*full, *([NO_LEADER] if node == 3 else []))
+            self.wait_findings(*full, *([NO_LEADER] if node == 3 else []))
         # The list of repeated warnings rightly shows the restarts above.
         report = json.loads(self.ctl("cluster", "health", "-o", "json").stdout)
         self.assertNotRegex(str(report["findings"]), "majority|network")
@@ -134,18 +134,18 @@ class Nodes(Case):
         self.ctl("group", "delete", "g", "--execute")
         self.isolate(3)
         for node in 1, 3:
-            self.until(("node_partitioned", "3"), node=node)
+            self.wait_findings(("node_partitioned", "3"), node=node)
 
     def test_kafka_clients_cannot_reach_a_node(self):
         self.begin(3)
         self.restart_with(3, {"advertised.listeners": "PLAINTEXT://127.0.0.1:1"})
-        self.until(("listener_unreachable", "3"))
+        self.wait_findings(("listener_unreachable", "3"))
         self.expect_transfer_from(3, "cannot be reached from")
 
     def test_a_node_rejects_all_kafka_clients(self):
         self.begin(3)
         self.restart_with(3, {"max.connections": 1, "max.connections.per.ip": 1})
-        self.until()
+        self.wait_findings()
         self.wait(self.hold_a_connection_of_node_3, 20, "node 3 is not full")
         self.expect_transfer_from(3, "closes connections from")
 
@@ -170,14 +170,14 @@ class Nodes(Case):
     def test_an_unreachable_leader_is_reported_while_a_follower_is_down(self):
         self.begin(3)
         self.restart_with(3, {"advertised.listeners": "PLAINTEXT://127.0.0.1:1"})
-        self.until(("listener_unreachable", "3"))
+        self.wait_findings(("listener_unreachable", "3"))
         self.cluster.kill(2)
-        self.until(("node_down", "2"), ("listener_unreachable", "3"))
+        self.wait_findings(("node_down", "2"), ("listener_unreachable", "3"))
 
     def test_a_silent_name_server_does_not_fail_the_check(self):
         """A lookup blocks forever if /etc/hosts is a pipe."""
         self.begin(3, {"advertised.listeners": "PLAINTEXT://roster.test:9092"})
-        self.until()
+        self.wait_findings()
         pipe = self.cluster.directory / "hosts"
         os.mkfifo(pipe)
         if not machine.allows([*WITH_HOSTS, pipe]):
@@ -199,7 +199,7 @@ class Nodes(Case):
         self.begin(3)
         for node in 2, 3:
             self.restart_with(node, {"advertised.listeners": f"PLAINTEXT://127.0.0.1:{node}"})
-        self.until()
+        self.wait_findings()
 
         def advised():
             self.ctl("cluster", "transfer", 2)
@@ -210,7 +210,7 @@ class Nodes(Case):
     def test_a_load_balancer_picks_the_partitioned_node(self):
         self.begin(3)
         self.isolate(3)
-        self.until(("node_partitioned", "3"))
+        self.wait_findings(("node_partitioned", "3"))
         balancer = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), RoundRobin))
         threading.Thread(target=balancer.serve_forever).start()
         self.addCleanup(balancer.shutdown)
@@ -237,7 +237,7 @@ class Nodes(Case):
             kafka, 3, ROSTERD, self.ports.base, settings, "SASL_PLAINTEXT"
         )
         self.cluster = self.enterContext(gateway)
-        self.until()
+        self.wait_findings()
         victim = json.loads(self.ctl("cluster", "status", "-o", "json").stdout)["leader"] % 3 + 1
         self.restart_with(victim, {"gateway.sasl.password": "outdated"})
         expected = "broker_unreachable", str(victim)
@@ -254,16 +254,16 @@ class Nodes(Case):
                 "gateway.refresh.interval.ms": 100,
             },
         )
-        self.until()
+        self.wait_findings()
         for broker, code in (2, "broker_unserved"), (1, "kafka_unreachable"):
             kafka.brokers[broker].stop()
-            self.until((code, "roster-test"))
+            self.wait_findings((code, "roster-test"))
         for broker in kafka.brokers.values():
             broker.start()
-        self.until()
+        self.wait_findings()
         http_api.post(self.cluster, 1, "/v1/topics", {"topic": "jobs", "partitions": 1})
         kafka.create_topic("jobs", 1)
-        self.until(("topics_hidden", "roster-test"))
+        self.wait_findings(("topics_hidden", "roster-test"))
 
 
 class Groups(Case):

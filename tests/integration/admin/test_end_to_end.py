@@ -75,7 +75,7 @@ class EndToEnd(Copies, http_api.AdminTest):
             nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
             return rosterctl("-b", nodes, "cron", "list", *options).stdout
 
-        def until(*wanted):
+        def wait_job_state(*wanted):
             def states():
                 jobs = json.loads(cron_list("-o", "json") or "{}").get("jobs", ())
                 return [(job["state"], job["result"], bool(job["next_run"])) for job in jobs]
@@ -86,13 +86,13 @@ class EndToEnd(Copies, http_api.AdminTest):
         self.prepare(0)
         (self.place / "shard").write_text("#!/bin/sh\nmkdir $J/ran && exit 3\nexec sleep 600\n")
         name = self.start_copy("--cron=@every 2s", work=("--single", "one"))
-        until("running", "status=3", True)
+        wait_job_state("running", "status=3", True)
         copy = self.copies.pop(name)
         copy.kill()
         copy.wait()
-        until("unowned", "interrupted", False)
+        wait_job_state("unowned", "interrupted", False)
         self.cluster.kill(self.cluster.wait_leader())
-        until("unowned", "interrupted", False)
+        wait_job_state("unowned", "interrupted", False)
         self.assertRegex(
             cron_list(), r"\none +single.one/leader +unowned +\w+ ago +interrupted +- +@every 2s\n"
         )

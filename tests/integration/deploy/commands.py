@@ -14,6 +14,8 @@ import textwrap
 import time
 from unittest import mock
 
+from tests.harness.timing import wait_until
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 CACHE = ROOT / ".cache"
 UNSHARE = "unshare --mount --net --pid --ipc --uts --fork --kill-child --mount-proc tini --"
@@ -55,12 +57,8 @@ def spawn(command, log):
 
 
 def wait(what, probe):
-    """Returns the first true result of probe()."""
-    deadline = time.monotonic() + WAIT_S
-    while not (result := probe()):
-        assert time.monotonic() < deadline, f"waited in vain until {what}"
-        time.sleep(0.5)
-    return result
+    """Returns the first true result of probe(). It polls slowly, since probes start programs."""
+    return wait_until(probe, WAIT_S, f"waited in vain until {what}", interval_s=0.5, factor=1)
 
 
 def wait_for(command):

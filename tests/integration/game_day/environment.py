@@ -14,6 +14,7 @@ import time
 from tests.harness import timing
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, ROSTERCTL
+from tests.harness.timing import wait_until
 from tests.integration.gateway import testbed
 
 APPLICATION = pathlib.Path(__file__).with_name("application.py")
@@ -83,10 +84,21 @@ class Day(testbed.Testbed):
 
     def poll(self, probe, accept=bool):
         """Returns the first result of probe() that is accepted."""
-        deadline = time.monotonic() + WAIT_S
-        while not accept(result := probe()):
-            assert time.monotonic() < deadline and not self.ended.wait(2), f"still {result}"
-        return result
+
+        def accept_while_running(result):
+            if accept(result):
+                return True
+            assert not self.ended.is_set(), f"still {result}"
+            return False
+
+        return wait_until(
+            probe,
+            WAIT_S,
+            "no result is accepted",
+            accept=accept_while_running,
+            interval_s=2,
+            factor=1,
+        )
 
     def every(self, seconds, action):
         """Repeats the action in the background, until the end of the day."""

@@ -7,6 +7,7 @@ import signal
 import time
 
 from tests.harness import timing
+from tests.harness.timing import WaitTimeout, wait_until
 from tests.integration.gateway import advice, applications, firewall, readers
 from tests.integration.gateway.testbed import expect
 
@@ -152,12 +153,16 @@ class Matrix(contextlib.ExitStack):
         """Returns the applications that do not work while the fault lasts."""
         time.sleep(self.absent_s)
         since = time.monotonic()
-        while True:
-            stuck = [it for it in self.applications if not it.has_worked(since)]
-            is_waiting = any(must_resume(it, fault) for it in stuck)
-            if not is_waiting or time.monotonic() > lost_at + STUCK_S:
-                return stuck
-            time.sleep(applications.STEP_S)
+        stuck = []
+
+        def have_resumed():
+            stuck[:] = [it for it in self.applications if not it.has_worked(since)]
+            return not any(must_resume(it, fault) for it in stuck)
+
+        remaining_s = lost_at + STUCK_S - since
+        with contextlib.suppress(WaitTimeout):  # the caller judges those that are stuck
+            wait_until(have_resumed, remaining_s, "stuck", interval_s=applications.STEP_S, factor=1)
+        return stuck
 
     def inject(self, fault, server):
         """Returns the context within which the fault lasts."""

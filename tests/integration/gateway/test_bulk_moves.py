@@ -7,8 +7,9 @@ import socket
 import subprocess
 
 from tests.harness import http_api
-from tests.harness.fake_kafka import SILENCE, wait
+from tests.harness.fake_kafka import SILENCE
 from tests.harness.programs import OK, REJECTED, ROSTERCTL, UNKNOWN, UNREACHABLE, USAGE, rosterctl
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_offsets import DIRECT_MEMBER, LEDGER, LOADING, Case
 
 CONCURRENT_MOVES = 32  # LIMIT_CONCURRENT_MOVES
@@ -126,7 +127,7 @@ class SilentKafka(Bulk):
         ]
         for client in clients:
             client.sendall(f"GET {PATH} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
-        rejected = wait(lambda: list(filter(is_rejected, clients)), self.cluster.tails)
+        rejected = wait_until(lambda: list(filter(is_rejected, clients)), 20, self.cluster.tails)
         self.assertEqual(len(rejected), 1)
         self.assertEqual(self.cluster.kill(1, 15), 0)
 

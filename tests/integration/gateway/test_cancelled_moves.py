@@ -2,7 +2,8 @@
 
 import re
 
-from tests.harness.fake_kafka import TOPIC_DENIED, wait
+from tests.harness.fake_kafka import TOPIC_DENIED
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_denials import commit_error, grant
 from tests.integration.gateway.test_running_moves import (
     Consumer,
@@ -30,7 +31,7 @@ class Cancelled(Running):
     def assert_logged(self, side, starts):
         reset = RESETS[side].format(self.group)
         self.cluster.wait_logged(1, f"move_cancelled group={self.group} ", "read twice", reset)
-        wait(lambda: self.logged_starts() == set(starts), self.cluster.tails)
+        wait_until(lambda: self.logged_starts() == set(starts), 20, self.cluster.tails)
 
     def command(self, side, starts):
         reset = RESETS[side].format(self.group)
@@ -89,7 +90,7 @@ class BeforeTheTimeout(Cancelled):
         denied = commit_error(TOPIC_DENIED, name="t", topic_id=self.kafka.topics["t"].id)
         self.kafka.hooks.update(DescribeGroups=describe_released, OffsetCommit=lambda _: denied)
         commands = f"`{grant('topic', 't')}`", f"Run: {self.command('kafka', STARTS)}"
-        wait(is_rejected, self.cluster.tails)
+        wait_until(is_rejected, 20, self.cluster.tails)
         self.assert_logged("kafka", STARTS)
 
 
@@ -101,7 +102,7 @@ class Timeout(Cancelled):
             output = self.execute(to, self.group, "--start", "latest")
             return "member-timeout" in output and output
 
-        return wait(attempt, self.cluster.tails)
+        return wait_until(attempt, 20, self.cluster.tails)
 
     @both_directions
     def test_a_hung_member(self, side, to):

@@ -9,8 +9,9 @@ import unittest
 
 from tests.harness import acls, http_api, logins
 from tests.harness.apis import APIS, call
-from tests.harness.fake_kafka import SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import SILENCE, FakeKafka, GatewayCluster
 from tests.harness.programs import ROSTERCTL, ROSTERD
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT = 30800, 30810
 SASL = "SASL_PLAINTEXT"
@@ -36,7 +37,7 @@ class Case(unittest.TestCase):
             GatewayCluster(self.kafka, self.NODES, ROSTERD, NODE_PORT, SETTINGS, SASL)
         )
         self.brokers = [f"broker {at}" for at in self.kafka.bootstrap().split(",")]
-        wait(lambda: self.ctl().returncode == 0, self.ctl)
+        wait_until(lambda: self.ctl().returncode == 0, 20, self.ctl)
 
     def tearDown(self):
         self.assertEqual(self.cluster.kill(1, signal.SIGTERM), 0, self.cluster.tails())
@@ -61,10 +62,11 @@ class OneNode(Case):
     def test_kafka_coordinates_groups_by_default(self):
         with self.cluster.connect(1) as client:
             logins.login(client, "roster", "x", "PLAIN")
-            wait(
+            wait_until(
                 lambda: (
                     call(client, "FindCoordinator", 3, key="g")["node_id"] in self.kafka.brokers
                 ),
+                20,
                 self.cluster.tails,
             )
 
@@ -116,7 +118,7 @@ class OneNode(Case):
             client.sendall(
                 b"GET /node/gateway/check?group=slow HTTP/1.1\r\nHost: localhost\r\n\r\n"
             )
-            wait(lambda: len(self.kafka.calls("Heartbeat")) > before, self.cluster.tails)
+            wait_until(lambda: len(self.kafka.calls("Heartbeat")) > before, 20, self.cluster.tails)
             return self.enterContext(client)
 
         def status(query=""):
@@ -128,7 +130,7 @@ class OneNode(Case):
         first, _ = begin(), begin()
         self.assertEqual(status(), 503)
         first.close()
-        wait(lambda: status() == 200, self.cluster.tails)
+        wait_until(lambda: status() == 200, 20, self.cluster.tails)
         self.assertEqual(status("?topic=" + "t," * 33), 400)
 
 

@@ -4,7 +4,8 @@ import json
 import struct
 
 from tests.harness import worker_api
-from tests.harness.fake_kafka import GROUP_DENIED, TOPIC_DENIED, wait
+from tests.harness.fake_kafka import GROUP_DENIED, TOPIC_DENIED
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_offsets import LEDGER, NO_TRANSACTION
 from tests.integration.gateway.test_running_moves import Running, subscribe
 
@@ -45,7 +46,7 @@ class Denials(Running):
             return found and found["command"] and found
 
         command = grant(resource, name, operation)
-        found = wait(find, self.cluster.tails)
+        found = wait_until(find, 20, self.cluster.tails)
         self.assertIn(f"{operation} on the {resource} {name}", found["message"])
         self.assertIn(LOCK_OUT, found["advice"])
         self.assertEqual(found["command"], command)
@@ -71,10 +72,10 @@ class Subscriptions(Denials):
     def test_a_topic_is_either_missing_or_denied(self):
         def await_only(code):
             codes = {"missing_topic", "kafka_denied"}
-            wait(lambda: codes & set(self.findings()) == {code}, self.findings, timeout_s=60)
+            wait_until(lambda: codes & set(self.findings()) == {code}, 60, self.findings)
 
         self.kafka.denied = set()
-        wait(lambda: subscribe(self.client(), "n") == 0, self.cluster.tails)
+        wait_until(lambda: subscribe(self.client(), "n") == 0, 20, self.cluster.tails)
         await_only("missing_topic")
         self.assertEqual(self.cluster.logged(1, self.group, "kafka-acls.sh"), [])
         self.kafka.denied = {"n"}
@@ -93,8 +94,8 @@ class Subscriptions(Denials):
             return {repr(call.request).count("'absent-") for call in calls}
 
         names = [f"absent-{n}" for n in range(SUSPECTS + 1)]
-        wait(lambda: subscribe(self.client(), *names) == 0, self.cluster.tails)
-        wait(lambda: SUSPECTS in probed_counts(), probed_counts)
+        wait_until(lambda: subscribe(self.client(), *names) == 0, 20, self.cluster.tails)
+        wait_until(lambda: SUSPECTS in probed_counts(), 20, probed_counts)
         self.assertEqual(max(probed_counts()), SUSPECTS)
 
     def test_a_client_cannot_ask_for_a_wildcard_grant(self):

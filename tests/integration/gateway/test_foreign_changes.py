@@ -5,8 +5,9 @@ import pathlib
 import shlex
 import subprocess
 
-from tests.harness.fake_kafka import HANG_UP, wait
+from tests.harness.fake_kafka import HANG_UP
 from tests.harness.programs import OK, ROSTERCTL, rosterctl
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_offsets import DIRECT_MEMBER, Case
 
 CODE = "changed_in_kafka"
@@ -54,14 +55,14 @@ class Changes(Case):
             found = self.finding()
             return found if found and found["count"] == count else None
 
-        return wait(find, self.cluster.tails)
+        return wait_until(find, 20, self.cluster.tails)
 
     def run_command(self, finding):
         folder = shlex.quote(str(pathlib.Path(ROSTERCTL).parent))
         subprocess.run(["bash", "-c", f"PATH={folder}; {finding['command']}"], check=True)
 
     def wait_resolved(self, timeout_s=20):
-        wait(lambda: not self.finding(), self.cluster.tails, timeout_s)
+        wait_until(lambda: not self.finding(), timeout_s, self.cluster.tails)
 
     def logged(self):
         lines = self.cluster.log(self.cluster.wait_leader()).read_text().splitlines()
@@ -201,7 +202,7 @@ class Audits(Changes):
         """Only an audit writes partition 1, which restores its metadata."""
         stored = self.kafka.offsets[self.group]
         stored["t", 1] = (50, -1, "not audited")
-        wait(lambda: stored["t", 1] == (50, -1, ""), self.cluster.tails)
+        wait_until(lambda: stored["t", 1] == (50, -1, ""), 20, self.cluster.tails)
 
     def test_the_finding_outlasts_the_repair_and_expires_after_a_commit(self):
         client = self.move_in()
@@ -256,7 +257,7 @@ class Audits(Changes):
     def test_a_denied_topic_is_not_a_deletion(self):
         client = self.move_in()
         client.commit(5, topic="u")
-        wait(lambda: ("u", 0) in self.kafka.offsets[self.group], self.cluster.tails)
+        wait_until(lambda: ("u", 0) in self.kafka.offsets[self.group], 20, self.cluster.tails)
         self.kafka.denied.add("u")
         self.addCleanup(self.kafka.denied.clear)
         client.fetched()

@@ -5,8 +5,9 @@ import unittest
 import urllib.request
 
 from tests.harness import apis, logins
-from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import FakeKafka, GatewayCluster
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 from tests.harness.wire import (
     Connection,
     Reader,
@@ -151,7 +152,7 @@ class GroupConfigs(unittest.TestCase):
             except OSError:
                 return None
 
-        return wait(attempt, self.nodes.tails)
+        return wait_until(attempt, 20, self.nodes.tails)
 
     def test_every_address_alters_and_describes(self):
         self.start(3, {})
@@ -160,7 +161,9 @@ class GroupConfigs(unittest.TestCase):
             client = self.connect(port)
             groups = {"g": {SESSION: str(value)}, "h": {"roster.max.shards": str(value)}}
             self.assertEqual(alter(client, groups), [(0, None)] * 2)
-            wait(lambda: {name: describe(client, name) for name in groups} == groups, port)
+            wait_until(
+                lambda: {name: describe(client, name) for name in groups} == groups, 20, port
+            )
             self.assertIn("45000 to 60000", alter(client, {"g": {SESSION: "1"}})[0][1])
         self.assertEqual(self.kafka.configs, {"g": {}, "h": {}})
 

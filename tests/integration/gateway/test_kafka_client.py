@@ -10,10 +10,11 @@ import unittest
 
 from tests.harness import apis
 from tests.harness.certificates import Authority, write
-from tests.harness.fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.cluster import Cluster
+from tests.harness.fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster
 from tests.harness.fake_kafka_sasl import token
 from tests.harness.programs import ROSTERD
-from tests.harness.cluster import Cluster
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT, OTHER_PORT = 31400, 31410, 30400
 NAME = "gate,way="
@@ -86,7 +87,7 @@ class Upstream(unittest.TestCase):
     def assert_served(self, kafka, settings):
         settings = {"gateway.metadata.timeout.ms": 30_000, **settings}
         with kafka, node_before(kafka, settings) as node:
-            wait(lambda: kafka.calls("Metadata"), node.tails)
+            wait_until(lambda: kafka.calls("Metadata"), 20, node.tails)
             self.assertEqual(node.logged(1, "upstream_error"), [])
 
     def test_errors_without_tls(self):
@@ -179,7 +180,7 @@ class Upstream(unittest.TestCase):
             node.wait_logged(1, "kind=login")
             node.reconfigure({"gateway.sasl.password": "new"})
             os.kill(node.pid(1), signal.SIGHUP)
-            wait(lambda: kafka.calls("Metadata"), node.tails)
+            wait_until(lambda: kafka.calls("Metadata"), 20, node.tails)
             self.assertTrue(node.logged(1, "key=gateway.sasl.password from=(hidden) to=(hidden)"))
 
     def test_each_session_gets_the_token_that_the_file_has_by_then(self):
@@ -195,9 +196,9 @@ class Upstream(unittest.TestCase):
                     "gateway.sasl.token.file": path,
                 },
             ) as node:
-                wait(lambda: kafka.calls("Metadata"), node.tails)
+                wait_until(lambda: kafka.calls("Metadata"), 20, node.tails)
                 write(path, token("second", "secret"))
-                wait(lambda: kafka.calls("Metadata")[-1].user == "second", node.tails)
+                wait_until(lambda: kafka.calls("Metadata")[-1].user == "second", 20, node.tails)
 
     def test_it_follows_a_coordinator_and_notices_a_broker_that_falls_silent(self):
         """The copies of a group's offsets show where the gateway's requests go."""
@@ -214,9 +215,10 @@ class Upstream(unittest.TestCase):
                     )["topics"]
                 return topic["partitions"][0]["error_code"] == 0
 
-            wait(is_taken, node.tails)
-            wait(
+            wait_until(is_taken, 20, node.tails)
+            wait_until(
                 lambda: kafka.offsets.get("readers", {}).get(("jobs", 0), [0])[0] == offset,
+                20,
                 node.tails,
             )
 
@@ -251,12 +253,14 @@ class Upstream(unittest.TestCase):
                 [line for line in warnings if not re.search("why=(silent|no-broker) ", line)], []
             )
             kafka.brokers[2].hooks["ApiVersions"] = lambda call: SILENCE
-            wait(is_lost, node.tails)
+            wait_until(is_lost, 20, node.tails)
             kafka.coordinators["readers"] = 1
             commit(4)
             reached = len(node.logged(1, "broker_reachable id=2"))
             kafka.brokers[2].hooks.clear()
-            wait(lambda: len(node.logged(1, "broker_reachable id=2")) > reached, node.tails)
+            wait_until(
+                lambda: len(node.logged(1, "broker_reachable id=2")) > reached, 20, node.tails
+            )
 
     def test_a_request_that_waits_does_not_hide_that_its_broker_is_gone(self):
         held = []
@@ -264,9 +268,9 @@ class Upstream(unittest.TestCase):
             broker(1) as kafka,
             node_before(kafka, {"gateway.request.timeout.ms": 3600000}) as node,
         ):
-            wait(lambda: len(kafka.calls("Metadata")) > 3, node.tails)
+            wait_until(lambda: len(kafka.calls("Metadata")) > 3, 20, node.tails)
             kafka.hooks["Metadata"] = lambda call: held.append(call) or SILENCE
-            wait(lambda: held, node.tails)
+            wait_until(lambda: held, 20, node.tails)
             kafka.hooks["ApiVersions"] = lambda call: HANG_UP
             node.wait_logged(1, "broker_unreachable id=1")
 
@@ -285,7 +289,7 @@ class Upstream(unittest.TestCase):
             broker(1, self.certificate, Metadata=padded) as kafka,
             node_before(kafka, {**self.tls, "gateway.response.max.bytes": size}) as node,
         ):
-            wait(lambda: len(kafka.calls("Metadata")) > 2, node.tails)
+            wait_until(lambda: len(kafka.calls("Metadata")) > 2, 20, node.tails)
             self.assertEqual(node.logged(1, "upstream_error"), [])
             size += 1
             node.wait_logged(1, "kind=too-large", "has 1000001 bytes, and the limit is 1000000")

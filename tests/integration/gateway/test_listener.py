@@ -9,8 +9,9 @@ import time
 import unittest
 
 from tests.harness import apis, timing, wire
-from tests.harness.fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT, OWN_PORT, BASE = 31000, 31010, 31080, 1000000
 DELETE_RECORDS, LOG_DIRS, ELECT_LEADERS, REASSIGNMENTS, TRANSACTIONS = 21, 35, 43, 46, 66
@@ -77,7 +78,7 @@ class Listener(unittest.TestCase):
             with self.subTest("both kinds of topics, and a listener without Kafka"):
                 with wire.Connection("127.0.0.1", OWN_PORT + 1) as own:
                     self.assertEqual(own.create_topic("jobs", 3), 0)
-                    wait(lambda: commit(client, "orders") == 0, node.tails)
+                    wait_until(lambda: commit(client, "orders") == 0, 20, node.tails)
                     self.assertEqual([t["name"] for t in metadata(own)["topics"]], ["jobs"])
                 response = metadata(client, "jobs", "orders")
                 self.assertEqual(
@@ -90,7 +91,7 @@ class Listener(unittest.TestCase):
             with self.subTest("an API that Roster cannot read keeps its place among group calls"):
                 client.send(ELECT_LEADERS, 1, b"abc")
                 apis.send(client, "Heartbeat", 0, group_id="g", member_id="m")
-                wait(lambda: self.of_clients(ELECT_LEADERS), node.tails)
+                wait_until(lambda: self.of_clients(ELECT_LEADERS), 20, node.tails)
                 with node.connect(1) as other:
                     self.assertEqual(commit(other, "orders"), 0)
                 release.set()
@@ -105,17 +106,19 @@ class Listener(unittest.TestCase):
             with self.subTest("a commit for a new topic makes the leader refresh"):
                 self.kafka.create_topic("new", 1)
                 self.assertEqual(commit(client, "new"), UNKNOWN_TOPIC)
-                wait(lambda: commit(client, "new") == 0, node.tails)
+                wait_until(lambda: commit(client, "new") == 0, 20, node.tails)
 
             with self.subTest("a client that leaves takes its upstream connection along"):
                 self.kafka.hooks[REASSIGNMENTS] = lambda call: SILENCE
                 with node.connect(1) as other:
                     other.send(REASSIGNMENTS, 0, b"")
-                    call = wait(lambda: self.of_clients(REASSIGNMENTS), node.tails)[0]
+                    call = wait_until(lambda: self.of_clients(REASSIGNMENTS), 20, node.tails)[0]
                     other.socket.setsockopt(
                         socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
                     )
-                wait(lambda: call.socket not in call.broker.sockets, "the upstream stays open")
+                wait_until(
+                    lambda: call.socket not in call.broker.sockets, 20, "the upstream stays open"
+                )
 
             with self.subTest("what has no route never reaches Kafka"):
                 for key, version in ((SHARE_FETCH, 1), (ELECT_LEADERS, 3), (DELETE_RECORDS, 0)):
@@ -146,7 +149,9 @@ class Listener(unittest.TestCase):
                 )
                 for broker in self.kafka.brokers.values():
                     broker.start()
-                wait(lambda: 1 in addresses(node, 1) and commit(early, "orders") == 0, node.tails)
+                wait_until(
+                    lambda: 1 in addresses(node, 1) and commit(early, "orders") == 0, 20, node.tails
+                )
                 with self.assertRaises(OSError):  # it must learn the true versions
                     metadata(early)
 
@@ -157,7 +162,9 @@ class Listener(unittest.TestCase):
             self.assertEqual(node.kill(1, 15), 0)
             node.restart(1)
             self.assert_groups_go_on(node)
-            wait(lambda: list(addresses(node, 1)) == [BASE + 1], "dead brokers are listed")
+            wait_until(
+                lambda: list(addresses(node, 1)) == [BASE + 1], 20, "dead brokers are listed"
+            )
 
     def test_any_cluster_id_matches_until_upstream_is_known(self):
         self.kafka.hooks["Metadata"] = lambda call: SILENCE
@@ -184,7 +191,7 @@ class Listener(unittest.TestCase):
         }
         with nodes_before(self.kafka, settings) as node:
             with node.connect(1) as client:
-                wait(lambda: commit(client, "orders") == 0, node.tails)
+                wait_until(lambda: commit(client, "orders") == 0, 20, node.tails)
 
             def leader(client):
                 return metadata(client, "orders")["topics"][0]["partitions"][0]["leader_id"]
@@ -211,7 +218,7 @@ class Listener(unittest.TestCase):
                     self.assertEqual([leader(member) for _ in range(3)], [-1] * 3)
                     self.assertEqual(leader(producer), -1)
                     with self.assertRaises(wire.ClosedError):
-                        wait(lambda: leader(producer) != -1, "it stays")
+                        wait_until(lambda: leader(producer) != -1, 20, "it stays")
 
             with self.subTest("another broker is tried if one accepts no connection"):
                 self.kafka.hooks = {}
@@ -228,7 +235,7 @@ class Listener(unittest.TestCase):
                 with node.connect(1) as member:
                     apis.send(member, "FindCoordinator", 3, key="t", key_type=1)
                     apis.send(member, "Heartbeat", 0, group_id="g", member_id="m")
-                    call = wait(lambda: self.of_clients("FindCoordinator"), node.tails)[0]
+                    call = wait_until(lambda: self.of_clients("FindCoordinator"), 20, node.tails)[0]
                     call.broker.hooks["ApiVersions"] = lambda call: HANG_UP
                     self.assertEqual(apis.receive(member, "FindCoordinator", 3)["node_id"], -1)
                     apis.receive(member, "Heartbeat", 0)
@@ -250,7 +257,7 @@ class Listener(unittest.TestCase):
 
         self.kafka.hooks["Metadata"] = slowly
         with nodes_before(self.kafka, {"gateway.metadata.timeout.ms": 100}) as node:
-            wait(has_leader, node.tails)
+            wait_until(has_leader, 20, node.tails)
 
     def test_limits_of_responses(self):
         """A response with 2,000 partitions is reckoned at 168 kB, so half a megabyte takes
@@ -266,7 +273,7 @@ class Listener(unittest.TestCase):
         }
         with nodes_before(self.kafka, settings) as node, contextlib.ExitStack() as stack:
             clients = [stack.enter_context(node.connect(1)) for _ in range(8)]
-            wait(lambda: commit(clients[0], "wide") == 0, node.tails)
+            wait_until(lambda: commit(clients[0], "wide") == 0, 20, node.tails)
             looked = next(c for c in self.kafka.calls("Metadata") if c.request["topics"] is None)
             listing = apis.APIS["Metadata"].encode_response(12, self.kafka.respond(looked))
 
@@ -278,7 +285,7 @@ class Listener(unittest.TestCase):
             self.kafka.hooks["Metadata"] = hold_listings
             for client in clients[1:]:
                 apis.send(client, "Metadata", 12, topics=None)
-            wait(lambda: len(self.of_clients("Metadata")) >= 3, node.tails)
+            wait_until(lambda: len(self.of_clients("Metadata")) >= 3, 20, node.tails)
             for _ in range(3):  # small ones do not wait
                 metadata(clients[0], "orders")
             self.assertEqual(len(self.of_clients("Metadata")), 3 + 3)
@@ -311,8 +318,8 @@ class Listener(unittest.TestCase):
             node.connect(1) as member,
             node.connect(1) as admin,
         ):
-            wait(lambda: commit(member, "wide") == 0, node.tails)
-            port = wait(lambda: addresses(node, 1).get(1), node.tails)
+            wait_until(lambda: commit(member, "wide") == 0, 20, node.tails)
+            port = wait_until(lambda: addresses(node, 1).get(1), 20, node.tails)
             self.kafka.hooks = {"DescribeConfigs": begin, "Metadata": begin}
             apis.send(
                 admin,
@@ -320,11 +327,12 @@ class Listener(unittest.TestCase):
                 1,
                 resources=[{"resource_type": 2, "resource_name": "orders"}] * 500,
             )
-            wait(lambda: self.of_clients("DescribeConfigs"), node.tails)
+            wait_until(lambda: self.of_clients("DescribeConfigs"), 20, node.tails)
             with wire.Connection("127.0.0.1", port, client_id="far") as other:
                 apis.send(other, "Metadata", 12, topics=None)
-                wait(
+                wait_until(
                     lambda: [c for c in self.kafka.calls("Metadata") if c.client_id == "far"],
+                    20,
                     "Metadata waits behind DescribeConfigs",
                 )
                 response = metadata(member, "wide")["topics"][0]["partitions"]
@@ -341,16 +349,17 @@ class Listener(unittest.TestCase):
         self.kafka.hooks["DeleteTopics"] = lambda call: SILENCE
         with nodes_before(self.kafka, settings) as node, contextlib.ExitStack() as stack:
             member = stack.enter_context(node.connect(1))
-            wait(lambda: commit(member, "orders") == 0, node.tails)
-            port = wait(lambda: addresses(node, 1).get(1), node.tails)
+            wait_until(lambda: commit(member, "orders") == 0, 20, node.tails)
+            port = wait_until(lambda: addresses(node, 1).get(1), 20, node.tails)
             for count in range(1, 50):
                 client = stack.enter_context(wire.Connection("127.0.0.1", port))
                 apis.send(client, "DeleteTopics", 1, topic_names=["x" * 30000])
-                wait(
+                wait_until(
                     lambda: (
                         len(self.of_clients("DeleteTopics")) == count
                         or select.select([client.socket], [], [], 0)[0]
                     ),
+                    20,
                     node.tails,
                 )
                 if len(self.of_clients("DeleteTopics")) < count:
@@ -382,9 +391,9 @@ class Listener(unittest.TestCase):
                     and response[0]
                 )
 
-            before = wait(lambda: agreed(cluster.ids), cluster.tails)
+            before = wait_until(lambda: agreed(cluster.ids), 20, cluster.tails)
             cluster.kill(2)
             killed = time.monotonic()
-            after = wait(lambda: agreed(cluster.alive()), cluster.tails)
+            after = wait_until(lambda: agreed(cluster.alive()), 20, cluster.tails)
             timing.at_most(self, "a killed node's endpoint moves", time.monotonic() - killed, 1)
             self.assertEqual(sum(before[i] != after[i] for i in (1, 2, 3)), 1)

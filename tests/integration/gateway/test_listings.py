@@ -15,10 +15,10 @@ import pytest
 from tests.benchmarks import status
 from tests.harness import apis, wire
 from tests.harness.base import Ports
-from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import FakeKafka, GatewayCluster
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
-from tests.harness.timing import IS_FULL
+from tests.harness.timing import IS_FULL, wait_until
 
 pytestmark = pytest.mark.slow
 
@@ -87,7 +87,7 @@ def idle_refreshes(node):
     learning_us = status.ask(node, 1)["longest_iteration_cpu_us"]
     refreshes, cpu_s = stats()
     knows(node.ports[1], "missing")
-    now = wait(lambda: (now := stats())[0] >= refreshes + 4 and now, node.tails, 120)
+    now = wait_until(lambda: (now := stats())[0] >= refreshes + 4 and now, 120, node.tails)
     iteration_us = status.ask(node, 1)["longest_iteration_cpu_us"]
     print(
         f"learning: longest loop iteration {learning_us} us; an idle refresh: "
@@ -109,7 +109,7 @@ def test_listings_do_not_block_the_event_loop():
         names = [f"topic-{i}" for i in range(100_000 if IS_FULL else 1000)]
         play_listing(kafka, names, PARTITIONS)
         with GatewayCluster(kafka, 1, ROSTERD, ports.base + 10, settings) as node:
-            wait(lambda: knows(node.ports[1], names[-1]), node.tails, 120)
+            wait_until(lambda: knows(node.ports[1], names[-1]), 120, node.tails)
             iterations = [
                 idle_refreshes(node),
                 burst(node, "listener", node.ports[1], CLIENTS),

@@ -10,10 +10,11 @@ import unittest
 from tests.harness import logins, tokens
 from tests.harness.apis import call, send
 from tests.harness.certificates import Authority, write
-from tests.harness.fake_kafka import HANG_UP, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import HANG_UP, FakeKafka, GatewayCluster
 from tests.harness.fake_kafka_sasl import token
 from tests.harness.logins import OAUTHBEARER, PLAIN, SHA_256, SHA_512, Rejected, Scram
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT = 31470, 31480
 USERS = {"gateway": "own", "ann": "a", "b,o=b": "b", "eve": "e", "ANONYMOUS": "x"}
@@ -87,7 +88,7 @@ class Logins(unittest.TestCase):
                 return None
             return connection
 
-        return wait(attempt, self.node.tails)
+        return wait_until(attempt, 20, self.node.tails)
 
     def respond_to_clients(self, api, response):
         """A hook for all but the gateway's own logins, which have SCRAM-SHA-512."""
@@ -132,7 +133,7 @@ class Logins(unittest.TestCase):
             lines = map(json.loads, (self.directory / "audit").read_text().split("\n")[:-1])
             return any("kafka-rejected" in str(line) and "ann" in str(line) for line in lines)
 
-        wait(is_audited, self.node.tails)
+        wait_until(is_audited, 20, self.node.tails)
 
     def test_a_login_that_does_not_show_its_user_is_rejected_even_if_kafka_accepts_it(self):
         def sending(mechanism, message):
@@ -208,7 +209,7 @@ class Logins(unittest.TestCase):
         self.kafka.lifetime_ms = 200
         connection = self.logged_in(version=0)
         with self.assertRaises(OSError):
-            wait(lambda: group_error(connection), "the session goes on")
+            wait_until(lambda: group_error(connection), 20, "the session goes on")
 
     def test_a_session_is_renewed_by_its_user_alone(self):
         self.kafka.lifetime_ms = 3_600_000
@@ -242,8 +243,10 @@ class Logins(unittest.TestCase):
         self.logged_in()
         self.assertEqual(group_error(connection), 0)
         with self.assertRaises(OSError):
-            wait(
-                lambda: self.upstream_identity(connection), "the connection stays without its login"
+            wait_until(
+                lambda: self.upstream_identity(connection),
+                20,
+                "the connection stays without its login",
             )
 
 

@@ -11,10 +11,11 @@ import unittest
 import uuid
 
 from tests.harness import consumers, groups, http_api, wire
-from tests.harness.fake_kafka import HANG_UP, SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import HANG_UP, SILENCE, FakeKafka, GatewayCluster
 from tests.harness.json_schema import Schemas
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT, WORKERS_PORT = 31600, 31620, 31680
 NEVER = 3_600_000
@@ -47,22 +48,21 @@ class MetadataSync(unittest.TestCase):
                 workers_base=WORKERS_PORT,
             )
         )
-        self.until(lambda: "jobs" in self.topics())
+        wait_until(lambda: "jobs" in self.topics(), 20, self.cluster.tails)
 
     def tearDown(self):
         for i in self.cluster.alive():
             self.assertEqual(self.cluster.kill(i, signal.SIGTERM), 0, self.cluster.tails())
 
-    def until(self, probe):
-        return wait(probe, self.cluster.tails)
-
     def get(self, target, path=None):
         """Compares the response with its schema."""
-        response = self.until(
+        response = wait_until(
             lambda: (
                 (a := http_api.get(self.cluster, self.cluster.alive()[0], target)).status != 503
                 and a
-            )
+            ),
+            20,
+            self.cluster.tails,
         )
         described = API["paths"][path or target.split("?")[0]]["get"]["responses"]["200"]
         schema = described["content"]["application/json"]["schema"]
@@ -99,7 +99,7 @@ class MetadataSync(unittest.TestCase):
             return Metrics(self.cluster, self.cluster.wait_leader())("roster_kafka_refreshes_total")
 
         wanted = looks() + times
-        self.until(lambda: looks() >= wanted)
+        wait_until(lambda: looks() >= wanted, 20, self.cluster.tails)
 
     def test_a_topic_goes_only_when_no_broker_has_it(self):
         self.begin()
@@ -111,10 +111,14 @@ class MetadataSync(unittest.TestCase):
         self.refresh_again()
         self.assertEqual(self.offsets("committed"), [7, None, None])
         self.kafka.brokers[3].topics = None
-        self.until(lambda: self.topics().get("jobs", {}).get("partition_count") == 2)
+        wait_until(
+            lambda: self.topics().get("jobs", {}).get("partition_count") == 2,
+            20,
+            self.cluster.tails,
+        )
         self.assertEqual(self.offsets("committed"), [])
         self.kafka.topics = {}
-        self.until(lambda: not self.topics())
+        wait_until(lambda: not self.topics(), 20, self.cluster.tails)
 
     def test_missing_topics_are_probed_while_refreshes_fail(self):
         """Else a time without Kafka would count as one in which all brokers lack the topic."""
@@ -124,11 +128,11 @@ class MetadataSync(unittest.TestCase):
 
         self.begin({"gateway.topic.drop.delay.ms": NEVER})
         self.kafka.topics = {}
-        self.until(queries)
+        wait_until(queries, 20, self.cluster.tails)
         self.kafka.cluster_id = "another"
         self.cluster.wait_logged(1, "kafka_rejected", "other_cluster")
         before = queries()
-        self.until(lambda: queries() > before + 2 * len(self.kafka.brokers))
+        wait_until(lambda: queries() > before + 2 * len(self.kafka.brokers), 20, self.cluster.tails)
 
     def test_failed_refreshes_need_no_timer(self):
         """More of them fail than one trigger causes."""
@@ -140,14 +144,18 @@ class MetadataSync(unittest.TestCase):
                 self.kafka, 1, ROSTERD, NODE_PORT, {"gateway.refresh.interval.ms": NEVER}
             )
         )
-        self.until(lambda: Metrics(self.cluster, 1)("roster_kafka_refreshes_failed_total") >= 5)
+        wait_until(
+            lambda: Metrics(self.cluster, 1)("roster_kafka_refreshes_failed_total") >= 5,
+            20,
+            self.cluster.tails,
+        )
         self.kafka.hooks.clear()
-        self.until(lambda: "jobs" in self.topics())
+        wait_until(lambda: "jobs" in self.topics(), 20, self.cluster.tails)
 
     def test_triggered_refreshes_need_no_timer(self):
         self.begin({"gateway.refresh.interval.ms": NEVER})
         self.kafka.create_topic("committed", 1)
-        self.until(lambda: self.commit({("committed", 0): 1}) == {0})
+        wait_until(lambda: self.commit({("committed", 0): 1}) == {0}, 20, self.cluster.tails)
         self.kafka.create_topic("named", 2)
         member = consumers.Member(self.cluster, "h", "m", ["named"], regex="job.*")
         self.addCleanup(member.close)
@@ -155,7 +163,11 @@ class MetadataSync(unittest.TestCase):
         self.jobs.leaders.append(1)
         self.kafka.create_topic("jobs-2", 1)
         with self.cluster.connect(1) as connection:
-            self.until(lambda: connection.metadata(["jobs-2"]) and "jobs-2" in self.topics())
+            wait_until(
+                lambda: connection.metadata(["jobs-2"]) and "jobs-2" in self.topics(),
+                20,
+                self.cluster.tails,
+            )
         consumers.settle([member], 7)
 
         def send_heartbeat():
@@ -166,16 +178,26 @@ class MetadataSync(unittest.TestCase):
 
         worker = uuid.uuid4()
         self.kafka.create_topic("work", 2)
-        self.until(lambda: sorted(send_heartbeat().get("shards", [])) == ["work/0", "work/1"])
+        wait_until(
+            lambda: sorted(send_heartbeat().get("shards", [])) == ["work/0", "work/1"],
+            20,
+            self.cluster.tails,
+        )
 
     def starts(self, group, start, topics=("jobs",)):
         """The offsets that a worker gets. It leaves without saving any."""
         path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
         body = {"version": 0, "topics": topics, "session_ms": 600_000, "wait_ms": 0, "start": start}
-        shards = self.until(
-            lambda: http_api.send(WORKERS_PORT + 1, "PUT", path, body).json.get("shards")
+        shards = wait_until(
+            lambda: http_api.send(WORKERS_PORT + 1, "PUT", path, body).json.get("shards"),
+            20,
+            self.cluster.tails,
         )
-        self.until(lambda: http_api.send(WORKERS_PORT + 1, "DELETE", path).status == 204)
+        wait_until(
+            lambda: http_api.send(WORKERS_PORT + 1, "DELETE", path).status == 204,
+            20,
+            self.cluster.tails,
+        )
         return [shards[shard]["offset"] for shard in sorted(shards)]
 
     def test_a_worker_starts_at_either_end(self):
@@ -194,13 +216,19 @@ class MetadataSync(unittest.TestCase):
         self.kafka.hooks["ListOffsets"] = list_offsets
         self.assertEqual(self.starts("first", "earliest"), [2] * 3)
         self.assertEqual(self.starts("g", "latest"), [9] * 3)
-        self.until(lambda: [row[0] for row in self.kafka.offsets.get("g", {}).values()] == [9] * 3)
+        wait_until(
+            lambda: [row[0] for row in self.kafka.offsets.get("g", {}).values()] == [9] * 3,
+            20,
+            self.cluster.tails,
+        )
 
         end = 20
         self.jobs.leaders.append(1)
         self.kafka.create_topic("wide", 600)
-        self.until(
-            lambda: "wide" in self.topics() and self.topics()["jobs"]["partition_count"] == 4
+        wait_until(
+            lambda: "wide" in self.topics() and self.topics()["jobs"]["partition_count"] == 4,
+            20,
+            self.cluster.tails,
         )
         self.assertEqual(self.starts("g", "latest", ["wide", "jobs"]), [9, 9, 9, 0] + [20] * 600)
         self.kafka.offsets["moved"] = {("wide", 99): (7, -1, "")}
@@ -232,7 +260,7 @@ class MetadataSync(unittest.TestCase):
         self.begin({"gateway.metadata.timeout.ms": 600_000, "coordinator.max.offsets": 550})
         self.report_ends(20)
         self.kafka.create_topic("wide", 600)
-        self.until(lambda: "wide" in self.topics())
+        wait_until(lambda: "wide" in self.topics(), 20, self.cluster.tails)
         path = f"/v1/groups/g/members/{uuid.uuid4()}"
         body = {"version": 0, "topics": ["wide"], "wait_ms": 0, "start": "latest"}
 
@@ -240,7 +268,7 @@ class MetadataSync(unittest.TestCase):
             self.assertEqual(http_api.send(WORKERS_PORT + 1, "PUT", path, body).status, 503)
             return "start_blocked" in self.cluster.log(1).read_text()
 
-        self.until(is_blocked)
+        wait_until(is_blocked, 20, self.cluster.tails)
         self.cluster.kill(1)
         self.cluster.reconfigure({"coordinator.max.offsets": 600})
         self.cluster.restart(1)
@@ -273,11 +301,17 @@ class MetadataSync(unittest.TestCase):
         for nodes in {1: 2, 2: 3, 3: 1}, {1: 3, 2: 1, 3: 2}:
             for broker, node in nodes.items():
                 self.kafka.brokers[broker].rack = f"zone-{node}"
-            self.until(lambda n=nodes: all(advertised(i) == n for i in self.cluster.ids))
+            wait_until(
+                lambda n=nodes: all(advertised(i) == n for i in self.cluster.ids),
+                20,
+                self.cluster.tails,
+            )
         self.cluster.kill(3)
-        self.until(lambda: advertised(1) in ({**nodes, 1: 1}, {**nodes, 1: 2}))
+        wait_until(
+            lambda: advertised(1) in ({**nodes, 1: 1}, {**nodes, 1: 2}), 20, self.cluster.tails
+        )
         self.cluster.restart(3)
-        self.until(lambda: advertised(1) == nodes)
+        wait_until(lambda: advertised(1) == nodes, 20, self.cluster.tails)
 
     def test_controls_warn_that_racks_are_ignored(self):
         def join(group, rack):
@@ -339,7 +373,11 @@ class MetadataSync(unittest.TestCase):
             self.assertIn("Kafka", self.ctl(*args, status=1))
         for name in ("own", *map(str, range(259))):
             self.kafka.create_topic(name, 1)
-        self.until(lambda: self.hidden() == {"own": "own_topic", "258": "over_limit"})
+        wait_until(
+            lambda: self.hidden() == {"own": "own_topic", "258": "over_limit"},
+            20,
+            self.cluster.tails,
+        )
         self.assertRegex(self.ctl("gateway", "status"), r"\n258 +over_limit +Raise")
         before = self.get("/node")["index"], len(self.cluster.logged(1, "kafka_topic_hidden"))
         self.refresh_again()
@@ -350,9 +388,9 @@ class MetadataSync(unittest.TestCase):
         self.kafka.topics = {
             name: topic for name, topic in self.kafka.topics.items() if name != "258"
         }
-        self.until(lambda: self.hidden() == {"own": "own_topic"})
+        wait_until(lambda: self.hidden() == {"own": "own_topic"}, 20, self.cluster.tails)
         self.ctl("topic", "delete", "--execute", "own")
-        self.until(lambda: self.hidden() == {})
+        wait_until(lambda: self.hidden() == {}, 20, self.cluster.tails)
         self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["is_upstream"])
 
     def test_another_kafka_is_rejected_until_the_old_one_is_forgotten(self):
@@ -367,18 +405,18 @@ class MetadataSync(unittest.TestCase):
         self.assertIn("Nothing was changed", self.ctl("gateway", "forget", old))
         self.assertEqual(list(self.topics()), ["jobs"])
         self.ctl("gateway", "forget", old, "--execute")
-        self.until(lambda: list(self.topics()) == ["other"])
+        wait_until(lambda: list(self.topics()) == ["other"], 20, self.cluster.tails)
 
     def test_rosterctl_fails_while_kafka_is_gone(self):
         def problem():
             return self.get("/v1/gateway")["refresh"]["problem"]
 
         self.begin({"gateway.metadata.timeout.ms": 600_000})
-        self.until(lambda: problem() is None)
+        wait_until(lambda: problem() is None, 20, self.cluster.tails)
         self.ctl("gateway", "status")
         for broker in self.kafka.brokers.values():
             broker.stop()
-        self.until(problem)
+        wait_until(problem, 20, self.cluster.tails)
         self.assertRegex(
             self.ctl("gateway", "status", status=1), r"(?s)BROKER.*no_response.*Remedy"
         )
@@ -422,14 +460,20 @@ class MetadataSync(unittest.TestCase):
                 ][-1],
                 1_577_836_800_000 + ms,
             )
-        self.until(lambda: self.offsets("lag") == [7] * 3 and self.offsets("start") == [2] * 3)
-        self.until(lambda: Metrics(self.cluster, 1)("roster_group_lag") == 21)
+        wait_until(
+            lambda: self.offsets("lag") == [7] * 3 and self.offsets("start") == [2] * 3,
+            20,
+            self.cluster.tails,
+        )
+        wait_until(
+            lambda: Metrics(self.cluster, 1)("roster_group_lag") == 21, 20, self.cluster.tails
+        )
         self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +taken")
         self.kafka.brokers[2].hooks["ListOffsets"] = lambda call: HANG_UP
         self.assertIn(
             "Nothing was changed", self.ctl("group", "seek", "g", "end", "--execute", status=1)
         )
-        self.until(lambda: self.offsets("lag") == [7, None, 7])
+        wait_until(lambda: self.offsets("lag") == [7, None, 7], 20, self.cluster.tails)
 
     def test_an_offset_outside_the_log_is_rejected(self):
         def list_offsets(call):
@@ -483,16 +527,18 @@ class MetadataSync(unittest.TestCase):
         self.begin({"health.threshold.ms": 240, "gateway.log.ends.interval.ms": 500})
         self.kafka.hooks["ListOffsets"] = list_offsets
         self.ctl("group", "seek", "g", "5", "jobs", "--execute", "--allow-out-of-range")
-        self.until(lambda: self.offsets("start") == [7, 900, 900])
+        wait_until(lambda: self.offsets("start") == [7, 900, 900], 20, self.cluster.tails)
         member = groups.Member(self.cluster, "g", "m", ["jobs"], session_ms=600_000).open()
         self.addCleanup(member.close)
         groups.rebalance([member], [("jobs", partition) for partition in range(3)])
-        self.assertEqual(self.until(lambda: findings().get("stalled")), ["jobs/0"])
+        self.assertEqual(
+            wait_until(lambda: findings().get("stalled"), 20, self.cluster.tails), ["jobs/0"]
+        )
         member.leave()
         self.ctl("group", "set", "g", "--max-shards", "3")  # so that Roster keeps a copy
-        self.until(lambda: "no_subscriber" in findings())
+        wait_until(lambda: "no_subscriber" in findings(), 20, self.cluster.tails)
         self.ctl("--timeout", "100s", "gateway", "move", "g", "--to", "kafka", "--execute")
-        self.until(lambda: not findings())
+        wait_until(lambda: not findings(), 20, self.cluster.tails)
 
     def consume(self):
         self.begin({"health.threshold.ms": 600})
@@ -511,12 +557,16 @@ class MetadataSync(unittest.TestCase):
             (group,) = self.get("/v1/groups")["groups"]
             return group["health"] == health and text in str(group["findings"])
 
-        self.until(is_reached)
+        wait_until(is_reached, 20, self.cluster.tails)
 
     def test_a_consumer_is_blocked_in_its_first_batch(self):
         self.consume()
         self.verdict("unhealthy", "no first commit", lambda: self.produce(1))
-        self.until(lambda: re.search(r"commit for ([3-9]|\d\d+) s", str(self.get("/v1/groups"))))
+        wait_until(
+            lambda: re.search(r"commit for ([3-9]|\d\d+) s", str(self.get("/v1/groups"))),
+            20,
+            self.cluster.tails,
+        )
 
     def test_an_aborted_transaction_and_missing_ends_are_unknown(self):
         member = self.consume()
@@ -559,7 +609,7 @@ class MetadataSync(unittest.TestCase):
         statuses, threads = [], [threading.Thread(target=seek) for _ in range(17)]
         for thread in threads:
             thread.start()
-        self.assertEqual(self.until(lambda: statuses), [503])
+        self.assertEqual(wait_until(lambda: statuses, 20, self.cluster.tails), [503])
         self.assertEqual(self.cluster.kill(1, signal.SIGTERM), 0, self.cluster.tails())
         for thread in threads:
             thread.join()
@@ -569,15 +619,21 @@ class MetadataSync(unittest.TestCase):
         for i in range(4, 10):
             self.kafka.add_broker(i)
         self.kafka.brokers[2].stop()
-        self.until(lambda: [row["slot"] for row in self.brokers().values()] == [*range(8), None])
-        self.until(lambda: self.brokers()[2]["unserved_by"] == [1, 2, 3])
-        self.until(
+        wait_until(
+            lambda: [row["slot"] for row in self.brokers().values()] == [*range(8), None],
+            20,
+            self.cluster.tails,
+        )
+        wait_until(lambda: self.brokers()[2]["unserved_by"] == [1, 2, 3], 20, self.cluster.tails)
+        wait_until(
             lambda: any(
                 self.cluster.logged(i, "kafka_broker_without_port", "broker=9")
                 for i in self.cluster.ids
-            )
+            ),
+            20,
+            self.cluster.tails,
         )
-        self.until(
+        wait_until(
             lambda: (
                 {
                     i
@@ -587,7 +643,9 @@ class MetadataSync(unittest.TestCase):
                     if not up
                 }
                 == {"2", "9"}
-            )
+            ),
+            20,
+            self.cluster.tails,
         )
         self.assertRegex(
             self.ctl("gateway", "status", status=None),
@@ -595,18 +653,22 @@ class MetadataSync(unittest.TestCase):
             r"(?s)\n2 +\S+ +unserved .* 1,2,3\n.*no-port",
         )
         self.kafka.listed.remove(2)
-        self.until(lambda: self.brokers()[9]["slot"] == 1)
+        wait_until(lambda: self.brokers()[9]["slot"] == 1, 20, self.cluster.tails)
         self.commit({("jobs", 0): 0})
         leader = self.cluster.wait_leader()
         follower = next(i for i in self.cluster.ids if i != leader)
-        self.until(
+        wait_until(
             lambda: (
                 b'"lag":0'
                 in http_api.get(self.cluster, follower, "/v1/groups/g/offsets?stale=true").body
-            )
+            ),
+            20,
+            self.cluster.tails,
         )
         self.assertEqual(self.cluster.kill(leader, signal.SIGTERM), 0, self.cluster.tails())
         self.kafka.create_topic("later", 1)
-        self.until(lambda: self.cluster.leader() and "later" in self.topics())
+        wait_until(
+            lambda: self.cluster.leader() and "later" in self.topics(), 20, self.cluster.tails
+        )
         self.assertEqual(self.brokers()[9]["slot"], 1)
         self.cluster.kill(self.cluster.wait_leader())  # else it would wait for a successor

@@ -7,8 +7,9 @@ import threading
 import time
 
 from tests.harness import http_api, timing, worker_api
-from tests.harness.fake_kafka import HANG_UP, SILENCE, wait
+from tests.harness.fake_kafka import HANG_UP, SILENCE
 from tests.harness.programs import ROSTERCTL
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_offsets import DIRECT_MEMBER, Case
 
 NOT_COORDINATOR = 16
@@ -30,7 +31,7 @@ class Moves(Case):
         return self.post(f"/v1/gateway/groups/{self.group}/move", {"to": to, **more})
 
     def move(self, to, **more):
-        wait(lambda: self.step(to, **more).status == 200, self.cluster.tails)
+        wait_until(lambda: self.step(to, **more).status == 200, 20, self.cluster.tails)
 
     def assert_rejected(self, to, why, **more):
         def is_rejected():
@@ -38,11 +39,11 @@ class Moves(Case):
             self.assertNotEqual(response.status, 200)
             return response.status == 409 and why in response.json["message"]
 
-        wait(is_rejected, self.cluster.tails)
+        wait_until(is_rejected, 20, self.cluster.tails)
 
     def assert_upstream(self, group=None):
         client = self.client(group)
-        wait(lambda: client.fetch() == -NOT_COORDINATOR, self.cluster.tails)
+        wait_until(lambda: client.fetch() == -NOT_COORDINATOR, 20, self.cluster.tails)
         errors = {
             client._write("OffsetCommit", 8, {0: 1}),
             client._write("TxnOffsetCommit", 4, {0: 1}, transactional_id="ann"),
@@ -270,7 +271,9 @@ class SlowKafka(Moves):
             response = self.step("roster")
             return time.sleep(1) if response.status == 202 else response
 
-        self.assertIn("cannot move", wait(request_slowly, self.cluster.tails).json["message"])
+        self.assertIn(
+            "cannot move", wait_until(request_slowly, 20, self.cluster.tails).json["message"]
+        )
         del self.kafka.members[self.group], self.kafka.hooks["DescribeGroups"]
         self.move("roster")
 
@@ -368,7 +371,7 @@ class ThreeNodes(Moves):
             leader, killed = self.cluster.wait_leader(), threading.Event()
             self.on_call(api, lambda _: (self.cluster.kill(leader), killed.set())[1], skip)
             with self.assertRaises(OSError):
-                wait(
+                wait_until(
                     lambda: (
                         http_api.post(
                             self.cluster,
@@ -378,9 +381,10 @@ class ThreeNodes(Moves):
                         )
                         is None
                     ),
+                    20,
                     "the leader lives",
                 )
-            wait(killed.is_set, self.cluster.tails)
+            wait_until(killed.is_set, 20, self.cluster.tails)
             self.cluster.restart(leader)
             self.move(to)
             found = self.client().fetched() if to == "roster" else self.kafka.offset(self.group)

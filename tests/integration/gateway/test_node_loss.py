@@ -9,8 +9,9 @@ import time
 import unittest
 
 from tests.harness import apis, wire
-from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import FakeKafka, GatewayCluster
 from tests.harness.programs import ROSTERD, rosterctl
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT = 30200, 30210
 GROUP, TRANSACTION = 0, 1
@@ -74,7 +75,7 @@ class NodeLoss(unittest.TestCase):
             except OSError:  # a node that has not caught up closes librdkafka's connections
                 return False
 
-        wait(tolerant, problem)
+        wait_until(tolerant, 20, problem)
 
     def wait_without_aliases(self):
         ports = [*self.nodes.ports.values(), *self.nodes.first_ports.values()]
@@ -123,8 +124,9 @@ class NodeLoss(unittest.TestCase):
         removal = rosterctl("-b", admin, "cluster", "remove", 3, "--force")
         self.assertEqual(removal.returncode, 0, removal.stderr)
         with self.nodes.connect(1) as connection:
-            wait(
+            wait_until(
                 lambda: NODE_ID_BASE + 3 not in connection.metadata([])["brokers"],
+                20,
                 "the node is still listed",
             )
         self.nodes.kill(3)
@@ -142,7 +144,7 @@ class NodeLoss(unittest.TestCase):
                 found.append(apis.call(connection, "FindCoordinator", 2, key="at-3")["node_id"])
                 return -1 in found and found[-1] != -1
 
-            wait(has_retried, lambda: f"the lookups have found {set(found)}")
+            wait_until(has_retried, 20, lambda: f"the lookups have found {set(found)}")
         periods = time.time() // RESET_PERIOD_S - first_period + 1
         self.assertEqual(set(found), {-1, 3})
         self.assertLessEqual(found.count(-1), periods)
@@ -171,8 +173,9 @@ class NodeLoss(unittest.TestCase):
                 highest = max(connection.metadata([])["brokers"])
             self.assertEqual(highest > NODE_ID_BASE + 3, expected, version)
         with connect(self.nodes.ports[1], "librdkafka", "2.0.2") as connection:
-            wait(
+            wait_until(
                 lambda: apis.call(connection, "FindCoordinator", 2, key="at-3")["error_code"],
+                20,
                 "no lookup is rejected",
             )
 
@@ -238,7 +241,7 @@ class Pause(unittest.TestCase):
                 return None
             return connection
 
-        return wait(attempt, self.node.tails)
+        return wait_until(attempt, 20, self.node.tails)
 
     def freeze(self):
         self.node.kill(1, signal.SIGSTOP)

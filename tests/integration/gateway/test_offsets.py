@@ -17,10 +17,10 @@ from tests.harness.fake_kafka import (
     UNKNOWN_TOPIC,
     FakeKafka,
     GatewayCluster,
-    wait,
 )
 from tests.harness.metrics import Metrics
 from tests.harness.programs import OK, ROSTERD, rosterctl
+from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
@@ -172,8 +172,9 @@ class Client:
         return self.end_fetch()
 
     def fetched(self, partition=0):
-        return wait(
+        return wait_until(
             lambda: [got] if -(got := self.fetch(partition)) not in (LOADING, 15, 16) else [],
+            20,
             "no response",
         )[0]
 
@@ -196,19 +197,21 @@ class Client:
         return response["topics"][0]["partitions"][0]["error_code"]
 
     def commit(self, offset, partition=0, topic="t", **more):
-        wait(
+        wait_until(
             lambda: self._write("OffsetCommit", 8, {partition: offset}, topic, **more) == 0,
+            20,
             "no commit",
         )
 
     def transact(self, offsets, **more):
         more = {"transactional_id": "ann", **more}
-        return wait(
+        return wait_until(
             lambda: (
                 []
                 if (error := self._write("TxnOffsetCommit", 4, offsets, **more)) in RETRIABLE
                 else [error]
             ),
+            20,
             "no response",
         )[0]
 
@@ -241,13 +244,13 @@ class Client:
         )["error_code"]
 
     def delete(self, partition=0, topic="t"):
-        wait(lambda: self.try_delete(partition, topic) == 0, "no deletion")
+        wait_until(lambda: self.try_delete(partition, topic) == 0, 20, "no deletion")
 
     def leave(self):
         self.call("LeaveGroup", 0, group_id=self.group, member_id=self.member["member_id"])
 
     def joined(self, metadata=b"", **more):
-        return wait(
+        return wait_until(
             lambda: (
                 (response := self.join(protocols=[{"name": "p", "metadata": metadata}], **more))[
                     "error_code"
@@ -255,6 +258,7 @@ class Client:
                 == 0
                 and response
             ),
+            20,
             "no join",
         )
 
@@ -293,7 +297,9 @@ class Case(unittest.TestCase):
         )
 
     def wait_mirrored(self, offset, partition=0):
-        wait(lambda: self.kafka.offset(self.group, partition) == offset, self.cluster.tails)
+        wait_until(
+            lambda: self.kafka.offset(self.group, partition) == offset, 20, self.cluster.tails
+        )
 
     @contextlib.contextmanager
     def mirror_rejected(self):
@@ -322,10 +328,11 @@ class NoCoordinator(Case):
                 group_id=name,
                 topics=[{"name": "t", "partitions": [{}]}],
             )
-        wait(
+        wait_until(
             lambda: (
                 {c.request["groups"][0] for c in self.kafka.calls("DescribeGroups")} >= set(failing)
             ),
+            20,
             self.cluster.tails,
         )
         self.client().commit(1)
@@ -347,8 +354,9 @@ class SilentCoordinator(Case):
                 group_id=name,
                 topics=[{"name": "t", "partitions": [{}]}],
             )
-        wait(
+        wait_until(
             lambda: sum(call.broker.id == 2 for call in self.kafka.calls("DescribeGroups")) >= 4,
+            20,
             self.cluster.tails,
         )
         self.client().commit(1)
@@ -372,7 +380,7 @@ class ManyGroups(Case):
                 selector.register(client.connection.socket, selectors.EVENT_READ, client)
                 client.begin_fetch()
             while min(served.values()) == 0 and max(served.values()) < 3:
-                ready = wait(lambda: selector.select(1), self.cluster.tails)
+                ready = wait_until(lambda: selector.select(1), 20, self.cluster.tails)
                 for client in (key.data for key, _ in ready):
                     served[client] += client.end_fetch() == -1
                     client.begin_fetch()
@@ -411,7 +419,7 @@ class IndependentGroups(Case):
         self.kafka.members[stuck] = DIRECT_MEMBER
         client = self.client(other)
         client.commit(1)
-        wait(lambda: self.kafka.offset(other), self.cluster.tails)
+        wait_until(lambda: self.kafka.offset(other), 20, self.cluster.tails)
 
         def errors(name, version, field, results):
             return [
@@ -430,7 +438,7 @@ class IndependentGroups(Case):
         joined, left, last = clients = [self.client(self.group + end) for end in "abc"]
         for client in clients:
             client.commit(5)
-            wait(lambda: self.kafka.offset(client.group), self.cluster.tails)
+            wait_until(lambda: self.kafka.offset(client.group), 20, self.cluster.tails)
         left.commit_as_member()
 
         def meanwhile(call):
@@ -448,7 +456,7 @@ class IndependentGroups(Case):
     def test_the_deletion_of_a_group_fails_no_fetch_of_another(self):
         client, other = self.client(), self.client(self.group + "-other")
         other.commit(1)
-        wait(lambda: self.kafka.offset(other.group), self.cluster.tails)
+        wait_until(lambda: self.kafka.offset(other.group), 20, self.cluster.tails)
 
         def meanwhile(call):
             if call.request["groups"] == [self.group]:
@@ -501,7 +509,7 @@ class OneNode(Case):
         self.assertEqual(client.fetched(), 5)  # This copy must not be returned later.
         self.kafka.members[names[1]] = DIRECT_MEMBER
         requested = [{"group_id": name, "topics": None} for name in names]
-        wait(
+        wait_until(
             lambda: (
                 [
                     (group["error_code"], len(group["topics"]))
@@ -509,6 +517,7 @@ class OneNode(Case):
                 ]
                 == [(0, 1), (LOADING, 0), (0, 1)]
             ),
+            20,
             self.cluster.tails,
         )
 
@@ -529,7 +538,9 @@ class OneNode(Case):
             found = client.call("DescribeGroups", 5, groups=names)["groups"]
             return all(group["error_code"] != LOADING for group in found) and found
 
-        self.assertEqual({one["group_state"] for one in wait(describe, "still loading")}, {"Dead"})
+        self.assertEqual(
+            {one["group_state"] for one in wait_until(describe, 20, "still loading")}, {"Dead"}
+        )
         response = client.call("OffsetFetch", 7, group_id="invented", topics=None)
         self.assertEqual((response["error_code"], response["topics"]), (0, []))
         self.assertNotIn("invented", str(client.call("ListGroups", 0)))
@@ -592,7 +603,7 @@ class OneNode(Case):
         for offset, is_open in (10, True), (20, False):
             held = self.hold_write("OffsetCommit")
             client.commit(offset)
-            wait(lambda: held, self.cluster.tails)
+            wait_until(lambda: held, 20, self.cluster.tails)
             self.assertEqual(client.transact({0: offset + 5}), 0)
             if is_open:
                 self.kafka.respond(held[0])
@@ -690,7 +701,7 @@ class OneNode(Case):
         self.wait_mirrored(1)
         self.kafka.offsets[self.group]["t", 0] = (9, -1, "")
         with self.mirror_rejected():
-            wait(lambda: client.fetched() == 9, self.cluster.tails)
+            wait_until(lambda: client.fetched() == 9, 20, self.cluster.tails)
 
     def test_a_transaction_is_pending_and_then_ends(self):
         client = self.client()
@@ -797,9 +808,9 @@ class SplitGroup(Case):
         for _ in range(12):
             member = consumers.Member(self.cluster, self.group, "app", ["t"])
             self.addCleanup(member.close)
-            wait(lambda member=member: member.send_heartbeat() == 0, "no join")
+            wait_until(lambda member=member: member.send_heartbeat() == 0, 20, "no join")
         self.kafka.members[self.group] = DIRECT_MEMBER
-        wait(lambda: "split_group" in marks(), self.cluster.tails)
+        wait_until(lambda: "split_group" in marks(), 20, self.cluster.tails)
         self.assertEqual(marks(), ["split_group"] * 12)
 
 
@@ -820,7 +831,7 @@ class MirrorLag(Case):
         goal = time.monotonic() + 1
         self.kafka.hooks["OffsetCommit"] = commit_meanwhile
         client.commit(1)
-        wait(lambda: dirty_since and max(dirty_since) >= goal, lambda: dirty_since)
+        wait_until(lambda: dirty_since and max(dirty_since) >= goal, 20, lambda: dirty_since)
 
 
 class EarlyMoveBack(Case):
@@ -842,8 +853,9 @@ class EarlyMoveBack(Case):
             )
 
         enough = visits() + 10  # more than the intervals for which the group must be quiet
-        wait(
+        wait_until(
             lambda: visits() >= enough or self.cluster.logged(1, "group_released", self.group),
+            20,
             self.cluster.tails,
         )
         self.assertEqual(client.fetched(), 5)
@@ -862,7 +874,7 @@ class RosterDowntime(Case):
         ]
         for client in clients:
             client.commit_as_member(3)
-            wait(lambda: self.kafka.offset(client.group) == 3, self.cluster.tails)
+            wait_until(lambda: self.kafka.offset(client.group) == 3, 20, self.cluster.tails)
         with self.mirror_rejected():
             for client, offset in zip(clients, (5, 5, 5, 2)):
                 client.commit(offset, **client.member)
@@ -876,14 +888,15 @@ class RosterDowntime(Case):
             1, "mirror_failed", "group=busy", "kafka-is-ahead", "higher offsets"
         )
         self.cluster.wait_logged(1, "group_released", "group=left")
-        wait(
+        wait_until(
             lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],
+            20,
             self.cluster.tails,
         )
         self.cluster.wait_logged(1, "mirror_rewinds", "group=reset", "from=900 to=6")
         self.assertEqual(self.client("left").fetched(), 900)
         self.client("busy").commit(901, **busy.member)
-        wait(lambda: self.kafka.offset("busy") == 901, self.cluster.tails)
+        wait_until(lambda: self.kafka.offset("busy") == 901, 20, self.cluster.tails)
 
 
 class Outage(Case):
@@ -897,7 +910,7 @@ class Outage(Case):
     def interrupt(self, *groups):
         for group in groups:
             self.client(group).commit_as_member(37)
-            wait(lambda: self.kafka.offset(group) == 37, self.cluster.tails)
+            wait_until(lambda: self.kafka.offset(group) == 37, 20, self.cluster.tails)
         self.kill()
         self.kafka.offsets.update({group: {("t", 0): (91, -1, "")} for group in groups})
         self.cluster.start()
@@ -934,7 +947,7 @@ class Outage(Case):
         self.cluster.start()
         self.kafka.hooks.clear()
         client = self.client()
-        wait(lambda: client.fetched() == 91, self.cluster.tails)
+        wait_until(lambda: client.fetched() == 91, 20, self.cluster.tails)
         self.assertEqual(client.transact({0: 95}, **member), 0)
         self.kafka.end(self.group, commits=False)
         self.assertEqual(client.fetched(), 91)
@@ -946,7 +959,7 @@ class Outage(Case):
         self.assertEqual(client.fetched(), 37)
         self.cluster.wait_logged(1, "offsets_unverified", self.group)
         self.kafka.hooks.clear()
-        wait(lambda: client.fetched() == 91, self.cluster.tails)
+        wait_until(lambda: client.fetched() == 91, 20, self.cluster.tails)
 
 
 class FirstOffset(Case):
@@ -990,9 +1003,11 @@ class DeniedTopic(Case):
         node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
         args = "-b", node, "group", "delete-offsets", self.group, "t", "--execute"
         with self.mirror_rejected():
-            wait(lambda: rosterctl(*args).returncode == OK, "no deletion")
+            wait_until(lambda: rosterctl(*args).returncode == OK, 20, "no deletion")
             self.assertEqual(client.fetched(), -1)
-        wait(lambda: list(self.kafka.offsets[self.group]) == [("u", 0)], self.cluster.tails)
+        wait_until(
+            lambda: list(self.kafka.offsets[self.group]) == [("u", 0)], 20, self.cluster.tails
+        )
         self.assertEqual(client.fetched(), -1)
 
     def test_a_deletion_spares_unmerged_offsets(self):
@@ -1005,7 +1020,7 @@ class DeniedTopic(Case):
             self.assertEqual(client.try_delete(), LOADING)
             self.kafka.denied.clear()
             client.delete(topic="u")
-        wait(lambda: ("u", 0) not in self.kafka.offsets[self.group], self.cluster.tails)
+        wait_until(lambda: ("u", 0) not in self.kafka.offsets[self.group], 20, self.cluster.tails)
         self.assertEqual((client.fetched(), self.kafka.offset(self.group)), (5, 5))
 
 
@@ -1027,7 +1042,7 @@ class Restore(Case):
         names = "dirty", "commits", "transacts", "rewound", "unmirrored"
         for name in names:
             self.client(name).commit(3)
-            wait(lambda: self.kafka.offset(name) == 3, self.cluster.tails)
+            wait_until(lambda: self.kafka.offset(name) == 3, 20, self.cluster.tails)
         with self.mirror_rejected():
             self.client("dirty").commit(4)
             self.client("unmirrored").commit(4)
@@ -1039,8 +1054,9 @@ class Restore(Case):
         self.client("commits").commit(7, partition=1)
         self.assertEqual(self.client("transacts").transact({1: 7}), 0)
         self.kafka.end("transacts", commits=True)
-        wait(
+        wait_until(
             lambda: self.kafka.offset("unmirrored") == 4 and self.kafka.offset("commits", 1),
+            20,
             self.cluster.tails,
         )
         for name, offset in zip(names, (900, 900, 900, 1, 4)):
@@ -1068,7 +1084,7 @@ class TopicDeletion(Case):
             names = ["t", self.kafka.create_topic(f"old-{i}-{version}", 1).name]
             client.commit(1, topic=names[1])
             index = applied(self.cluster.wait_leader())
-            wait(lambda: applied(i) >= index, self.cluster.tails)
+            wait_until(lambda: applied(i) >= index, 20, self.cluster.tails)
             with self.cluster.connect(i) as connection:
                 apis.call(
                     connection,
@@ -1077,7 +1093,7 @@ class TopicDeletion(Case):
                     topic_names=names,
                     topics=[{"name": name} for name in names],
                 )
-            wait(lambda: topics() == ["t"], self.cluster.tails)
+            wait_until(lambda: topics() == ["t"], 20, self.cluster.tails)
 
 
 class Failover(Case):
@@ -1087,14 +1103,14 @@ class Failover(Case):
         old = self.cluster.wait_leader()
         self.assertEqual(self.client("open").transact({0: 8}), 0)
         (erased := self.client("erased")).commit(1)
-        wait(lambda: self.kafka.offset("erased"), self.cluster.tails)
+        wait_until(lambda: self.kafka.offset("erased"), 20, self.cluster.tails)
         with self.mirror_rejected():
             erased.delete()
             self.client().commit(5)
             self.cluster.wait_logged(old, "mirror_failed", self.group)
             self.cluster.kill(old)
         self.wait_mirrored(5)
-        wait(lambda: not self.kafka.offset("erased"), self.cluster.tails)
+        wait_until(lambda: not self.kafka.offset("erased"), 20, self.cluster.tails)
         client = self.client("open")
         self.assertEqual(client.fetched(), -UNSTABLE)
         self.kafka.end("open", commits=True)
@@ -1113,7 +1129,7 @@ class Logins(Case):
     }
 
     def test_nobody_acts_for_anothers_transactional_id(self):
-        wait(lambda: self.kafka.calls("Metadata"), self.cluster.tails)
+        wait_until(lambda: self.kafka.calls("Metadata"), 20, self.cluster.tails)
         client = self.client()
         logins.login(client.connection, "ann", "a", logins.PLAIN, 1)
         self.assertEqual(client.transact({0: 1}, transactional_id="bob"), NO_TRANSACTION)
@@ -1121,7 +1137,7 @@ class Logins(Case):
         self.assertEqual(client.transact({0: 1}, transactional_id="ann"), 0)
 
     def test_a_missing_permission_on_the_ledger_is_named(self):
-        wait(lambda: self.kafka.calls("Metadata"), self.cluster.tails)
+        wait_until(lambda: self.kafka.calls("Metadata"), 20, self.cluster.tails)
         client = self.client()
         logins.login(client.connection, "ann", "a", logins.PLAIN, 1)
         self.kafka.hooks["TxnOffsetCommit"] = lambda call: (

@@ -17,10 +17,10 @@ from tests.harness.fake_kafka import (
     UNKNOWN_MEMBER,
     FakeKafka,
     GatewayCluster,
-    wait,
 )
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_routing import SHARE_HEARTBEAT, describe, heartbeat
 
 KAFKA_PORT, NODE_PORT = 31540, 31545
@@ -59,7 +59,7 @@ class Case(unittest.TestCase):
                 },
             )
         )
-        wait(lambda: "closed" in cls.http("topics"), cls.node.tails)
+        wait_until(lambda: "closed" in cls.http("topics"), 20, cls.node.tails)
 
     @classmethod
     def tearDownClass(cls):
@@ -95,7 +95,7 @@ class Case(unittest.TestCase):
                 return None
             return client
 
-        return wait(attempt, self.node.tails)
+        return wait_until(attempt, 20, self.node.tails)
 
     def heartbeat(self, group=None):
         return call(self.client, "Heartbeat", 4, group_id=group or self.group, member_id="m")[
@@ -124,7 +124,7 @@ class Case(unittest.TestCase):
             errors = [topic["partitions"][0]["error_code"] for topic in response["topics"]]
             return LOADING not in errors and errors
 
-        return wait(attempt, self.node.tails)
+        return wait_until(attempt, 20, self.node.tails)
 
     def fetch(self):
         def attempt():
@@ -133,7 +133,7 @@ class Case(unittest.TestCase):
 
         return {
             topic["name"]: topic["partitions"][0]["committed_offset"]
-            for topic in wait(attempt, self.node.tails)["topics"]
+            for topic in wait_until(attempt, 20, self.node.tails)["topics"]
         }
 
 
@@ -195,9 +195,12 @@ class Decisions(Case):
         self.kafka.hooks["Heartbeat"] = lambda _: {"error_code": UNSUPPORTED_VERSION}
         self.assertEqual(heartbeat(self.client, SHARE_HEARTBEAT, self.group), NOT_AVAILABLE)
         self.kafka.hooks = {}
-        wait(lambda: describe(self.client, [self.group]) == GROUP_ID_NOT_FOUND, "it is marked")
-        wait(
+        wait_until(
+            lambda: describe(self.client, [self.group]) == GROUP_ID_NOT_FOUND, 20, "it is marked"
+        )
+        wait_until(
             lambda: heartbeat(self.client, SHARE_HEARTBEAT, self.group) == NOT_COORDINATOR,
+            20,
             "no mark",
         )
 
@@ -231,7 +234,7 @@ class Decisions(Case):
     def test_a_client_leaves_while_it_waits(self):
         self.kafka.hooks["OffsetDelete"] = lambda _: self.client.socket.close() or SILENCE
         send(self.client, "DeleteGroups", 2, groups_names=[self.group])
-        wait(lambda: self.client.socket.fileno() < 0, "Kafka is not asked")
+        wait_until(lambda: self.client.socket.fileno() < 0, 20, "Kafka is not asked")
 
     def test_the_cache_is_bounded(self):
         names = [f"{i:032640}" for i in range(1024)]  # each counts as 32 KiB
@@ -250,7 +253,7 @@ class Expiry(Case):
     def test_a_change_reaches_an_open_connection(self):
         self.assertEqual(self.heartbeat(), UNKNOWN_MEMBER)
         self.permissions.clear()
-        wait(lambda: self.heartbeat() == GROUP_DENIED, "the right stays")
+        wait_until(lambda: self.heartbeat() == GROUP_DENIED, 20, "the right stays")
 
     def test_expired_decisions_make_room(self):
         for at in range(0, 4096, 16):  # twice the cache's size
@@ -278,9 +281,9 @@ class Expiry(Case):
                 self.ids[name] for name in topics
             }
 
-        wait(lambda: owns("open"), lambda: member)
+        wait_until(lambda: owns("open"), 20, lambda: member)
         self.permissions ^= {(READ, TOPIC, "open"), *((DESCRIBE, TOPIC, name) for name in self.ids)}
-        wait(lambda: owns("closed"), lambda: member)
+        wait_until(lambda: owns("closed"), 20, lambda: member)
         for error in (0, TOPIC_DENIED):
             response = call(self.log_in(), "ConsumerGroupDescribe", 1, group_ids=[self.group])
             self.assertEqual(response["groups"][0]["error_code"], error)
@@ -291,11 +294,12 @@ class Expiry(Case):
         try:
             for broker in self.kafka.brokers.values():
                 broker.stop()
-            wait(
+            wait_until(
                 lambda: all(
                     self.node.logged(1, "upstream_error", "kind=connect", str(each.port))
                     for each in self.kafka.brokers.values()
                 ),
+                20,
                 self.node.tails,
             )
             time.sleep(2 * self.CACHE_MS / 1000)
@@ -308,4 +312,6 @@ class Expiry(Case):
             for broker in self.kafka.brokers.values():
                 broker.start()
         with self.assertRaises(OSError):
-            wait(lambda: self.heartbeat() != UNKNOWN_MEMBER, "an expired decision is still used")
+            wait_until(
+                lambda: self.heartbeat() != UNKNOWN_MEMBER, 20, "an expired decision is still used"
+            )

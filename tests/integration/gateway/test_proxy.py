@@ -29,11 +29,11 @@ from tests.harness.fake_kafka import (
     SILENCE,
     FakeKafka,
     GatewayCluster,
-    wait,
 )
 from tests.harness.fake_kafka_sasl import token
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 
 # server/gateway/proxy/limits.h
 AWAITED, FETCH_HELD, PRODUCE_HELD, TAIL_MAX, PIPES = 64, 1 << 16, 1 << 20, 1 << 20, 24
@@ -156,7 +156,7 @@ class Case(unittest.TestCase):
         self.kafka.hooks["ListOffsets"] = lambda call: calls.append(call) or goes_on.wait() and None
         for client in clients:
             apis.send(client, "ListOffsets", 1)
-        wait(lambda: len(calls) == len(clients), "requests do not pass")
+        wait_until(lambda: len(calls) == len(clients), 20, "requests do not pass")
         return calls, goes_on
 
     def assert_ends_pass_at_once(self, client, other):
@@ -176,8 +176,10 @@ class Case(unittest.TestCase):
 
         (call,), _ = self.hold([client])
         call.socket.settimeout(client.socket.gettimeout())
-        wait(lambda: is_quick(60_000), "an end that is too short to gather waits for the timer")
-        wait(lambda: is_quick(100_000), "a gathered end waits for the timer")
+        wait_until(
+            lambda: is_quick(60_000), 20, "an end that is too short to gather waits for the timer"
+        )
+        wait_until(lambda: is_quick(100_000), 20, "a gathered end waits for the timer")
 
     def assert_closed(self, client, *phrases):
         self.assertTrue(is_closed(client))
@@ -237,8 +239,8 @@ class Plain(Case):
         self.assert_carries(self.connect(), [1 << 20])
         for reader in readers:
             reader.socket.close()
-        wait(lambda: len(self.pipes() - self.other_pipes) < PIPES, "full pipes are kept")
-        wait(lambda: self.large_pipes() == 0, "large pipes are kept")
+        wait_until(lambda: len(self.pipes() - self.other_pipes) < PIPES, 20, "full pipes are kept")
+        wait_until(lambda: self.large_pipes() == 0, 20, "large pipes are kept")
         self.assert_carries(self.connect(), [1 << 20])  # and nobody gets what was left in a pipe
         self.assertGreater(self.large_pipes(), 0)
 
@@ -384,7 +386,7 @@ class Plain(Case):
         for _ in range(AWAITED + 2):
             apis.send(client, "Fetch", 11)
         for responded in range(2):
-            wait(lambda: len(seen) >= AWAITED + responded, "requests do not pass")
+            wait_until(lambda: len(seen) >= AWAITED + responded, 20, "requests do not pass")
             apis.call(self.connect(), "ListOffsets", 1)  # by now a further one would have come
             self.assertEqual(len(seen), AWAITED + responded)
             seen[responded].socket.sendall(seen[responded].frame({}))
@@ -443,8 +445,9 @@ class Plain(Case):
 
         for count, host in enumerate(("no..name", broker.host), 2):
             broker.host = host
-            wait(
+            wait_until(
                 lambda n=count: len(self.node.logged(1, "endpoint_redirected broker=3")) == n,
+                20,
                 "the node does not notice the new host",
             )
             self.assert_reset(3)
@@ -489,9 +492,11 @@ class Limited(Case):
         cls.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
         with wire.Connection("127.0.0.1", port) as client:
             apis.send(client, "Fetch", 11)
-            wait(lambda: seen, "the request does not pass")
+            wait_until(lambda: seen, 20, "the request does not pass")
             cls.node.processes[1].send_signal(signal.SIGTERM)
-            wait(lambda: socket.socket().connect_ex(("127.0.0.1", port)), "the port stays open")
+            wait_until(
+                lambda: socket.socket().connect_ex(("127.0.0.1", port)), 20, "the port stays open"
+            )
             seen[0].socket.sendall(seen[0].frame({}))
             apis.receive(client, "Fetch", 11)
             assert is_closed(client)
@@ -509,10 +514,12 @@ class Limited(Case):
         self.node.wait_logged(1, "endpoint_connection_rejected client=127.0.0.5", '.per.ip"')
         self.node.wait_logged(1, "client=127.0.0.7", 'limit="gateway.max.connections"')
         self.doCleanups()
-        wait(lambda: self.is_served_from("127.0.0.5"), "closed connections still count")
+        wait_until(lambda: self.is_served_from("127.0.0.5"), 20, "closed connections still count")
 
     def test_the_connection_that_holds_most_memory_is_closed(self):
-        wait(lambda: not Metrics(self.node, 1)("roster_endpoint_connections"), self.node.tails)
+        wait_until(
+            lambda: not Metrics(self.node, 1)("roster_endpoint_connections"), 20, self.node.tails
+        )
         small, large = self.connect(), self.connect()
         frame = small.frame(3, 1, wire.int32(0) + bytes(1000))
         small.socket.sendall(frame[:-1])
@@ -534,12 +541,14 @@ class IdleTimeout(Case):
         def request():  # a stall may let the connection idle before its request
             client = self.connect()
             apis.send(client, "Fetch", 11)
-            wait(lambda: seen or select.select([client.socket], [], [], 0)[0], "nothing passes")
+            wait_until(
+                lambda: seen or select.select([client.socket], [], [], 0)[0], 20, "nothing passes"
+            )
             return seen and client
 
         seen = []
         self.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
-        waiting = wait(request, "the request does not pass")
+        waiting = wait_until(request, 20, "the request does not pass")
         self.assert_closed(self.connect(), "endpoint_connection_closed", "idle for")
         seen[0].socket.sendall(seen[0].frame({}))
         apis.receive(waiting, "Fetch", 11)
@@ -564,7 +573,7 @@ class ShortIdleTimeout(Case):
                     time.sleep(0.005)
                 return not select.select([client.socket], [], [], 0)[0]
 
-        wait(stays_open, "a slow sender is closed", 10)
+        wait_until(stays_open, 10, "a slow sender is closed")
 
 
 class RequestTimeout(Case):
@@ -578,7 +587,7 @@ class RequestTimeout(Case):
         reader, client, seen = self.connect(), self.connect(), []
         self.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
         apis.send(reader, "Fetch", 11)
-        wait(lambda: seen, "the request does not pass")
+        wait_until(lambda: seen, 20, "the request does not pass")
         self.kafka.hooks["DescribeCluster"] = lambda call: (
             call.socket.sendall(call.frame({})[:-1]) or SILENCE
         )
@@ -622,9 +631,9 @@ class FewFiles(Case):
 
         member, waiting = self.connect(), []
         apis.call(member, "ListOffsets", 1)
-        wait(is_rejected, self.node.tails)
+        wait_until(is_rejected, 20, self.node.tails)
         self.node.wait_logged(1, "endpoint_connection_rejected", "the open file limit")
-        wait(is_kept_waiting, self.node.tails)
+        wait_until(is_kept_waiting, 20, self.node.tails)
         self.assert_carries(member, [1 << 20])
         self.allow_files(1000)
         self.assert_carries(waiting[-1], [10])
@@ -715,7 +724,7 @@ class Secured(Case):
                 ("ANONYMOUS", "TLS", "Failure"),
             )
         }
-        wait(lambda: wanted <= audited(), audited)
+        wait_until(lambda: wanted <= audited(), 20, audited)
 
     def test_a_login_that_shows_no_user_is_rejected(self):
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
@@ -738,7 +747,7 @@ class Secured(Case):
             else None
         )
         client = self.logged_in(logins.PLAIN)
-        wait(is_rejected, "the session has no end")
+        wait_until(is_rejected, 20, "the session has no end")
 
     def test_nothing_but_api_versions_gets_a_response_without_a_login(self):
         client = self.connect()
@@ -784,7 +793,7 @@ class Secured(Case):
             with self.connect() as client:
                 return client.socket.getpeercert(True) == renewed.der()
 
-        wait(is_shown, "the old certificate stays")
+        wait_until(is_shown, 20, "the old certificate stays")
         self.assert_carries(old, [10])
 
     def test_unauthenticated_connections_are_evicted(self):
@@ -834,7 +843,9 @@ class UserLimit(Case):
         )
         self.assertTrue(self.is_served(self.connect(2), "bob"))
         first.socket.close()
-        wait(lambda: self.is_served(self.connect(2), "ann"), "a closed connection still counts")
+        wait_until(
+            lambda: self.is_served(self.connect(2), "ann"), 20, "a closed connection still counts"
+        )
 
 
 class RateLimit(Case):
@@ -856,7 +867,7 @@ class RateLimit(Case):
             )
         ).close()
         self.assertTrue(self.is_served_from("127.0.0.5"))
-        wait(lambda: not self.is_served_from("127.0.0.5"), "the quota does not hold")
+        wait_until(lambda: not self.is_served_from("127.0.0.5"), 20, "the quota does not hold")
         self.assertTrue(self.is_served_from("127.0.0.6"))
         self.node.wait_logged(1, "client=127.0.0.5", 'limit="connection_creation_rate"')
 
@@ -884,7 +895,7 @@ class LoginTimeout(Case):
                 apis.call(client, "ListOffsets", 1)
                 return client
 
-        member = wait(logged_in, "nobody can log in")
+        member = wait_until(logged_in, 20, "nobody can log in")
         self.assert_closed(self.connect(), "connections.max.unauthenticated.ms")
         self.assert_carries(member, [10])
 
@@ -906,9 +917,11 @@ class ThreeNodes(unittest.TestCase):
                 self.enterContext(socket.create_connection(("127.0.0.1", port)))
                 return URGENT in priorities("src", port)
 
-            wait(is_urgent, f"the connections of port {port} are not urgent")
+            wait_until(is_urgent, 20, f"the connections of port {port} are not urgent")
         for end in "src", "dst":
-            wait(lambda: priorities(end, 31270 + 50 + 1) == {URGENT}, "peers are not urgent")
+            wait_until(
+                lambda: priorities(end, 31270 + 50 + 1) == {URGENT}, 20, "peers are not urgent"
+            )
         with wire.Connection("127.0.0.1", cluster.first_ports[1]) as client:
             apis.call(client, "Produce", 7, acks=1)
             self.assertEqual(priorities("src", cluster.first_ports[1]), {0})
@@ -941,19 +954,19 @@ class ThreeNodes(unittest.TestCase):
             port = cluster.first_ports[crowded] + broker - 1
             self.enterContext(socket.create_server(("127.0.0.1", port)))
             kafka.add_broker(broker)
-        wait(lambda: all(hosts(i) == {leader, third} for i in cluster.ids), cluster.tails)
+        wait_until(lambda: all(hosts(i) == {leader, third} for i in cluster.ids), 20, cluster.tails)
 
         # A request keeps the leader from ending, so the others still hear it.
         kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
         with wire.Connection("127.0.0.1", cluster.first_ports[leader]) as client:
             apis.send(client, "Fetch", 11)
-            wait(lambda: seen, "the request does not pass")
+            wait_until(lambda: seen, 20, "the request does not pass")
             cluster.processes[leader].send_signal(signal.SIGTERM)
-            wait(lambda: hosts(crowded) == hosts(third) == {third}, cluster.tails)
+            wait_until(lambda: hosts(crowded) == hosts(third) == {third}, 20, cluster.tails)
             seen[0].socket.sendall(seen[0].frame({}))
             apis.receive(client, "Fetch", 11)
         self.assertEqual(cluster.processes[leader].wait(), 0, cluster.tails())
         cluster.restart(leader)
-        wait(lambda: hosts(third) == {leader, third}, cluster.tails)
+        wait_until(lambda: hosts(third) == {leader, third}, 20, cluster.tails)
         for i in cluster.ids:  # in an orderly end the last leader would wait for a successor
             cluster.kill(i)

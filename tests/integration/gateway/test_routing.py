@@ -13,9 +13,9 @@ from tests.harness.fake_kafka import (
     SILENCE,
     FakeKafka,
     GatewayCluster,
-    wait,
 )
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 from tests.harness.wire import compact_array, compact_string, int32
 
 KAFKA_PORT, NODE_PORT = 31100, 31110
@@ -98,7 +98,7 @@ class Routing(unittest.TestCase):
 
     def test_lists_have_no_mirrors_or_ledgers(self):
         self.open()
-        wait(lambda: commit(self.leader, "ours", 1) == 0, "no commit")
+        wait_until(lambda: commit(self.leader, "ours", 1) == 0, 20, "no commit")
         self.kafka.hooks["ListGroups"] = lambda call: {
             "groups": [
                 *({"group_id": name} for name in ("ours", "other", "__roster-ledger-azpasza.ours")),
@@ -135,23 +135,27 @@ class Routing(unittest.TestCase):
         self.kafka.hooks["JoinGroup"] = lambda call: rebalanced.wait() and {"generation_id": 7}
         self.kafka.hooks["ListGroups"] = lambda call: SILENCE
         apis.send(self.endpoint, "JoinGroup", 5, group_id="other")
-        wait(lambda: self.kafka.calls("JoinGroup"), "the join does not pass")
+        wait_until(lambda: self.kafka.calls("JoinGroup"), 20, "the join does not pass")
         self.assertRaises(wire.ClosedError, apis.call, self.connect(), "ListGroups", 0)
         rebalanced.set()
         self.assertEqual(apis.receive(self.endpoint, "JoinGroup", 5)["generation_id"], 7)
 
     def test_a_share_member_marks_its_group_and_a_description_does_not(self):
         self.open()
-        wait(lambda: describe(self.leader, ["ours"]) == GROUP_ID_NOT_FOUND, "no response")
+        wait_until(lambda: describe(self.leader, ["ours"]) == GROUP_ID_NOT_FOUND, 20, "no response")
         self.assertEqual(heartbeat(self.endpoint, SHARE_HEARTBEAT, "ours"), NOT_COORDINATOR)
         self.assertEqual(self.coordinator("ours"), NODE_ID)
-        wait(lambda: heartbeat(self.leader, SHARE_HEARTBEAT, "ours") == NOT_COORDINATOR, "no mark")
+        wait_until(
+            lambda: heartbeat(self.leader, SHARE_HEARTBEAT, "ours") == NOT_COORDINATOR,
+            20,
+            "no mark",
+        )
         self.assertEqual(self.coordinator("ours"), 1)
         self.assertEqual(heartbeat(self.endpoint, SHARE_HEARTBEAT, "ours"), 0)
 
     def test_streams_takes_the_offsets_of_its_classic_group_along(self):
         self.open(**{"gateway.offsets.mirror.interval.ms": 600000})
-        wait(lambda: commit(self.leader, "ours", 5) == 0, "no commit")
+        wait_until(lambda: commit(self.leader, "ours", 5) == 0, 20, "no commit")
         self.assertEqual(heartbeat(self.leader, SHARE_HEARTBEAT, "ours"), GROUP_ID_NOT_FOUND)
         member = apis.call(
             self.leader,
@@ -165,8 +169,10 @@ class Routing(unittest.TestCase):
         )["member_id"]
         self.assertEqual(heartbeat(self.leader, STREAMS_HEARTBEAT, "ours"), LOADING)
         apis.call(self.leader, "LeaveGroup", 0, group_id="ours", member_id=member)
-        wait(
-            lambda: heartbeat(self.leader, STREAMS_HEARTBEAT, "ours") == NOT_COORDINATOR, "no mark"
+        wait_until(
+            lambda: heartbeat(self.leader, STREAMS_HEARTBEAT, "ours") == NOT_COORDINATOR,
+            20,
+            "no mark",
         )
         self.assertEqual(self.kafka.offsets["ours"]["t", 0][0], 5)
         self.assertEqual(commit(self.leader, "ours", 6), NOT_COORDINATOR)

@@ -7,7 +7,8 @@ import threading
 import time
 
 from tests.harness import timing, wire, worker_api
-from tests.harness.fake_kafka import GROUP_DENIED, HANG_UP, wait
+from tests.harness.fake_kafka import GROUP_DENIED, HANG_UP
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_moves import NOT_COORDINATOR, Moves
 from tests.integration.gateway.test_offsets import DIRECT_MEMBER, LOADING, Client
 
@@ -165,7 +166,7 @@ class Running(Moves):
             except OSError:
                 return None
 
-        return Member(self.enterContext(wait(connect, self.cluster.tails)), self.group)
+        return Member(self.enterContext(wait_until(connect, 20, self.cluster.tails)), self.group)
 
     def run_in_kafka(self, *owned, **described):
         def describe(call):
@@ -183,14 +184,16 @@ class Running(Moves):
         ]
         self.kafka.hooks.update(DescribeGroups=describe, LeaveGroup=leave, Heartbeat=lambda _: {})
         member = self.at_endpoint()
-        wait(lambda: member.heartbeat() == 0, self.cluster.tails)
+        wait_until(lambda: member.heartbeat() == 0, 20, self.cluster.tails)
         return member
 
     def run_in_roster(self, *owned, **more):
         member = Member(self.client().connection, self.group)
         member.id = ""
-        joined = wait(
-            lambda: (response := member.rejoin(**more))["error_code"] == 0 and response, "no join"
+        joined = wait_until(
+            lambda: (response := member.rejoin(**more))["error_code"] == 0 and response,
+            20,
+            "no join",
         )
         member.id, member.generation = joined["member_id"], joined["generation_id"]
         member.send(
@@ -200,17 +203,19 @@ class Running(Moves):
 
     def begin(self, to, member, **more):
         """No request waits for the move afterwards, as if rosterctl had been killed."""
-        wait(
-            lambda: self.step(to, **more) and member.heartbeat() == REBALANCING, self.cluster.tails
+        wait_until(
+            lambda: self.step(to, **more) and member.heartbeat() == REBALANCING,
+            20,
+            self.cluster.tails,
         )
 
     def release(self, member, offset):
         """As a cooperative member, which commits when its partition is revoked."""
-        wait(lambda: member.heartbeat() == REBALANCING, self.cluster.tails)
+        wait_until(lambda: member.heartbeat() == REBALANCING, 20, self.cluster.tails)
         joined = member.rejoin(0)
         self.assertEqual((joined["error_code"], joined["generation_id"]), (0, member.generation))
         self.assertEqual(member.send("SyncGroup")["assignment"], bytes(10))
-        wait(lambda: member.try_commit(offset) == 0, self.cluster.tails)
+        wait_until(lambda: member.try_commit(offset) == 0, 20, self.cluster.tails)
         self.assertEqual(member.rejoin(timeout_ms=1000)["error_code"], NOT_COORDINATOR)
 
     def run_classic(self, side, *owned):
@@ -246,7 +251,7 @@ class Running(Moves):
             self.assertEqual(len(owned), len(set(owned)))
             return probe()
 
-        wait(poll, self.cluster.tails)
+        wait_until(poll, 20, self.cluster.tails)
 
     def await_shared(self):
         def is_shared():
@@ -263,7 +268,7 @@ class Running(Moves):
             listed = self.ctl("gateway", "groups").splitlines()
             return any(self.group in line and "leaving" in line for line in listed)
 
-        wait(has_begun, self.cluster.tails)
+        wait_until(has_begun, 20, self.cluster.tails)
 
     def await_revoking(self):
         self.heartbeat_until(lambda: not any(consumer.target for consumer in self.consumers))
@@ -283,7 +288,9 @@ class Running(Moves):
         busy = self.consumers[0]
         (partition,) = busy.owned
         member = {"member_id": busy.id, "generation_id_or_member_epoch": busy.epoch}
-        wait(lambda: busy._write("OffsetCommit", 9, {partition: 9}, **member) == 0, "no commit")
+        wait_until(
+            lambda: busy._write("OffsetCommit", 9, {partition: 9}, **member) == 0, 20, "no commit"
+        )
         busy.is_busy = False
         self.heartbeat_until(lambda: busy.heartbeat() == NOT_COORDINATOR)
         self.move(to)
@@ -316,7 +323,7 @@ class OneNode(Running):
         self.begin("roster", member)
         self.assert_upstream()
         finding = f"Group {self.group} is moving to Roster"
-        wait(lambda: finding in self.ctl("doctor", self.group), self.cluster.tails)
+        wait_until(lambda: finding in self.ctl("doctor", self.group), 20, self.cluster.tails)
         self.move("kafka")
         self.assertNotIn(finding, self.ctl("doctor"))
         self.assertEqual(member.heartbeat(), 0)
@@ -339,7 +346,7 @@ class OneNode(Running):
         self.begin("roster", self.run_in_kafka(0))
         self.cluster.kill(1)
         self.cluster.restart(1)
-        wait(lambda: self.step("roster").status == 202, self.cluster.tails)
+        wait_until(lambda: self.step("roster").status == 202, 20, self.cluster.tails)
         self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
         self.kafka.members[self.group] = []
         self.assert_rejected("roster", "open-transaction")
@@ -427,7 +434,7 @@ class OneNode(Running):
         self.kafka.end(self.group, True)
         self.assert_rejected("kafka", "transactions: stop")
         pause = f"/v1/groups/{self.group}/pause"  # rosterctl would wait for the member.
-        wait(lambda: self.post(pause, {"all": True}).status == 202, self.cluster.tails)
+        wait_until(lambda: self.post(pause, {"all": True}).status == 202, 20, self.cluster.tails)
         self.assert_rejected("kafka", "paused")
         worker_api.Member(self.cluster, self.group, topics=["t"]).send()
         self.assert_rejected("kafka", "workers")
@@ -586,7 +593,7 @@ class Starts(Running):
         self.begin("roster", self.run_in_kafka(0, 1))
         self.on_call("OffsetCommit", crash)
         self.kafka.members[self.group] = []
-        wait(has_crashed.is_set, self.cluster.tails)
+        wait_until(has_crashed.is_set, 20, self.cluster.tails)
         self.cluster.restart(1)
         self.cluster.wait_logged(1, f"group_imported group={self.group} offsets=2")
 
@@ -641,7 +648,7 @@ class HungMember(Running):
             return len(revoked) == 3
 
         # On a busy machine, a move can time out before a heartbeat has seen it.
-        wait(times_out_after_revocations, self.cluster.tails)
+        wait_until(times_out_after_revocations, 20, self.cluster.tails)
         self.await_resumed()
 
     @both_directions
@@ -708,8 +715,9 @@ class ThreeNodes(Running):
         self.fail_over(signal.SIGKILL)
         member.connection = self.client().connection
         self.release(member, 7)
-        wait(
+        wait_until(
             lambda: member.rejoin(timeout_ms=1000) and member.fetch() == -NOT_COORDINATOR,
+            20,
             self.cluster.tails,
         )
         self.assertEqual(self.kafka.offset(self.group), 7)
@@ -732,8 +740,9 @@ class ManyGroups(Running):
 
         def begin(member):
             path = f"/v1/gateway/groups/{member.group}/move"
-            wait(
+            wait_until(
                 lambda: self.post(path, {"to": "roster"}) and member.heartbeat() == REBALANCING,
+                20,
                 self.cluster.tails,
             )
 

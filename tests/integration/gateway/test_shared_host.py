@@ -12,8 +12,9 @@ import unittest
 
 from tests.harness import apis, proxies, wire
 from tests.harness.certificates import Authority
-from tests.harness.fake_kafka import SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka import SILENCE, FakeKafka, GatewayCluster
 from tests.harness.programs import ROSTERD, rosterctl
+from tests.harness.timing import wait_until
 from tests.integration.gateway.test_node_loss import (
     BROKERS,
     GROUP,
@@ -50,7 +51,7 @@ class Case(unittest.TestCase):
 
     def wait_open(self, brokers):
         """Waits until node 1 has the ports of exactly these brokers open."""
-        wait(lambda: list(filter(self.is_open, BROKERS)) == brokers, self.nodes.tails, 60)
+        wait_until(lambda: list(filter(self.is_open, BROKERS)) == brokers, 60, self.nodes.tails)
 
     def ctl(self, *args):
         admin = f"127.0.0.1:{self.nodes.admin_ports[1]}"
@@ -133,7 +134,7 @@ class LoadBalancer(Case):
         )
         process = self.enterContext(subprocess.Popen(command))
         self.addCleanup(process.terminate)
-        wait(lambda: self.is_open(1, self.BALANCER), nodes.tails)
+        wait_until(lambda: self.is_open(1, self.BALANCER), 20, nodes.tails)
 
     def call(self, broker):
         with wire.Connection(self.BALANCER, self.port(broker)) as connection:

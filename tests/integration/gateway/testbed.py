@@ -26,13 +26,12 @@ import socket
 import subprocess
 import tempfile
 import threading
-import time
 import types
 
 from tests.harness import brokers
 from tests.harness.fake_kafka import GatewayCluster
 from tests.harness.programs import ROSTERCTL, ROSTERD
-from tests.harness.timing import IS_FULL
+from tests.harness.timing import IS_FULL, wait_until
 from tests.integration.gateway import firewall, messages
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -225,15 +224,26 @@ class Testbed(contextlib.ExitStack):
 
     def until(self, probe, what, timeout_s=WAIT_S):
         """Returns the first true value of probe(), which may raise OSError meanwhile."""
-        deadline, last = time.monotonic() + timeout_s, ""
-        while time.monotonic() < deadline:
+        last_error = ""
+
+        def attempt():
+            nonlocal last_error
             try:
                 if value := probe():
                     return value
             except OSError as error:
-                last = f" ({error})"
-            expect(not INTERRUPTED.wait(0.1), "It was interrupted.")
-        raise Failure(f"It has not come true in {timeout_s} s that {what}{last}.")
+                last_error = f" ({error})"
+            expect(not INTERRUPTED.is_set(), "It was interrupted.")
+            return None
+
+        return wait_until(
+            attempt,
+            timeout_s,
+            lambda: f"It has not come true that {what}{last_error}.",
+            interval_s=0.1,
+            factor=1,
+            error=Failure,
+        )
 
     # Programs
 

@@ -11,7 +11,6 @@ import signal
 import socket
 import subprocess
 import threading
-import time
 import urllib.request
 
 import pytest
@@ -21,6 +20,7 @@ from roster.testing import Throwaway
 from tests.harness import metrics, timing
 from tests.harness.machine import free_ports
 from tests.harness.programs import ROSTERD, need, rosterctl
+from tests.harness.timing import wait_until
 from tests.integration.libraries.services import SERVICES
 
 pytestmark = pytest.mark.slow
@@ -91,7 +91,9 @@ class Deployment(contextlib.ExitStack):
         [port] = free_ports(1)
         self.redis_url = f"redis://127.0.0.1:{port}"
         self.spawn(["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""])
-        self.wait(lambda: self.redis("PING") == "PONG", "Redis responds")
+        wait_until(
+            lambda: self.redis("PING") == "PONG", 20, "Redis does not respond", interval_s=0.05
+        )
 
     def spawn(self, command, **variables):
         environment = {**os.environ, **variables}
@@ -105,12 +107,6 @@ class Deployment(contextlib.ExitStack):
         variables = {"ROSTER": self.node.workers, "PORT": str(port), "REDIS_URL": self.redis_url}
         return self.spawn(self.service.command, **variables)
 
-    def wait(self, is_reached, what):
-        deadline = time.monotonic() + START_S
-        while not is_reached():
-            assert time.monotonic() < deadline, f"timed out waiting until {what}"
-            time.sleep(0.05)
-
     def redis(self, *words):
         command = ["redis-cli", "-u", self.redis_url, *words]
         return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
@@ -122,14 +118,24 @@ class Deployment(contextlib.ExitStack):
         """Waits until each shard has made two more steps, and so has worked for a second."""
         goals = {name: self.count("ticks", name) + 2 for name in NAMES}
         for name, goal in goals.items():
-            self.wait(lambda: self.count("ticks", name) >= goal, f"{name} is worked on")
+            wait_until(
+                lambda: self.count("ticks", name) >= goal,
+                20,
+                f"{name} is not worked on",
+                interval_s=0.05,
+            )
 
     def await_members(self, count):
         def members():
             table = rosterctl("-b", self.node.admin, "group", "members", GROUP).stdout
             return len(table.splitlines()[1:])
 
-        self.wait(lambda: members() == count, f"the group has {count} members")
+        wait_until(
+            lambda: members() == count,
+            20,
+            f"the group does not have {count} members",
+            interval_s=0.05,
+        )
 
     def failures_of_work(self):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))

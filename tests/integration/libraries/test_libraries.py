@@ -28,7 +28,7 @@ from roster.testing import Throwaway
 
 from tests.harness import machine, timing
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, rosterctl
-from tests.harness.timing import IS_FULL
+from tests.harness.timing import IS_FULL, wait_until
 from tests.integration.libraries.projects import PROJECTS
 
 pytestmark = pytest.mark.slow
@@ -215,8 +215,11 @@ def test_probes_of_the_example(project, monkeypatch):
         port = unused.getsockname()[1]
     monkeypatch.setenv("PROBE_PORT", str(port))
     with spawn([*project.example, "127.0.0.1:1"]) as worker:
-        while not status("/livez") and worker.poll() is None:
-            time.sleep(0.05)
+        wait_until(
+            lambda: status("/livez") or worker.poll() is not None,
+            TIMEOUT_S,
+            "the worker serves no probes",
+        )
         assert (status("/livez"), status("/readyz")) == (200, 503)
         assert worker.wait() == 1, "the probes do not keep a failed worker alive"
     with Throwaway() as node, working(project, node):

@@ -205,13 +205,13 @@ def test_an_outage_shows_in_the_metrics_and_fails_no_probe(service):
 
         deployment.start(port)
         deployment.await_work()
-        deployment.wait(lambda: probes(port) == [200, 200, 200], "all probes succeed")
-        deployment.wait(lambda: scrape()["roster_work_shards"] == len(NAMES), "it has all shards")
+        wait_until(lambda: probes(port) == [200, 200, 200], 20, "a probe fails")
+        wait_until(lambda: scrape()["roster_work_shards"] == len(NAMES), 20, "it lacks shards")
         assert len(scrape()) == 10
         assert scrape()["roster_work_starts_total"] >= len(NAMES)
 
         deployment.node.close()
-        deployment.wait(lambda: scrape()["roster_work_lease_valid"] == 0, "the lease pauses")
+        wait_until(lambda: scrape()["roster_work_lease_valid"] == 0, 20, "the lease stays valid")
         assert probes(port) == [200, 200, 200]
         [worker] = json.loads(actuator(port, "health/roster")[1])["details"]["workers"]
         assert worker["group"] == "crew"
@@ -223,12 +223,12 @@ def test_a_worker_that_ends_with_an_error_fails_all_probes(service):
         [port] = free_ports(1)
         deployment.start(port)
         deployment.await_work()
-        deployment.wait(lambda: probes(port) == [200, 200, 200], "all probes succeed")
+        wait_until(lambda: probes(port) == [200, 200, 200], 20, "a probe fails")
 
         with roster.Worker(
             deployment.node.client, "crew", ["users"], lambda shard: None, name="twin"
         ):
-            deployment.wait(lambda: probes(port) == [503, 503, 503], "all probes fail")
+            wait_until(lambda: probes(port) == [503, 503, 503], 20, "a probe succeeds")
 
 
 def test_neither_a_phase_timeout_nor_a_second_signal_ends_the_drain(service):
@@ -240,10 +240,12 @@ def test_neither_a_phase_timeout_nor_a_second_signal_ends_the_drain(service):
         [port] = free_ports(1)
         process = deployment.start(port)
         deployment.await_work()
-        deployment.wait(lambda: actuator(port, "health/readiness")[0] == 200, "it is ready")
+        wait_until(lambda: actuator(port, "health/readiness")[0] == 200, 20, "it is not ready")
 
         process.terminate()
-        deployment.wait(lambda: actuator(port, "health/readiness")[0] == 503, "it shuts down")
+        wait_until(
+            lambda: actuator(port, "health/readiness")[0] == 503, 20, "it does not shut down"
+        )
         process.terminate()
         deployment.await_work()
         assert actuator(port, "health/liveness")[0] == 200

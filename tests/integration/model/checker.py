@@ -6,8 +6,9 @@ and everything must still agree. The barriers come second because they would hid
 node fails to notice by itself.
 """
 
+from tests.harness.timing import wait_until
 from tests.integration.model.model import Bookmark
-from tests.integration.model.node import wait_until
+from tests.integration.model.node import POLL_S, WAIT_S
 
 BARRIER = "barrier"  # the name of a topic and of a group that no operation uses
 
@@ -18,7 +19,7 @@ class Checker:
         self.node, self.model, self.members = node, model, members
 
     def check(self):
-        wait_until(self._converge, self._differences)
+        wait_until(self._converge, WAIT_S, self._differences, interval_s=POLL_S)
         if self.node.is_scanning:
             self._wait_for_scans()
         for group in sorted({member.group for member in self.members}):
@@ -119,7 +120,9 @@ class Checker:
 
         for limit in (1000, None):
             self.node.call("PUT", f"/v1/groups/{group}/settings", {"max_shards": limit})
-            wait_until(is_stable, lambda: f"group {group} does not become stable")
+            wait_until(
+                is_stable, WAIT_S, f"group {group} does not become stable", interval_s=POLL_S
+            )
 
     def _wait_for_scans(self):
         """Gives the node a group to expire and a shard to retire. The scans that find them have
@@ -133,9 +136,14 @@ class Checker:
             node.call("POST", f"/v1/topics/{BARRIER}/shards/seal", empty)
             wait_until(
                 lambda: node.shards(BARRIER)[f"{BARRIER}/0"]["state"] == "retired",
-                lambda: "the node does not retire an empty shard",
+                WAIT_S,
+                "the node does not retire an empty shard",
+                interval_s=POLL_S,
             )
             node.call("DELETE", f"/v1/topics/{BARRIER}")
         wait_until(
-            lambda: BARRIER not in node.groups(), lambda: "the node does not expire an empty group"
+            lambda: BARRIER not in node.groups(),
+            WAIT_S,
+            "the node does not expire an empty group",
+            interval_s=POLL_S,
         )

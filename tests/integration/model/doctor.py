@@ -4,8 +4,9 @@ The property: each shard that does not run has a reason, which says truly whethe
 again by itself. If it will not, and nobody has chosen that, the group has a finding.
 """
 
+from tests.harness.timing import wait_until
 from tests.integration.model.model import ACTIVE
-from tests.integration.model.node import wait_until
+from tests.integration.model.node import POLL_S, WAIT_S
 
 EXAMPLES = 10  # of the shards with one reason
 
@@ -22,7 +23,7 @@ def check(node, model, send_heartbeats):
             for problem in problems_of(model, group, node.call("GET", f"/v1/groups/{name}/health"))
         ]
 
-    wait_until(lambda: not problems(), lambda: "\n".join(problems()))
+    wait_until(lambda: not problems(), WAIT_S, lambda: "\n".join(problems()), interval_s=POLL_S)
 
 
 def problems_of(model, group, health):

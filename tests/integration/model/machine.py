@@ -14,6 +14,7 @@ from hypothesis import stateful
 from hypothesis import strategies as st
 
 from tests.harness.programs import OK, REJECTED
+from tests.harness.timing import wait_until
 from tests.integration.model import doctor
 from tests.integration.model.checker import Checker
 from tests.integration.model.members import Consumer, Worker
@@ -29,7 +30,7 @@ from tests.integration.model.model import (
     Model,
     topic_of,
 )
-from tests.integration.model.node import DAY_MS, wait_until
+from tests.integration.model.node import DAY_MS, POLL_S, WAIT_S
 
 NAMED, NUMBERED = "bots", "jobs"
 TOPICS = (NAMED, NUMBERED)
@@ -169,7 +170,7 @@ class Machine(stateful.RuleBasedStateMachine):
                 return command.poll() is not None
 
             try:
-                wait_until(has_ended, lambda: f"{args} does not end")
+                wait_until(has_ended, WAIT_S, f"{args} does not end", interval_s=POLL_S)
             finally:
                 command.kill()
             command.expect(OK if is_accepted else REJECTED)

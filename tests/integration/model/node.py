@@ -5,11 +5,11 @@ import os
 import pathlib
 import subprocess
 import tempfile
-import time
 
 from jepsen.lab.clock import Clock
 from tests.harness import base, consumers, groups, http_api, timing, worker_api
 from tests.harness.programs import CRASH_REPORT, OK, ROSTERCTL
+from tests.harness.timing import wait_until
 from tests.integration.model.model import topic_of
 
 ELECTION_S = 60
@@ -18,7 +18,8 @@ NEVER_MS = 2**31 - 1
 SCAN_INTERVAL_MS = 100  # the shortest that a node accepts
 CLUSTER_ID = "roster-test"
 MEMORY_DIRECTORY = "/dev/shm"
-WAIT_S = 10 * timing.TIMEOUT_FACTOR
+WAIT_S = 10
+POLL_S = 0.003  # short, since a sequence waits hundreds of times
 
 # No session ends and no shard backs off, so nothing depends on the speed of the machine.
 SETTINGS = {
@@ -118,10 +119,14 @@ class Node:
         self.cluster.reconfigure({"cluster.id": cluster_id})
         self.advance_clocks(0)  # starts the node with clocks that can be advanced
         self.cluster.spawn(1, env=self._environment(follows_clock=True))
-        wait_until(self._is_live, lambda: "the node does not wait for the backup")
+        wait_until(
+            self._is_live, WAIT_S, "the node does not wait for the backup", interval_s=POLL_S
+        )
         self.run("backup", "restore", path)
         self.cluster.wait_leader()
-        wait_until(self._ages_members, lambda: "the backup's workers do not expire")
+        wait_until(
+            self._ages_members, WAIT_S, "the backup's workers do not expire", interval_s=POLL_S
+        )
 
     def _ages_members(self):
         """Lets some time pass, unless all members are gone. Returns whether they are."""
@@ -245,13 +250,3 @@ class Command(subprocess.Popen):
 
     def json(self):
         return json.loads(self.output)
-
-
-def wait_until(probe, describe_problem):
-    """Like ClusterTest.wait(), but probes sooner, since a sequence waits hundreds of times."""
-    deadline = time.monotonic() + WAIT_S
-    delay_s = 0.001
-    while not probe():
-        assert time.monotonic() < deadline, describe_problem()
-        time.sleep(delay_s)
-        delay_s = min(2 * delay_s, 0.02)

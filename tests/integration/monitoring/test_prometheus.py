@@ -65,20 +65,22 @@ class Watched(worker_api.Case):
         self.coordinator = self.enterContext(groups.Coordinator(cluster))
         self.prometheus = Prometheus(cluster, self.ports.base + 99, interval)
         self.addCleanup(self.prometheus.close)
-        self.until(f"count(roster_caught_up == 1) == {len(cluster.ids)}")
+        self.wait_series(f"count(roster_caught_up == 1) == {len(cluster.ids)}")
 
-    def until(self, expression):
-        self.wait(lambda: time.sleep(0.3) or self.prometheus.query(expression), 60, expression)
+    def wait_series(self, expression):
+        """Waits until the expression has a result."""
+        time.sleep(0.3)  # lets Prometheus scrape what the test has just done
+        self.wait(lambda: self.prometheus.query(expression), 60, expression, interval_s=0.3)
 
     @contextlib.contextmanager
     def fires(self, *alerts):
         self.assertEqual(self.prometheus.firing() & set(alerts), set())
         yield
         for alert in alerts:
-            self.until(f'ALERTS{{alertname="{alert}", alertstate="firing"}}')
+            self.wait_series(f'ALERTS{{alertname="{alert}", alertstate="firing"}}')
 
     def all_end(self):
-        self.until("absent(ALERTS)")
+        self.wait_series("absent(ALERTS)")
 
     def commit(self, group, offset=1):
         return self.coordinator.request(lambda client: client.commit(group, {("jobs", 0): offset}))
@@ -170,8 +172,8 @@ class Alerts(Watched):
         self.settle([member], [20])
         member.send_heartbeat(finished={id: at["owner_epoch"] for id, at in member.shards.items()})
         member.leave()
-        self.until(f'roster_group_commit_age_seconds{{group="g"}} > {3 * MINUTE_S}')
-        self.until('absent(ALERTS{group="g"})')
+        self.wait_series(f'roster_group_commit_age_seconds{{group="g"}} > {3 * MINUTE_S}')
+        self.wait_series('absent(ALERTS{group="g"})')
         with self.fires("RosterShardsUnread"):
             self.report_ends(5)
 
@@ -236,10 +238,10 @@ class Alerts(Watched):
         since = 'ALERTS_FOR_STATE{group="g", code="no_members"}'
         began = self.prometheus.number(since)
         self.cluster.kill(1)
-        self.until(f"absent_over_time(roster_leading[{3 * MINUTE_S}s])")
+        self.wait_series(f"absent_over_time(roster_leading[{3 * MINUTE_S}s])")
         self.cluster.reconfigure({"health.threshold.ms": 4000 * MINUTE_S})
         self.cluster.restart(1)
-        self.until('roster_group_finding{code="no_members"}')
+        self.wait_series('roster_group_finding{code="no_members"}')
         self.assertEqual(self.prometheus.number(since), began)
         self.settle([worker_api.Member(self.cluster)], [20])
         self.all_end()
@@ -328,10 +330,10 @@ class Alerts(Watched):
         mount = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "mount"
         mount.mkdir()
         self.watch(self.make(1, {"backup.dir": mount / "backups", "backup.interval.ms": 2000}))
-        self.until("roster_backup_bytes > 0")
+        self.wait_series("roster_backup_bytes > 0")
         with self.fires("RosterBackupOld"):
             gone = mount.rename(mount.with_name("gone"))
-        self.until("roster_backup_failures_total > 0")
+        self.wait_series("roster_backup_failures_total > 0")
         gone.rename(mount)
         self.all_end()
 
@@ -409,7 +411,7 @@ class Alerts(Watched):
             groups.rebalance([stalled], JOBS)
             stalled.commit({("jobs", 0): 99_999})
         # The two groups use all series, so a third one in trouble would have no alert of its own.
-        self.until('ALERTS{alertname="RosterLimitNear", limit="metrics.max.groups"}')
+        self.wait_series('ALERTS{alertname="RosterLimitNear", limit="metrics.max.groups"}')
         others = self.prometheus.query('ALERTS{limit!="metrics.max.groups"}')
         self.assertEqual({labels["group"] for labels, _ in others}, {"x", "y"})
         groups.assign([stuck], JOBS)
@@ -425,7 +427,7 @@ class Alerts(Watched):
             "no_members": "RosterShardsUnowned",
         }
         for group, code in faulty_workers.FINDINGS:
-            self.until(
+            self.wait_series(
                 f'ALERTS{{alertname="{alerts[code]}", group="{group}", alertstate="firing"}}'
             )
 
@@ -480,9 +482,9 @@ class Scrapes(Watched):
         member.commit({("jobs", 0): (1, -1, "ts=1")})
         for count in 1, 2:  # a rate needs two samples
             self.commit("large", (1, -1, "x" * 5000))
-            self.until(f"roster_limit_hits_total == {count}")
+            self.wait_series(f"roster_limit_hits_total == {count}")
             http_api.send(self.cluster.workers_ports[1], "GET", "/v1/missing")
-            self.until(f'roster_workers_responses_total{{status="404"}} == {count}')
+            self.wait_series(f'roster_workers_responses_total{{status="404"}} == {count}')
         dashboard = json.loads((MONITORING / "dashboard.json").read_text())
         values = {"job": "roster", "namespace": ".*", "group": ".*", "__rate_interval": "10m"}
         queries = [
@@ -494,7 +496,7 @@ class Scrapes(Watched):
             if variable["type"] == "query"
         ]
         for query in queries:
-            self.until(re.sub(r"\$(\w+)", lambda name: values[name[1]], query))
+            self.wait_series(re.sub(r"\$(\w+)", lambda name: values[name[1]], query))
         output = subprocess.run(
             ["promtool", "check", "metrics"],
             text=True,
@@ -522,7 +524,7 @@ class Scrapes(Watched):
             [large_state.commit(f"group-{i}", rows) for i in range(50_000)],
             window=500,
         )
-        self.until("min_over_time(roster_omitted_groups[6s]) == 49000")
+        self.wait_series("min_over_time(roster_omitted_groups[6s]) == 49000")
         leader = self.cluster.wait_leader()
         base.status(self.cluster, leader)
         time.sleep(30)

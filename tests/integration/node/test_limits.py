@@ -13,8 +13,9 @@ import struct
 import subprocess
 import time
 
-from tests.harness.programs import ROSTERD
 from tests.harness.node import SECONDS, NodeTest, request
+from tests.harness.programs import ROSTERD
+from tests.harness.timing import wait_until
 from tests.integration.node.test_protocol import heartbeat_v1
 
 CLAIM_2_GB = struct.pack(">i", 2_000_000_000)
@@ -167,12 +168,13 @@ class Limits(NodeTest):
             raw.socket.setblocking(False)
         part = struct.pack(">i", 1 << 20) + b"x" * 900_000
         sent = [0] * len(raws)
-        deadline = time.monotonic() + SECONDS
         closed = set()
-        while time.monotonic() < deadline and not closed:
+
+        def send_more():
             for i, raw in enumerate(raws):
                 try:
-                    sent[i] += raw.socket.send(part[sent[i] :]) if sent[i] < len(part) else 0
+                    if sent[i] < len(part):
+                        sent[i] += raw.socket.send(part[sent[i] :])
                     raw.socket.recv(1)
                     closed.add(i)
                 except BlockingIOError:
@@ -180,7 +182,9 @@ class Limits(NodeTest):
                 except ConnectionError:
                     closed.add(i)
             self.heartbeats(node)
-        self.assertGreater(len(closed), 0, "the largest holders are closed")
+            return closed
+
+        wait_until(send_more, 20, "the largest holders are not closed", interval_s=0)
         status = node.status()
         self.assertLess(int(status["queued_bytes_peak"]), 6 << 20)
         self.assertGreaterEqual(int(status["conn_limit_budget_closed"]), 1)

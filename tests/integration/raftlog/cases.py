@@ -7,19 +7,12 @@ import unittest
 
 from tests.harness import timing
 from tests.harness.programs import BUILD
-from tests.integration.raftlog.nodes import Nodes, NodesError
+from tests.harness.timing import wait_until
+from tests.integration.raftlog.nodes import Nodes
 
 PEER_PORT = 22000
 # For nodes whose leader may change at any time, and for those that must try in vain to elect one.
 EAGER = f"election={timing.SHIPPED_ELECTION_MS}"
-
-
-def wait_until(condition, what, timeout_s=20.0):
-    deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-    while not condition():
-        if time.monotonic() > deadline:
-            raise NodesError(f"not in time: {what}")
-        time.sleep(0.05)
 
 
 def acked_ids(nodes):
@@ -40,7 +33,11 @@ class Case(unittest.TestCase):
     def commit(self, nodes, number):
         """Proposes [number], and waits until all running nodes have applied it."""
         nodes.wait_leader().request(f"propose {number}", "proposed 0")
-        wait_until(lambda: all(number in node.ids() for node in nodes.alive()), "it on all nodes")
+        wait_until(
+            lambda: all(number in node.ids() for node in nodes.alive()),
+            20,
+            "expected: it on all nodes",
+        )
 
     def check_all_there(self, nodes):
         """Stops the load. Then all nodes are equal, and have each acknowledged proposal once."""

@@ -1,5 +1,6 @@
 """Starts, commands, kills and restarts raftlog_node processes on 127.0.0.1 for the tests here."""
 
+import contextlib
 import os
 import re
 import shutil
@@ -8,9 +9,9 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 from tests.harness import timing
+from tests.harness.timing import wait_until
 
 
 class NodesError(Exception):
@@ -68,16 +69,18 @@ class Node:
 
     def wait_line(self, pattern, since=0, timeout_s=15.0):
         """The first matching line from position `since` on, as (wall ms, match)."""
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
+
+        def find_line():
+            for stamp, text in self.lines[since:]:
+                if match := re.search(pattern, text):
+                    return stamp, match
+            return None
+
         with self.changed:
-            while True:
-                for stamp, text in self.lines[since:]:
-                    match = re.search(pattern, text)
-                    if match:
-                        return stamp, match
-                left = deadline - time.monotonic()
-                if left <= 0 or not self.changed.wait(left):
-                    raise NodesError(f"node {self.number}: no line like {pattern!r}")
+            found = self.changed.wait_for(find_line, timeout_s * timing.TIMEOUT_FACTOR)
+        if not found:
+            raise NodesError(f"node {self.number}: no line like {pattern!r}")
+        return found
 
     def request(self, text, pattern, timeout_s=15.0):
         since = len(self.lines)
@@ -158,32 +161,31 @@ class Nodes:
 
     def wait_leader(self, timeout_s=20.0, other_than=None):
         """The node that says that it was elected and that a majority follows it."""
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while time.monotonic() < deadline:
+
+        def find_leader():
             for node in self.alive():
-                if node.number == other_than:
-                    continue
-                try:
-                    if node.status(2)["elected"]:
+                with contextlib.suppress(NodesError):
+                    if node.number != other_than and node.status(2)["elected"]:
                         return node
-                except NodesError:
-                    pass
-            time.sleep(0.02)
-        raise NodesError("no leader")
+            return None
+
+        return wait_until(find_leader, timeout_s, "no leader", error=NodesError)
 
     def wait_equal(self, timeout_s=30.0, count=None):
         """Waits until all running nodes have the same index and hash. Returns their status."""
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        seen = None
-        while time.monotonic() < deadline:
-            seen = [node.status() for node in self.alive()]
-            first = seen[0]
-            if (count is None or len(seen) == count) and all(
-                (s["index"], s["hash"], s["count"])
-                == (first["index"], first["hash"], first["count"])
-                and not s["rejoining"]
-                for s in seen
-            ):
-                return first
-            time.sleep(0.05)
-        raise NodesError(f"nodes differ: {seen}")
+
+        def are_equal(statuses):
+            are_all_running = count is None or len(statuses) == count
+            states = {(status["index"], status["hash"], status["count"]) for status in statuses}
+            is_rejoining = any(status["rejoining"] for status in statuses)
+            return are_all_running and len(states) == 1 and not is_rejoining
+
+        statuses = wait_until(
+            lambda: [node.status() for node in self.alive()],
+            timeout_s,
+            "nodes differ",
+            accept=are_equal,
+            interval_s=0.05,
+            error=NodesError,
+        )
+        return statuses[0]

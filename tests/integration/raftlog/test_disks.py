@@ -7,7 +7,8 @@ import shutil
 import subprocess
 import time
 
-from tests.integration.raftlog.cases import EAGER, Case, wait_until
+from tests.harness.timing import wait_until
+from tests.integration.raftlog.cases import EAGER, Case
 
 
 class DisksTest(Case):
@@ -18,7 +19,9 @@ class DisksTest(Case):
             nodes.start()
             for number in (2, nodes.wait_leader().number):
                 leader = nodes.wait_leader()
-                wait_until(lambda node=leader: node.status()["taken"] > 0, "a snapshot")
+                wait_until(
+                    lambda node=leader: node.status()["taken"] > 0, 20, "expected: a snapshot"
+                )
                 nodes[number].kill()
                 nodes[number].wipe()
                 nodes[number].start()
@@ -27,7 +30,8 @@ class DisksTest(Case):
                     lambda n=number: (
                         nodes[n].status()["count"] > 0 and not nodes[n].status()["rejoining"]
                     ),
-                    "the rejoin",
+                    20,
+                    "expected: the rejoin",
                 )
                 self.assertIn("raftlog_rejoined", nodes[number].log())
             self.check_all_there(nodes)
@@ -39,12 +43,12 @@ class DisksTest(Case):
             nodes.start()
             leader = nodes.wait_leader()
             leader.send("load 1 16")
-            wait_until(lambda: leader.status()["index"] > 5000, "a long log")
+            wait_until(lambda: leader.status()["index"] > 5000, 20, "expected: a long log")
             victim = nodes[leader.number % 3 + 1]
             victim.kill()
             victim.wipe()
             victim.start()
-            wait_until(lambda: "raftlog_rejoined" in victim.log(), "the rejoin")
+            wait_until(lambda: "raftlog_rejoined" in victim.log(), 20, "expected: the rejoin")
             last = int(re.search(r"raftlog_rejoined last_index=(\d+)", victim.log()).group(1))
             self.assertGreater(last, 5000)
             self.check_all_there(nodes)
@@ -82,7 +86,7 @@ class DisksTest(Case):
             nodes[2].wipe()
             nodes[3].wipe()
             nodes.start(EAGER)
-            wait_until(lambda: "raftlog_waiting" in nodes[2].log(), "the wait")
+            wait_until(lambda: "raftlog_waiting" in nodes[2].log(), 20, "expected: the wait")
             time.sleep(2)
             self.assertFalse(any(node.status()["elected"] for node in nodes.alive()))
             for number in (1, 2, 3):
@@ -91,7 +95,11 @@ class DisksTest(Case):
             shutil.copytree(nodes[1].data, nodes[2].data)
             os.unlink(os.path.join(nodes[2].data, "identity"))
             nodes.start()
-            wait_until(lambda: "raftlog_rejoined" in nodes[3].log(), "the rejoin of the third")
+            wait_until(
+                lambda: "raftlog_rejoined" in nodes[3].log(),
+                20,
+                "expected: the rejoin of the third",
+            )
             self.commit(nodes, 8)
             self.assertEqual(nodes[3].ids(), [7, 8])
             self.check_logs(nodes, 3)
@@ -109,7 +117,7 @@ class DisksTest(Case):
             subprocess.run(["cp", "-a", victim.data, backup], check=True)
             victim.start()
             leader.send("load 5 100")
-            wait_until(lambda: victim.status()["count"] > 100, "a longer log")
+            wait_until(lambda: victim.status()["count"] > 100, 20, "expected: a longer log")
             leader.send("load 0 100")
             time.sleep(0.5)
             nodes.wait_equal(count=3)
@@ -121,7 +129,7 @@ class DisksTest(Case):
             self.assertEqual(victim.wait_end(), 70)
             self.assertIn("raftlog_entries_lost", victim.log())
             victim.start()
-            wait_until(lambda: "raftlog_rejoined" in victim.log(), "the rejoin")
+            wait_until(lambda: "raftlog_rejoined" in victim.log(), 20, "expected: the rejoin")
             self.check_all_there(nodes)
 
     def test_failed_append_ends_the_process(self):
@@ -151,13 +159,15 @@ class DisksTest(Case):
             nodes[3].start("free_min=1000000000000000000")
             wait_until(
                 lambda: nodes[1].is_alive() and nodes[1].status()["elected"],
-                "leadership with the one that has room",
                 40,
+                "expected: leadership with the one that has room",
             )
             nodes[1].request("propose 1", "proposed 0")
             nodes.wait_equal(count=3)
             wait_until(
-                lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)), "the warnings"
+                lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)),
+                20,
+                "expected: the warnings",
             )
             nodes[1].kill()
             # The other nodes reject leadership, which does not go to and fro.
@@ -179,7 +189,7 @@ class DisksTest(Case):
             first = files / "0000000000000001-0000000000000001"
             bootstrap = first.read_bytes()  # a second snapshot would remove it
             nodes[1].send("load 10 100")
-            wait_until(lambda: list(files.glob("snapshot-*[0-9]")), "a snapshot")
+            wait_until(lambda: list(files.glob("snapshot-*[0-9]")), 20, "expected: a snapshot")
             nodes[1].kill()
             first.write_bytes(bootstrap)
             for meta in files.glob("*.meta"):
@@ -239,7 +249,11 @@ class DisksTest(Case):
             others = (nodes[1], nodes[2])
             for node in others:
                 node.send("load 10 1000")
-            wait_until(lambda: all(node.status()["taken"] > 3 for node in others), "snapshots")
+            wait_until(
+                lambda: all(node.status()["taken"] > 3 for node in others),
+                20,
+                "expected: snapshots",
+            )
             for node in others:
                 node.kill()
 

@@ -6,7 +6,8 @@ import signal
 import socket
 import time
 
-from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case, acked_ids, wait_until
+from tests.harness.timing import wait_until
+from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case, acked_ids
 
 NAMES = {1: "1", 3: "1,2,3", 5: "1,2,3,4,5"}
 
@@ -37,7 +38,9 @@ class NodesTest(Case):
                 time.sleep(random.uniform(0, 0.8))
                 nodes.start()
                 nodes.wait_leader()
-            wait_until(lambda: len(acked_ids(nodes)) > 1000, "enough acknowledgements")
+            wait_until(
+                lambda: len(acked_ids(nodes)) > 1000, 20, "expected: enough acknowledgements"
+            )
             self.assertGreater(self.check_all_there(nodes), 1000)
             self.check_logs(nodes, 3)
 
@@ -95,7 +98,7 @@ class NodesTest(Case):
             nodes.start()
             leader = nodes.wait_leader()
             leader.send("load 5 100")
-            wait_until(lambda: leader.status()["index"] > 3000, "a log")
+            wait_until(lambda: leader.status()["index"] > 3000, 20, "expected: a log")
             leader.send("load 0 100")
             victim = nodes[leader.number % 3 + 1]
             victim.kill()
@@ -117,9 +120,9 @@ class NodesTest(Case):
             away.kill()
             leader.send("load 50 500")
             # The log loses its beginning only when the second snapshot is on the disk.
-            wait_until(lambda: leader.status()["taken"] >= 3, "three snapshots")
+            wait_until(lambda: leader.status()["taken"] >= 3, 20, "expected: three snapshots")
             away.start()
-            wait_until(lambda: away.status()["installed"] >= 1, "an install")
+            wait_until(lambda: away.status()["installed"] >= 1, 20, "expected: an install")
             self.assertGreaterEqual(away.status()["reading_iterations"], 5)
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
@@ -132,7 +135,7 @@ class NodesTest(Case):
             nodes.start()
             leader = nodes.wait_leader()
             leader.send("load 100 8")
-            wait_until(lambda: leader.status()["count"] > 30_000, "a log")
+            wait_until(lambda: leader.status()["count"] > 30_000, 20, "expected: a log")
             leader.send("load 0 8")
             count = nodes.wait_equal()["count"]
             for restarted in ([nodes[leader.number % 3 + 1]], nodes.alive()):
@@ -141,7 +144,8 @@ class NodesTest(Case):
                 nodes.start(EAGER)
                 wait_until(
                     lambda: all(node.status()["count"] >= count for node in nodes.alive()),
-                    "the whole log",
+                    20,
+                    "expected: the whole log",
                 )
                 for node in restarted:
                     self.assertGreater(node.status()["applying_iterations"], 10)
@@ -156,10 +160,10 @@ class NodesTest(Case):
             away.kill()
             for number in range(2, 41):
                 first.request(f"propose {number}", "proposed 0")
-            wait_until(lambda: 40 in second.ids(), "12 MB of entries")
+            wait_until(lambda: 40 in second.ids(), 20, "expected: 12 MB of entries")
             first.kill()
             away.start()
-            wait_until(lambda: 40 in away.ids(), "them on the node that was away")
+            wait_until(lambda: 40 in away.ids(), 20, "expected: them on the node that was away")
             self.assertIn("raftlog_entries_read", second.log())
             first.start()
             self.assertEqual(self.check_all_there(nodes), 40)
@@ -235,6 +239,8 @@ class NodesTest(Case):
             time.sleep(1)
             leader.kill(signal.SIGCONT)
             acks = len(leader.acks)
-            wait_until(lambda: len(leader.acks) > acks, "acknowledgements after the pause", 10)
+            wait_until(
+                lambda: len(leader.acks) > acks, 10, "expected: acknowledgements after the pause"
+            )
             self.assertNotIn("deposed", [text for _, text in leader.lines[since:]])
             self.check_all_there(nodes)

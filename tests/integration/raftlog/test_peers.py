@@ -6,7 +6,8 @@ import struct
 import time
 
 from tests.harness import fake_peer, machine, timing
-from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case, wait_until
+from tests.harness.timing import wait_until
+from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case
 
 
 class PeersTest(Case):
@@ -38,11 +39,13 @@ class PeersTest(Case):
                             pass
                     except ConnectionResetError:
                         pass
-                wait_until(lambda n=number: leader.status()["rejected"] > n, "the rejection")
+                wait_until(
+                    lambda n=number: leader.status()["rejected"] > n, 20, "expected: the rejection"
+                )
             # Connections that send nothing are closed when their time is over, or when newer ones
             # need their place.
             silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(200)]
-            wait_until(lambda: leader.status()["rejected"] >= 200, "the time limit")
+            wait_until(lambda: leader.status()["rejected"] >= 200, 20, "expected: the time limit")
             for outsider in silent:
                 outsider.close()
             self.assertTrue(leader.is_alive())
@@ -68,7 +71,9 @@ class PeersTest(Case):
             follower.kill()  # The first election may have left connections.
             follower.start()
             wait_until(
-                lambda: all(count_callers(node) >= 4 for node in nodes.alive()), "all connections"
+                lambda: all(count_callers(node) >= 4 for node in nodes.alive()),
+                20,
+                "expected: all connections",
             )
 
     def test_broken_peer_is_cut_off(self):
@@ -124,10 +129,11 @@ class PeersTest(Case):
                         and "peer_incompatible" in nodes[3].log() + nodes[1].log()
                         or "peer_unreachable" in nodes[3].log()
                     ),
-                    "the rejections",
+                    20,
+                    "expected: the rejections",
                 )
                 reason = "bad-proof" if "secret" in arguments[0] else "wrong-cluster"
-                wait_until(lambda: reason in nodes[1].log(), "the reason")
+                wait_until(lambda: reason in nodes[1].log(), 20, "expected: the reason")
                 time.sleep(0.5)
                 self.assertFalse(any(node.status()["elected"] for node in nodes.alive()))
                 lines = nodes[1].log().count("peer_rejected")
@@ -148,7 +154,9 @@ class PeersTest(Case):
             time.sleep(3)
             for node in nodes.all.values():
                 wait_until(
-                    lambda: "two running nodes have the same node.id" in node.log(), "the hint"
+                    lambda: "two running nodes have the same node.id" in node.log(),
+                    20,
+                    "expected: the hint",
                 )
                 self.assertLess(node.log().count("\n"), 20, node.log())
             nodes[3].kill()

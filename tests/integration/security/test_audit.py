@@ -9,6 +9,7 @@ import uuid
 
 from tests.harness import acls, base, consumers, groups, http_api, https_api, logins
 from tests.harness.metrics import Metrics
+from tests.harness.timing import wait_until
 
 
 def parse(text):
@@ -38,9 +39,6 @@ class AuditTest(http_api.AdminTest):
         prepare(self.path)
         self.cluster.reconfigure({"audit.log.file": self.path, **(settings or {})})
         self.cluster.start()
-
-    def until(self, probe):
-        return self.cluster._wait(probe, 30, "the condition did not come")
 
     def end(self):
         self.cluster.kill(1, signal.SIGTERM)
@@ -149,7 +147,11 @@ class Audit(AuditTest):
             link = http.client.HTTPConnection("127.0.0.1", self.cluster.admin_ports[1])
             link.request("POST", path, body, {"Content-Type": "application/json"})
             link.close()
-        self.until(lambda: len(http_api.get(self.cluster, 1, "/v1/groups").json["groups"]) == 10)
+        wait_until(
+            lambda: len(http_api.get(self.cluster, 1, "/v1/groups").json["groups"]) == 10,
+            30,
+            self.cluster.tails,
+        )
         self.assertEqual(
             sorted(brief(line)[2] for line in self.end() if brief(line)[0] == "admin"),
             sorted([*paths, *(f"g{i}" for i in range(10))]),
@@ -157,10 +159,10 @@ class Audit(AuditTest):
 
     def test_sighup_opens_the_file_again(self):
         self.begin()
-        self.until(self.path.read_text)
+        wait_until(self.path.read_text, 30, self.cluster.tails)
         old = self.path.rename(self.path.with_suffix(".1"))
         os.kill(self.cluster.pid(1), signal.SIGHUP)
-        self.until(self.path.exists)
+        wait_until(self.path.exists, 30, self.cluster.tails)
         self.cluster.create_topic("jobs", 1)
         operations = [brief(line)[1] for line in self.end()]
         self.assertLessEqual({"settings_reloaded", "topic_created", "Stop"}, set(operations))
@@ -169,11 +171,17 @@ class Audit(AuditTest):
     def test_a_full_disk_loses_lines_and_reports_it(self):
         self.begin(lambda path: path.symlink_to("/dev/full"))
         self.cluster.create_topic("jobs", 1)
-        self.until(lambda: Metrics(self.cluster, 1)("roster_audit_lost_total") >= 2)
+        wait_until(
+            lambda: Metrics(self.cluster, 1)("roster_audit_lost_total") >= 2, 30, self.cluster.tails
+        )
         self.assertRegex(base.log_text(self.cluster, 1), "audit_log_failed .*No space left")
         self.path.unlink()
         os.kill(self.cluster.pid(1), signal.SIGHUP)
-        self.until(lambda: self.path.exists() and "lines_lost" in self.path.read_text())
+        wait_until(
+            lambda: self.path.exists() and "lines_lost" in self.path.read_text(),
+            30,
+            self.cluster.tails,
+        )
         lost = Metrics(self.cluster, 1)("roster_audit_lost_total")
         self.assertEqual(
             sum(line["count"] for line in self.end() if line["activity_name"] == "lines_lost"), lost

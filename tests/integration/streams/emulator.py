@@ -9,12 +9,14 @@ import collections
 import contextlib
 import http.server
 import json
+import math
 import os
 import subprocess
 import threading
 import time
 
 from tests.harness import http_api
+from tests.harness.timing import wait_until
 
 STREAM = "orders"
 SHARDS_PER_PAGE = 4
@@ -99,8 +101,7 @@ class Emulator(contextlib.AbstractContextManager):
 
     def change(self, action, **fields):
         self.call(action, **fields)
-        while self.summary()["StreamStatus"] != "ACTIVE":
-            time.sleep(0.01)
+        wait_until(lambda: self.summary()["StreamStatus"] == "ACTIVE", 60, f"{action} does not end")
 
     def create(self, shards):
         self.change("CreateStream", ShardCount=shards)
@@ -108,8 +109,7 @@ class Emulator(contextlib.AbstractContextManager):
 
     def delete(self):
         self.call("DeleteStream")
-        while self.call("ListStreams")["StreamNames"]:
-            time.sleep(0.01)
+        wait_until(lambda: not self.call("ListStreams")["StreamNames"], 60, "the stream remains")
 
     def split(self, number):
         keys = self.call("ListShards")["Shards"][number]["HashKeyRange"]
@@ -153,8 +153,7 @@ class Emulator(contextlib.AbstractContextManager):
         }
         if self.is_hanging and action == "GetRecords":
             self.hanging += 1
-            while self.is_hanging:
-                time.sleep(0.05)
+            wait_until(lambda: not self.is_hanging, math.inf, "GetRecords still hangs")
         with self.lock:
             self.calls[action] += 1
             try:

@@ -12,12 +12,12 @@ import json
 import os
 import subprocess
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.harness import timing, worker_api
+from tests.harness import worker_api
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, need, rosterctl
+from tests.harness.timing import wait_until
 from tests.integration.streams.emulator import DIE_WITH_PARENT, STREAM, Emulator, shard_id
 
 GO_MODULE = ROOT / "rpc/clients/go/kinesis"
@@ -107,10 +107,13 @@ class StreamCase(worker_api.Case):
 
     def until(self, probe, expected=True):
         """Waits until probe() returns [expected]."""
-        deadline = time.monotonic() + TIMEOUT_S * timing.TIMEOUT_FACTOR
-        while (found := probe()) != expected and time.monotonic() < deadline:
-            time.sleep(0.2)
-        self.assertEqual(found, expected)
+        wait_until(
+            probe,
+            TIMEOUT_S,
+            f"the result is not {expected!r}",
+            accept=lambda found: found == expected,
+            interval_s=0.2,
+        )
 
     # Roster
 

@@ -13,6 +13,7 @@ import pytest
 
 from tests.harness import pages
 from tests.harness.programs import ROOT
+from tests.harness.timing import wait_until
 from tests.integration.streams.emulator import (
     NOT_FOUND,
     STREAM,
@@ -90,8 +91,7 @@ def malformed_aggregates(records):
 def next_second():
     """Waits for the next whole second, and returns it. An SDK may round a start time down."""
     second = int(time.time()) + 1
-    while time.time() <= second:
-        time.sleep(0.05)
+    wait_until(lambda: time.time() > second, 10, "the clock does not advance")
     return second
 
 

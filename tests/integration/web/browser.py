@@ -3,9 +3,9 @@
 import json
 import shutil
 import subprocess
-import time
 
 from tests.harness.programs import ROOT, need
+from tests.harness.timing import wait_until
 
 PICTURES = ROOT / ".build/pictures"  # of each view; docs/pictures has some
 WAIT_S = 60
@@ -97,10 +97,14 @@ class Browser:
         self.call("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
 
     def until(self, holds):
-        deadline = time.monotonic() + WAIT_S
-        while not holds():
-            assert time.monotonic() < deadline, (self.text(), self.driver.get_log("browser")[-3:])
-            time.sleep(0.1)
+        """Adds the page's text and the browser's log to the error of a wait."""
+        wait_until(
+            holds,
+            WAIT_S,
+            lambda: f"{self.text()}\n{self.driver.get_log('browser')[-3:]}",
+            interval_s=0.1,
+            factor=1,
+        )
 
     def click(self, selector):
         self.until(lambda: self.texts(selector))

@@ -9,10 +9,11 @@ requests of `rosterctl work`.
 import collections
 import http.server
 import json
+import math
 import threading
 import time
 
-from tests.harness import timing
+from tests.harness.timing import wait_until
 
 # kind: "heartbeat" (an accepted one), "denied", "leave" or "shard". query: of the URL
 Event = collections.namedtuple("Event", "kind at member query body")
@@ -69,8 +70,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
 
     def respond(self, method, url, body):
         if self.mute or self.closed:
-            while self.mute:
-                time.sleep(0.01)
+            wait_until(lambda: not self.mute, math.inf, "still mute", interval_s=0.01)
             return None, None
         path, _, query = url.partition("?")
         with self.lock:
@@ -92,10 +92,12 @@ class Coordinator(http.server.ThreadingHTTPServer):
             if kind == "leave":
                 return 204, None
             rejected = self.store(body)
-        while body["version"] == self.version and time.monotonic() - came < min(
-            self.hold_s, body["wait_ms"] / 1000
-        ):
-            time.sleep(0.01)
+
+        def is_due():
+            hold_s = min(self.hold_s, body["wait_ms"] / 1000)  # a test may change it meanwhile
+            return body["version"] != self.version or time.monotonic() - came >= hold_s
+
+        wait_until(is_due, math.inf, "the heartbeat is still held", interval_s=0.01)
         with self.lock:
             return 200, {**self.update(body["version"]), "refused": rejected, **self.extra}
 
@@ -135,14 +137,6 @@ class Coordinator(http.server.ThreadingHTTPServer):
                 for shard, epoch in self.assignment.items()
             }
         return response
-
-    def wait(self, probe, problem, seconds=10):
-        deadline = time.monotonic() + seconds * timing.TIMEOUT_FACTOR
-        while not (found := probe()):
-            if time.monotonic() > deadline:
-                raise AssertionError(f"{problem} within {seconds} s")
-            time.sleep(0.01)
-        return found
 
     def of(self, kind):
         with self.lock:

@@ -12,11 +12,11 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 import unittest
 
 from tests.harness import timing
 from tests.harness.programs import CRASH_REPORT, ROSTERCTL
+from tests.harness.timing import wait_until
 from tests.integration.work.coordinator import Coordinator
 
 SESSION_MS = timing.SESSION_MS
@@ -89,22 +89,24 @@ class Worker:
         return text.strip() if text.endswith("\n") else None
 
     def wait_trace(self, name, seconds=SECONDS):
-        deadline = time.monotonic() + seconds * timing.TIMEOUT_FACTOR
-        while self.trace(name) is None:
-            if time.monotonic() > deadline:
-                raise AssertionError(f"no trace {name!r}:\n{self.log()}")
-            time.sleep(0.01)
-        return self.trace(name)
+        return wait_until(
+            lambda: self.trace(name),
+            seconds,
+            lambda: f"no trace {name!r}:\n{self.log()}",
+            accept=lambda trace: trace is not None,
+            interval_s=0.01,
+        )
 
     def log(self):
         return self.err.read_text(encoding="utf-8", errors="replace")
 
     def wait_log(self, text, count=1, seconds=SECONDS):
-        deadline = time.monotonic() + seconds * timing.TIMEOUT_FACTOR
-        while self.log().count(text) < count:
-            if time.monotonic() > deadline:
-                raise AssertionError(f"no {count} times {text!r}:\n{self.log()}")
-            time.sleep(0.01)
+        wait_until(
+            lambda: self.log().count(text) >= count,
+            seconds,
+            lambda: f"no {count} times {text!r}:\n{self.log()}",
+            interval_s=0.01,
+        )
 
     def watchdog(self):
         """The watchdog's process id, or None."""
@@ -160,7 +162,10 @@ class WorkTest(unittest.TestCase):
         return worker
 
     def wait(self, probe, problem, seconds=SECONDS):
-        return self.coordinator.wait(probe, f"{problem}:\n{self.workers[-1].log()}\n", seconds)
+        """Adds the newest worker's log to the error of a wait."""
+        return wait_until(
+            probe, seconds, lambda: f"{problem}:\n{self.workers[-1].log()}", interval_s=0.01
+        )
 
     def wait_dead(self, pid, seconds=SECONDS):
         self.wait(lambda: not alive(int(pid)), f"process {pid} lives", seconds)

@@ -2,7 +2,6 @@
 and SeaweedFS from conda-forge. Takes a minute or two, and needs micromamba.
 """
 
-import contextlib
 import json
 import os
 import pathlib
@@ -12,13 +11,13 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
 import pytest
 
 from tests.harness.machine import free_ports
 from tests.harness.programs import ROOT, ROSTERD, need
+from tests.harness.timing import wait_until
 from tests.integration.deploy import commands
 
 pytestmark = pytest.mark.slow
@@ -77,12 +76,16 @@ class Recipes(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done)
         return done.stdout.strip()
 
-    def wait(self, line):
-        deadline = time.monotonic() + 90
-        while (done := self.sh(line)).returncode != 0:
-            if time.monotonic() > deadline:
-                self.fail(f"{done}\n{self.out('tail -n 20 log')}")
-            time.sleep(0.1)
+    def wait_succeeds(self, line):
+        """Repeats a shell command until it succeeds, and returns its output."""
+        done = wait_until(
+            lambda: self.sh(line),
+            90,
+            lambda: self.out("tail -n 20 log"),
+            accept=lambda done: done.returncode == 0,
+            interval_s=0.1,
+            factor=1,
+        )
         return done.stdout.strip()
 
     def script(self, name, text):
@@ -93,12 +96,12 @@ class Recipes(unittest.TestCase):
         """Starts two workers, and kills the one that works. Returns both owner epochs."""
         self.script(command, f"{first} && echo $ROSTER_OWNER_EPOCH >>terms && exec sleep 600")
         owner = self.start(line)
-        self.wait("test -s terms")
+        self.wait_succeeds("test -s terms")
         self.start(line)
-        self.wait("test $(grep -c 'INFO joined' log) = 2")
+        self.wait_succeeds("test $(grep -c 'INFO joined' log) = 2")
         old = int(self.out("cat terms"))
         owner.kill()
-        new = int(self.wait("sed -n 2p terms | grep ."))
+        new = int(self.wait_succeeds("sed -n 2p terms | grep ."))
         self.assertGreater(new, old)
         return old, new
 
@@ -114,10 +117,10 @@ class Recipes(unittest.TestCase):
         self.script("report", "echo $ROSTER_TIME >>runs")
         for _ in range(3):
             self.start(LISTINGS["Cron"][0])
-        self.wait("rosterctl cron list | grep '^report .* ago  *status=0'")
+        self.wait_succeeds("rosterctl cron list | grep '^report .* ago  *status=0'")
         self.assertEqual(int(self.out("cat runs")) % 60, 0)
         self.out("rosterctl group seek report earliest --execute")
-        self.wait("rosterctl group export report -o json | grep 'Z new'")
+        self.wait_succeeds("rosterctl group export report -o json | grep 'Z new'")
 
     def check_fence(self, listing, read):
         """The command [read] prints the last value. Returns the highest epoch that has written."""
@@ -152,7 +155,7 @@ class Recipes(unittest.TestCase):
         self.env.update(PGHOST=str(self.place), PGUSER="postgres", PGDATA="data")
         self.assertEqual(self.start(f"{programs}/initdb -N -U postgres", **user).wait(), 0)
         self.start(f"{programs}/postgres -h '' -k $PGHOST", **user)
-        self.wait("pg_isready")
+        self.wait_succeeds("pg_isready")
         self.env["SCHEMA"], write = LISTINGS["PostgreSQL"]
         self.out('psql -c "$SCHEMA"')
         self.check_fence(write, "psql -Atc 'SELECT value FROM results ORDER BY id DESC LIMIT 1'")
@@ -161,7 +164,7 @@ class Recipes(unittest.TestCase):
         [port] = free_ports(1)
         self.env["REDIS_URL"] = f"redis://127.0.0.1:{port}"
         self.start(f"redis-server --bind 127.0.0.1 --port {port}")
-        self.wait("redis-cli -u $REDIS_URL ping")
+        self.wait_succeeds("redis-cli -u $REDIS_URL ping")
         self.check_fence(LISTINGS["Redis"][0], f"redis-cli -u $REDIS_URL HGET {KEY} value")
 
     def test_s3(self):
@@ -187,7 +190,7 @@ class Recipes(unittest.TestCase):
             "curl -sSf --aws-sigv4 aws:amz:$AWS_REGION:s3 "
             "-u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY $BUCKET_URL"
         )
-        self.wait(f"{curl} -X PUT")
+        self.wait_succeeds(f"{curl} -X PUT")
         self.assertIn("403", self.sh("curl -sSf $BUCKET_URL").stderr, "signatures must count")
         epoch = self.check_fence(LISTINGS["S3"][0], f"{curl}/{KEY} | tail -n 1")
         # The next owner writes the same value between our read and our write.

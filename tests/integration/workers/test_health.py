@@ -31,15 +31,17 @@ class Case(worker_api.Case):
     def until(self, *codes, group="g", step=lambda: None):
         """Repeats step() until the group has exactly these findings, and returns the first."""
 
-        def is_reached():
+        def step_and_look():
             step()
             time.sleep(0.02)
-            found.clear()
-            found.update(self.findings(group))
-            return set(found) == set(codes)
+            return self.findings(group)
 
-        found = {}
-        self.wait(is_reached, 10, ("expected", codes, "found", found))
+        found = self.wait(
+            step_and_look,
+            10,
+            f"the findings are not {codes}",
+            accept=lambda findings: set(findings) == set(codes),
+        )
         return found[codes[0]] if codes else None
 
     def unowned(self):

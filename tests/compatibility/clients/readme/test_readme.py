@@ -23,6 +23,7 @@ from tests.compatibility.clients.readme import alone, examples, walkthrough
 from tests.harness import consumers, groups, timing
 from tests.harness.cluster import Cluster, ClusterError
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, need
+from tests.harness.timing import WaitTimeout, wait_until
 
 pytestmark = pytest.mark.slow
 
@@ -213,28 +214,45 @@ class Group:
 
 def phase(what, playing, workers, limit_s):
     """Waits until each group is shared and the offset of every partition has advanced."""
-    began = time.monotonic()
     for group in playing:
         group.begin_phase()
     waiting = list(playing)
-    while waiting:
-        time.sleep(SAMPLE_S)
-        passed = time.monotonic() - began
+
+    def sample_waiting():
         for group in list(waiting):
             group.sample()
-            if not group.failure and passed > limit_s * timing.TIMEOUT_FACTOR:
-                group.failure = (
-                    f"not within {limit_s} s: {group.state}, shares"
-                    f" {[len(assignment) for assignment in group.owned.values()]}, offsets"
-                    f" {sorted(group.offsets.values())} since"
-                    f" {sorted(group.base.values())}"
-                )
             if group.failure:
                 waiting.remove(group)
                 group.failure = f"{what}: {group.failure}"
             elif group.is_shared(workers) and group.has_advanced():
                 waiting.remove(group)
+        return not waiting
+
+    time.sleep(SAMPLE_S)
+    try:
+        wait_until(sample_waiting, limit_s, what, interval_s=SAMPLE_S)
+    except WaitTimeout:
+        for group in waiting:
+            group.failure = (
+                f"{what}: not within {limit_s} s: {group.state}, shares"
+                f" {[len(assignment) for assignment in group.owned.values()]}, offsets"
+                f" {sorted(group.offsets.values())} since"
+                f" {sorted(group.base.values())}"
+            )
     return [group for group in playing if not group.failure]
+
+
+def wait_empty(group):
+    def is_empty_or_failed():
+        group.sample()
+        return not group.owned or group.failure
+
+    try:
+        wait_until(
+            is_empty_or_failed, EVICTED_S, "it is still a member despite SIGTERM", interval_s=0.05
+        )
+    except WaitTimeout as timeout:
+        group.failure = str(timeout)
 
 
 def end_in_order(playing):
@@ -248,11 +266,8 @@ def end_in_order(playing):
         status = group.workers[-1].wait(JOINED_S * timing.TIMEOUT_FACTOR)
         if status not in (0, JAVA_ON_SIGTERM):
             group.failure = f"on SIGTERM it exited with {status}"
-        while group.owned and not group.failure:
-            time.sleep(0.05)
-            group.sample()
-            if time.monotonic() > began + EVICTED_S * timing.TIMEOUT_FACTOR:
-                group.failure = "after SIGTERM it is still a member"
+        if group.owned and not group.failure:
+            wait_empty(group)
     print(f"all groups were empty after {time.monotonic() - began:.0f} s")
 
 
