@@ -10,6 +10,7 @@ These functions cannot find a mistake in the tables; tests/compatibility/golden 
 """
 
 import collections
+import copy
 import pathlib
 import re
 import struct
@@ -29,6 +30,8 @@ CONSTANTS = {
 }
 NO_ID = bytes(16)
 
+# [form] is the row's macro, such as FIELD or ARRAY. [kind] is the type of its value or elements.
+# The versions from [since] to [until] have the field, and [initial] is its default.
 Field = collections.namedtuple("Field", "form kind name tag since until initial")
 
 
@@ -37,28 +40,38 @@ def _number(word):
 
 
 def _rows(path):
+    """Yields (macro, [argument, ...]) for each row of a .def file."""
     text = re.sub(r"/\*.*?\*/", "", path.read_text(encoding="utf-8"), flags=re.S)
     for word, columns in re.findall(r"^\s*([A-Z_]+)\((.*)\)", text, re.M):
         yield word, [column.strip() for column in columns.split(",")]
 
 
-def _field(word, columns):
-    tag = int(columns.pop(2)) if word.startswith("TAGGED_") else None
-    form, (kind, name, since, until) = word.removeprefix("TAGGED_"), columns[:4]
-    if form == "OPTIONAL" or columns[-1] == "NIL":
-        initial = None
-    elif form == "FIELD":
-        initial = (
-            _number(columns[-1])
-            if kind in NUMBERS
-            else {"string": "", "uuid": NO_ID}.get(kind, b"")
-        )
+def _default(form, kind, last_column):
+    if form == "OPTIONAL" or last_column == "NIL":
+        return None
+    if form == "NESTED":
+        return {}
+    if form != "FIELD":
+        return []
+    if kind in NUMBERS:
+        return _number(last_column)
+    return {"string": "", "uuid": NO_ID}.get(kind, b"")
+
+
+def _field(macro, columns):
+    if macro.startswith("TAGGED_"):
+        kind, name, tag, since, until, *_ = columns
+        tag = int(tag)
     else:
-        initial = {} if form == "NESTED" else []
+        kind, name, since, until, *_ = columns
+        tag = None
+    form = macro.removeprefix("TAGGED_")
+    initial = _default(form, kind, columns[-1])
     return Field(form, kind, name, tag, _number(since), _number(until), initial)
 
 
 def _structs():
+    """Returns {name: [Field, ...]} for all messages and the structs within them."""
     found = {}
     for path in (RPC / "messages").glob("*.def"):
         for word, columns in _rows(path):
@@ -73,7 +86,7 @@ STRUCTS = _structs()
 
 
 class Codec:
-    """For one version of one message."""
+    """Encodes and decodes the structs of one version of a message."""
 
     def __init__(self, version, is_flexible):
         self.version, self.is_flexible = version, is_flexible
@@ -92,8 +105,11 @@ class Codec:
             return struct.pack(">" + NUMBERS[kind], value)
         if kind in STRUCTS:
             return self.put(kind, value)
-        value = value.encode() if isinstance(value, str) else value
-        return value if kind == "uuid" else self._put_length(value, kind) + (value or b"")
+        if isinstance(value, str):
+            value = value.encode()
+        if kind == "uuid":
+            return value
+        return self._put_length(value, kind) + (value or b"")
 
     def _put_field(self, field, value):
         if field.form in ("ARRAY", "LIST"):
@@ -105,19 +121,20 @@ class Codec:
         return self._put_one(field.kind, value)
 
     def put(self, name, values):
-        unknown = values.keys() - {f.name for f in STRUCTS[name]}
+        """Encodes the dict [values] as the struct [name]."""
+        unknown = values.keys() - {field.name for field in STRUCTS[name]}
         assert not unknown, f"{name} has no field {unknown}"
-        fields = self._fields(name)
-        data = b"".join(
-            self._put_field(f, values.get(f.name, f.initial)) for f in fields if f.tag is None
-        )
-        if not self.is_flexible:
-            return data
-        return data + wire.tags(
-            (f.tag, self._put_field(f, values[f.name]))
-            for f in fields
-            if f.tag is not None and values.get(f.name, f.initial) != f.initial
-        )
+        data = b""
+        tagged = []
+        for field in self._fields(name):
+            value = values.get(field.name, field.initial)
+            if field.tag is None:
+                data += self._put_field(field, value)
+            elif value != field.initial:  # a tagged field with its default is left out
+                tagged.append((field.tag, self._put_field(field, value)))
+        if self.is_flexible:
+            data += wire.tags(tagged)
+        return data
 
     def _take_length(self, reader, kind):
         if self.is_flexible:
@@ -130,34 +147,43 @@ class Codec:
             return struct.unpack(form, reader.take(struct.calcsize(form)))[0]
         if kind in STRUCTS:
             return self.take(reader, kind)
-        length = 16 if kind == "uuid" else self._take_length(reader, kind)
-        data = None if length < 0 else reader.take(length)
-        return data.decode() if kind == "string" and data is not None else data
+        if kind == "uuid":
+            return reader.uuid()
+        length = self._take_length(reader, kind)
+        if length < 0:
+            return None
+        data = reader.take(length)
+        return data.decode() if kind == "string" else data
 
     def _take_field(self, reader, field):
         if field.form in ("ARRAY", "LIST"):
             count = self._take_length(reader, "array")
             return None if count < 0 else [self._take_one(reader, field.kind) for _ in range(count)]
-        if field.form == "OPTIONAL" and reader.int8() < 0:
-            return None
+        if field.form == "OPTIONAL":
+            is_null = reader.int8() < 0
+            if is_null:
+                return None
         return self._take_one(reader, field.kind)
 
     def take(self, reader, name):
-        """The result also has the fields that the version lacks."""
+        """Decodes the struct [name] as a dict. Fields that the version lacks have their default."""
+        values = {field.name: copy.copy(field.initial) for field in STRUCTS[name]}
         fields = self._fields(name)
-        values = {
-            f.name: f.initial.copy() if isinstance(f.initial, (list, dict)) else f.initial
-            for f in STRUCTS[name]
-        }
-        values.update({f.name: self._take_field(reader, f) for f in fields if f.tag is None})
-        tagged = reader.tags() if self.is_flexible else {}
-        values.update(
-            {f.name: self._take_field(tagged[f.tag], f) for f in fields if f.tag in tagged}
-        )
+        for field in fields:
+            if field.tag is None:
+                values[field.name] = self._take_field(reader, field)
+        if self.is_flexible:
+            tagged = reader.tags()
+            for field in fields:
+                if field.tag in tagged:
+                    values[field.name] = self._take_field(tagged[field.tag], field)
         return values
 
 
 class Api:
+    """A row of api.def. It has the versions from [lowest] to [highest], which are flexible from
+    [flexible] on. The names of its messages begin with [prefix]."""
+
     def __init__(self, key, name, prefix, lowest, highest, flexible, *_):
         self.key, self.name, self.prefix = int(key), name, prefix
         self.lowest, self.highest, self.flexible = int(lowest), int(highest), _number(flexible)
@@ -166,6 +192,8 @@ class Api:
         return version >= self.flexible
 
     def has_response_tags(self, version):
+        """ApiVersions keeps the old header, since a client reads it before it knows the server's
+        versions."""
         return self.is_flexible(version) and self.name != "ApiVersions"
 
     def _codec(self, version):

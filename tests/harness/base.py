@@ -80,6 +80,7 @@ class ClusterTest(unittest.TestCase):
         return cluster
 
     def start(self, n, settings=None, **options):
+        """Like make(), and waits until the n nodes agree on a leader."""
         cluster = self.make(n, settings, **options)
         cluster.start()
         return cluster
@@ -93,9 +94,9 @@ class ClusterTest(unittest.TestCase):
         return member.open()
 
     def form_static(self, members, partitions):
-        """Makes a new group of static members, and returns its generation. These ask for no ids,
-        so the node does not know that more of them will come. It waits for an id that it has handed
-        out, which is given back when all JoinGroups are sent."""
+        """Makes a new group of static members, and returns its generation. Static members ask for
+        no ids, so the node would not wait for all of them. It does wait for an id that it has
+        handed out. So an extra member holds one until all JoinGroups are sent."""
         awaited = self.member(members[0].cluster, members[0].group, "awaited")
         awaited.obtain_id()
         groups.rejoin(members)
@@ -108,17 +109,15 @@ class ClusterTest(unittest.TestCase):
         problems = []
         for cluster in self.clusters:
             running = cluster.alive()
-            codes = cluster.stop()
-            problems += [
-                f"node {i} ended with {code}"
-                for i, code in codes.items()
-                if code not in ((0,) if i in running else cluster.expected_exits)
-            ]
+            exit_codes = cluster.stop()
+            for i, code in exit_codes.items():
+                expected = {0} if i in running else cluster.expected_exits
+                if code not in expected:
+                    problems.append(f"node {i} ended with {code}")
             for i in cluster.ids:
-                text = log_text(cluster, i)
-                problems += [
-                    f"node {i}: {line}" for line in text.splitlines() if CRASH_REPORT.search(line)
-                ]
+                for line in log_text(cluster, i).splitlines():
+                    if CRASH_REPORT.search(line):
+                        problems.append(f"node {i}: {line}")
         self.assertEqual(problems, [])
 
     wait = staticmethod(wait_until)  # self.wait(probe, timeout_s, problem)
@@ -190,5 +189,6 @@ def settled(cluster, nodes=None, timeout_s=20.0):
 
 
 def rss_kib(pid):
+    """The resident memory of a process."""
     text = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
     return int(re.search(r"VmRSS:\s+(\d+)", text).group(1))

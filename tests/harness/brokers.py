@@ -87,7 +87,8 @@ def install(project=""):
     """Installs Java and the jars of jars/PROJECT/pom.xml, unless they are there. The default is the
     current Kafka. Several processes may call it."""
     jars = jars_of(project)
-    pom, stamp = HERE / "jars" / project / "pom.xml", jars.with_name("installed")
+    pom = HERE / "jars" / project / "pom.xml"
+    stamp = jars.with_name("installed")  # a copy of the pom.xml that was installed last
     jars.parent.mkdir(parents=True, exist_ok=True)
     with jars.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -149,6 +150,9 @@ def tool(name, *args, text="", project=""):
 
 
 class Kafka:
+    """A cluster of n brokers. [is_patient] selects the long timeouts of PATIENT, and [release] is a
+    key of RELEASES."""
+
     def __init__(
         self,
         n,
@@ -205,17 +209,22 @@ class Kafka:
         return self.directory / f"kafka{i}.log"
 
     def _configure(self, i):
-        is_broker, is_controller = i != CONTROLLER, i == self.controller
+        """Writes the configuration of process i, and formats its storage once. Returns the file."""
         controller = f"{self.host_of(self.controller)}:{self.base_port}"
-        listeners = [f"{name}://{self.host_of(i)}:{self.port(i, name)}" for name in self.listeners]
+        roles, listeners = [], []
+        if i != CONTROLLER:
+            roles.append("broker")
+            for name in self.listeners:
+                listeners.append(f"{name}://{self.host_of(i)}:{self.port(i, name)}")
+        if i == self.controller:
+            roles.append("controller")
+            listeners.append(f"CONTROLLER://{controller}")
         protocols = {**self.listeners, "CONTROLLER": "PLAINTEXT"}
         data = self.directory / f"kafka{i}"
         lines = {
             "node.id": i,
-            "process.roles": ",".join(["broker"] * is_broker + ["controller"] * is_controller),
-            "listeners": ",".join(
-                listeners * is_broker + [f"CONTROLLER://{controller}"] * is_controller
-            ),
+            "process.roles": ",".join(roles),
+            "listeners": ",".join(listeners),
             "listener.security.protocol.map": ",".join(map(":".join, protocols.items())),
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"{self.controller}@{controller}",
@@ -272,7 +281,7 @@ class Kafka:
                     )
 
     def start(self, *ids):
-        """Like spawn(), and waits until each of them names all of them."""
+        """Like spawn(), and waits until the metadata of each of these brokers lists them all."""
         self.spawn(*ids)
         ids = ids or self.ids
         waiting = []

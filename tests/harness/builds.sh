@@ -42,15 +42,25 @@ install_for() { # PRESET OPTION...
     [[ $names != *admin.command_line* ]] || deploy/need zsh fish
 }
 
-# Builds the targets that appear in the commands or environments of the selected tests. ctest's own
-# listing omits the command of a test whose program is not built yet.
+# Prints the paths within the build that the selected tests have in their commands or environments.
+# ctest's own listing omits the command of a test whose program is not built yet. So this reads the
+# files that CMake writes for ctest, in which a test's lines contain ([=[NAME]=].
+paths_used_by() { # PRESET OPTION...
+    local build=$PWD/.build/$1
+    test_names "$@" | sed 's/.*/([=[&]=]/' |
+        grep -rhF --include=CTestTestfile.cmake -f - "$build" |
+        grep -o "$build/[^\";, ]*" | sed "s|^$build/||" | sort -u
+}
+
+all_targets() { # PRESET
+    ninja -C ".build/$1" -t targets all | sed -n 's/: [^:]*$//p' | sort -u
+}
+
+# Builds only the targets that the selected tests use.
 build_for() { # PRESET OPTION...
-    local build=$PWD/.build/$1 targets
+    local targets
     install_for "$@"
-    mapfile -t targets < <(test_names "$@" | sed 's/.*/([=[&]=]/' |
-        grep -rhF --include=CTestTestfile.cmake -f - "$build" | grep -o "$build/[^\";, ]*" |
-        sed "s|^$build/||" | sort -u |
-        comm -12 - <(ninja -C "$build" -t targets all | sed -n 's/: [^:]*$//p' | sort -u))
+    mapfile -t targets < <(comm -12 <(paths_used_by "$@") <(all_targets "$1"))
     [ ${#targets[@]} -eq 0 ] || cmake --build --preset "$1" --target "${targets[@]}" -- -k 0
 }
 

@@ -48,14 +48,14 @@ def read(path):
 
 def write(path, text):
     """Replaces the file at once, so that a node never reads half of it. Only its owner reads it."""
-    with open(
-        os.open(f"{path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8"
-    ) as file:
+    descriptor = os.open(f"{path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with open(descriptor, "w", encoding="utf-8") as file:
         file.write(text)
     os.replace(f"{path}.new", path)
 
 
-def moment(seconds_from_now):
+def timestamp(seconds_from_now):
+    """A time in the format of openssl's -startdate and -enddate."""
     when = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(0, seconds_from_now)
     return when.strftime("%Y%m%d%H%M%SZ")
 
@@ -79,48 +79,31 @@ class Certificate:
                 base=base, directory=self.directory, extensions="\n".join(extensions)
             ),
         )
-        openssl(
-            "req",
-            "-new",
-            "-config",
-            f"{base}.cnf",
-            *NEW_KEY,
-            "-keyout",
-            self.key,
-            "-utf8",
-            "-multivalue-rdn",
-            "-subj",
-            subject,
-            "-out",
-            f"{base}.csr",
-        )
-        signer = (
-            ("-cert", issuer.cert, "-keyfile", issuer.key)
-            if issuer
-            else ("-selfsign", "-keyfile", self.key)
-        )
-        begins = min(days, 0) - 1 if from_days is None else from_days
-        chain = openssl(
-            "ca",
-            "-batch",
-            "-notext",
-            "-preserveDN",
-            "-config",
-            f"{base}.cnf",
-            *signer,
-            "-extensions",
-            "extensions",
-            "-startdate",
-            moment(begins * DAY),
-            "-enddate",
-            moment(days * DAY),
-            "-in",
-            f"{base}.csr",
-        )
-        if issuer and issuer.cert != issuer.ca:
+        if from_days is None:
+            from_days = min(days, 0) - 1  # the day before today, or before it has expired
+        self._create_request(subject)
+        chain = self._sign_request(issuer, from_days, days)
+        is_issued_by_intermediate = issuer and issuer.cert != issuer.ca
+        if is_issued_by_intermediate:
             chain += read(issuer.cert)
         write(self.cert, chain)
         write(self.pem, read(self.key) + chain)
+
+    def _create_request(self, subject):
+        """Writes a new key, and a request to certify it."""
+        files = ("-config", f"{self.base}.cnf", "-keyout", self.key, "-out", f"{self.base}.csr")
+        openssl("req", "-new", *NEW_KEY, *files, "-utf8", "-multivalue-rdn", "-subj", subject)
+
+    def _sign_request(self, issuer, from_days, days):
+        """Returns the certificate as PEM. Without an issuer, it signs itself."""
+        if issuer:
+            signer = ("-cert", issuer.cert, "-keyfile", issuer.key)
+        else:
+            signer = ("-selfsign", "-keyfile", self.key)
+        options = ("-batch", "-notext", "-preserveDN", "-extensions", "extensions")
+        files = ("-config", f"{self.base}.cnf", "-in", f"{self.base}.csr")
+        validity = ("-startdate", timestamp(from_days * DAY), "-enddate", timestamp(days * DAY))
+        return openssl("ca", *options, *files, *signer, *validity)
 
     def settings(self, prefix=""):
         """A node's keys for this certificate. [prefix] is like "listener.name.admin."."""
@@ -173,10 +156,11 @@ class Authority(Certificate):
     def issue(self, subject, hosts=(), usage="serverAuth,clientAuth", days=90, from_days=None):
         """[subject] is like "/O=Example/CN=x". A host is a name, an address, or like "URI:x"."""
 
-        def alternative(host):
+        def alternative_name(host):
             if host.startswith(("DNS:", "IP:", "URI:", "email:")):
                 return host
-            return f"IP:{host}" if ":" in host or host.replace(".", "").isdigit() else f"DNS:{host}"
+            is_address = ":" in host or host.replace(".", "").isdigit()
+            return f"IP:{host}" if is_address else f"DNS:{host}"
 
         extensions = [
             "basicConstraints = CA:false",
@@ -185,7 +169,7 @@ class Authority(Certificate):
             f"extendedKeyUsage = {usage}",
         ]
         if hosts:
-            extensions.append("subjectAltName = " + ",".join(map(alternative, hosts)))
+            extensions.append("subjectAltName = " + ",".join(map(alternative_name, hosts)))
         return Certificate(self.directory, self, subject, extensions, days, from_days)
 
     def node(self, name="node", hosts=("localhost", "127.0.0.1"), **dates):
@@ -193,9 +177,8 @@ class Authority(Certificate):
 
     def client(self, name, **dates):
         """[name] is a common name, or a whole subject that begins with "/"."""
-        return self.issue(
-            name if name.startswith("/") else f"/CN={name}", usage="clientAuth", **dates
-        )
+        subject = name if name.startswith("/") else f"/CN={name}"
+        return self.issue(subject, usage="clientAuth", **dates)
 
     def context(self, certificate=None):
         """For a client in Python that trusts this authority, and shows [certificate]."""

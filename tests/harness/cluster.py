@@ -32,6 +32,7 @@ from tests.harness.wire import Connection
 
 LOG_TAIL_BYTES = 2000
 POLL_S = 0.05
+TOPIC_ALREADY_EXISTS = 36
 
 # Put before a command, this makes a node use its fallback write path.
 WITHOUT_DIRECT_IO = str(pathlib.Path(__file__).resolve().with_name("without_direct_io.py"))
@@ -170,6 +171,7 @@ class Cluster:
         return i in self.processes and self.processes[i].poll() is None
 
     def alive(self):
+        """The ids of the running nodes."""
         return [i for i in self.ids if self.is_alive(i)]
 
     def state(self, i):
@@ -183,16 +185,16 @@ class Cluster:
 
     def query_status(self, i):
         """Asks node i to write a status line to its log. The signal would end a process that has
-        not come to main() yet, so this waits until the node holds or handles it."""
+        not come to main() yet, so this waits until the node blocks or catches it."""
         pid = self.pid(i)
-        taken = 1 << (signal.SIGUSR1 - 1)
+        signal_bit = 1 << (signal.SIGUSR1 - 1)
 
-        def is_held():
+        def is_blocked_or_caught():
             text = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
             masks = re.findall(r"^Sig(?:Blk|Cgt):\s+(\w+)$", text, re.MULTILINE)
-            return any(int(mask, 16) & taken for mask in masks)
+            return any(int(mask, 16) & signal_bit for mask in masks)
 
-        self._wait(is_held, 20.0, f"node {i} does not take signals")
+        self._wait(is_blocked_or_caught, 20.0, f"node {i} does not take signals")
         os.kill(pid, signal.SIGUSR1)
 
     def kill(self, i, sig=signal.SIGKILL, timeout_s=20.0):
@@ -263,11 +265,12 @@ class Cluster:
 
     def wait_leader(self, timeout_s=20.0, other_than=None):
         """Waits until a node leads (another one than `other_than`). Returns its id."""
-        return self._wait(lambda: self._leader_but(other_than), timeout_s, "no leader")
 
-    def _leader_but(self, other_than):
-        found = self.leader()
-        return None if found == other_than else found
+        def find_leader():
+            leader = self.leader()
+            return None if leader == other_than else leader
+
+        return self._wait(find_leader, timeout_s, "no leader")
 
     def wait_agreed(self, nodes=None, timeout_s=20.0):
         """Waits until all running nodes (or these) name each other and the same running leader.
@@ -280,15 +283,22 @@ class Cluster:
         )
 
     def _agreed(self, nodes):
-        named = set()
-        for i in nodes:
-            try:
-                with self.connect(i, timeout_s=1.0) as connection:
-                    found = connection.metadata([])
-            except OSError:
-                return None
-            named.add(found["controller"] if set(nodes) <= set(found["brokers"]) else None)
-        return named.pop() if len(named) == 1 and named <= set(self.alive()) else None
+        """Returns the running leader that all these nodes name, or None."""
+        leaders = {self._leader_named_by(i, nodes) for i in nodes}
+        if len(leaders) != 1:
+            return None
+        (leader,) = leaders
+        return leader if leader in self.alive() else None
+
+    def _leader_named_by(self, i, nodes):
+        """None unless node i responds, and knows the addresses of all [nodes]."""
+        try:
+            with self.connect(i, timeout_s=1.0) as connection:
+                metadata = connection.metadata([])
+        except OSError:
+            return None
+        knows_all = set(nodes) <= set(metadata["brokers"])
+        return metadata["controller"] if knows_all else None
 
     def wait_serving(self, i, timeout_s=20.0):
         """Waits until node i responds to a Metadata request."""
@@ -315,26 +325,30 @@ class Cluster:
         """Creates a topic through the leader, or accepts an existing one. Waits until every running
         node lists the topic with all its partitions."""
 
-        def created():
+        def try_create():
             leader = self.leader()
             if leader is None:
                 return False
             try:
                 with self.connect(leader) as connection:
-                    return connection.create_topic(name, partitions) in (0, 36)
+                    return connection.create_topic(name, partitions) in (0, TOPIC_ALREADY_EXISTS)
             except OSError:
                 return False
 
-        def listed():
+        def is_listed():
             return all(self._lists(i, name, partitions) for i in self.alive())
 
-        self._wait(created, timeout_s, f"topic {name} cannot be created")
-        self._wait(listed, timeout_s, f"topic {name} is not listed by every node")
+        self._wait(try_create, timeout_s, f"topic {name} cannot be created")
+        self._wait(is_listed, timeout_s, f"topic {name} is not listed by every node")
 
     def _lists(self, i, name, partitions):
+        """Whether node i lists the topic with a leader for each partition."""
         try:
             with self.connect(i, timeout_s=timing.TIMEOUT_FACTOR) as connection:
-                error, leaders = connection.metadata([name])["topics"].get(name, (3, {}))
+                topics = connection.metadata([name])["topics"]
         except OSError:
             return False
+        if name not in topics:
+            return False
+        error, leaders = topics[name]
         return error == 0 and len(leaders) == partitions and min(leaders.values()) >= 0

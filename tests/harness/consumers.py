@@ -11,16 +11,17 @@ A partition is (topic id, number). Only one thread may use a Member; a Runner is
 """
 
 import collections
+import itertools
+import math
 import threading
 import time
 import uuid
 
-from tests.harness import groups
-from tests.harness.groups import int64
+from tests.harness import apis, groups
 from tests.harness.timing import wait_until
-from tests.harness.wire import METADATA, compact_array, compact_string, int32, tags
+from tests.harness.wire import compact_array, compact_string, int32, tags
 
-OFFSET_COMMIT, HEARTBEAT, DESCRIBE = 8, 68, 69
+HEARTBEAT, DESCRIBE = 68, 69
 INCLUDE_OWNER_EPOCHS = OWNER_EPOCHS = 100  # Roster's own tags
 
 LOADING, GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID = 14, 69, 25
@@ -28,7 +29,13 @@ FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID, STALE_MEMBER_EPOCH = 110, 111, 113
 RETRIABLE = (LOADING, *groups.RETRIABLE)
 LOST = (FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID)
 
-LEAVE, LEAVE_FOR_A_WHILE = -1, -2
+# The results of Member.send_heartbeat() that a client can handle.
+HANDLED = (0, "broken", *RETRIABLE, *LOST)
+
+LEAVE, LEAVE_FOR_A_WHILE = -1, -2  # member epochs with a special meaning
+
+# The time during which the member of this name held a partition.
+Holding = collections.namedtuple("Holding", "begin end member")
 
 HeartbeatResponse = collections.namedtuple(
     "Heartbeat", "error message member epoch interval_ms assigned owner_epochs"
@@ -36,7 +43,7 @@ HeartbeatResponse = collections.namedtuple(
 
 
 def topic_rows(partitions):
-    """(topic id, number) pairs as TopicPartitions of a request; None: null."""
+    """Encodes (topic id, number) pairs as the TopicPartitions of a request. None is null."""
     if partitions is None:
         return compact_array(None)
     found = collections.defaultdict(list)
@@ -72,32 +79,42 @@ def heartbeat(
 
 
 def read_topic(reader):
-    """{(topic id, number)}"""
+    """Reads one topic of a heartbeat's assignment, as a set of (topic id, number)."""
     topic, numbers = reader.uuid(), reader.compact_array(reader.int32)
     reader.tags()
     return {(topic, number) for number in numbers}
 
 
 def read_owner_epoch(reader):
-    row = (reader.uuid(), reader.int32()), reader.int64()
+    """Returns ((topic id, number), owner epoch)."""
+    partition = reader.uuid(), reader.int32()
+    owner_epoch = reader.int64()
     reader.tags()
-    return row
+    return partition, owner_epoch
 
 
 def read_heartbeat(reader):
-    reader.int32()
-    error, message, member = reader.int16(), reader.compact_string(), reader.compact_string()
-    epoch, interval_ms, assigned = reader.int32(), reader.int32(), None
-    if reader.int8() >= 0:
-        assigned = set().union(*reader.compact_array(lambda: read_topic(reader)))
+    """Returns a HeartbeatResponse. Its assignment and owner epochs are None unless they came."""
+    reader.int32()  # throttle time
+    error, message = reader.int16(), reader.compact_string()
+    member, epoch, interval_ms = reader.compact_string(), reader.int32(), reader.int32()
+
+    assigned = None
+    has_assignment = reader.int8() >= 0
+    if has_assignment:
+        topics = reader.compact_array(lambda: read_topic(reader))
+        assigned = set().union(*topics)
         reader.tags()
-    own = reader.tags().get(OWNER_EPOCHS)
-    owner_epochs = None if own is None else dict(own.compact_array(lambda: read_owner_epoch(own)))
+
+    owner_epochs = None
+    field = reader.tags().get(OWNER_EPOCHS)
+    if field is not None:
+        owner_epochs = dict(field.compact_array(lambda: read_owner_epoch(field)))
     return HeartbeatResponse(error, message, member, epoch, interval_ms, assigned, owner_epochs)
 
 
 def read_assignment(reader):
-    """{(topic name, number)}"""
+    """Reads an assignment of ConsumerGroupDescribe, as a set of (topic name, number)."""
 
     def topic():
         _, name = reader.uuid(), reader.compact_string()
@@ -149,10 +166,11 @@ class Client(groups.Client):
     """A connection that can also speak for members of KIP-848 groups."""
 
     def consumer_heartbeat_begin(self, *args, version=1, **kwargs):
-        self.send(HEARTBEAT, version, heartbeat(*args, version=version, **kwargs), True)
+        body = heartbeat(*args, version=version, **kwargs)
+        self.send(HEARTBEAT, version, body, is_flexible=True)
 
     def consumer_heartbeat_end(self):
-        return read_heartbeat(self.receive(True))
+        return read_heartbeat(self.receive(is_flexible=True))
 
     def send_heartbeat(self, *args, **kwargs):
         self.consumer_heartbeat_begin(*args, **kwargs)
@@ -160,76 +178,50 @@ class Client(groups.Client):
 
     def describe(self, *names):
         """Describes these groups, in the order of the request."""
-        self.send(DESCRIBE, 1, compact_array(map(compact_string, names)) + b"\0" + tags(), True)
-        response = self.receive(True)
-        response.int32()
+        include_operations = b"\0"
+        body = compact_array(map(compact_string, names)) + include_operations + tags()
+        self.send(DESCRIBE, 1, body, is_flexible=True)
+        response = self.receive(is_flexible=True)
+        response.int32()  # throttle time
         return response.compact_array(lambda: read_described(response))
 
     def commit_at(self, group, member, epoch, offsets, instance=None):
         """Sends OffsetCommit v9, the first version that knows member epochs. [offsets] is {(topic
         name, number): offset}. Returns {(topic name, number): error}."""
-        rows = collections.defaultdict(list)
+        by_topic = collections.defaultdict(list)
         for (topic, number), offset in offsets.items():
-            rows[topic].append(
-                int32(number) + int64(offset) + int32(-1) + compact_string("") + tags()
+            by_topic[topic].append(
+                {
+                    "partition_index": number,
+                    "committed_offset": offset,
+                    "committed_leader_epoch": -1,
+                    "committed_metadata": "",
+                }
             )
-        topics = [
-            compact_string(topic) + compact_array(found) + tags() for topic, found in rows.items()
-        ]
-        self.send(
-            OFFSET_COMMIT,
+        response = apis.call(
+            self,
+            "OffsetCommit",
             9,
-            compact_string(group)
-            + int32(epoch)
-            + compact_string(member)
-            + compact_string(instance)
-            + compact_array(topics)
-            + tags(),
-            True,
+            group_id=group,
+            generation_id_or_member_epoch=epoch,
+            member_id=member,
+            group_instance_id=instance,
+            topics=[{"name": name, "partitions": rows} for name, rows in by_topic.items()],
         )
-        response, errors = self.receive(True), {}
-
-        def partition(name):
-            number, errors[name, number] = response.int32(), response.int16()
-            response.tags()
-
-        def topic():
-            name = response.compact_string()
-            response.compact_array(lambda: partition(name))
-            response.tags()
-
-        response.int32()
-        response.compact_array(topic)
-        return errors
+        return {
+            (topic["name"], partition["partition_index"]): partition["error_code"]
+            for topic in response["topics"]
+            for partition in topic["partitions"]
+        }
 
     def topic_ids(self, names):
         """Returns {name: topic id} of those topics that exist."""
-        rows = [b"\0" * 16 + compact_string(name) + tags() for name in names]
-        self.send(METADATA, 12, compact_array(rows) + b"\0\0" + tags(), True)
-        response = self.receive(True)
-
-        def broker():
-            response.int32(), response.compact_string(), response.int32(), response.compact_string()
-            response.tags()
-
-        def partition():
-            response.int16(), response.int32(), response.int32(), response.int32()
-            for _ in range(3):
-                response.compact_array(response.int32)
-            response.tags()
-
-        def topic():
-            error, name, found = response.int16(), response.compact_string(), response.uuid()
-            response.int8()
-            response.compact_array(partition)
-            response.int32()
-            response.tags()
-            return name, found if error == 0 else None
-
-        response.int32()
-        response.compact_array(broker)
-        response.compact_string(), response.int32()
-        return {name: found for name, found in response.compact_array(topic) if found is not None}
+        requested = [{"name": name} for name in names]
+        response = apis.call(
+            self, "Metadata", 12, topics=requested, allow_auto_topic_creation=False
+        )
+        existing = [topic for topic in response["topics"] if topic["error_code"] == 0]
+        return {topic["name"]: topic["topic_id"] for topic in existing}
 
 
 class Member:
@@ -265,9 +257,11 @@ class Member:
         self.rebalance_ms, self.asks_owner_epochs = rebalance_ms, asks_owner_epochs
         self.on_revoked, self.on_assigned, self.on_lost = on_revoked, on_assigned, on_lost
         self.id = member_id or str(uuid.uuid4())
-        self.epoch, self.owned, self.numbers = 0, set(), {}
-        # the value of [owned] that the coordinator received last; None: the next request has all
-        # fields
+        self.epoch = 0
+        self.owned = set()
+        self.numbers = {}  # {partition: owner epoch}
+        # The value of [owned] that the coordinator received last. If it is None, the next request
+        # has all fields.
         self.reported = None
         self.is_changed = True  # the coordinator does not know the subscription yet
         self.history = []
@@ -290,7 +284,7 @@ class Member:
         self.names, self.regex, self.is_changed = list(names or []), regex, True
 
     def _send(self):
-        """Builds the next heartbeat, with all fields or with those that have changed."""
+        """Sends the next heartbeat, with all fields or with those that have changed."""
         is_full = self.reported is None or self.epoch == 0
         reported = set() if self.epoch == 0 else set(self.owned)
         fields = {"instance": self.instance, "asks_owner_epochs": self.asks_owner_epochs}
@@ -357,7 +351,10 @@ class Member:
             self._note("lost", self.owned)
             if self.on_lost:
                 self.on_lost(self, self.owned)
-        self.owned, self.epoch, self.reported, self.is_changed = set(), 0, None, True
+        self.owned = set()
+        self.epoch = 0
+        self.reported = None
+        self.is_changed = True
 
     def is_reported(self):
         """Whether the coordinator knows all that the member would report."""
@@ -392,11 +389,13 @@ class Runner(threading.Thread):
         try:
             while not self.ending.is_set():
                 error = self.member.send_heartbeat()
-                if error not in (0, "broken", *RETRIABLE, *LOST):
+                if error not in HANDLED:
                     raise groups.Rejected(f"{self.member.name}: heartbeat", error)
-                if error != 0 or self.member.is_reported():
-                    self.ending.wait(self.every_s if error == 0 else 0.05)
-        except Exception as fault:  # pylint: disable=broad-except
+                if error != 0:
+                    self.ending.wait(0.05)
+                elif self.member.is_reported():
+                    self.ending.wait(self.every_s)
+        except Exception as fault:  # stop() raises it in the test's thread
             self.fault = fault
 
     def stop(self):
@@ -412,12 +411,11 @@ def is_settled(members, count, is_even=True):
     """Whether the members together hold [count] partitions, in numbers that differ by at most one,
     all at the same epoch, and have reported this."""
     sizes = [len(member.owned) for member in members]
-    return (
-        sum(sizes) == count
-        and all(member.is_reported() for member in members)
-        and len({member.epoch for member in members}) == 1
-        and (not is_even or max(sizes) - min(sizes) <= 1)
-    )
+    have_reported = all(member.is_reported() for member in members)
+    have_same_epoch = len({member.epoch for member in members}) == 1
+    if sum(sizes) != count or not have_reported or not have_same_epoch:
+        return False
+    return not is_even or max(sizes) - min(sizes) <= 1
 
 
 def settle(members, count, is_even=True, timeout_s=15.0):
@@ -426,7 +424,7 @@ def settle(members, count, is_even=True, timeout_s=15.0):
     def send_heartbeats():
         for member in members:
             error = member.send_heartbeat()
-            if error not in (0, "broken", *RETRIABLE, *LOST):
+            if error not in HANDLED:
                 raise groups.Rejected(f"{member.name}: heartbeat", error)
         return is_settled(members, count, is_even)
 
@@ -442,8 +440,8 @@ def settle(members, count, is_even=True, timeout_s=15.0):
 
 
 def holdings(members):
-    """Returns {partition: [(from, to, member name)...]} in the order of time. If a member still
-    holds the partition, [to] is infinity."""
+    """Returns {partition: [Holding, ...]} in the order of time. If a member still holds the
+    partition, the end is infinity."""
     found, since = collections.defaultdict(list), {}
     for member in members:
         for at, what, detail in member.history:
@@ -451,9 +449,10 @@ def holdings(members):
                 since.update({(member.name, partition): at for partition in detail})
             elif what in ("revoked", "lost"):
                 for partition in detail:
-                    found[partition].append((since.pop((member.name, partition)), at, member.name))
+                    begin = since.pop((member.name, partition))
+                    found[partition].append(Holding(begin, at, member.name))
     for (name, partition), at in since.items():
-        found[partition].append((at, float("inf"), name))
+        found[partition].append(Holding(at, math.inf, name))
     return {partition: sorted(rows) for partition, rows in found.items()}
 
 
@@ -461,10 +460,10 @@ def double_owners(members):
     """Returns (partition, one member, the other) for each time that two members held a partition at
     once."""
     return [
-        (partition, before[2], after[2])
+        (partition, before.member, after.member)
         for partition, rows in holdings(members).items()
         for before, after in zip(rows, rows[1:])
-        if after[0] < before[1]
+        if after.begin < before.end
     ]
 
 
@@ -484,38 +483,40 @@ def backward_epochs(members):
     return found
 
 
-def backward_numbers(members):
+def backward_owner_epochs(members):
     """Returns (partition, owner epoch, next owner epoch) where the epoch does not rise from
     one owner to the next, or changes under one owner."""
-    rows = collections.defaultdict(list)
+    observations = collections.defaultdict(list)  # {partition: [(time, owner, owner epoch), ...]}
     for member in members:
-        holding = collections.Counter()
+        releases = collections.Counter()
         for at, what, detail in member.history:
             if what in ("revoked", "lost"):
-                holding.update(detail)
+                releases.update(detail)
             elif what == "numbers":
-                for partition, number in detail.items():
-                    rows[partition].append((at, (member.name, holding[partition]), number))
+                for partition, epoch in detail.items():
+                    # A member that gets a partition back counts as a new owner.
+                    owner = member.name, releases[partition]
+                    observations[partition].append((at, owner, epoch))
+
     found = []
-    for partition, seen in rows.items():
-        seen.sort()
-        for (_, holder, number), (_, next_holder, following) in zip(seen, seen[1:]):
-            is_good = following == number if holder == next_holder else following > number
-            if not is_good:
-                found.append((partition, number, following))
+    for partition, seen in observations.items():
+        for (_, owner, epoch), (_, next_owner, next_epoch) in itertools.pairwise(sorted(seen)):
+            if owner == next_owner:
+                is_valid = next_epoch == epoch
+            else:
+                is_valid = next_epoch > epoch
+            if not is_valid:
+                found.append((partition, epoch, next_epoch))
     return found
 
 
 def evaluate(members):
     """Raises if the histories of all members of a group show a violated guarantee."""
-    problems = [
-        f"{what}: {found[:5]}"
-        for what, found in (
-            ("held twice", double_owners(members)),
-            ("an epoch went back", backward_epochs(members)),
-            ("an owner epoch did not rise", backward_numbers(members)),
-        )
-        if found
-    ]
+    violations = {
+        "held twice": double_owners(members),
+        "an epoch went back": backward_epochs(members),
+        "an owner epoch did not rise": backward_owner_epochs(members),
+    }
+    problems = [f"{what}: {found[:5]}" for what, found in violations.items() if found]
     if problems:
         raise AssertionError("; ".join(problems))

@@ -32,13 +32,14 @@ from tests.harness import acls, timing, wire
 from tests.harness.apis import APIS, NO_ID, ROWS
 from tests.harness.cluster import Cluster
 from tests.harness.fake_kafka_sasl import Login
-from tests.harness.timing import wait_until
 
 HOST = "127.0.0.78"  # not Roster's, so that a test can look for it in responses
 SILENCE, HANG_UP = object(), object()
 UNKNOWN_TOPIC, NOT_LEADER, NOT_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED_VERSION = 3, 6, 16, 25, 35
 GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_ID = 69, 100
 TOPIC_DENIED, GROUP_DENIED = 29, 30
+LATEST_TIMESTAMP = -1  # with which ListOffsets asks for the end of a log
+MAX_REQUEST_BYTES = 100 << 20
 
 
 class Topic:
@@ -70,7 +71,8 @@ class Call:
         self.request = self.api.decode_request(self.version, reader) if is_known else None
 
     def frame(self, response):
-        """Bytes get no section of tags in front if the request is None."""
+        """Returns the whole frame for a response, which is a dict or the bytes of a body. If the
+        request could not be decoded, the header has no tagged fields."""
         if isinstance(response, dict):
             response = self.api.encode_response(self.version, response)
         has_tags = self.request is not None and self.api.has_response_tags(self.version)
@@ -89,11 +91,18 @@ def _read(sock, count):
 
 
 class Broker:
+    """One listening port of a FakeKafka, with a thread for each connection."""
+
     def __init__(self, kafka, node_id, port):
         self.kafka, self.id, self.rack = kafka, node_id, None
         self.host, self.port = kafka.host, port
-        self.hooks, self.topics, self.listed = {}, None, None  # None: as the cluster has them
-        self.listener, self.sockets, self.accepted = None, set(), 0
+        self.hooks = {}
+        # This broker's own view of the topics and the brokers. None stands for the cluster's.
+        self.topics = None
+        self.listed = None
+        self.listener = None
+        self.sockets = set()
+        self.accepted = 0  # connections so far
 
     def start(self):
         self.listener = socket.create_server((self.host, self.port), backlog=1024)
@@ -108,6 +117,7 @@ class Broker:
         self.hang_up()
 
     def hang_up(self):
+        """Closes all connections, without ending TLS in an orderly way."""
         for sock in list(self.sockets):
             try:
                 socket.socket.shutdown(sock, socket.SHUT_RDWR)
@@ -117,21 +127,22 @@ class Broker:
     def _accept(self, listener):
         while True:
             try:
-                sock = listener.accept()[0]
+                sock, _ = listener.accept()
             except OSError:
                 return
             self.accepted += 1
-            threading.Thread(target=self._live, args=(sock,), daemon=True).start()
+            threading.Thread(target=self._serve_connection, args=(sock,), daemon=True).start()
 
-    def _live(self, sock):
+    def _serve_connection(self, sock):
         try:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if self.kafka.tls:
                 sock = self.kafka.tls.wrap_socket(sock, True, do_handshake_on_connect=False)
             self.sockets.add(sock)
             login = Login(self.kafka)
-            while self.listener and self._serve(sock, login):
-                pass
+            stays_open = True
+            while self.listener and stays_open:
+                stays_open = self._serve_request(sock, login)
         except OSError:
             pass
         except Exception as error:
@@ -140,10 +151,10 @@ class Broker:
             self.sockets.discard(sock)
             sock.close()
 
-    def _serve(self, sock, login):
-        """Returns whether the connection stays."""
+    def _serve_request(self, sock, login):
+        """Reads and handles one request. Returns whether the connection stays open."""
         size = struct.unpack(">i", _read(sock, 4))[0]
-        if not 0 <= size <= 100 << 20:
+        if not 0 <= size <= MAX_REQUEST_BYTES:
             return False
         content = _read(sock, size)
         if login.is_bare:
@@ -151,8 +162,10 @@ class Broker:
             if received is not None:
                 sock.sendall(wire.int32(len(received)) + received)
             return received is not None
-        if (canned := self.kafka.canned.get(struct.unpack(">hh", content[:4]))) is not None:
-            sock.sendall(wire.int32(4 + len(canned)) + content[4:8])
+        key, version, correlation_id = struct.unpack_from(">hhi", content)
+        canned = self.kafka.canned.get((key, version))
+        if canned is not None:
+            sock.sendall(wire.int32(4 + len(canned)) + wire.int32(correlation_id))
             sock.sendall(canned)
             return True
         call = Call(self, sock, login, content)
@@ -161,14 +174,21 @@ class Broker:
             return False
         hooks = {**self.kafka.hooks, **self.hooks}
         hook = hooks.get(call.name) or hooks.get(call.key)
-        response = hook(call) if hook else None
-        response = self.kafka.respond(call) if response is None else response
-        if response is not SILENCE and response is not HANG_UP:
+        response = None
+        if hook:
+            response = hook(call)
+        if response is None:
+            response = self.kafka.respond(call)
+        if response is HANG_UP:
+            return False
+        if response is not SILENCE:
             sock.sendall(call.frame(response))
-        return response is not HANG_UP and not login.has_failed
+        return not login.has_failed
 
 
 class FakeKafka:
+    """The brokers, and the state that they share. Tests change its attributes directly."""
+
     def __init__(
         self, count, base_port, certificate=None, requests_certificate=False, users=None, host=HOST
     ):
@@ -185,8 +205,12 @@ class FakeKafka:
         self.versions = {api.key: (api.lowest, api.highest) for api in ROWS}
         self.brokers = {i: Broker(self, i, base_port + i) for i in range(1, count + 1)}
         self.listed = list(self.brokers)  # the ids that Metadata names
-        self.topics, self.hooks, self.seen, self.failures = {}, {}, [], []
-        self.canned = {}  # (key, version): all behind the correlation id; the request is not read
+        self.topics = {}  # name: Topic
+        self.hooks = {}  # name or key of an API: function
+        self.seen = []  # every Call so far
+        self.failures = []  # exceptions in the brokers' threads
+        # (key, version): the bytes that follow the correlation id. Such a request is not decoded.
+        self.canned = {}
         self.coordinators = {}  # group: broker id, in place of the one that its hash gives
         self.offsets = {}  # group: {(topic, partition): (offset, leader epoch, metadata)}
         self.members = {}  # group: its members, as in a response to DescribeGroups
@@ -218,9 +242,9 @@ class FakeKafka:
         return self.topics[name]
 
     def coordinator(self, group):
-        return self.coordinators.get(
-            group, self.listed[zlib.crc32(group.encode()) % len(self.listed)]
-        )
+        """The id of the broker that coordinates the group."""
+        by_hash = self.listed[zlib.crc32(group.encode()) % len(self.listed)]
+        return self.coordinators.get(group, by_hash)
 
     def calls(self, name):
         """All requests of this API so far, by its name or key."""
@@ -229,21 +253,32 @@ class FakeKafka:
     # The usual responses
 
     def respond(self, call):
-        method = call.request is not None and getattr(self, "_" + call.api.prefix, None)
-        if call.name == "ApiVersions" and call.version > self.versions[call.key][1]:
-            return call.api.encode_response(0, {"error_code": UNSUPPORTED_VERSION})
-        return method(call, call.request) if method else HANG_UP
+        """Calls the method that is named after the API, such as _list_offsets()."""
+        if call.name == "ApiVersions":
+            _, highest = self.versions[call.key]
+            if call.version > highest:
+                return call.api.encode_response(0, {"error_code": UNSUPPORTED_VERSION})
+        if call.request is None:
+            return HANG_UP
+        handler = getattr(self, "_" + call.api.prefix, None)
+        if handler is None:
+            return HANG_UP
+        return handler(call, call.request)
 
-    def _view(self, call):
+    def _known_topics(self, call):
         return dict(self.topics if call.broker.topics is None else call.broker.topics)
 
     def _topic(self, call, named):
         """Returns the topic that an element of a request names, or None, and the error."""
-        name, topic_id = named.get("name") or named.get("topic"), named.get("topic_id", NO_ID)
-        for topic in self._view(call).values():
-            if topic.name == name if topic_id == NO_ID else topic.id == topic_id:
+        name = named.get("name") or named.get("topic")
+        topic_id = named.get("topic_id", NO_ID)
+        is_by_name = topic_id == NO_ID
+        for topic in self._known_topics(call).values():
+            is_match = (topic.name == name) if is_by_name else (topic.id == topic_id)
+            if is_match:
                 return topic, 0
-        return None, UNKNOWN_TOPIC if topic_id == NO_ID else UNKNOWN_TOPIC_ID
+        error = UNKNOWN_TOPIC if is_by_name else UNKNOWN_TOPIC_ID
+        return None, error
 
     def _log(self, call, named, partition):
         """Returns the partition's log, or an empty one and the error."""
@@ -273,6 +308,7 @@ class FakeKafka:
         return call.login.step(request["auth_bytes"])
 
     def _operations(self, call, resource, name):
+        """The caller's authorized operations on a resource, as a bit field."""
         return sum(
             1 << operation
             for operation in (acls.READ, acls.DESCRIBE)
@@ -307,20 +343,19 @@ class FakeKafka:
             }
 
         requested = request["topics"]
-        if requested is None or (call.version == 0 and not requested):
-            requested = [{"name": name} for name in self._view(call)]
+        wants_all = requested is None or (call.version == 0 and not requested)  # v0 has no null
+        if wants_all:
+            requested = [{"name": name} for name in self._known_topics(call)]
         listed = list(self.listed if call.broker.listed is None else call.broker.listed)
-        return {
+        response = {
             "brokers": [{**self._address(i), "rack": self.brokers[i].rack} for i in listed],
             "cluster_id": self.cluster_id,
             "controller_id": listed[0] if listed else -1,
             "topics": [authorized(described(named)) for named in requested],
-            **(
-                {"cluster_authorized_operations": self._operations(call, acls.CLUSTER, "")}
-                if request["include_cluster_authorized_operations"]
-                else {}
-            ),
         }
+        if request["include_cluster_authorized_operations"]:
+            response["cluster_authorized_operations"] = self._operations(call, acls.CLUSTER, "")
+        return response
 
     def _produce(self, call, request):
         def append(named, part):
@@ -330,11 +365,11 @@ class FakeKafka:
 
         responses = [
             {
-                "name": t["name"],
-                "topic_id": t["topic_id"],
-                "partition_responses": [append(t, part) for part in t["partition_data"]],
+                "name": topic["name"],
+                "topic_id": topic["topic_id"],
+                "partition_responses": [append(topic, part) for part in topic["partition_data"]],
             }
-            for t in request["topic_data"]
+            for topic in request["topic_data"]
         ]
         return {"responses": responses} if request["acks"] else SILENCE
 
@@ -351,27 +386,36 @@ class FakeKafka:
         return {
             "responses": [
                 {
-                    "topic": t["topic"],
-                    "topic_id": t["topic_id"],
-                    "partitions": [read(t, part) for part in t["partitions"]],
+                    "topic": topic["topic"],
+                    "topic_id": topic["topic_id"],
+                    "partitions": [read(topic, part) for part in topic["partitions"]],
                 }
-                for t in request["topics"]
+                for topic in request["topics"]
             ]
         }
 
     def _list_offsets(self, call, request):
         def look_up(named, part):
             log, error = self._log(call, named, part["partition_index"])
+            if error:
+                offset = -1
+            elif part["timestamp"] == LATEST_TIMESTAMP:
+                offset = len(log)
+            else:
+                offset = 0
             return {
                 "partition_index": part["partition_index"],
                 "error_code": error,
-                "offset": -1 if error else len(log) if part["timestamp"] == -1 else 0,
+                "offset": offset,
             }
 
         return {
             "topics": [
-                {"name": t["name"], "partitions": [look_up(t, p) for p in t["partitions"]]}
-                for t in request["topics"]
+                {
+                    "name": topic["name"],
+                    "partitions": [look_up(topic, p) for p in topic["partitions"]],
+                }
+                for topic in request["topics"]
             ]
         }
 
@@ -402,8 +446,9 @@ class FakeKafka:
 
         def commit(named, part):
             topic, error = self._topic(call, named)
-            is_unknown = self.members.get(group) and not request["member_id"]
-            error = self._group_error(call, group) or (UNKNOWN_MEMBER if is_unknown else error)
+            if self.members.get(group) and not request["member_id"]:
+                error = UNKNOWN_MEMBER  # only an empty group accepts commits from outside
+            error = self._group_error(call, group) or error
             if not error:
                 self.offsets.setdefault(group, {})[topic.name, part["partition_index"]] = (
                     part["committed_offset"],
@@ -415,36 +460,42 @@ class FakeKafka:
         return {
             "topics": [
                 {
-                    "name": t["name"],
-                    "topic_id": t["topic_id"],
-                    "partitions": [commit(t, part) for part in t["partitions"]],
+                    "name": topic["name"],
+                    "topic_id": topic["topic_id"],
+                    "partitions": [commit(topic, part) for part in topic["partitions"]],
                 }
-                for t in request["topics"]
+                for topic in request["topics"]
             ]
         }
 
     def _offsets_of(self, call, requested):
+        """The part of an OffsetFetch response for one group."""
         if error := self._group_error(call, requested["group_id"]):
             return {"error_code": error}
         stored = dict(self.offsets.get(requested["group_id"], {}))
         topics = requested["topics"]
         if topics is None:
             topics = [
-                {"name": name, "partition_indexes": [p for t, p in stored if t == name]}
-                for name in sorted({t for t, _ in stored})
+                {"name": name, "partition_indexes": [p for topic, p in stored if topic == name]}
+                for name in sorted({topic for topic, _ in stored})
             ]
+
+        def of_partition(name, index):
+            offset, leader_epoch, metadata = stored.get((name, index), (-1, -1, ""))
+            return {
+                "partition_index": index,
+                "committed_offset": offset,
+                "committed_leader_epoch": leader_epoch,
+                "metadata": metadata,
+            }
 
         def of_topic(named):
             topic, _ = self._topic(call, named)
             name = topic.name if topic else named["name"]
-            fields = ("committed_offset", "committed_leader_epoch", "metadata")
             return {
                 "name": name,
                 "topic_id": topic.id if topic else named.get("topic_id", NO_ID),
-                "partitions": [
-                    {"partition_index": p, **dict(zip(fields, stored.get((name, p), (-1, -1, ""))))}
-                    for p in named["partition_indexes"]
-                ],
+                "partitions": [of_partition(name, index) for index in named["partition_indexes"]],
             }
 
         return {"topics": [of_topic(named) for named in topics]}
@@ -477,7 +528,12 @@ class FakeKafka:
     def _describe_groups(self, call, request):
         def described(group):
             members = self.members.get(group, [])
-            state = "Stable" if members else "Empty" if group in self.offsets else "Dead"
+            if members:
+                state = "Stable"
+            elif group in self.offsets:
+                state = "Empty"
+            else:
+                state = "Dead"
             missing = GROUP_ID_NOT_FOUND if state == "Dead" and call.version >= 6 else 0
             return {
                 "group_id": group,
@@ -549,11 +605,13 @@ class GatewayCluster(Cluster):
         lines = self.log(i).read_text(errors="replace").splitlines()
         return [line for line in lines if all(phrase in line for phrase in phrases)]
 
-    def wait_logged(self, i, *args):
-        return wait_until(lambda: self.logged(i, *args), 20, lambda: f"no {args}\n{self.tails()}")
+    def wait_logged(self, i, *phrases):
+        return self._wait(
+            lambda: self.logged(i, *phrases), 20, f"node {i} has not logged {phrases}"
+        )
 
     def _query_admin(self, i):
-        """Empty unless the node is ready."""
+        """What node i says at /node, or {} if it is not ready."""
         address = f"http://127.0.0.1:{self.admin_ports[i]}"
         try:
             with (
@@ -573,9 +631,8 @@ class GatewayCluster(Cluster):
                 return i
         return None
 
-    def _agreed(self, nodes):
-        named = {self._query_admin(i).get("leader") for i in nodes}
-        return named.pop() if len(named) == 1 and named <= set(self.alive()) else None
+    def _leader_named_by(self, i, nodes):
+        return self._query_admin(i).get("leader")
 
     def _serves(self, i):
         return bool(self._query_admin(i))

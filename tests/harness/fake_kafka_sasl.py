@@ -7,19 +7,18 @@ kafka.lifetime_ms, sessions end.
 
 import base64
 import hashlib
-import hmac
 import json
 import os
 import time
 
 from tests.harness import tokens
-from tests.harness.logins import HASHES, OAUTHBEARER, PLAIN, b64
+from tests.harness.logins import HASHES, OAUTHBEARER, PLAIN, b64, client_proof, server_signature
 
 UNSUPPORTED_MECHANISM, ILLEGAL_STATE, FAILED = 33, 34, 58
 
 
 class Rejection(Exception):
-    pass
+    """The credentials are wrong."""
 
 
 def token(name, password, **claims):
@@ -27,38 +26,50 @@ def token(name, password, **claims):
 
 
 class Login:
+    """The state of one connection's authentication."""
+
     def __init__(self, kafka):
-        self.kafka, self.user, self.ends, self.mechanism = kafka, None, None, None
-        self.exchange = None  # yields each challenge, and returns the user and the last message
-        self.is_bare = self.has_failed = False
+        self.kafka = kafka
+        self.user = None
+        self.mechanism = None
+        self.ends = None  # when the session expires, by time.monotonic()
+        # The login that is under way, as a generator. It is sent the client's messages, yields each
+        # challenge, and returns the user and the server's last message.
+        self.exchange = None
+        self.is_bare = False  # after SaslHandshake v0, messages come without a request around them
+        self.has_failed = False
 
     def allows(self, name):
+        """Whether the client may now send a request of the API [name]."""
         if self.kafka.users is None:
             return True
         if self.exchange:
             return name == "SaslAuthenticate"
         if self.user is None:
             return name in ("ApiVersions", "SaslHandshake")
-        return name == "SaslHandshake" or self.ends is None or time.monotonic() < self.ends
+        has_expired = self.ends is not None and time.monotonic() >= self.ends
+        return name == "SaslHandshake" or not has_expired
 
     def handshake(self, mechanism, version):
-        if self.kafka.users is None or (self.user and self.ends is None):
+        """Begins a login. Returns the response to SaslHandshake."""
+        has_endless_session = self.user and self.ends is None
+        if self.kafka.users is None or has_endless_session:
             return {"error_code": ILLEGAL_STATE}
         if mechanism not in self.kafka.mechanisms:
             self.has_failed = True
             return {"error_code": UNSUPPORTED_MECHANISM, "mechanisms": self.kafka.mechanisms}
-        self.exchange = (
-            self._plain()
-            if mechanism == PLAIN
-            else self._bearer()
-            if mechanism == OAUTHBEARER
-            else self._scram(HASHES[mechanism])
-        )
+        if mechanism == PLAIN:
+            self.exchange = self._plain()
+        elif mechanism == OAUTHBEARER:
+            self.exchange = self._bearer()
+        else:
+            self.exchange = self._scram(HASHES[mechanism])
         self.mechanism, self.is_bare = mechanism, version == 0
-        next(self.exchange)
+        next(self.exchange)  # runs it up to where it waits for the first message
         return {"mechanisms": self.kafka.mechanisms}
 
     def step(self, message):
+        """Takes the client's next message. Returns the response to SaslAuthenticate."""
         if not self.exchange:
             return {"error_code": ILLEGAL_STATE}
         try:
@@ -68,25 +79,31 @@ class Login:
         except (Rejection, ValueError, KeyError, IndexError):
             user = None
         self.exchange, self.is_bare = None, False
-        if user is None or self.user not in (None, user):
+        changes_user = self.user is not None and self.user != user
+        if user is None or changes_user:
             self.has_failed = True
             return {"error_code": FAILED, "error_message": "Authentication failed"}
         lifetime_ms = self.kafka.lifetime_ms
-        self.user, self.ends = user, time.monotonic() + lifetime_ms / 1000 if lifetime_ms else None
+        self.user = user
+        self.ends = time.monotonic() + lifetime_ms / 1000 if lifetime_ms else None
         return {"auth_bytes": last.encode(), "session_lifetime_ms": lifetime_ms}
 
     def bare_step(self, message):
-        """None: the connection is to be closed."""
+        """Like step(), but returns only the server's message, or None if the login has failed."""
         return self.step(message).get("auth_bytes")
 
     def _plain(self):
-        acts_as, name, password = (yield).split("\0")
+        message = yield
+        acts_as, name, password = message.split("\0")
         if self.kafka.users[name] != password or acts_as not in ("", name):
             raise Rejection
         return name, ""
 
     def _bearer(self):
-        _, claims, password = (yield).split("auth=Bearer ")[1].split("\x01")[0].split(".")
+        message = yield
+        _, _, after_scheme = message.partition("auth=Bearer ")
+        bearer_token, _, _ = after_scheme.partition("\x01")
+        _header, claims, password = bearer_token.split(".")
         name = json.loads(base64.urlsafe_b64decode(claims + "==")).get("sub")
         if self.kafka.users.get(name) != password:
             yield '{"status":"invalid_token"}'
@@ -94,16 +111,18 @@ class Login:
         return name, ""
 
     def _scram(self, digest):
-        bare = (yield).split(",", 2)[2]
-        fields = dict(part.split("=", 1) for part in bare.split(","))
-        name, salt = fields["n"].replace("=2C", ",").replace("=3D", "="), os.urandom(16)
-        salted = hashlib.pbkdf2_hmac(digest, self.kafka.users[name].encode(), salt, 4096)
-        challenge = f"r={fields['r']}{os.urandom(8).hex()},s={b64(salt)},i=4096"
-        final, proof = (yield challenge).rsplit(",p=", 1)
-        signed = f"{bare},{challenge},{final}".encode()
-        key = hmac.digest(salted, b"Client Key", digest)
-        mask = hmac.digest(hashlib.new(digest, key).digest(), signed, digest)
-        if proof != b64(bytes(a ^ b for a, b in zip(key, mask))):
+        """The server's side of RFC 5802, with its names."""
+        client_first = yield
+        _binding, _acts_as, client_first_bare = client_first.split(",", 2)
+        fields = dict(part.split("=", 1) for part in client_first_bare.split(","))
+        name = fields["n"].replace("=2C", ",").replace("=3D", "=")
+        salt = os.urandom(16)
+        salted_password = hashlib.pbkdf2_hmac(digest, self.kafka.users[name].encode(), salt, 4096)
+        server_first = f"r={fields['r']}{os.urandom(8).hex()},s={b64(salt)},i=4096"
+
+        client_final = yield server_first
+        without_proof, proof = client_final.rsplit(",p=", 1)
+        auth_message = f"{client_first_bare},{server_first},{without_proof}".encode()
+        if proof != client_proof(digest, salted_password, auth_message):
             raise Rejection
-        server_key = hmac.digest(salted, b"Server Key", digest)
-        return name, "v=" + b64(hmac.digest(server_key, signed, digest))
+        return name, "v=" + server_signature(digest, salted_password, auth_message)

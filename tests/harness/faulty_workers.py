@@ -7,7 +7,7 @@ import sys
 from tests.harness import http_api
 from tests.harness.programs import ROOT, ROSTERCTL
 
-# (group, code): shards
+# What the doctor must find: {(group, code of the finding): its shards}.
 FINDINGS = {
     ("pollers", "stalled"): ["tenants/t42"],
     ("pollers", "failing"): ["tenants/t17"],
@@ -33,7 +33,7 @@ roster.Worker(roster.Client(sys.argv[1].split(",")), "pollers", ["tenants"], pol
 
 
 def start(case, cluster):
-    """The workers run until the end of the test."""
+    """Starts the workers, which run until the ClusterTest [case] ends."""
 
     def spawn(*command):
         process = subprocess.Popen(
@@ -46,13 +46,10 @@ def start(case, cluster):
         return process
 
     def wait_members(group, count):
-        case.wait(
-            lambda: (
-                http_api.get(cluster, 1, f"/v1/groups/{group}").json.get("member_count") == count
-            ),
-            20,
-            f"{group} does not get {count} members",
-        )
+        def count_members():
+            return http_api.get(cluster, 1, f"/v1/groups/{group}").json.get("member_count")
+
+        case.wait(lambda: count_members() == count, 20, f"{group} does not get {count} members")
 
     def create_tenants(count):
         response = http_api.post(

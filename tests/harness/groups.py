@@ -62,9 +62,18 @@ def assigned(content):
     if not content:
         return set()
     reader = Reader(content)
-    reader.int16()
+    reader.int16()  # version
     rows = reader.array(lambda: (reader.string(), reader.array(reader.int32)))
     return {(topic, partition) for topic, found in rows for partition in found}
+
+
+def read_partitions(response):
+    """Reads an array of topics, each with an array of partitions. Yields (topic, partition), after
+    which the caller must read that partition's other fields."""
+    for _ in range(response.int32()):
+        topic = response.string()
+        for _ in range(response.int32()):
+            yield topic, response.int32()
 
 
 Joined = collections.namedtuple("Joined", "error generation protocol leader member members")
@@ -85,8 +94,12 @@ class Client(Connection):
         version=5,
     ):
         body = string(group) + int32(session_ms)
-        body += int32(rebalance_ms) if version >= 1 else b""
-        body += string(member) + (string(instance) if version >= 5 else b"") + string("consumer")
+        if version >= 1:
+            body += int32(rebalance_ms)
+        body += string(member)
+        if version >= 5:
+            body += string(instance)
+        body += string("consumer")  # protocol type
         body += array(string(name) + data(metadata) for name, metadata in protocols)
         self.join_version = version
         self.send(JOIN_GROUP, version, body)
@@ -96,15 +109,15 @@ class Client(Connection):
         id, metadata)}."""
         response, version = self.receive(), self.join_version
         if version >= 2:
-            response.int32()
+            response.int32()  # throttle time
         error, generation, protocol = response.int16(), response.int32(), response.string()
         leader, member = response.string(), response.string()
 
         def entry():
-            return response.string(), (
-                response.string() if version >= 5 else None,
-                response.bytes(),
-            )
+            member_id = response.string()
+            instance = response.string() if version >= 5 else None
+            metadata = response.bytes()
+            return member_id, (instance, metadata)
 
         return Joined(error, generation, protocol, leader, member, dict(response.array(entry)))
 
@@ -113,14 +126,16 @@ class Client(Connection):
         return self.join_end()
 
     def sync_begin(self, group, generation, member, assignments=None, instance=None):
+        """[assignments], from the group's leader, is {member id: assignment bytes}."""
         body = string(group) + int32(generation) + string(member) + string(instance)
         rows = (assignments or {}).items()
-        self.send(SYNC_GROUP, 3, body + array(string(who) + data(what) for who, what in rows))
+        body += array(string(member_id) + data(content) for member_id, content in rows)
+        self.send(SYNC_GROUP, 3, body)
 
     def sync_end(self):
-        """(error, assignment bytes)"""
+        """Returns (error, assignment bytes)."""
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         return response.int16(), response.bytes()
 
     def sync(self, *args, **kwargs):
@@ -134,7 +149,7 @@ class Client(Connection):
 
     def heartbeat_end(self):
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         return response.int16()
 
     def heartbeat(self, *args, **kwargs):
@@ -143,20 +158,21 @@ class Client(Connection):
 
     def leave_begin(self, group, members):
         """[members] are (member id, instance id) pairs."""
-        self.send(
-            LEAVE_GROUP,
-            3,
-            string(group) + array(string(who) + string(place) for who, place in members),
-        )
+        rows = [string(member) + string(instance) for member, instance in members]
+        self.send(LEAVE_GROUP, 3, string(group) + array(rows))
 
     def leave_end(self):
         """Returns (error, [error of each member])."""
         response = self.receive()
-        response.int32()
+
+        def member_error():
+            response.string()  # member id
+            response.string()  # instance id
+            return response.int16()
+
+        response.int32()  # throttle time
         error = response.int16()
-        return error, response.array(
-            lambda: (response.string(), response.string(), response.int16())[2]
-        )
+        return error, response.array(member_error)
 
     def leave(self, *args, **kwargs):
         self.leave_begin(*args, **kwargs)
@@ -164,11 +180,13 @@ class Client(Connection):
 
     def commit_begin(self, group, offsets, generation=-1, member="", instance=None):
         """[offsets] is {(topic, partition): offset, or (offset, leader epoch, metadata)}."""
-        places = collections.defaultdict(list)
+        encoded = collections.defaultdict(list)
         for (topic, partition), row in offsets.items():
             offset, epoch, metadata = row if isinstance(row, tuple) else (row, -1, "")
-            places[topic].append(int32(partition) + int64(offset) + int32(epoch) + string(metadata))
-        rows = [string(topic) + array(found) for topic, found in places.items()]
+            encoded[topic].append(
+                int32(partition) + int64(offset) + int32(epoch) + string(metadata)
+            )
+        rows = [string(topic) + array(found) for topic, found in encoded.items()]
         self.send(
             OFFSET_COMMIT,
             7,
@@ -178,15 +196,10 @@ class Client(Connection):
     def commit_end(self):
         """Returns {(topic, partition): error}."""
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         errors = {}
-
-        def topic():
-            name = response.string()
-            for partition, error in response.array(lambda: (response.int32(), response.int16())):
-                errors[name, partition] = error
-
-        response.array(topic)
+        for topic, partition in read_partitions(response):
+            errors[topic, partition] = response.int16()
         return errors
 
     def commit(self, *args, **kwargs):
@@ -201,26 +214,14 @@ class Client(Connection):
     def fetch_end(self):
         """Returns (error, [(topic, partition, offset, leader epoch, metadata, error)...])."""
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         rows = []
-
-        def topic():
-            name = response.string()
-            rows.extend(
-                response.array(
-                    lambda: (
-                        name,
-                        response.int32(),
-                        response.int64(),
-                        response.int32(),
-                        response.string(),
-                        response.int16(),
-                    )
-                )
-            )
-
-        response.array(topic)
-        return response.int16(), rows
+        for topic, partition in read_partitions(response):
+            offset, leader_epoch = response.int64(), response.int32()
+            metadata, error = response.string(), response.int16()
+            rows.append((topic, partition, offset, leader_epoch, metadata, error))
+        group_error = response.int16()
+        return group_error, rows
 
     def fetch(self, group):
         """Returns (error, {(topic, partition): offset}) for all committed offsets."""
@@ -228,8 +229,8 @@ class Client(Connection):
         error, rows = self.fetch_end()
         return error, {
             (topic, index): offset
-            for topic, index, offset, _, _, fault in rows
-            if fault == 0 and offset >= 0
+            for topic, index, offset, _, _, partition_error in rows
+            if partition_error == 0 and offset >= 0
         }
 
     def delete_offsets_begin(self, group, partitions):
@@ -238,32 +239,28 @@ class Client(Connection):
     def delete_offsets_end(self):
         """Returns (error, [(topic, partition, error)...])."""
         response = self.receive()
-        error, _ = response.int16(), response.int32()
+        error = response.int16()
+        response.int32()  # throttle time
         rows = []
-
-        def topic():
-            name = response.string()
-            rows.extend(response.array(lambda: (name, response.int32(), response.int16())))
-
-        response.array(topic)
+        for topic, partition in read_partitions(response):
+            rows.append((topic, partition, response.int16()))
         return error, rows
 
     def list_groups(self):
         """Returns (error, {group: protocol type})."""
         self.send(LIST_GROUPS, 2, b"")
         response = self.receive()
-        response.int32()
-        return response.int16(), dict(
-            response.array(lambda: (response.string(), response.string()))
-        )
+        response.int32()  # throttle time
+        error = response.int16()
+        return error, dict(response.array(lambda: (response.string(), response.string())))
 
     def delete_groups_begin(self, names):
         self.send(DELETE_GROUPS, 1, array(map(string, names)))
 
     def delete_groups_end(self):
-        """{group: error}"""
+        """Returns {group: error}."""
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         return dict(response.array(lambda: (response.string(), response.int16())))
 
     def delete_groups(self, names):
@@ -271,24 +268,24 @@ class Client(Connection):
         return self.delete_groups_end()
 
     def delete_topics(self, names, timeout_ms=10_000):
-        """{topic: error}"""
+        """Returns {topic: error}."""
         self.send(DELETE_TOPICS, 3, array(map(string, names)) + int32(timeout_ms))
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         return dict(response.array(lambda: (response.string(), response.int16())))
 
     def latest(self, topic, partition):
         """Returns (error, offset) as ListOffsets gives it for the end of a partition."""
-        row = int32(partition) + int32(-1) + int64(-1)
-        self.send(LIST_OFFSETS, 5, int32(-1) + b"\0" + array([string(topic) + array([row])]))
-        response = self.receive()
-        response.int32()
-
-        def entry():
-            _, error, _ = response.int32(), response.int16(), response.int64()
-            return error, (response.int64(), response.int32())[0]
-
-        return response.array(lambda: (response.string(), response.array(entry))[1])[0][0]
+        no_replica, read_uncommitted = int32(-1), b"\0"
+        no_leader_epoch, latest_timestamp = int32(-1), int64(-1)
+        row = int32(partition) + no_leader_epoch + latest_timestamp
+        topics = array([string(topic) + array([row])])
+        response = self.call(LIST_OFFSETS, 5, no_replica + read_uncommitted + topics)
+        response.int32()  # throttle time
+        next(read_partitions(response))  # there is only one
+        error, _timestamp = response.int16(), response.int64()
+        offset, _leader_epoch = response.int64(), response.int32()
+        return error, offset
 
     def api_versions(self):
         """Returns (error, {key: (first, last)})."""
@@ -310,11 +307,13 @@ class Client(Connection):
 
 
 def connect(cluster, node, timeout_s=timing.RESPONSE_S, client_id="test", kind=Client):
+    """Returns a connection of the class [kind] to a node."""
     return kind("127.0.0.1", cluster.ports[node], timeout_s, client_id)
 
 
 def error_of(result):
-    """Returns the error in the result of any of these calls."""
+    """Returns the error in the result of a Client's call. That result is a dict of errors, an
+    error, or a tuple that begins with one."""
     if isinstance(result, dict):
         return next((error for error in result.values() if error), 0)
     return result if isinstance(result, int) else result[0]
@@ -358,7 +357,8 @@ class Coordinator:
         return False
 
     def request(self, call, timeout_s=15.0, again=RETRIABLE):
-        """Repeats call(client) until it succeeds or fails permanently. Returns its result."""
+        """Repeats call(client) while the connection fails or the error is among [again]. Returns
+        its result."""
 
         def attempt():
             """Returns None if the call must be repeated."""
@@ -444,7 +444,9 @@ class Member:
 
     def sync_begin(self, by_member=None):
         """[by_member], for the group's leader only, is {member id: partitions}."""
-        rows = {who: assignment(what) for who, what in (by_member or {}).items()}
+        rows = {
+            member_id: assignment(partitions) for member_id, partitions in (by_member or {}).items()
+        }
         self.client.sync_begin(self.group, self.generation, self.id, rows, self.instance)
 
     def sync_end(self):
@@ -467,10 +469,14 @@ class Member:
         return (client or self.client).leave(self.group, [(self.id, self.instance)])
 
 
+def round_robin(member_ids, partitions):
+    """Returns {member id: its partitions}."""
+    return {member_id: partitions[i :: len(member_ids)] for i, member_id in enumerate(member_ids)}
+
+
 def assignments_of(members, partitions):
-    """Deals the partitions out to the members in their present order."""
-    ids = [member.id for member in members]
-    return {who: partitions[i :: len(ids)] for i, who in enumerate(ids)}
+    """Distributes the partitions among the members in their present order."""
+    return round_robin([member.id for member in members], partitions)
 
 
 def rebalance(members, partitions):
@@ -550,8 +556,9 @@ class Worker(threading.Thread):
                 self._recover(error)
 
     def _step(self):
+        """Joins if necessary, pauses, and sends a heartbeat. Returns the first error, or 0."""
         if not self.is_settled:
-            error = self._enter()
+            error = self._join_and_sync()
             if error != 0:
                 return error
             self.generations.add(self.member.generation)
@@ -564,18 +571,16 @@ class Worker(threading.Thread):
             return 0
         return self.member.send_heartbeat()
 
-    def _enter(self):
+    def _join_and_sync(self):
         member = self.member
         member.join_begin()
         error = member.join_end()
         if error != 0:
             return error
-        ids = sorted(member.joined.members)
-        member.sync_begin(
-            {who: self.partitions[i :: len(ids)] for i, who in enumerate(ids)}
-            if member.is_leader()
-            else None
-        )
+        assignments = None
+        if member.is_leader():
+            assignments = round_robin(sorted(member.joined.members), self.partitions)
+        member.sync_begin(assignments)
         return member.sync_end()
 
     def _recover(self, error):

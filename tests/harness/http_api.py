@@ -18,9 +18,11 @@ ADMIN_PORTS = 30  # the admin ports follow the ports of a cluster's clients
 
 
 class AdminTest(base.ClusterTest):
+    """Its nodes have admin ports."""
+
     def make(self, n, settings=None, **options):
-        at = self.ports.base + 10 * len(self.clusters) + ADMIN_PORTS
-        return super().make(n, settings, admin_base=at, **options)
+        admin_base = self.ports.base + 10 * len(self.clusters) + ADMIN_PORTS
+        return super().make(n, settings, admin_base=admin_base, **options)
 
 
 class SingleNodeTest(AdminTest):
@@ -50,6 +52,8 @@ class SingleNodeTest(AdminTest):
 
 
 class Response:
+    """A response that has been read to its end. [json] is None unless the body is JSON."""
+
     def __init__(self, response, body):
         self.status, self.headers, self.body = response.status, response.headers, body
         is_json = response.headers.get("Content-Type", "") == "application/json"
@@ -64,8 +68,8 @@ def send(port, method, target, body=None, headers=None, timeout_s=timing.RESPONS
     JSON. Bodies are declared as JSON unless [headers] say otherwise."""
     if body is not None:
         headers = {"Content-Type": "application/json", **(headers or {})}
-    if body is not None and not isinstance(body, bytes):
-        body = json.dumps(body).encode()
+        if not isinstance(body, bytes):
+            body = json.dumps(body).encode()
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout_s)
     try:
         connection.request(method, target, body, headers or {})
@@ -88,11 +92,12 @@ def delete(cluster, node, target, **options):
 
 
 def pages(cluster, node, target, name, limit):
-    """Reads all items of a list, in pages of [limit]. Returns them and the number of pages."""
+    """Reads all items of the array [name], in pages of [limit]. Returns them and the number of
+    pages."""
     items, after, count = [], "", 0
     while True:
-        mark = "&" if "?" in target else "?"
-        response = get(cluster, node, f"{target}{mark}limit={limit}{after}")
+        separator = "&" if "?" in target else "?"
+        response = get(cluster, node, f"{target}{separator}limit={limit}{after}")
         assert response.status == 200, response
         assert len(response.json[name]) <= limit, response
         items += response.json[name]

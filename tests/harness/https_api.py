@@ -17,7 +17,7 @@ import json
 from tests.harness import certificates, http_api, timing
 from tests.harness.programs import OK, rosterctl
 
-WORKERS_PORTS = 80
+WORKERS_PORTS = 80  # how far these are from the ports for Kafka clients
 PASSWORDS = {"root": "a secret", "bob": "with:a colon"}
 
 
@@ -34,11 +34,16 @@ def basic(user, password=None):
 
 
 class Link(http.client.HTTPSConnection):
+    """An HTTPS connection on which sending and receiving are separate steps."""
+
     def put(self, method, target, body=None, who=None, headers=None):
-        """Sends a request. read_response() waits for its response."""
-        head = {"Content-Type": "application/json", **({"Authorization": who} if who else {})}
-        content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
-        self.request(method, target, content, {**head, **(headers or {})})
+        """Sends a request, with [who] as its Authorization. read_response() gets the response."""
+        defaults = {"Content-Type": "application/json"}
+        if who:
+            defaults["Authorization"] = who
+        if body is not None and not isinstance(body, bytes):
+            body = json.dumps(body).encode()
+        self.request(method, target, body, {**defaults, **(headers or {})})
         return self
 
     def read_response(self):
@@ -48,8 +53,9 @@ class Link(http.client.HTTPSConnection):
 
 class Case(http_api.AdminTest):
     def prepare(self, n=1, settings=None, tokens=()):
-        at = self.ports.base + 10 * len(self.clusters) + WORKERS_PORTS
-        self.cluster = self.make(n, workers_base=at)
+        """Configures self.cluster without starting it. [tokens] are the users who get a token."""
+        workers_base = self.ports.base + 10 * len(self.clusters) + WORKERS_PORTS
+        self.cluster = self.make(n, workers_base=workers_base)
         self.files = self.cluster.directory
         self.ca = certificates.Authority(self.files / "certificates")
         self.context = self.ca.context()
@@ -76,25 +82,26 @@ class Case(http_api.AdminTest):
         )
 
     def begin(self, n=1, settings=None, tokens=()):
+        """Like prepare(), and waits until all nodes are ready. self.node is the leader."""
         self.prepare(n, settings, tokens)
         self.node = self.cluster.start()
         for i in self.cluster.ids:
             self.wait(lambda: self.send("GET", "/readyz", node=i).status == 200, 20, "not ready")
 
     def file(self, name, text):
+        """Writes a file that only its owner can read, and returns its path."""
         certificates.write(self.files / name, text)
         return str(self.files / name)
 
     def list_tokens(self, *users, **aliases):
-        """Each of [aliases] makes token(key) a token of the user that is its value."""
-        self.file(
-            "tokens",
-            "# a comment\n"
-            + "".join(
-                f"{hashlib.sha256(token(name).encode()).hexdigest()} {user}\n"
-                for name, user in {**{user: user for user in ("root", *users)}, **aliases}.items()
-            ),
-        )
+        """Writes the nodes' file of tokens, for root and [users]. With the alias old="ann",
+        token("old") is a token of ann."""
+        owners = {user: user for user in ("root", *users)} | aliases
+        text = "# a comment\n"
+        for name, user in owners.items():
+            digest = hashlib.sha256(token(name).encode()).hexdigest()
+            text += f"{digest} {user}\n"
+        self.file("tokens", text)
 
     def port(self, listener="admin", node=None):
         ports = self.cluster.admin_ports if listener == "admin" else self.cluster.workers_ports
@@ -112,6 +119,7 @@ class Case(http_api.AdminTest):
         return link
 
     def send(self, method, target, body=None, who=None, headers=None, **where):
+        """Sends one request on a connection of its own. [where] are arguments of link()."""
         link = self.link(**where)
         try:
             return link.put(method, target, body, who, headers).read_response()
@@ -124,27 +132,22 @@ class Case(http_api.AdminTest):
         return response
 
     def grant(self, *permissions):
-        """Each right is (user, operation, type of resource, its name)."""
-        links = [
-            self.link().put(
-                "POST",
-                "/v1/acls",
-                {
-                    "user": user,
-                    "allow": [operation],
-                    **({"cluster": True} if kind == "cluster" else {kind + "s": [name]}),
-                },
-                bearer("root"),
-            )
-            for user, operation, kind, name in permissions
-        ]
+        """Each permission is (user, operation, type of resource, its name). All requests are sent
+        before the first response is read, which saves time."""
+        links = []
+        for user, operation, kind, name in permissions:
+            resource = {"cluster": True} if kind == "cluster" else {kind + "s": [name]}
+            body = {"user": user, "allow": [operation], **resource}
+            link = self.link()
+            link.put("POST", "/v1/acls", body, bearer("root"))
+            links.append(link)
         for link in links:
             response = link.read_response()
             self.assertEqual(response.status, 200, response)
             link.close()
 
     def ctl(self, *args, status=OK, nodes=None, **environment):
-        """Returns all output."""
+        """Runs rosterctl, which must exit with [status]. Returns all output."""
         nodes = nodes or f"127.0.0.1:{self.port()}"
         done = rosterctl("-b", nodes, "--timeout", "150s", *args, timeout=400, **environment)
         self.assertEqual(done.returncode, status, done)

@@ -23,6 +23,8 @@ Item = collections.namedtuple("Item", "number begin end")
 
 @dataclasses.dataclass
 class Run:
+    """What one process did on one partition, under the owner epoch [epoch]."""
+
     partition: int
     epoch: int
     worker: str
@@ -33,7 +35,8 @@ class Run:
         return self.items[0]
 
     @property
-    def last_sign(self):
+    def last_active(self):
+        """The time of the run's last line in the journal."""
         return self.items[-1].end or self.items[-1].begin
 
     @property
@@ -61,8 +64,8 @@ def read(text):
     found = collections.defaultdict(list)
     for run in runs.values():
         found[run.partition].append(run)
-    for partition in found.values():
-        partition.sort(key=lambda run: run.first.begin)
+    for history in found.values():
+        history.sort(key=lambda run: run.first.begin)
     return dict(found), conflicts
 
 
@@ -70,15 +73,19 @@ def check_pair(before, after, kills, limit_s, redone_s):
     """Returns what is wrong between a run and the next one on the same partition. [kills]: {worker:
     when it was killed}."""
     where = f"partition {after.partition} at {after.first.begin:.2f}"
-    if after.first.begin < before.last_sign:
+    if after.first.begin < before.last_active:
         yield f"{where}: {after.worker} begins while {before.worker} is at work"
-    is_same_epoch = after.epoch == before.epoch
-    if after.epoch < before.epoch or (is_same_epoch and after.worker != before.worker):
+
+    is_epoch_shared = after.epoch == before.epoch and after.worker != before.worker
+    if after.epoch < before.epoch or is_epoch_shared:
         yield f"{where}: owner epoch {after.epoch} after {before.epoch}"
-    killed = kills.get(before.worker)
+
     expected = before.first.number if before.done is None else before.done
     if after.first.number > expected:
         yield f"{where}: begins with {after.first.number}, {expected} is left out"
+
+    # Only a kill may lose progress, and only that of the last [redone_s] seconds.
+    killed = kills.get(before.worker)
     redone = [item for item in before.items if item.end and item.number >= after.first.number]
     if redone and killed is None:
         yield f"{where}: {redone[0].number} is done again though nobody was killed"
@@ -87,13 +94,15 @@ def check_pair(before, after, kills, limit_s, redone_s):
             f"{where}: {redone[0].number} is done again, {killed - redone[0].end:.2f} s old "
             f"when {before.worker} was killed"
         )
-    alone_since = before.last_sign if killed is None else max(before.last_sign, killed)
+
+    alone_since = before.last_active if killed is None else max(before.last_active, killed)
     if after.first.begin - alone_since > limit_s:
         yield f"{where}: alone for {after.first.begin - alone_since:.2f} s, limit {limit_s}"
 
 
 def evaluate(text, partitions, kills, now, limit_s, redone_s):
-    """Returns all problems, or []."""
+    """Returns a line for each problem in the journal [text], which was read at the time [now].
+    check_pair() explains [kills] and [redone_s]."""
     runs, problems = read(text)
     for partition in partitions:
         history = runs.get(partition, [])
@@ -102,7 +111,7 @@ def evaluate(text, partitions, kills, now, limit_s, redone_s):
             continue
         for before, after in zip(history, history[1:]):
             problems += check_pair(before, after, kills, limit_s, redone_s)
-        if now - history[-1].last_sign > limit_s:
+        if now - history[-1].last_active > limit_s:
             problems.append(f"partition {partition}: alone at the end")
     return problems
 
@@ -110,12 +119,10 @@ def evaluate(text, partitions, kills, now, limit_s, redone_s):
 def longest_alone(text, kills):
     """The longest time that a partition was left alone after its worker was killed."""
     runs, _ = read(text)
-    return max(
-        (
-            after.first.begin - max(before.last_sign, kills[before.worker])
-            for history in runs.values()
-            for before, after in zip(history, history[1:])
-            if before.worker in kills
-        ),
-        default=0.0,
-    )
+    gaps = []
+    for history in runs.values():
+        for before, after in zip(history, history[1:]):
+            if before.worker in kills:
+                alone_since = max(before.last_active, kills[before.worker])
+                gaps.append(after.first.begin - alone_since)
+    return max(gaps, default=0.0)

@@ -16,9 +16,9 @@ FORMATS = jsonschema.FormatChecker(())
 
 @FORMATS.checks("date-time")
 def is_utc_time(value):
-    return not isinstance(value, str) or re.fullmatch(
-        r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z", value
-    )
+    if not isinstance(value, str):
+        return True  # a format applies only to strings
+    return re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z", value) is not None
 
 
 def check_keywords(schema):
@@ -38,6 +38,7 @@ class Schemas:
             check_keywords(schema)
 
     def resolve(self, node):
+        """Follows references, and returns the part of the document at which they end."""
         while "$ref" in node:
             _, node = self.resolver.resolve(node["$ref"])
         return node

@@ -24,49 +24,55 @@ class LifecycleTest(http_api.AdminTest):
         return ",".join(f"127.0.0.1:{ports[i]}" for i in nodes or ports)
 
     def ctl(self, *args, status=OK, nodes=None):
-        """Returns all output. The command is repeated if a change of leader hides its outcome."""
+        """Runs rosterctl, which must exit with [status], and returns all output. The command is
+        repeated if a change of leader hides its outcome."""
 
         def run():
             done = rosterctl("-b", self.bootstrap(nodes), "--timeout", "150s", *args, timeout=400)
-            return done.returncode != UNKNOWN and done
+            return None if done.returncode == UNKNOWN else done
 
         done = self.wait(run, 10, "the outcome stays unknown")
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
 
     def call(self, function):
+        """Returns function(client), with a client of the leader. It retries across a failover."""
         with groups.Coordinator(self.cluster, kind=consumers.Client) as coordinator:
             return coordinator.request(function, again={*groups.RETRIABLE, REQUEST_TIMED_OUT})
 
     def commit(self, group, offsets, *member):
-        """Returns the set of errors."""
+        """Returns the set of errors. [member] is a generation and a member id, as from
+        classic()."""
         return set(self.call(lambda client: client.commit(group, offsets, *member)).values())
 
     def stored(self, group):
-        return self.call(lambda client: client.fetch(group))[1]
+        """Returns the group's committed offsets, as {(topic, partition): offset}."""
+        _, offsets = self.call(lambda client: client.fetch(group))
+        return offsets
 
     def classic(self, group):
         """Makes a stable group of one member. Returns its generation and member id."""
 
-        def enter():
-            joined = self.call(lambda client: client.join(group, member, **options))
-            synced = self.call(lambda client: client.sync(group, joined.generation, member))
-            return synced[0] == 0 and (joined.generation, member)
+        def join(member, session_ms):
+            return self.call(
+                lambda client: client.join(
+                    group, member, session_ms=session_ms, rebalance_ms=60_000
+                )
+            )
 
-        options = {
-            "session_ms": LONG_MS,
-            "rebalance_ms": 60_000,
-            "protocols": [("range", groups.subscription(["jobs"]))],
-        }
-        first = {
-            **options,
-            "session_ms": 30_000,
-        }  # the group waits for an id whose response was lost
-        member = self.call(lambda client: client.join(group, "", **first)).member
-        return self.wait(enter, 10, f"{group} does not form")
+        # If this response is lost, the group waits for the unused id until its session ends.
+        member = join("", session_ms=30_000).member
+
+        def join_and_sync():
+            generation = join(member, LONG_MS).generation
+            error, _ = self.call(lambda client: client.sync(group, generation, member))
+            return None if error else (generation, member)
+
+        return self.wait(join_and_sync, 10, f"{group} does not form")
 
     def assigned(self, group, partitions):
-        """Makes a KIP-848 group of one member, and returns that."""
+        """Makes a KIP-848 group of one member. Returns the member when it has this many
+        partitions."""
         member = consumers.Member(self.cluster, group, "m", asks_owner_epochs=True)
         self.addCleanup(member.close)
         consumers.settle([member], partitions)

@@ -12,7 +12,6 @@ import base64
 import hashlib
 import hmac
 import os
-import struct
 
 from tests.harness.wire import compact_array, compact_string, int32, string, tags, uvarint
 
@@ -46,12 +45,8 @@ def step_begin(connection, message):
 def step_end(connection):
     """Returns the server's message and the session's lifetime."""
     response = connection.receive()
-    error, text, received, lifetime = (
-        response.int16(),
-        response.string(),
-        response.bytes(),
-        response.int64(),
-    )
+    error, text = response.int16(), response.string()
+    received, lifetime = response.bytes(), response.int64()
     if error:
         raise Rejected(error, text)
     return received.decode(), lifetime
@@ -63,9 +58,23 @@ def step(connection, message):
 
 
 def bare_step(connection, message):
-    """The same after SaslHandshake v0."""
+    """Like step(), after SaslHandshake v0. Messages have no header, and there is no lifetime."""
     connection.socket.sendall(int32(len(message.encode())) + message.encode())
-    return connection._read(struct.unpack(">i", connection._read(4))[0]).decode(), None
+    return connection.read_frame().decode(), None
+
+
+def client_proof(digest, salted_password, auth_message):
+    """ClientProof of RFC 5802, in Base64."""
+    client_key = hmac.digest(salted_password, b"Client Key", digest)
+    stored_key = hashlib.new(digest, client_key).digest()
+    client_signature = hmac.digest(stored_key, auth_message, digest)
+    return b64(bytes(a ^ b for a, b in zip(client_key, client_signature)))
+
+
+def server_signature(digest, salted_password, auth_message):
+    """ServerSignature of RFC 5802, in Base64."""
+    server_key = hmac.digest(salted_password, b"Server Key", digest)
+    return b64(hmac.digest(server_key, auth_message, digest))
 
 
 class Scram:
@@ -81,17 +90,15 @@ class Scram:
         return self.header + self.bare
 
     def final(self, challenge, form="c={binding},r={nonce}"):
+        """Returns the client's last message, and sets the signature that the server must send."""
         fields = dict(part.split("=", 1) for part in challenge.split(","))
         salted = hashlib.pbkdf2_hmac(
             self.hash, self.password.encode(), base64.b64decode(fields["s"]), int(fields["i"])
         )
-        text = form.format(binding=b64(self.header.encode()), nonce=fields["r"])
-        signed = f"{self.bare},{challenge},{text}".encode()
-        key = hmac.digest(salted, b"Client Key", self.hash)
-        mask = hmac.digest(hashlib.new(self.hash, key).digest(), signed, self.hash)
-        server_key = hmac.digest(salted, b"Server Key", self.hash)
-        self.signature = "v=" + b64(hmac.digest(server_key, signed, self.hash))
-        return f"{text},p={b64(bytes(a ^ b for a, b in zip(key, mask)))}"
+        without_proof = form.format(binding=b64(self.header.encode()), nonce=fields["r"])
+        auth_message = f"{self.bare},{challenge},{without_proof}".encode()
+        self.signature = "v=" + server_signature(self.hash, salted, auth_message)
+        return f"{without_proof},p={client_proof(self.hash, salted, auth_message)}"
 
 
 def bearer(token, header="n,,"):
@@ -99,20 +106,23 @@ def bearer(token, header="n,,"):
 
 
 def login(connection, name, secret, mechanism=SHA_256, version=1):
+    """Returns the session's lifetime in ms. [version] is that of SaslHandshake."""
     error, _ = handshake(connection, mechanism, version)
     if error:
         raise Rejected(error)
     send = step if version else bare_step
     if mechanism == PLAIN:
-        return send(connection, f"\0{name}\0{secret}")[1]
+        _, lifetime = send(connection, f"\0{name}\0{secret}")
+        return lifetime
     if mechanism == OAUTHBEARER:
         problem, lifetime = send(connection, bearer(secret))
         if problem:
-            send(connection, "\x01")
+            send(connection, "\x01")  # acknowledges the problem, upon which the node must reject
             raise AssertionError("the node goes on after " + problem)
         return lifetime
     scram = Scram(name, secret, mechanism)
-    signature, lifetime = send(connection, scram.final(send(connection, scram.first())[0]))
+    challenge, _ = send(connection, scram.first())
+    signature, lifetime = send(connection, scram.final(challenge))
     assert signature == scram.signature, "the node does not know the password"
     return lifetime
 
@@ -121,7 +131,7 @@ def login(connection, name, secret, mechanism=SHA_256, version=1):
 
 
 def upsertion(name, password, mechanism=SHA_256, rounds=4096, salt=None, salted=None):
-    """[mechanism] may be a number that Kafka does not have."""
+    """Encodes a credential for alter(). [mechanism] may be a number that Kafka does not have."""
     salt = os.urandom(16) if salt is None else salt
     if salted is None:
         salted = hashlib.pbkdf2_hmac(HASHES[mechanism], password.encode(), salt, rounds)
@@ -147,18 +157,17 @@ def alter_body(upsertions=(), deletions=()):
 
 def alter(connection, upsertions=(), deletions=()):
     """Returns {user: error}."""
-    connection.send(ALTER_USERS, 0, alter_body(upsertions, deletions), True)
-    response = connection.receive(True)
-    response.int32()
-    results = response.compact_array(
-        lambda: (
-            response.compact_string(),
-            response.int16(),
-            response.compact_string(),
-            response.tags(),
-        )
-    )
-    return {name: error for name, error, _, _ in results}
+    connection.send(ALTER_USERS, 0, alter_body(upsertions, deletions), is_flexible=True)
+    response = connection.receive(is_flexible=True)
+
+    def result():
+        name, error = response.compact_string(), response.int16()
+        response.compact_string()  # error message
+        response.tags()
+        return name, error
+
+    response.int32()  # throttle time
+    return dict(response.compact_array(result))
 
 
 def set_user(connection, name, password):
@@ -174,18 +183,23 @@ def describe_body(names=None):
 
 def describe(connection, names=None):
     """Returns {user: error, or {mechanism's number: rounds}}."""
-    connection.send(DESCRIBE_USERS, 0, describe_body(names), True)
-    response = connection.receive(True)
-    _, error, text = response.int32(), response.int16(), response.compact_string()
+    connection.send(DESCRIBE_USERS, 0, describe_body(names), is_flexible=True)
+    response = connection.receive(is_flexible=True)
+    response.int32()  # throttle time
+    error, text = response.int16(), response.compact_string()
     if error:
         raise Rejected(error, text)
 
-    def result():
-        name, error, _ = response.compact_string(), response.int16(), response.compact_string()
-        found = response.compact_array(
-            lambda: (response.int8(), response.int32(), response.tags())[:2]
-        )
+    def credential():
+        mechanism, rounds = response.int8(), response.int32()
         response.tags()
-        return name, error or dict(found)
+        return mechanism, rounds
+
+    def result():
+        name, error = response.compact_string(), response.int16()
+        response.compact_string()  # error message
+        credentials = response.compact_array(credential)
+        response.tags()
+        return name, error or dict(credentials)
 
     return dict(response.compact_array(result))

@@ -17,22 +17,28 @@ import urllib.request
 from tests.harness import timing
 from tests.harness.cluster import Cluster, ClusterError
 
-ADMIN_ABOVE = 30
+ADMIN_PORT_OFFSET = 30
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class DynamicCluster(Cluster):
     def __init__(self, n, binary, base_port, rosterctl, **more):
-        super().__init__(n, binary, base_port, admin_base=base_port + ADMIN_ABOVE, **more)
+        super().__init__(n, binary, base_port, admin_base=base_port + ADMIN_PORT_OFFSET, **more)
         self.base_port, self.rosterctl = base_port, str(rosterctl)
+
+    def _assign_ports(self, i, place):
+        port = self.base_port + place
+        self.ports[i] = port
+        self.peer_ports[i] = port + 50
+        self.admin_ports[i] = port + ADMIN_PORT_OFFSET
 
     def prepare(self, i, named, place=None, strict=True):
         """Writes the configuration of a new or old node. Its cluster.nodes has the ids `named`."""
         for j in {i, *named}:
-            if j not in self.ports or (j == i and place):
-                port = self.base_port + (place if j == i and place else j)
-                self.ports[j], self.peer_ports[j] = port, port + 50
-                self.admin_ports[j] = port + ADMIN_ABOVE
+            if j not in self.ports:
+                self._assign_ports(j, place=j)
+        if place:
+            self._assign_ports(i, place)
         self.ids = sorted({*self.ids, i})
         self.settings["cluster.nodes"] = ",".join(
             f"{j}@127.0.0.1:{self.peer_ports[j]}" for j in named
@@ -41,7 +47,7 @@ class DynamicCluster(Cluster):
         self._configure(i)
 
     def begin(self, *args, timeout_s=20 * timing.TIMEOUT_FACTOR):
-        """Starts `rosterctl cluster WORDS`, and returns the process."""
+        """Starts `rosterctl cluster ARGS`, and returns the process."""
         nodes = ",".join(f"127.0.0.1:{self.admin_ports[i]}" for i in self.alive())
         return subprocess.Popen(
             [
@@ -59,7 +65,8 @@ class DynamicCluster(Cluster):
         )
 
     def ctl(self, *args, status=0, **more):
-        """Runs it. Returns its stdout and stderr."""
+        """Runs `rosterctl cluster ARGS`, which must exit with [status]. Returns (stdout,
+        stderr)."""
         process = self.begin(*args, **more)
         out, problems = process.communicate()
         if process.returncode != status:
@@ -76,22 +83,22 @@ class DynamicCluster(Cluster):
 
     def wait_reachable(self, ids, timeout_s=20.0):
         """Waits until these nodes respond, and know a leader."""
-        self._wait(
-            lambda: all((self.view(i) or {}).get("leader") for i in ids),
-            timeout_s,
-            "a node knows no leader",
-        )
+
+        def knows_leader(i):
+            view = self.view(i)
+            return view and view.get("leader")
+
+        self._wait(lambda: all(map(knows_leader, ids)), timeout_s, "a node knows no leader")
 
     def wait_voters(self, ids, timeout_s=20.0):
         """Waits until each of these nodes knows a leader, and sees exactly them vote."""
 
         def agrees(view):
-            return (
-                view
-                and view["leader"]
-                and [(node["id"], node["is_up"], node["may_vote"]) for node in view["nodes"]]
-                == [(i, True, True) for i in sorted(ids)]
-            )
+            if not view or not view["leader"]:
+                return False
+            has_these_nodes = [node["id"] for node in view["nodes"]] == sorted(ids)
+            all_vote = all(node["is_up"] and node["may_vote"] for node in view["nodes"])
+            return has_these_nodes and all_vote
 
         self._wait(
             lambda: all(agrees(self.view(i)) for i in ids),

@@ -17,12 +17,15 @@ def parse(text):
     for family in text_string_to_metric_families(text):
         for sample in family.samples:
             labels = tuple(sample.labels.items())
-            assert labels not in series.setdefault(sample.name, {}), sample
-            series[sample.name][labels] = sample.value
+            values = series.setdefault(sample.name, {})
+            assert labels not in values, sample
+            values[labels] = sample.value
     return series
 
 
 class Metrics:
+    """One scrape of a node."""
+
     def __init__(self, cluster, node):
         url = f"http://127.0.0.1:{cluster.admin_ports[node]}/metrics"
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as response:
@@ -30,7 +33,8 @@ class Metrics:
         self.series = parse(self.text)
 
     def by(self, name, *labels, **having):
-        """The series that have these labels, summed by the values of [labels]."""
+        """Sums the series of a metric by [labels], as PromQL's `sum by` does. Only series with the
+        label values [having] count. Returns {the values of [labels], joined by spaces: sum}."""
         sums = {}
         for pairs, number in self.series.get(name, {}).items():
             if set(having.items()) <= set(pairs):
@@ -39,5 +43,6 @@ class Metrics:
         return sums
 
     def __call__(self, name, **having):
-        """Their sum, or None if there are none."""
+        """The sum of the metric's series that have these label values, or None if there are
+        none."""
         return self.by(name, **having).get("")

@@ -36,7 +36,8 @@ class Node(Cluster):
             **settings,
         }
         self.log_path = self.directory / "log"
-        self.raws = []
+        self.raws = []  # the connections from dial()
+        self.ends_badly = False  # a test sets this if it expects an exit status other than 0
 
     @property
     def process(self):
@@ -104,6 +105,7 @@ class Node(Cluster):
         return base.status(self, 1, 20)
 
     def metric(self, name):
+        """A number from the node's status line."""
         return int(self.status()[name])
 
     def end(self):
@@ -114,14 +116,16 @@ class Node(Cluster):
         return base.rss_kib(self.process.pid) << 10
 
     def cpu_seconds(self):
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2]
-        user, system = fields.split()[11:13]
+        stat = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text()
+        _, _, after_name = stat.rpartition(")")  # the program's name may contain spaces
+        user, system = after_name.split()[11:13]  # utime and stime of proc(5)
         return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
     def client(self, timeout_s=timing.RESPONSE_S, client_id="test"):
         return Client("127.0.0.1", self.port, timeout_s, client_id)
 
     def dial(self, timeout_s=timing.RESPONSE_S):
+        """Returns a Raw connection, which is closed at the end of the test."""
         self.raws.append(Raw(self.port, timeout_s))
         return self.raws[-1]
 
@@ -154,7 +158,10 @@ class Raw:
     def frame(self):
         """The content of the next frame, or b"" at the end of the connection."""
         head = self.get(4)
-        return self.get(struct.unpack(">i", head)[0]) if len(head) == 4 else b""
+        if len(head) < 4:
+            return b""
+        (size,) = struct.unpack(">i", head)
+        return self.get(size)
 
     def is_closed(self, within_s=SECONDS):
         """Whether the node ends the connection within this time without sending a byte."""
@@ -193,14 +200,15 @@ class NodeTest(unittest.TestCase):
         self.nodes = []
 
     def tearDown(self):
-        for raw in (raw for node in self.nodes for raw in node.raws):
-            raw.socket.close()
+        for node in self.nodes:
+            for raw in node.raws:
+                raw.socket.close()
         statuses = [node.end() for node in self.nodes]
         texts = [node.text() for node in self.nodes]
         if not self.nodes:
             shutil.rmtree(self.directory)
         for node, status, text in zip(self.nodes, statuses, texts):
-            if node.process is not None and not getattr(node, "ends_badly", False):
+            if node.process is not None and not node.ends_badly:
                 self.assertEqual(status, 0, text[-3000:])
             self.assertIsNone(CRASH_REPORT.search(text), text[-6000:])
 

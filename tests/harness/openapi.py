@@ -6,19 +6,22 @@ import re
 from tests.harness.json_schema import Schemas
 from tests.harness.programs import ROOT
 
-ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, ROUTE_\w+)?(?:, "([^"]*)")?', re.M)
+# A row of routes.def: MACRO(["METHOD", ]"PATH"[, ROUTE_NAME][, "QUERY,PARAMETERS"]
+ROUTE = re.compile(r'^[A-Z]+\((?:"([A-Z]+)", )?"([^"]+)"(?:, ROUTE_\w+)?(?:, "([^"]*)")?', re.M)
 
 
 def routes(table):
     """Reads routes.def. Returns {(method, path): parameters}."""
+    _header_comment, rows = (ROOT / table).read_text().split("*/", 1)
     found = {}
-    for kind, method, path, query in ROUTE.findall((ROOT / table).read_text().split("*/", 1)[1]):
-        found[method or "GET", path] = sorted(filter(None, query.split(",")))
-    assert len(found) > 10
+    for method, path, query in ROUTE.findall(rows):
+        found[method or "GET", path] = sorted(name for name in query.split(",") if name)
+    assert len(found) > 10, f"ROUTE no longer matches the rows of {table}"
     return found
 
 
 def operations(api):
+    """Yields (method, path, operation, the path's own parameters) from an OpenAPI document."""
     for path, item in api["paths"].items():
         for method, operation in item.items():
             if method != "parameters":
@@ -37,14 +40,17 @@ def body_for(method, path, topic="jobs"):
         return {"max_shards": 100}
     if path.endswith(("/pause", "/resume")):
         return {"topics": [topic]}
-    if path.endswith(("/remove-member", "drain")) or ("/pins/" in path and method == "PUT"):
+    sets_pin = "/pins/" in path and method == "PUT"
+    if sets_pin or path.endswith(("/remove-member", "drain")):
         return {"member": "nobody"}
     if path.endswith("/move"):
         return {"to": "kafka"}
     if path.endswith("/start"):
         return {"at": "latest"}
-    if path.startswith("/v1/users") and method in ("POST", "PUT"):
-        return {"password": "p", **({"user": topic} if method == "POST" else {})}
+    if path.startswith("/v1/users") and method == "POST":
+        return {"password": "p", "user": topic}
+    if path.startswith("/v1/users") and method == "PUT":
+        return {"password": "p"}
     if path.startswith("/v1/acls") and method == "POST":
         return {"user": topic, "role": "monitor"}
     if path.endswith("/owner-epoch") and method == "PUT":
@@ -100,7 +106,8 @@ class OpenApiChecks:
             )
             self.assertIn("summary", operation, path)
         self.assertEqual(described, routes(self.TABLE))
-        self.assertEqual(len({o["operationId"] for _, _, o, _ in operations(api)}), len(described))
+        ids = {operation["operationId"] for _, _, operation, _ in operations(api)}
+        self.assertEqual(len(ids), len(described), "an operationId is used twice")
 
     def test_every_reference_leads_somewhere_and_every_part_is_used(self):
         api = self.api
@@ -110,12 +117,14 @@ class OpenApiChecks:
             self.assertTrue(schemas.resolve({"$ref": reference}), reference)
         for kind, parts in api["components"].items():
             for name in parts:
-                is_scheme = kind == "securitySchemes"
-                self.assertIn(
-                    f'{{"{name}": []}}' if is_scheme else f"#/components/{kind}/{name}", text
-                )
+                if kind == "securitySchemes":  # these are used by name, without a $ref
+                    self.assertIn(json.dumps({name: []}), text)
+                else:
+                    self.assertIn(f"#/components/{kind}/{name}", text)
 
     def check(self, response, method, path):
+        """Checks that the document describes this response, adds it to self.seen, and returns it.
+        [path] is the route as the document spells it."""
         operation = self.api["paths"][path][method.lower()]
         self.assertIn(str(response.status), operation["responses"], (method, path, response))
         described = self.schemas.resolve(operation["responses"][str(response.status)])

@@ -74,12 +74,15 @@ ENTRY = re.compile(
 
 @dataclasses.dataclass
 class Step:
+    """A command of a page, with the output that the page shows for it."""
+
     command: str
     output: str | None = None  # as printed; None if it is not compared
     position: int = 0  # of the output in the page, in characters
 
     @property
     def status(self):
+        """The exit status that the page expects."""
         comment = re.search(r"# exits with status (\d+)$", self.command)
         return int(comment[1]) if comment else 0
 
@@ -187,16 +190,17 @@ class Shell(contextlib.AbstractContextManager):
         path = ROOT / page
         found = list(steps(path.read_text(), runs_sh))
         assert found, f"{page} has no commands"
-        growth = 0  # of the page, by blessing
+        growth = 0  # characters that BLESS=1 has added, which shift the later positions
         for step in found:
             is_query = step.output is not None and query.match(step.command)
             status, output = self._run_until_right(step, QUERY_TIMEOUT_S if is_query else 0)
-            if status != step.status or not (step.accepts(output) or IS_BLESSING):
+            is_output_wrong = not step.accepts(output)
+            if status != step.status or (is_output_wrong and not IS_BLESSING):
                 raise AssertionError(
                     f"{page} shows:\n$ {step.command}\n{step.output or ''}\n"
                     f"It exited with status {status}, and printed:\n{output}{self.log_tails()}"
                 )
-            if not step.accepts(output):
+            if is_output_wrong:
                 growth += replace_output(path, step.position + growth, step.output, output)
         for name, text in self.logs().items():
             assert not CRASH_REPORT.search(text), f"{name}:\n{text}"

@@ -31,6 +31,8 @@ def is_target(path):
 
 
 def rosterctl(*args, timeout=40, stdout=subprocess.PIPE, **environment):
+    """Runs rosterctl with these additional environment variables. Returns the CompletedProcess,
+    whatever its exit status."""
     return subprocess.run(
         [ROSTERCTL, *map(str, args)],
         stdout=stdout,

@@ -5,14 +5,21 @@ Each function writes its files to [folder] and returns the command of the master
 """
 
 import pathlib
+import re
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operations/load-balancers.md"
 
 
+def code_blocks(language):
+    """The texts of the page's fenced blocks in this language."""
+    return re.findall(f"```{language}\n(.*?)```", PAGE.read_text(), re.S)
+
+
 def documented(proxy, host, routes):
+    """The page's first configuration for [proxy], once for each route, with its addresses."""
     text = ""
     for port, nodes in routes.items():
-        block = PAGE.read_text().split(f"```{proxy}\n")[1].split("```")[0]
+        block = code_blocks(proxy)[0]
         block = block.replace("9095", str(port)).replace("0.0.0.0", host)
         for i, node in enumerate(nodes, 1):
             block = block.replace(f"node{i}:{port}", node)
@@ -41,7 +48,7 @@ def haproxy(folder, host, routes):
 def gateway_haproxy(folder, host, first_port, nodes, is_patient=False):
     """Balances the ports from [first_port] on among those of the GatewayCluster [nodes].
     If [is_patient], no stall of a busy machine ejects a node."""
-    text = PAGE.read_text().split("```haproxy\n")[2].split("```")[0]
+    text = code_blocks("haproxy")[1]  # the first one is for workers
     if is_patient:
         text = text.replace("inter 1s", "inter 10m")
     last_port = first_port + nodes.SLOTS - 1

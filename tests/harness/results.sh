@@ -21,8 +21,9 @@ recorded_step() {
     rm -f "$results/$1"
     step "$1"
     [ "$(<"$logs/$1.status")" -eq 0 ] || result=FAILED
-    [ "$(current_revision)" != "$revision" ] ||
+    if [ "$(current_revision)" = "$revision" ]; then
         printf '%-8s%7d  %s\n' $result $((SECONDS - began)) "$logs/$1.log" >"$results/$1"
+    fi
 }
 
 has_passed() { grep -qs '^ok ' "$results/$1"; }

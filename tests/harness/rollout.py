@@ -5,6 +5,7 @@ A pod is made from a Rollout, and reports its shards to Rollout.assigned(). It h
 step(), begin_drain(), is_drained() and stop()."""
 
 import collections
+import math
 
 from tests.harness import http_api, worker_api
 from tests.harness.timing import wait_until
@@ -14,10 +15,14 @@ STRATEGIES = {"default": (25, 25), "surge": (10, 0), "unavailable": (0, 10), "bl
 
 
 class Rollout:
+    """A Deployment of [replicas] pods of the class [kind], which share [shards] shards."""
+
     def __init__(self, cluster, kind, replicas, shards):
         self.cluster, self.kind, self.replicas, self.shards = cluster, kind, replicas, shards
-        self.owners, self.moves = dict.fromkeys(range(shards)), collections.Counter()
-        self.pods, self.draining = [], []
+        self.owners = dict.fromkeys(range(shards))  # partition: the pod that had it last
+        self.moves = collections.Counter()  # partition: how often its owner has changed
+        self.pods = []
+        self.draining = []  # these are also in self.pods
 
     def __enter__(self):
         return self
@@ -28,10 +33,12 @@ class Rollout:
 
     def assigned(self, pod, partitions):
         for partition in partitions:
-            self.moves[partition] += self.owners[partition] is not pod
+            has_moved = self.owners[partition] is not pod
+            self.moves[partition] += 1 if has_moved else 0  # run() also reports zeros
             self.owners[partition] = pod
 
     def admin(self, method, path="", body=None):
+        """Sends a request about the group to the leader's admin port. It must succeed."""
         port = self.cluster.admin_ports[self.cluster.wait_leader()]
         response = http_api.send(port, method, f"/v1/groups/g{path}", body)
         assert response.status < 300, response
@@ -67,43 +74,58 @@ class Rollout:
 
         wait_until(step, 30, lambda: f"the group does not settle: {self.admin('GET')}")
 
+    def _retire(self, pod, drains):
+        if drains:
+            self.draining.append(pod)
+            pod.begin_drain()
+        else:
+            self.stop(pod)
+
     def run(self, strategy, drains=True):
-        """Returns {moves: shards that moved so often}. [drains] also sets a rebalance delay."""
+        """Starts the pods, and replaces them all. Returns {n: how many shards moved n times}.
+        With [drains], old pods drain before they stop, and the group has a rebalance delay."""
+        # Kubernetes rounds maxSurge up, and maxUnavailable down.
         surge, unavailable = STRATEGIES[strategy]
-        most = self.replicas - self.replicas * surge // -100
-        fewest = self.replicas - self.replicas * unavailable // 100
-        self.pods += (self.kind(self) for _ in range(self.replicas))
+        max_pods = self.replicas + math.ceil(self.replicas * surge / 100)
+        min_pods = self.replicas - math.floor(self.replicas * unavailable / 100)
+
+        for _ in range(self.replicas):
+            self.pods.append(self.kind(self))
         self.settle(self.is_even)
         self.moves.clear()
         if drains:
             self.admin("PUT", "/settings", {"rebalance_delay_ms": 3_600_000})
-        old, new = list(self.pods), 0
-        while old or new < self.replicas:
-            while old and len(old) + new > fewest:
-                if drains:
-                    self.draining.append(old.pop(0))
-                    self.draining[-1].begin_drain()
-                else:
-                    self.stop(old.pop(0))
+
+        old_pods = list(self.pods)
+        new_count = 0
+        while old_pods or new_count < self.replicas:
+            while old_pods and len(old_pods) + new_count > min_pods:
+                oldest = old_pods.pop(0)
+                self._retire(oldest, drains)
             self.settle()
-            while new < self.replicas and len(old) + new < most:
+            while new_count < self.replicas and len(old_pods) + new_count < max_pods:
                 self.pods.append(self.kind(self))
-                new += 1
+                new_count += 1
             self.settle()
         self.settle(self.is_even)
         return dict(collections.Counter(self.moves.values()))
 
 
 class WorkerPod:
+    """A pod that is a member through the worker API."""
+
     def __init__(self, rollout):
-        self.rollout, self.member, self.response = rollout, worker_api.Member(rollout.cluster), {}
+        self.rollout = rollout
+        self.member = worker_api.Member(rollout.cluster)
+        self.response = {}  # to the last heartbeat
 
     def is_ready(self):
         return self.member.version > 0
 
     def step(self):
         self.response = self.member.send_heartbeat()
-        self.rollout.assigned(self, (int(name.split("/")[1]) for name in self.member.shards))
+        partitions = [int(name.removeprefix("jobs/")) for name in self.member.shards]
+        self.rollout.assigned(self, partitions)
 
     def begin_drain(self):
         self.member.about["draining"] = True

@@ -2,22 +2,30 @@
 
 import struct
 
+# A segment begins with the number of its format, and batches follow. A batch has a header, a header
+# for each entry, and then the entries.
+FORMAT_BYTES = 8
+BATCH_HEADER = struct.Struct("<8xQ")  # two checksums, which are skipped, and the number of entries
+ENTRY_HEADER = struct.Struct("<12xI")  # term and type, which are skipped, and the entry's length
+
 
 def raft_files(data):
+    """The files that libraft keeps in the data directory [data]."""
     return sorted((data / "raft" / "raft").iterdir())
 
 
 def open_segment(data):
     """The segment that is being written. Empty segments follow it."""
-    found = [
-        f
-        for f in raft_files(data)
-        if f.name.startswith("open-") and f.read_bytes()[8:].strip(b"\0")
-    ]
-    return found[0]
+    for path in raft_files(data):
+        if path.name.startswith("open-"):
+            has_batches = path.read_bytes()[FORMAT_BYTES:].strip(b"\0")
+            if has_batches:
+                return path
+    raise LookupError(f"{data} has no open segment with entries")
 
 
 def flip(path, at):
+    """Inverts one bit of the byte at the offset [at]."""
     with open(path, "r+b") as file:
         file.seek(at)
         byte = file.read(1)[0]
@@ -32,12 +40,14 @@ def flip_first_entry(path):
 
 
 def last_batch(content):
-    """Finds where the last batch of an open segment begins and ends. The file begins with its
-    format, and batches follow. Each has two checksums, a count, (term, type, length) for each
-    entry, and the entries."""
-    at, start = 8, None
-    while (count := struct.unpack_from("<Q", content, at + 8)[0]) > 0:
-        start, heads = at, at + 16
-        at = heads + 16 * count
-        at += sum(struct.unpack_from("<I", content, heads + 16 * n + 12)[0] for n in range(count))
-    return start, at
+    """Returns the offsets at which the last batch of an open segment begins and ends."""
+    start, end = None, FORMAT_BYTES
+    while True:
+        (count,) = BATCH_HEADER.unpack_from(content, end)
+        if count == 0:  # the unused rest of the file is zeros
+            return start, end
+        start = end
+        headers_at = start + BATCH_HEADER.size
+        entries_at = headers_at + count * ENTRY_HEADER.size
+        headers = ENTRY_HEADER.iter_unpack(content[headers_at:entries_at])
+        end = entries_at + sum(length for (length,) in headers)

@@ -7,12 +7,15 @@ import time
 from tests.harness import journal, timing
 from tests.harness.programs import ROSTERCTL
 
+# How long a shard should be without a worker at most. ALONE_S allows for a busy machine.
 LIMIT_S = 2 * timing.ELECTION_MS / 1000 + 1
 # No session ends here, so only a watchdog can free the shards of a killed copy in time.
 SESSION_MS = 600_000
 WORKERS_PORTS = 80  # they follow the other ports of the cluster
 ALONE_S = LIMIT_S * timing.TIMEOUT_FACTOR
 
+# Counts items until SIGTERM. $J is the journal's directory, and $NAME names the copy. The lock
+# shows if another process works on the shard. A test delays the exit with the file linger.$NAME.
 SCRIPT = """#!/bin/sh
 note() {
     read now _ </proc/uptime
@@ -36,11 +39,13 @@ def now():
 
 
 class Copies:
-    """Runs copies of the script under `rosterctl work`. The other base class starts the nodes."""
+    """A mixin for a ClusterTest that sets self.cluster. A copy is one `rosterctl work` that runs
+    SCRIPT."""
 
     def setUp(self):
         super().setUp()
-        self.copies, self.number = {}, 0
+        self.copies = {}  # name: process
+        self.number = 0  # of the copy that was started last
 
     def tearDown(self):
         for process in self.copies.values():
@@ -54,6 +59,8 @@ class Copies:
         return super().make(n, settings, workers_base=self.ports.base + WORKERS_PORTS)
 
     def prepare(self, shards):
+        """Creates the topic "jobs" unless [shards] is 0, and the directory self.place for the
+        script and the journal."""
         if shards:
             self.cluster.create_topic("jobs", shards)
         self.place = self.cluster.directory / "work"
@@ -63,6 +70,7 @@ class Copies:
         script.chmod(0o755)
 
     def start_copy(self, *options, work=("--group", "g", "--topic", "jobs"), program=ROSTERCTL):
+        """Starts a copy, and returns its name."""
         self.number += 1
         name = f"w{self.number}"
         with open(self.place / f"{name}.err", "wb") as err:
@@ -90,6 +98,7 @@ class Copies:
         return (self.place / f"{name}.err").read_text()
 
     def text(self):
+        """The complete lines of the journal."""
         path = self.place / "journal"
         text = path.read_text() if path.exists() else ""
         return text[: text.rfind("\n") + 1]
@@ -99,6 +108,8 @@ class Copies:
         runs, _ = journal.read(self.text())
         owned = {name: set() for name in self.copies}
         for shard, history in runs.items():
-            if now() - history[-1].last_sign < 1.0 and history[-1].worker in owned:
-                owned[history[-1].worker].add(shard)
+            run = history[-1]
+            is_active = now() - run.last_active < 1.0
+            if is_active and run.worker in owned:
+                owned[run.worker].add(shard)
         return owned

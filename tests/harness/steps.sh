@@ -11,8 +11,8 @@
 # Do not use `step` in a condition: bash would ignore `set -e` inside the function.
 logs=.build/logs/$(date +%Y%m%d-%H%M%S)-$$
 mkdir -p "$logs"
-declare -A running
-clear_line=''
+declare -A running # the process id of each function that runs in the background
+clear_line=''      # stays empty unless the output is a terminal
 [[ ! -t 1 || ${TERM:-dumb} = dumb ]] || clear_line=$'\r\e[K'
 
 # Shows the latest counter of Ninja or ctest on the terminal, until the step or the script ends.
@@ -31,6 +31,7 @@ show_progress() { # FUNCTION
 step() {
     local began=$SECONDS status progress='' result=ok
     step_name=$1
+    # Only a step in the foreground shows its progress.
     if [[ $clear_line && $BASHPID = "$$" ]]; then
         show_progress "$1" &
         progress=$!
@@ -45,6 +46,7 @@ step() {
     printf '%s%-7s%-22s%4d s\n' "$clear_line" $result "$1" $((SECONDS - began))
     if [ $status -ne 0 ]; then
         record_failure "$1"
+        # Indents the log, without Ninja's progress and the tests that passed.
         sed -E '/^\[[0-9]+\/[0-9]+\] |^ +Start +[0-9]+: | Passed +[0-9.]+ sec$/d; s/^/    /' "$logs/$1.log"
         echo "    Full output: $logs/$1.log"
     fi
@@ -57,12 +59,15 @@ stop_if_failed() { [ ! -e "$logs/failed" ] || exit 1; }
 begin() {
     set -m # gives the command a process group, which ends as a whole
     "$@" </dev/null &
-    running[${!#}]=$!
+    local name=${!#} # the last argument
+    running[$name]=$!
     set +m
 }
 
 await() {
-    [[ ! $clear_line || ! -e $logs/$1.log ]] || show_progress "$1"
+    if [[ $clear_line && -e $logs/$1.log ]]; then
+        show_progress "$1"
+    fi
     wait "${running[$1]}" || record_failure "$1"
     unset "running[$1]"
 }
@@ -86,7 +91,10 @@ finish() {
     local status=$? pid verdict=PASSED
     for pid in "${running[@]}"; do kill -- "-$pid" 2>/dev/null || true; done
     [ $status -eq 0 ] || verdict=ABORTED
-    [ ! -e "$logs/failed" ] || status=1 verdict="FAILED ($(paste -sd ' ' "$logs/failed"))"
+    if [ -e "$logs/failed" ]; then
+        status=1
+        verdict="FAILED ($(paste -sd ' ' "$logs/failed"))"
+    fi
     printf %s "$clear_line"
     summary "$verdict in $SECONDS s"
     exit $status

@@ -19,12 +19,14 @@ def kinds_of(listing):
     """Maps the name of each test in ctest's JSON listing to its label of KINDS, or to None."""
     kinds = {}
     for test in json.loads(listing)["tests"]:
-        labels = {p["name"]: p["value"] for p in test["properties"]}.get("LABELS", ())
+        properties = {entry["name"]: entry["value"] for entry in test["properties"]}
+        labels = properties.get("LABELS", ())
         kinds[test["name"]] = next((kind for kind in KINDS if kind in labels), None)
     return kinds
 
 
 def outcome(case):
+    """Returns "passed", "skipped" or "failed" for a JUnit testcase element."""
     if case.get("status") == "run":
         return "passed"
     # ctest also reports a test as skipped if its program is missing.
@@ -35,6 +37,7 @@ def outcome(case):
 
 
 def counted(words):
+    """Returns a text like "5 passed, 1 failed"."""
     return ", ".join(f"{n} {word}" for word, n in collections.Counter(words).most_common())
 
 

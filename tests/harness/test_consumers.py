@@ -1,5 +1,5 @@
 """consumers.py without a node. Its bytes equal those of another implementation
-(tests/compatibility/golden), a member obeys the responses of a coordinator that the test plays, and
+(tests/compatibility/golden), a member obeys the responses of a fake coordinator, and
 the checkers find each fault.
 """
 
@@ -8,13 +8,15 @@ import unittest
 
 from tests.harness import consumers
 from tests.harness.consumers import HeartbeatResponse, Member
-from tests.harness.wire import Reader
+from tests.harness.groups import int64
+from tests.harness.wire import Reader, compact_array, int32, tags
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "compatibility/golden"
 TOPIC, OTHER = b"t" * 16, b"u" * 16
 
 
 def golden(file, message, version, variant):
+    """The bytes of a message as another implementation has encoded it."""
     for line in (GOLDEN / f"{file}.hex").read_text().splitlines():
         if line.startswith(f"{message} {version} {variant} "):
             return bytes.fromhex(line.split(" ")[3])
@@ -72,8 +74,10 @@ class Bytes(unittest.TestCase):
         self.assertEqual(consumers.read_heartbeat(Reader(empty)).assigned, set())
         null = golden("consumer_group_heartbeat", "consumer_group_heartbeat_response", 1, "null")
         self.assertIsNone(consumers.read_heartbeat(Reader(null)).assigned)
-        own = null[:-1] + b"\x01\x64\x1e\x02" + TOPIC + b"\0\0\0\7" + b"\0" * 7 + b"\x09\0"
-        self.assertEqual(consumers.read_heartbeat(Reader(own)).owner_epochs, {(TOPIC, 7): 9})
+        # The other implementation lacks Roster's tag, so it replaces the empty section of tags.
+        owner_epochs = compact_array([TOPIC + int32(7) + int64(9) + tags()])
+        tagged = null.removesuffix(tags()) + tags([(100, owner_epochs)])
+        self.assertEqual(consumers.read_heartbeat(Reader(tagged)).owner_epochs, {(TOPIC, 7): 9})
 
     def test_described_groups(self):
         body = golden("consumer_group_describe", "consumer_group_describe_response", 1, "full")
@@ -90,11 +94,14 @@ class Bytes(unittest.TestCase):
         self.assertEqual(first["members"][0]["assigned"] & first["members"][0]["target"], set())
 
 
-class Played:
-    """A coordinator that gives prepared responses. [asked] collects the requests."""
+class FakeCoordinator:
+    """A coordinator that gives prepared responses. [requested] collects (epoch, fields)."""
 
     def __init__(self, *responses):
-        self.responses, self.requested, self.client, self.closed = list(responses), [], self, 0
+        self.responses = list(responses)
+        self.requested = []
+        self.client = self  # it is its own connection
+        self.closed = 0
 
     def find(self):
         self.client = self
@@ -124,8 +131,8 @@ def rejected(error):
 
 class Members(unittest.TestCase):
     def member(self, *responses, **kwargs):
-        self.played = Played(*responses)
-        return Member(None, "g", "m", connect=self.played, **kwargs)
+        self.coordinator = FakeCoordinator(*responses)
+        return Member(None, "g", "m", connect=self.coordinator, **kwargs)
 
     def test_full_then_what_changed(self):
         member = self.member(
@@ -134,7 +141,7 @@ class Members(unittest.TestCase):
         for _ in range(5):
             self.assertEqual(member.send_heartbeat(), 0)
         self.assertEqual(
-            self.played.requested,
+            self.coordinator.requested,
             [
                 (0, {"names": ["jobs"], "owned": set(), "rebalance_ms": 10_000}),
                 (2, {"owned": {(TOPIC, 0), (TOPIC, 1)}}),
@@ -167,10 +174,10 @@ class Members(unittest.TestCase):
             self.assertEqual(member.owned, {(TOPIC, 0)})
             member.send_heartbeat()
             self.assertEqual(
-                self.played.requested[2],
+                self.coordinator.requested[2],
                 (2, {"names": ["jobs"], "owned": {(TOPIC, 0)}, "rebalance_ms": 10_000}),
             )
-            self.assertEqual(self.played.closed, 1)
+            self.assertEqual(self.coordinator.closed, 1)
 
     def test_fenced(self):
         for error in consumers.LOST:
@@ -185,8 +192,8 @@ class Members(unittest.TestCase):
             self.assertEqual(member.send_heartbeat(), error)
             self.assertEqual((member.owned, member.epoch, lost), (set(), 0, [{(TOPIC, 0)}]))
             member.send_heartbeat()
-            self.assertEqual(self.played.requested[2][0], 0)
-            self.assertEqual(self.played.requested[2][1]["owned"], set())
+            epoch, fields = self.coordinator.requested[2]
+            self.assertEqual((epoch, fields["owned"]), (0, set()))
             self.assertEqual(member.owned, {(OTHER, 0)})
 
     def test_a_new_subscription_is_reported_once(self):
@@ -195,13 +202,15 @@ class Members(unittest.TestCase):
         member.subscribe(regex="a.*")
         member.send_heartbeat()
         member.send_heartbeat()
-        self.assertEqual(self.played.requested[1:], [(2, {"names": [], "regex": "a.*"}), (2, {})])
+        self.assertEqual(
+            self.coordinator.requested[1:], [(2, {"names": [], "regex": "a.*"}), (2, {})]
+        )
 
     def test_leave(self):
         member = self.member(ok(2, {(TOPIC, 0)}), ok(-2), instance="i")
         member.send_heartbeat()
         self.assertEqual(member.leave(consumers.LEAVE_FOR_A_WHILE), 0)
-        self.assertEqual(self.played.requested[1], (-2, {"instance": "i"}))
+        self.assertEqual(self.coordinator.requested[1], (-2, {"instance": "i"}))
         self.assertEqual((member.owned, member.epoch), (set(), 0))
 
 
@@ -209,7 +218,7 @@ class Checkers(unittest.TestCase):
     def members(self, **histories):
         found = []
         for name, history in histories.items():
-            member = Member(None, "g", name, connect=Played())
+            member = Member(None, "g", name, connect=FakeCoordinator())
             member.history = history
             found.append(member)
         return found
@@ -252,7 +261,7 @@ class Checkers(unittest.TestCase):
 
     def test_owner_epochs(self):
         what = {(TOPIC, 0)}
-        for first, second in ((7, 7), (7, 6)):  # the next holder's
+        for first, second in ((7, 7), (7, 6)):  # it does not rise with the next owner
             members = self.members(
                 a=[
                     (1, "numbers", {(TOPIC, 0): first}),
@@ -262,7 +271,7 @@ class Checkers(unittest.TestCase):
                 b=[(3, "numbers", {(TOPIC, 0): second}), (3, "assigned", what)],
             )
             self.assertRaises(AssertionError, consumers.evaluate, members)
-        for second in (6, 8):  # the same holding's
+        for second in (6, 8):  # it changes under one owner
             members = self.members(
                 a=[
                     (1, "numbers", {(TOPIC, 0): 7}),

@@ -1,5 +1,6 @@
 """What tests/run and .ci/full print, and their exit status, on a small CMake project."""
 
+import collections
 import os
 import pathlib
 import re
@@ -46,9 +47,13 @@ FAKED = (
     ".build/shipped/tests/simulation/core/sim_random",
 )
 
+FullRun = collections.namedtuple("FullRun", "status ran results")
+
 
 @pytest.fixture
 def run(tmp_path):
+    """Returns a function that runs a script in a small copy of the tree. That returns the exit
+    status and the lines of output, without durations."""
     for name in COPIED + FAKED:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
     for name in COPIED:
@@ -122,19 +127,24 @@ def test_a_selection_must_match(run):
 
 def test_the_full_run_resumes_on_the_same_code(run, tmp_path):
     def full(*arguments):
+        """Returns the exit status, the steps that ran, and their results in the final table."""
         status, lines = run(*arguments, "web", "churn", script=".ci/full")
-        rows = [line.split()[:2] for line in lines if line]
-        ran = [row[1] for row in rows if row[0] in ("ok", "FAILED") and row[1] in ("web", "churn")]
-        return status, ran, [row[1] for row in rows if row[0] in ("web", "churn", "site")]
+        ran, results = [], []
+        for line in lines:
+            if step := re.match(r"(?:ok|FAILED) +(web|churn)\b", line):
+                ran.append(step[1])
+            elif row := re.match(r"(?:web|churn|site) +(ok|FAILED|not run)", line):
+                results.append(row[1])
+        return FullRun(status, ran, results)
 
     with open(tmp_path / "tests/harness/builds.sh", "a") as builds:
         builds.write("pytest_slow() { [[ $2 != */web || -e .build/repaired ]]; }\n")
     (tmp_path / ".gitignore").write_text(".build\n")
     commit = "git -c user.name=test -c user.email=test@localhost commit -q --allow-empty -m test"
     subprocess.run(f"git init -q && {commit}", shell=True, cwd=tmp_path, check=True)
-    assert full() == (1, ["web", "churn"], ["FAILED", "ok", "not"])
+    assert full() == (1, ["web", "churn"], ["FAILED", "ok", "not run"])
     (tmp_path / ".build/repaired").touch()
-    assert full("--resume") == (0, ["web"], ["ok", "ok", "not"])
-    assert full()[1] == ["web", "churn"]
+    assert full("--resume") == (0, ["web"], ["ok", "ok", "not run"])
+    assert full().ran == ["web", "churn"]
     (tmp_path / "changed").touch()
-    assert full("--resume")[1] == ["web", "churn"]
+    assert full("--resume").ran == ["web", "churn"]

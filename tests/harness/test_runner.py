@@ -39,6 +39,7 @@ class Failing(ClusterTest):
 
 
 def output_of(name, directory):
+    """Runs one test of FAILING in a child pytest, which must fail. Returns its output."""
     (directory / "test_failing.py").write_text(FAILING)
     variables = {"PYTHONPATH": ROOT, "TMPDIR": directory, "ROSTERD": directory / "rosterd"}
     command = [

@@ -64,7 +64,7 @@ def compact_string(text):
 
 
 def compact_array(items):
-    """None: null."""
+    """[items] are encoded already. None gives a null array."""
     if items is None:
         return b"\0"
     items = list(items)
@@ -103,6 +103,9 @@ class Reader:
     def int64(self):
         return struct.unpack(">q", self.take(8))[0]
 
+    def float64(self):
+        return struct.unpack(">d", self.take(8))[0]
+
     def string(self):
         length = self.int16()
         return None if length < 0 else self.take(length).decode()
@@ -112,6 +115,7 @@ class Reader:
         return None if length < 0 else self.take(length)
 
     def array(self, element):
+        """Calls element() to read each element, and returns the results."""
         return [element() for _ in range(self.int32())]
 
     def uuid(self):
@@ -137,17 +141,23 @@ class Reader:
     def tags(self):
         """Returns {number: a Reader of the field}. The header of a flexible response ends with such
         a section."""
-        return {self.uvarint(): Reader(self.take(self.uvarint())) for _ in range(self.uvarint())}
+        fields = {}
+        for _ in range(self.uvarint()):
+            number = self.uvarint()
+            size = self.uvarint()
+            fields[number] = Reader(self.take(size))
+        return fields
 
 
 class Connection:
     """One connection to a node; a context manager."""
 
     def __init__(self, host, port, timeout_s=timing.RESPONSE_S, client_id="test", source=None):
-        self.socket = socket.create_connection((host, port), timeout_s, source and (source, 0))
+        source_address = (source, 0) if source else None
+        self.socket = socket.create_connection((host, port), timeout_s, source_address)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.client_id, self.correlation_id = client_id, 0
-        self.awaited = collections.deque()
+        self.awaited = collections.deque()  # the correlation ids of outstanding requests
 
     def __enter__(self):
         return self
@@ -164,6 +174,11 @@ class Connection:
             data += part
         return bytes(data)
 
+    def read_frame(self):
+        """Returns the content of the next frame."""
+        (size,) = struct.unpack(">i", self._read(4))
+        return self._read(size)
+
     def frame(self, api_key, version, body, is_flexible=False):
         """The bytes of one request (header v1 or v2). From now on its response is expected."""
         self.correlation_id += 1
@@ -179,7 +194,7 @@ class Connection:
     def receive(self, is_flexible=False):
         """Returns a Reader of the next response's body (after header v0 or v1). Responses come in
         the order of the requests."""
-        response = self.body(self._read(struct.unpack(">i", self._read(4))[0]))
+        response = self.body(self.read_frame())
         if is_flexible:
             response.tags()
         return response
@@ -187,7 +202,8 @@ class Connection:
     def body(self, content):
         """Returns a Reader of a response's body."""
         response = Reader(content)
-        if response.int32() != self.awaited.popleft():
+        expected_id = self.awaited.popleft()
+        if response.int32() != expected_id:
             raise WireError("response to another request")
         return response
 
@@ -197,13 +213,14 @@ class Connection:
         return self.receive()
 
     def find_coordinator_begin(self, group):
-        self.send(FIND_COORDINATOR, 1, string(group) + b"\0")
+        key_type = b"\0"  # a group, and not a transaction
+        self.send(FIND_COORDINATOR, 1, string(group) + key_type)
 
     def find_coordinator_end(self):
         """The coordinator of a group as this node names it: (error, node id, host, port)."""
         response = self.receive()
-        response.int32()
-        error, _ = response.int16(), response.string()
+        response.int32()  # throttle time
+        error, _message = response.int16(), response.string()
         return error, response.int32(), response.string(), response.int32()
 
     def find_coordinator(self, group):
@@ -217,46 +234,51 @@ class Connection:
         response = self.call(METADATA, 1, names)
 
         def broker():
-            entry = response.int32(), response.string(), response.int32()
-            response.string()
-            return entry
+            node, host, port = response.int32(), response.string(), response.int32()
+            response.string()  # rack
+            return node, (host, port)
 
         def partition():
-            _, index, leader = response.int16(), response.int32(), response.int32()
-            response.array(response.int32)
-            response.array(response.int32)
+            _error, index, leader = response.int16(), response.int32(), response.int32()
+            response.array(response.int32)  # replicas
+            response.array(response.int32)  # in-sync replicas
             return index, leader
 
         def topic():
-            error, name, _ = response.int16(), response.string(), response.int8()
+            error, name, _is_internal = response.int16(), response.string(), response.int8()
             return name, (error, dict(response.array(partition)))
 
-        brokers = {node: (host, port) for node, host, port in response.array(broker)}
+        brokers = dict(response.array(broker))
         controller = response.int32()
         return {"brokers": brokers, "controller": controller, "topics": dict(response.array(topic))}
 
     def create_topic_begin(self, name, partitions, timeout_ms=10_000):
-        topic = string(name) + int32(partitions) + int16(-1) + array([]) + array([])
-        self.send(CREATE_TOPICS, 4, array([topic]) + int32(timeout_ms) + b"\0")
+        default_replication = int16(-1)
+        assignments = configs = array([])
+        validate_only = b"\0"
+        topic = string(name) + int32(partitions) + default_replication + assignments + configs
+        self.send(CREATE_TOPICS, 4, array([topic]) + int32(timeout_ms) + validate_only)
 
     def create_topic_end(self):
         """Returns Kafka's error code: 0 if the topic was created, 36 if it exists already."""
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
         results = response.array(lambda: (response.string(), response.int16(), response.string()))
-        return results[0][1]
+        _name, error, _message = results[0]
+        return error
 
     def create_topic(self, *args, **kwargs):
         self.create_topic_begin(*args, **kwargs)
         return self.create_topic_end()
 
     def describe_group_begin(self, group):
-        self.send(DESCRIBE_GROUPS, 4, array([string(group)]) + b"\0")
+        include_operations = b"\0"
+        self.send(DESCRIBE_GROUPS, 4, array([string(group)]) + include_operations)
 
     def describe_group_end(self):
         """Returns (error, state, protocol, members), with one dict per member."""
         response = self.receive()
-        response.int32()
+        response.int32()  # throttle time
 
         def member():
             return {
@@ -268,9 +290,9 @@ class Connection:
                 "assignment": response.bytes(),
             }
 
-        response.int32()
-        error, _, state = response.int16(), response.string(), response.string()
-        _, protocol = response.string(), response.string()
+        response.int32()  # the number of groups, which is 1
+        error, _group, state = response.int16(), response.string(), response.string()
+        _protocol_type, protocol = response.string(), response.string()
         return error, state, protocol, response.array(member)
 
     def describe_group(self, group):

@@ -32,20 +32,23 @@ FILTER = [
 ]
 
 
-def main(command):
-    code = ctypes.create_string_buffer(
-        b"".join(
-            struct.pack("HBBI", operation, 0, skip, operand) for operation, operand, skip in FILTER
-        )
-    )
-    program = struct.pack("HP", len(FILTER), ctypes.addressof(code))
-    prctl = ctypes.CDLL(None, use_errno=True).prctl
-    if prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) or prctl(
-        PR_SET_SECCOMP, SECCOMP_MODE_FILTER, program
-    ):
+def prctl(*arguments):
+    if ctypes.CDLL(None, use_errno=True).prctl(*arguments) != 0:
         sys.exit(f"cannot install a seccomp filter: {os.strerror(ctypes.get_errno())}")
+
+
+def main(command):
+    if not command:
+        sys.exit(__doc__)
+    instructions = b""
+    for operation, operand, skip in FILTER:
+        instructions += struct.pack("HBBI", operation, 0, skip, operand)  # struct sock_filter
+    code = ctypes.create_string_buffer(instructions)
+    program = struct.pack("HP", len(FILTER), ctypes.addressof(code))  # struct sock_fprog
+    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)  # lets an ordinary user install a filter
+    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, program)
     os.execvp(command[0], command)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:] or sys.exit(__doc__))
+    main(sys.argv[1:])

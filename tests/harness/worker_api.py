@@ -21,7 +21,7 @@ from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
 from tests.harness.timing import wait_until
 
-WORKERS_PORTS = 80
+WORKERS_PORTS = 80  # how far these are from the ports for Kafka clients
 SESSION_MS = 600_000  # no stall ends it, and an idle heartbeat is held for 25 s
 # No stall makes a single node doubt that it leads.
 ALONE = {"raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_000}
@@ -72,16 +72,20 @@ class Member:
         self.cluster, self.group, self.secret = cluster, group, str(uuid.uuid4())
         self.id = hashlib.sha256(self.secret.encode()).hexdigest()[:32]
         self.path = f"/v1/groups/{http_api.quote(group)}/members/{self.secret}"
-        self.about = {"topics": ["jobs"], "session_ms": SESSION_MS, **about}
-        self.version, self.shards, self.release = 0, {}, {}
+        self.about = {"topics": ["jobs"], "session_ms": SESSION_MS, **about}  # in every heartbeat
+        self.version = 0  # of the assignment
+        self.shards = {}  # {"TOPIC/NAME": the shard as a response has described it}
+        self.release = {}  # what the last response asked it to release
 
     def body(self, **more):
         return {**self.about, "version": self.version, "released": self.release, **more}
 
     def send(self, **more):
+        """Sends a heartbeat with [more] fields. Returns the Response without acting on it."""
         return call(self.cluster, "PUT", self.path, self.body(**{"wait_ms": 0, **more}))
 
     def send_heartbeat(self, **more):
+        """Sends a heartbeat that must succeed, applies its response, and returns that as a dict."""
         response = self.send(**more)
         assert response.status == 200, response
         return self.take(response.json)
@@ -89,22 +93,25 @@ class Member:
     def report_failures(self):
         """Reports that each of its shards has failed often enough to move."""
         failures = {
-            shard: {"owner_epoch": at["owner_epoch"], "count": 3, "error": "broken"}
-            for shard, at in self.shards.items()
+            name: {"owner_epoch": shard["owner_epoch"], "count": 3, "error": "broken"}
+            for name, shard in self.shards.items()
         }
         return self.send_heartbeat(failures=failures)
 
     def hold(self, node=1, **more):
+        """Sends a heartbeat that the node may hold as a long poll."""
         return Held(self.cluster.workers_ports[node], "PUT", self.path, self.body(**more))
 
     def take(self, response):
-        self.version, self.release = response["version"], response.get("release", {})
-        kept = self.shards if "since" in response or "shards" not in response else {}
-        self.shards = {
-            name: at
-            for name, at in {**kept, **response.get("shards", {})}.items()
-            if name not in self.release
-        }
+        """Applies the JSON of a heartbeat's response, and returns it."""
+        self.version = response["version"]
+        self.release = response.get("release", {})
+        is_whole_assignment = "shards" in response and "since" not in response
+        if is_whole_assignment:
+            shards = response["shards"]
+        else:
+            shards = self.shards | response.get("shards", {})
+        self.shards = {name: shard for name, shard in shards.items() if name not in self.release}
         return response
 
     def leave(self):
@@ -114,14 +121,15 @@ class Member:
 
 class Case(http_api.AdminTest):
     def make(self, n, settings=None, **options):
-        at = self.ports.base + 10 * len(self.clusters) + WORKERS_PORTS
-        return super().make(n, settings, workers_base=at, **options)
+        workers_base = self.ports.base + 10 * len(self.clusters) + WORKERS_PORTS
+        return super().make(n, settings, workers_base=workers_base, **options)
 
     def begin(self, n=1, settings=None, shards=4):
-        self.cluster = self.start(
-            n,
-            {"group.max.rebalances.per.minute": 0, **(ALONE if n == 1 else {}), **(settings or {})},
-        )
+        """Starts self.cluster with the topic "jobs". self.port is node 1's port for workers."""
+        defaults = {"group.max.rebalances.per.minute": 0}
+        if n == 1:
+            defaults |= ALONE
+        self.cluster = self.start(n, defaults | (settings or {}))
         self.cluster.create_topic("jobs", shards)
         self.port = self.cluster.workers_ports[1]
         return self.cluster
@@ -135,9 +143,9 @@ class Case(http_api.AdminTest):
                 member.send_heartbeat()
                 held = [name for one in members for name in [*one.shards, *one.release]]
                 self.assertEqual(len(held), len(set(held)))
-            return sorted(len(member.shards) for member in members) == sorted(counts) and len(
-                held
-            ) == sum(counts)
+            sizes = [len(member.shards) for member in members]
+            is_releasing = any(member.release for member in members)
+            return sorted(sizes) == sorted(counts) and not is_releasing
 
         self.wait(is_settled, 10, f"the assignments do not become {counts}")
 
@@ -149,17 +157,20 @@ class Case(http_api.AdminTest):
         )
 
     def wake_and_count(self, backlog, others):
-        """Lets the stopped node go on. Returns how many of [backlog] it handles before the last one
-        of [others]. No stall changes that, since epoll tells sockets as they became ready."""
+        """Continues the stopped node. Returns how many Held requests of [backlog] it handles before
+        the last one of [others]. No stall changes that, since epoll reports sockets in the order in
+        which they became ready."""
         missing, count = {held.sock.fileno() for held in others}, 0
         with select.epoll() as poll:
             for held in backlog + others:
                 poll.register(held.sock, select.EPOLLIN | select.EPOLLONESHOT)
             self.cluster.kill(1, signal.SIGCONT)
             while missing:
-                ((fd, _),) = poll.poll(timing.RESPONSE_S, 1)
-                count += fd not in missing
-                missing.discard(fd)
+                [(fd, _)] = poll.poll(timing.RESPONSE_S, maxevents=1)
+                if fd in missing:
+                    missing.remove(fd)
+                else:
+                    count += 1
         return count
 
     def assert_rejected(self, response, status, phrase):
@@ -178,6 +189,9 @@ class Throwaway(subprocess.Popen):
             **options,
         )
         self.info = json.loads(self.stdout.readline())
-        self.workers_ports, self.admin_ports = (
-            {1: int(self.info[name].rpartition(":")[2])} for name in ("workers", "admin")
-        )
+        self.workers_ports = {1: self._port("workers")}
+        self.admin_ports = {1: self._port("admin")}
+
+    def _port(self, listener):
+        _, _, port = self.info[listener].rpartition(":")
+        return int(port)

@@ -32,10 +32,13 @@ enum { WORK_PER_STALL = 4 };
 
 static uint32_t loop_ms, disk_ms, test_ms;
 
-static uint32_t draw(uint32_t below)
+static uint32_t random_below(uint32_t limit)
 {
     uint32_t value = 0;
-    return getrandom(&value, sizeof value, 0) < 0 ? 0 : value % below;
+    if (getrandom(&value, sizeof value, 0) < 0) {
+        return 0;
+    }
+    return value % limit;
 }
 
 static uint32_t setting(const char *name)
@@ -47,8 +50,8 @@ static uint32_t setting(const char *name)
 __attribute__((constructor)) static void choose(void)
 {
     if (strcmp(program_invocation_short_name, "rosterd") == 0) {
-        loop_ms = draw(2) == 0 ? 0 : setting("STALL_LOOP_MS");
-        disk_ms = draw(4) == 0 ? 0 : setting("STALL_DISK_MS");
+        loop_ms = random_below(2) == 0 ? 0 : setting("STALL_LOOP_MS");
+        disk_ms = random_below(4) == 0 ? 0 : setting("STALL_DISK_MS");
     } else if (strncmp(program_invocation_short_name, "python", 6) == 0) {
         test_ms = setting("STALL_TEST_MS");
     }
@@ -64,9 +67,9 @@ static int64_t now_ms(void)
 static void stall(uint32_t longest_ms)
 {
     static _Thread_local int64_t next_ms;
-    if (longest_ms > 0 && now_ms() >= next_ms && draw(2) == 0) {
-        usleep(draw(longest_ms * 1000));
-        next_ms = now_ms() + draw(longest_ms * WORK_PER_STALL);
+    if (longest_ms > 0 && now_ms() >= next_ms && random_below(2) == 0) {
+        usleep(random_below(longest_ms * 1000));
+        next_ms = now_ms() + random_below(longest_ms * WORK_PER_STALL);
     }
 }
 

@@ -68,7 +68,7 @@ class EndToEnd(Copies, http_api.AdminTest):
         runs, _ = journal.read(self.text())
         self.assertGreaterEqual(runs[parent][-1].done, end)
         for child in (SHARDS, SHARDS + 1):
-            self.assertGreaterEqual(runs[child][0].first.begin, runs[parent][-1].last_sign)
+            self.assertGreaterEqual(runs[child][0].first.begin, runs[parent][-1].last_active)
 
     def test_cron_list_outlasts_the_workers_and_the_leader(self):
         def cron_list(*options):

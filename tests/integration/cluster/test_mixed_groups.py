@@ -41,11 +41,11 @@ class ClassicWorker(groups.Worker):
             self._note(what, self.held)
         self.held = set()
 
-    def _enter(self):
+    def _join_and_sync(self):
         if self.held:
             time.sleep(SLOW_S)
         self.give_up()
-        error = super()._enter()
+        error = super()._join_and_sync()
         if error == 0:
             self.held = {(self.ids[topic], number) for topic, number in self.member.owned}
             self._note("assigned", self.held)
