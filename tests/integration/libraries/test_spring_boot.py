@@ -22,7 +22,7 @@ from roster.testing import Throwaway
 from tests.harness import metrics
 from tests.harness.machine import free_ports
 from tests.harness.programs import ROOT, ROSTERD, need
-from tests.harness.timing import IS_FULL
+from tests.harness.timing import IS_FULL, wait_until
 from tests.integration.libraries import services
 from tests.integration.libraries.projects import Java
 from tests.integration.libraries.test_deploys import NAMES, Deployment, Service
