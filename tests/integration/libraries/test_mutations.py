@@ -60,7 +60,7 @@ BUGS = [
         "release",
         "made a step after",
         COUNTER,
-        'for _ in range(20 if mode == "slow" else 0):\n        step(shard)',
+        "for _ in range(20):\n        step(shard)",
         "import threading; t = threading.Timer(1, step, [shard]); t.daemon = False; t.start()",
     ),
     ("handover", "release", "works on 2", HEARTBEAT, "shard_id not in held", "False"),

@@ -1,4 +1,11 @@
-"""The program that the conformance suite tests."""
+"""The program that the conformance suite tests: a worker that counts on each of its shards.
+
+    counter.py NODES GROUP TOPIC SESSION_MS MODE
+
+MODE selects a work function and the worker's options. "The conformance suite" in
+docs/reference/workers.md specifies each mode, and the shard names that are special in it.
+The suite and this program signal to each other through files in the directory $SCENARIO.
+"""
 
 import logging
 import os
@@ -10,170 +17,240 @@ from pathlib import Path
 import roster
 from roster import probes
 
-nodes, group, topic, session_ms, mode = sys.argv[1:]
+PAUSE_S = 0.01  # between two steps, and between two looks at a file
+UNTIL_STOPPED_S = 3600  # shard.sleep() returns early when the work must stop
+
+
+def scenario_file(name):
+    return Path(os.environ["SCENARIO"], name)
+
+
+def wait_for_file(name):
+    """Blocks without calling the library, and returns the path. The suite has the timeouts."""
+    path = scenario_file(name)
+    while not path.exists():
+        time.sleep(PAUSE_S)
+    return path
 
 
 def print_step(shard):
+    # The newline is part of the same write, so that the lines of different threads do not mix.
     print(f"{shard.id} {shard.owner_epoch} {shard.offset + 1}\n", end="", flush=True)
 
 
 def step(shard):
+    """One unit of work. The suite compares the printed offsets with the saved ones."""
     print_step(shard)
     shard.save(shard.offset + 1)
-    time.sleep(0.01)
+    time.sleep(PAUSE_S)
 
 
-def await_resume():
-    while not Path(os.environ["SCENARIO"], "resume").exists():
-        time.sleep(0.01)
+# The work functions
 
 
-def hang(shard):
-    """Each shard falls silent in another way. Only some of these are stalls."""
-    if shard.name == "erin":
-        step(worker.shard(shard.id, shard.owner_epoch))
-    elif shard.name != "carol" and shard.offset == 0:
+def count(shard):
+    """What a well-behaved application does."""
+    while shard.is_mine():
         step(shard)
-        if shard.name == "dave":
+
+
+def stop_slowly(shard):
+    """The library must not release the shard during the additional steps."""
+    count(shard)
+    for _ in range(20):
+        step(shard)
+
+
+def never_stop(shard):
+    """Only the watchdog can end this."""
+    while True:
+        step(shard)
+
+
+def fail_twice(shard):
+    """The first two calls fail, the third returns early, and the fourth keeps counting."""
+    while shard.is_mine():
+        step(shard)
+        if shard.offset < 3:
             raise RuntimeError("this step fails")
-        if shard.name == "bob":
-            shard.sleep(3600)
-        shard.report_lag(7)
-    await_resume()
-
-
-def serve_probes():
-    probe = Path(os.environ["SCENARIO"], "probe")
-    while True:
-        if probe.exists():
-            probe.rename(probe.with_name("ready" if worker.status().ready else "unready"))
-        time.sleep(0.01)
-
-
-def serve_scrapes():
-    scrape = Path(os.environ["SCENARIO"], "scrape")
-    app = probes.make_wsgi_app(worker)
-    while True:
-        if scrape.exists():
-            scrape.write_bytes(b"".join(app({"PATH_INFO": "/metrics"}, lambda *_: None)))
-            scrape.rename(scrape.with_name("metrics"))
-        time.sleep(0.01)
+        if shard.offset == 3:
+            return
 
 
 def fail_on_request(shard):
+    """Saves once, and idles until the suite asks for a failure."""
     if shard.name == "carol":
-        shard.save(shard.offset)
+        shard.save(shard.offset)  # the same offset, which must not count as progress
     else:
         step(shard)
-    request = Path(os.environ["SCENARIO"], f"{shard.name}.fail")
-    while shard.sleep(0.01):
+    request = scenario_file(f"{shard.name}.fail")
+    while shard.sleep(PAUSE_S):
         if request.exists():
             request.unlink()
             raise RuntimeError("this work fails")
 
 
-def read_stream(shard):
-    if shard.cursor:
-        start = f"cursor {shard.cursor}"
-    elif shard.start_time is not None:
-        start = f"time {round(shard.start_time * 1000)}"
-    else:
-        start = "oldest"
-    epoch = shard.owner_epoch
-    Path(os.environ["SCENARIO"], f"{shard.name}.{epoch}.start").write_text(start)
-    shard.report_time_lag(0 if shard.name == "bob" else 68)
+def hang(shard):
+    """Each shard stops making steps in another way. Only some of these are stalls."""
+    is_first_call = shard.offset == 0
+    if shard.name == "erin":
+        # The handler of a routed call gets its shard like this.
+        step(worker.shard(shard.id, shard.owner_epoch))
+    elif shard.name == "carol":
+        pass  # hangs before it has ever called the library
+    elif is_first_call:
+        step(shard)
+        if shard.name == "dave":
+            raise RuntimeError("this step fails")  # and hangs in the next call
+        if shard.name == "bob":
+            shard.sleep(UNTIL_STOPPED_S)  # idle work is not stalled
+        shard.report_lag(7)
+    wait_for_file("resume")
+    count(shard)
+
+
+def end_as_named(shard):
+    """The suite creates shards with these names, to see how each outcome affects readiness."""
+    if shard.name == "alice":
+        count(shard)
+        return
+    shard.save(shard.offset)
+    if shard.name in ("idle", "aborted"):
+        shard.sleep(UNTIL_STOPPED_S)
+    if shard.name in ("broken", "aborted"):
+        raise RuntimeError("this work fails")
+
+
+def finish_shard_zero(shard):
     while shard.is_mine():
-        print_step(shard)
-        shard.save_cursor(f"{shard.offset + 1:056}")
-        if Path(os.environ["SCENARIO"], f"{shard.name}.end").exists():
+        step(shard)
+        if shard.name == "0":
             shard.finish()
-            return
-        time.sleep(0.01)
 
 
 def finish_after_stop(shard):
-    while shard.is_mine():
-        step(shard)
-    Path(os.environ["SCENARIO"], f"{shard.name}.stopped").touch()
-    await_resume()
+    """Mistakes the request to stop for the shard's end. The library must ignore this finish()."""
+    count(shard)
+    scenario_file(f"{shard.name}.stopped").touch()
+    wait_for_file("resume")
     step(shard)
     shard.finish()
 
 
 def finish_before_stop(shard):
+    """Finishes in time, but returns only when the suite says so."""
     step(shard)
     shard.finish()
-    Path(os.environ["SCENARIO"], f"{shard.name}.stopped").touch()
-    await_resume()
+    scenario_file(f"{shard.name}.stopped").touch()
+    wait_for_file("resume")
+
+
+def describe_start(shard):
+    """Where the reader of a stream would begin."""
+    if shard.cursor:
+        return f"cursor {shard.cursor}"
+    if shard.start_time is not None:
+        return f"time {round(shard.start_time * 1000)}"
+    return "oldest"
+
+
+def read_stream(shard):
+    """Saves cursors instead of offsets, until the suite ends the shard."""
+    epoch = shard.owner_epoch
+    scenario_file(f"{shard.name}.{epoch}.start").write_text(describe_start(shard))
+    shard.report_time_lag(0 if shard.name == "bob" else 68)
+    while shard.is_mine():
+        print_step(shard)
+        shard.save_cursor(f"{shard.offset + 1:056}")  # as long as a sequence number of Kinesis
+        if scenario_file(f"{shard.name}.end").exists():
+            shard.finish()
+            return
+        time.sleep(PAUSE_S)
+
+
+# All other modes use count().
+WORK_BY_MODE = {
+    "slow": stop_slowly,
+    "stubborn": never_stop,
+    "failing": fail_twice,
+    "flaky": fail_on_request,
+    "hanging": hang,
+    "probed": end_as_named,
+    "finish": finish_shard_zero,
+    "careless": finish_after_stop,
+    "early": finish_before_stop,
+    "stream": read_stream,
+    "listing": read_stream,
+}
+
+
+# The worker's other callbacks
 
 
 def list_stream():
-    for line in Path(os.environ["SCENARIO"], "listing").read_text().splitlines():
+    """Each line of the file has a shard's name, followed by those of its parents."""
+    for line in scenario_file("listing").read_text().splitlines():
         name, *parents = line.split()
         yield roster.StreamShard(name, parents)
 
 
-def work(shard):
-    if mode in ("stream", "listing"):
-        read_stream(shard)
-        return
-    if mode == "flaky":
-        fail_on_request(shard)
-        return
-    if mode == "careless":
-        finish_after_stop(shard)
-        return
-    if mode == "early":
-        finish_before_stop(shard)
-        return
-    if mode == "probed" and shard.name != "alice":
-        shard.save(shard.offset)
-        if shard.name in ("idle", "aborted"):
-            shard.sleep(3600)
-        if shard.name in ("broken", "aborted"):
-            raise RuntimeError("this work fails")
-        return
-    if mode == "hanging":
-        hang(shard)
-    while shard.is_mine() or mode == "stubborn":
-        step(shard)
-        if mode == "failing" and shard.offset < 3:
-            raise RuntimeError("this step fails")
-        if mode == "failing" and shard.offset == 3:
-            return
-        if mode == "finish" and shard.name == "0":
-            shard.finish()
-    for _ in range(20 if mode == "slow" else 0):
-        step(shard)
-
-
 def prepare(shard):
-    marker = Path(os.environ["SCENARIO"], f"{shard.name}.preparing")
+    """A warm-up that lasts until the suite deletes its file."""
+    marker = scenario_file(f"{shard.name}.preparing")
     marker.write_text(f"{shard.offset} {shard.owner_address}")
     while marker.exists():
-        time.sleep(0.01)
+        time.sleep(PAUSE_S)
     if shard.name == "erin":
         raise RuntimeError("this warm-up fails")
 
 
 def discard(shard):
-    Path(os.environ["SCENARIO"], f"{shard.name}.discarded").touch()
+    scenario_file(f"{shard.name}.discarded").touch()
 
 
-options = {
-    "drain": {"drain_timeout": 300},
-    "deadline": {"drain_timeout": 0.5},
-    "listing": {"sync_shards": {topic: list_stream}, "sync_interval": 0.1},
-    "pinned": {"capacity": 0},
-    "prepare": {"prepare": prepare, "discard": discard, "prepare_timeout": 300},
-}.get(mode, {})
-logging.basicConfig(level=logging.INFO)
-client = roster.Client(nodes)
-worker = roster.Worker(
-    client, group, [topic], work, session_timeout=int(session_ms) / 1000, **options
-)
-if mode == "probed":
-    threading.Thread(target=serve_probes, daemon=True).start()
-if mode == "flaky":
-    threading.Thread(target=serve_scrapes, daemon=True).start()
-worker.run()
+# The suite asks about the worker by creating a file. Renaming it makes the whole response appear.
+
+
+def serve_probes():
+    while True:
+        request = wait_for_file("probe")
+        response = "ready" if worker.status().ready else "unready"
+        request.rename(scenario_file(response))
+
+
+def serve_scrapes():
+    def ignore_headers(_status, _headers):
+        pass
+
+    app = probes.make_wsgi_app(worker)
+    while True:
+        request = wait_for_file("scrape")
+        chunks = app({"PATH_INFO": "/metrics"}, ignore_headers)
+        request.write_bytes(b"".join(chunks))
+        request.rename(scenario_file("metrics"))
+
+
+def make_worker(nodes, group, topic, session_ms, mode):
+    options_by_mode = {
+        "drain": {"drain_timeout": 300},
+        "deadline": {"drain_timeout": 0.5},
+        "listing": {"sync_shards": {topic: list_stream}, "sync_interval": 0.1},
+        "pinned": {"capacity": 0},
+        "prepare": {"prepare": prepare, "discard": discard, "prepare_timeout": 300},
+    }
+    options = options_by_mode.get(mode, {})
+    work = WORK_BY_MODE.get(mode, count)
+    client = roster.Client(nodes)
+    return roster.Worker(client, group, [topic], work, session_timeout=session_ms / 1000, **options)
+
+
+if __name__ == "__main__":
+    logging.basicConfig(level=logging.INFO)
+    nodes, group, topic, session_ms, mode = sys.argv[1:]
+    # A global, which hang() and the two threads use.
+    worker = make_worker(nodes, group, topic, int(session_ms), mode)
+    if mode == "probed":
+        threading.Thread(target=serve_probes, daemon=True).start()
+    if mode == "flaky":
+        threading.Thread(target=serve_scrapes, daemon=True).start()
+    worker.run()

@@ -11,61 +11,114 @@
 #include "server/core/state/state.h"
 #include "tests/unit/server/core/harness.h"
 
-static int responses;
-static int16_t last_error;
-static char last_id[64];
-static size_t last_id_len;
-static int last_generation;
+enum {
+    /* Up to version 3, a JoinGroup without a member id joins at once. Later ones only get an id. */
+    JOIN_VERSION_AT_ONCE = 3,
+    JOIN_VERSION_ID_REQUIRED = 5,
+    HEARTBEAT_VERSION = 4,
+    LEAVE_VERSION = 2,
+    FIRST_GENERATION = 1,
+    INITIAL_REBALANCE_DELAY_MS = 3000,
+};
+
+/* A leading coordinator, and the requests that a test has sent to it. */
+struct fixture {
+    struct harness harness;
+    struct arena arena; /* owns the requests, since the coordinator keeps those that wait */
+    int requests_sent;
+};
+
+/* What the coordinator has responded and logged. Global, since the callbacks have no context. */
+static struct observations {
+    int join_responses;
+    int heartbeat_responses;
+    int leave_responses;
+    int16_t last_error;
+    int32_t generation;   /* of the last JoinGroup response */
+    struct buf member_id; /* likewise */
+    int ignored_nodes;
+} seen;
 
 static void on_response(struct request *req, const void *response)
 {
-    responses++;
     switch (req->api_key) {
         case API_JoinGroup: {
             const struct join_group_response *join = response;
-            last_error = join->error_code;
-            last_generation = join->generation_id;
-            last_id_len = join->member_id.len;
-            memcpy(last_id, join->member_id.data, last_id_len);
+            seen.join_responses++;
+            seen.last_error = join->error_code;
+            seen.generation = join->generation_id;
+            seen.member_id.len = 0;
+            buf_append(&seen.member_id, join->member_id.data, join->member_id.len);
             break;
         }
-        case API_Heartbeat:
-            last_error = ((const struct heartbeat_response *)response)->error_code;
+        case API_Heartbeat: {
+            const struct heartbeat_response *heartbeat = response;
+            seen.heartbeat_responses++;
+            seen.last_error = heartbeat->error_code;
             break;
-        case API_LeaveGroup:
-            last_error = ((const struct leave_group_response *)response)->error_code;
+        }
+        case API_LeaveGroup: {
+            const struct leave_group_response *leave = response;
+            seen.leave_responses++;
+            seen.last_error = leave->error_code;
             break;
+        }
         default:
             abort();
     }
 }
 
-/* The requests live until the end. */
-static struct arena arena;
-static int made;
-
-static struct request *new_call(int16_t key, int16_t version, const void *request)
+static void on_log(const char *line)
 {
-    struct request *req = arena_alloc(&arena, sizeof *req);
-    *req = (struct request){
-        .api_key = key,
-        .api_version = version,
-        .body = request,
-        .client_id = SPAN_LITERAL("c"),
-        .client_host = SPAN_LITERAL("/127.0.0.1"),
-        .arena = &arena,
-    };
-    made++;
-    memcpy(req->entropy, &made, sizeof made);
-    return req;
+    const char *event = "node_ignored ";
+    if (strncmp(line, event, strlen(event)) == 0) {
+        seen.ignored_nodes++;
+    }
 }
 
-static void join(struct harness *harness, int16_t version)
+static void fixture_init(struct fixture *f)
 {
-    struct join_group_request_protocol *protocol = arena_alloc(&arena, sizeof *protocol);
-    struct join_group_request *request = arena_alloc(&arena, sizeof *request);
-    *protocol = (struct join_group_request_protocol){SPAN_LITERAL("range"), SPAN_LITERAL("x")};
-    *request = (struct join_group_request){
+    seen = (struct observations){.member_id = BUF_EMPTY};
+    f->requests_sent = 0;
+    arena_init(&f->arena, SIZE_MAX);
+    harness_init(&f->harness, on_response);
+    f->harness.log = on_log;
+}
+
+static void fixture_close(struct fixture *f)
+{
+    harness_close(&f->harness);
+    arena_close(&f->arena);
+    buf_close(&seen.member_id);
+}
+
+static void send_request(struct fixture *f, int16_t api_key, int16_t version, const void *body)
+{
+    struct request *req = arena_alloc(&f->arena, sizeof *req);
+    *req = (struct request){
+        .api_key = api_key,
+        .api_version = version,
+        .body = body,
+        .client_id = SPAN_LITERAL("c"),
+        .client_host = SPAN_LITERAL("/127.0.0.1"),
+        .arena = &f->arena,
+    };
+    /* A new member's id is made from the entropy, so that must differ between requests. */
+    f->requests_sent++;
+    memcpy(req->entropy, &f->requests_sent, sizeof f->requests_sent);
+    harness_request(&f->harness, req);
+}
+
+/* Sends the first JoinGroup of a new member, whose timeouts outlast the test. */
+static void send_join(struct fixture *f, int16_t version)
+{
+    struct join_group_request_protocol *protocol = arena_alloc(&f->arena, sizeof *protocol);
+    *protocol = (struct join_group_request_protocol){
+        .name = SPAN_LITERAL("range"),
+        .metadata = SPAN_LITERAL("x"),
+    };
+    struct join_group_request *join = arena_alloc(&f->arena, sizeof *join);
+    *join = (struct join_group_request){
         .group_id = SPAN_LITERAL("g"),
         .session_timeout_ms = 1800000,
         .rebalance_timeout_ms = 300000,
@@ -75,157 +128,194 @@ static void join(struct harness *harness, int16_t version)
         .protocols = protocol,
         .protocols_count = 1,
     };
-    harness_request(harness, new_call(API_JoinGroup, version, request));
+    send_request(f, API_JoinGroup, version, join);
 }
 
-static void start(struct harness *harness)
+static void send_heartbeats(struct fixture *f, struct span member_id, int count)
 {
-    responses = 0;
-    arena_init(&arena, SIZE_MAX);
-    harness_init(harness, on_response);
+    struct heartbeat_request *heartbeat = arena_alloc(&f->arena, sizeof *heartbeat);
+    *heartbeat = (struct heartbeat_request){
+        .group_id = SPAN_LITERAL("g"),
+        .generation_id = FIRST_GENERATION,
+        .member_id = member_id,
+        .group_instance_id = SPAN_NULL,
+    };
+    for (int i = 0; i < count; i++) {
+        send_request(f, API_Heartbeat, HEARTBEAT_VERSION, heartbeat);
+    }
 }
 
-static void end(struct harness *harness)
+static void send_leave(struct fixture *f, struct span member_id)
 {
-    harness_close(harness);
-    arena_close(&arena);
+    struct leave_group_request *leave = arena_alloc(&f->arena, sizeof *leave);
+    *leave = (struct leave_group_request){.group_id = SPAN_LITERAL("g"), .member_id = member_id};
+    send_request(f, API_LeaveGroup, LEAVE_VERSION, leave);
 }
 
-/* Counts issued but unused member ids, including those whose records are in flight. */
-static void check_pending(void)
+/* Returns the id of the only member, which is valid until the next JoinGroup response. */
+static struct span form_group_of_one(struct fixture *f)
 {
-    struct harness harness;
-    start(&harness);
+    send_join(f, JOIN_VERSION_AT_ONCE);
+    harness_commit(&f->harness);
+    harness_tick(&f->harness, f->harness.now_ms + INITIAL_REBALANCE_DELAY_MS);
+    harness_commit(&f->harness);
+    ensure(seen.last_error == KAFKA_NONE);
+    ensure(seen.generation == FIRST_GENERATION);
+    return buf_span(&seen.member_id);
+}
+
+/* LIMIT_PENDING_MEMBERS bounds the member ids that a group has issued, and nobody has used yet. */
+static void check_pending_members(void)
+{
+    struct fixture f;
+    fixture_init(&f);
+
+    /* Ids count even while their records are in flight. So commit only during the first half of
+     * each thousand, which leaves the last ids uncommitted. */
     for (int i = 0; i < LIMIT_PENDING_MEMBERS; i++) {
-        join(&harness, 5);
+        send_join(&f, JOIN_VERSION_ID_REQUIRED);
         if (i % 1000 < 500) {
-            harness_commit(&harness);
+            harness_commit(&f.harness);
         }
     }
-    ensure(coordinator_counters(harness.core)->limit_group_size == 0);
-    int before = responses;
-    join(&harness, 5);
-    ensure(responses == before + 1 && last_error == KAFKA_GROUP_MAX_SIZE_REACHED);
-    ensure(coordinator_counters(harness.core)->limit_group_size == 1);
-    harness_commit(&harness);
-    ensure(responses == LIMIT_PENDING_MEMBERS + 1 && last_error == KAFKA_MEMBER_ID_REQUIRED);
-    end(&harness);
+    ensure(coordinator_counters(f.harness.core)->limit_group_size == 0);
+
+    /* One more is rejected at once. */
+    int responses_before = seen.join_responses;
+    send_join(&f, JOIN_VERSION_ID_REQUIRED);
+    ensure(seen.join_responses == responses_before + 1);
+    ensure(seen.last_error == KAFKA_GROUP_MAX_SIZE_REACHED);
+    ensure(coordinator_counters(f.harness.core)->limit_group_size == 1);
+
+    /* Those in flight still get their ids. */
+    harness_commit(&f.harness);
+    ensure(seen.join_responses == LIMIT_PENDING_MEMBERS + 1);
+    ensure(seen.last_error == KAFKA_MEMBER_ID_REQUIRED);
+    fixture_close(&f);
 }
 
-/* Requests of a member that the leader has proposed to remove. */
-static void check_waiting(void)
+/* While a member's removal is proposed but not committed, its requests wait for the outcome.
+ * LIMIT_WAITING_REQUESTS bounds them. */
+static void check_waiting_requests(void)
 {
-    struct harness harness;
-    start(&harness);
-    join(&harness, 3);
-    harness_commit(&harness);
-    harness_tick(&harness, harness.now_ms + 3000);
-    harness_commit(&harness);
-    ensure(last_error == 0 && last_generation == 1);
-    struct heartbeat_request member_heartbeat = {
-        .group_id = SPAN_LITERAL("g"),
-        .generation_id = 1,
-        .member_id = span_of(last_id, last_id_len),
-        .group_instance_id = SPAN_NULL,
-    };
-    struct leave_group_request leave = {
-        .group_id = SPAN_LITERAL("g"),
-        .member_id = member_heartbeat.member_id,
-    };
-    harness_request(&harness, new_call(API_LeaveGroup, 2, &leave));
-    responses = 0;
-    for (int i = 0; i < LIMIT_WAITING_REQUESTS; i++) {
-        harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
+    struct fixture f;
+    fixture_init(&f);
+    struct span member_id = form_group_of_one(&f);
+    send_leave(&f, member_id);
+
+    send_heartbeats(&f, member_id, LIMIT_WAITING_REQUESTS);
+    ensure(seen.heartbeat_responses == 0);
+    ensure(coordinator_counters(f.harness.core)->limit_waiting_requests == 0);
+
+    /* One more is rejected at once. */
+    send_heartbeats(&f, member_id, 1);
+    ensure(seen.heartbeat_responses == 1);
+    ensure(seen.last_error == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    ensure(coordinator_counters(f.harness.core)->limit_waiting_requests == 1);
+
+    /* The commit ends the wait. To keep the event loop responsive, it serves only one slice of the
+     * heartbeats. Each tick serves another, and the first tick also responds to the LeaveGroup. */
+    seen.heartbeat_responses = 0;
+    harness_commit(&f.harness);
+    ensure(seen.heartbeat_responses == LIMIT_READY_REQUESTS);
+    ensure(seen.leave_responses == 0);
+    for (int slice = 2; slice <= LIMIT_WAITING_REQUESTS / LIMIT_READY_REQUESTS; slice++) {
+        harness_tick(&f.harness, f.harness.now_ms + 1);
+        ensure(seen.heartbeat_responses == slice * LIMIT_READY_REQUESTS);
+        ensure(seen.leave_responses == 1);
     }
-    ensure(responses == 0 && coordinator_counters(harness.core)->limit_waiting_requests == 0);
-    harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
-    ensure(responses == 1 && last_error == KAFKA_COORDINATOR_NOT_AVAILABLE);
-    ensure(coordinator_counters(harness.core)->limit_waiting_requests == 1);
-    harness_commit(&harness);
-    for (int slice = 1; slice < LIMIT_WAITING_REQUESTS / LIMIT_READY_REQUESTS; slice++) {
-        /* The response to LeaveGroup takes one unit of the first tick's budget. */
-        ensure(responses == slice * LIMIT_READY_REQUESTS + (slice == 1 ? 1 : 2));
-        harness_tick(&harness, harness.now_ms + 1);
-    }
-    ensure(responses == LIMIT_WAITING_REQUESTS + 2 && last_error == KAFKA_UNKNOWN_MEMBER_ID);
-    ensure(coordinator_delayed_requests(harness.core) == 0);
-    end(&harness);
+    ensure(seen.heartbeat_responses == LIMIT_WAITING_REQUESTS);
+    ensure(seen.last_error == KAFKA_UNKNOWN_MEMBER_ID);
+    ensure(coordinator_delayed_requests(f.harness.core) == 0);
+    fixture_close(&f);
 }
 
-/* Requests that arrive between an election and the moment when the new leader's barrier is applied.
- */
-static void check_loading(void)
+/* Requests wait between an election and the moment when the new leader's barrier is applied.
+ * LIMIT_LOADING_REQUESTS bounds them. */
+static void check_loading_requests(void)
 {
-    struct harness harness;
-    start(&harness);
-    struct heartbeat_request member_heartbeat = {
-        .group_id = SPAN_LITERAL("g"),
-        .generation_id = 1,
-        .member_id = SPAN_LITERAL("m"),
-        .group_instance_id = SPAN_NULL,
-    };
-    coordinator_suspended(harness.core, harness.now_ms);
-    for (int i = 0; i < LIMIT_LOADING_REQUESTS; i++) {
-        harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
-    }
-    ensure(responses == 0);
-    harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
-    ensure(responses == 1 && last_error == KAFKA_NOT_COORDINATOR);
-    ensure(coordinator_counters(harness.core)->limit_loading_requests == 1);
-    harness_commit(&harness);
-    harness_tick(&harness, harness.now_ms);
-    harness_commit(&harness);
-    ensure(responses == LIMIT_LOADING_REQUESTS + 1);
-    end(&harness);
+    struct fixture f;
+    fixture_init(&f);
+    struct span member_id = SPAN_LITERAL("m");
+    /* A leader that was suspended needs a new barrier, as after an election. */
+    coordinator_suspended(f.harness.core, f.harness.now_ms);
+
+    send_heartbeats(&f, member_id, LIMIT_LOADING_REQUESTS);
+    ensure(seen.heartbeat_responses == 0);
+
+    /* One more is rejected at once. */
+    send_heartbeats(&f, member_id, 1);
+    ensure(seen.heartbeat_responses == 1);
+    ensure(seen.last_error == KAFKA_NOT_COORDINATOR);
+    ensure(coordinator_counters(f.harness.core)->limit_loading_requests == 1);
+
+    /* After the barrier, all that have waited get their responses. */
+    harness_commit(&f.harness);
+    harness_tick(&f.harness, f.harness.now_ms);
+    harness_commit(&f.harness);
+    ensure(seen.heartbeat_responses == LIMIT_LOADING_REQUESTS + 1);
+    fixture_close(&f);
 }
 
-static int ignored;
-
-static void on_log(const char *line)
+static void register_node(struct fixture *f, uint64_t id, int32_t port)
 {
-    ignored += strncmp(line, "node_ignored ", 13) == 0;
+    struct node_listener listener = {
+        .name = SPAN_LITERAL("L"),
+        .host = SPAN_LITERAL("host"),
+        .port = port,
+    };
+    struct node node = {.rack = SPAN_NULL, .listeners = &listener, .listeners_count = 1};
+    struct buf registration = BUF_EMPTY;
+    node_encode_registration(&node, &registration);
+    harness_registration(&f->harness, id, buf_span(&registration));
+    harness_commit(&f->harness);
+    buf_close(&registration);
 }
 
-/* When the coordinator knows as many nodes as it may, it ignores new ones and still takes new
- * registrations of known ones. */
+static void unregister_node(struct fixture *f, uint64_t id)
+{
+    harness_registration(&f->harness, id, SPAN_EMPTY);
+    harness_commit(&f->harness);
+}
+
+/* LIMIT_NODES bounds the nodes whose addresses the coordinator knows. */
 static void check_nodes(void)
 {
-    struct harness harness;
-    struct buf registration = BUF_EMPTY;
-    struct node_listener listener = {SPAN_LITERAL("L"), SPAN_LITERAL("host"), 9092, 0, 0};
-    struct node node = {.rack = SPAN_NULL, .listeners = &listener, .listeners_count = 1};
-    start(&harness);
-    harness.log = on_log;
-    node_encode_registration(&node, &registration);
-    for (uint64_t id = 1; id <= LIMIT_NODES + 1; id++) {
-        ensure(ignored == 0);
-        harness_registration(&harness, id, buf_span(&registration));
-        harness_commit(&harness);
+    enum { PORT = 9092, OTHER_PORT = 9093, EXTRA_NODE = LIMIT_NODES + 1 };
+    struct fixture f;
+    fixture_init(&f);
+    const struct state *state = coordinator_state(f.harness.core);
+
+    for (uint64_t id = 1; id <= LIMIT_NODES; id++) {
+        register_node(&f, id, PORT);
     }
-    ensure(ignored == 1);
-    const struct state *state = coordinator_state(harness.core);
-    ensure(state_node(state, LIMIT_NODES) != NULL && state_node(state, LIMIT_NODES + 1) == NULL);
-    listener.port++;
-    registration.len = 0;
-    node_encode_registration(&node, &registration);
-    harness_registration(&harness, 1, buf_span(&registration));
-    harness_commit(&harness);
-    ensure(ignored == 1 && state_node(state, 1)->listeners[0].port == listener.port);
-    harness_registration(&harness, 2, SPAN_EMPTY); /* a departed node frees its slot */
-    harness_commit(&harness);
-    harness_registration(&harness, LIMIT_NODES + 1, buf_span(&registration));
-    harness_commit(&harness);
-    ensure(state_node(state, 2) == NULL && state_node(state, LIMIT_NODES + 1) != NULL);
-    buf_close(&registration);
-    end(&harness);
+    ensure(seen.ignored_nodes == 0);
+
+    /* One more is ignored. */
+    register_node(&f, EXTRA_NODE, PORT);
+    ensure(seen.ignored_nodes == 1);
+    ensure(state_node(state, LIMIT_NODES) != NULL);
+    ensure(state_node(state, EXTRA_NODE) == NULL);
+
+    /* A known node can still change its address. */
+    register_node(&f, 1, OTHER_PORT);
+    ensure(seen.ignored_nodes == 1);
+    ensure(state_node(state, 1)->listeners[0].port == OTHER_PORT);
+
+    /* A node that leaves makes room for another. */
+    unregister_node(&f, 2);
+    register_node(&f, EXTRA_NODE, OTHER_PORT);
+    ensure(state_node(state, 2) == NULL);
+    ensure(state_node(state, EXTRA_NODE) != NULL);
+    fixture_close(&f);
 }
 
 int main(void)
 {
+    check_pending_members();
+    check_waiting_requests();
+    check_loading_requests();
     check_nodes();
-    check_pending();
-    check_waiting();
-    check_loading();
     printf("ok\n");
     return 0;
 }
