@@ -214,11 +214,14 @@ static void check_waiting_requests(void)
     ensure(coordinator_counters(f.harness.core)->limit_waiting_requests == 1);
 
     /* The commit ends the wait. To keep the event loop responsive, it serves only one slice of the
-     * heartbeats. Each tick serves another, and the first tick also responds to the LeaveGroup. */
+     * requests, and the LeaveGroup is one of them. */
     seen.heartbeat_responses = 0;
-    harness_commit(&f.harness);
-    ensure(seen.heartbeat_responses == LIMIT_READY_REQUESTS);
     ensure(seen.leave_responses == 0);
+    harness_commit(&f.harness);
+    ensure(seen.leave_responses == 1);
+    ensure(seen.heartbeat_responses == LIMIT_READY_REQUESTS - 1);
+
+    /* Each tick serves the heartbeats up to the end of the next slice. */
     for (int slice = 2; slice <= LIMIT_WAITING_REQUESTS / LIMIT_READY_REQUESTS; slice++) {
         harness_tick(&f.harness, f.harness.now_ms + 1);
         ensure(seen.heartbeat_responses == slice * LIMIT_READY_REQUESTS);
