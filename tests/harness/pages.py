@@ -24,11 +24,11 @@ import select
 import shlex
 import signal
 import subprocess
-import time
 import unittest
 
 from tests.harness import machine, timing
 from tests.harness.programs import CRASH_REPORT, ROOT, ROSTERCTL, ROSTERD
+from tests.harness.timing import WaitTimeout, wait_until
 
 IS_BLESSING = os.environ.get("BLESS") == "1"
 COMMAND_TIMEOUT_S = 30 * timing.TIMEOUT_FACTOR
@@ -74,12 +74,15 @@ ENTRY = re.compile(
 
 @dataclasses.dataclass
 class Step:
+    """A command of a page, with the output that the page shows for it."""
+
     command: str
     output: str | None = None  # as printed; None if it is not compared
     position: int = 0  # of the output in the page, in characters
 
     @property
     def status(self):
+        """The exit status that the page expects."""
         comment = re.search(r"# exits with status (\d+)$", self.command)
         return int(comment[1]) if comment else 0
 
@@ -187,28 +190,33 @@ class Shell(contextlib.AbstractContextManager):
         path = ROOT / page
         found = list(steps(path.read_text(), runs_sh))
         assert found, f"{page} has no commands"
-        growth = 0  # of the page, by blessing
+        growth = 0  # characters that BLESS=1 has added, which shift the later positions
         for step in found:
             is_query = step.output is not None and query.match(step.command)
             status, output = self._run_until_right(step, QUERY_TIMEOUT_S if is_query else 0)
-            if status != step.status or not (step.accepts(output) or IS_BLESSING):
+            is_output_wrong = not step.accepts(output)
+            if status != step.status or (is_output_wrong and not IS_BLESSING):
                 raise AssertionError(
                     f"{page} shows:\n$ {step.command}\n{step.output or ''}\n"
                     f"It exited with status {status}, and printed:\n{output}{self.log_tails()}"
                 )
-            if not step.accepts(output):
+            if is_output_wrong:
                 growth += replace_output(path, step.position + growth, step.output, output)
         for name, text in self.logs().items():
             assert not CRASH_REPORT.search(text), f"{name}:\n{text}"
 
     def _run_until_right(self, step, timeout_s):
-        deadline = time.monotonic() + timeout_s
-        while True:
+        """Returns the status and output of the last run, also if they are still wrong."""
+        status = output = None
+
+        def is_right():
+            nonlocal status, output
             status, output = self.run(step.command)
-            is_right = status == step.status and step.accepts(output)
-            if is_right or time.monotonic() >= deadline:
-                return status, output
-            time.sleep(QUERY_INTERVAL_S)
+            return status == step.status and step.accepts(output)
+
+        with contextlib.suppress(WaitTimeout):  # the caller reports or blesses the difference
+            wait_until(is_right, timeout_s, step.command, interval_s=QUERY_INTERVAL_S, factor=1)
+        return status, output
 
 
 def replace_output(path, position, old, new):
