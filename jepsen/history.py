@@ -35,11 +35,33 @@ import json
 import threading
 import time
 
+from jepsen import kafka_errors
+
 PROCESS_STEP = 100_000
 
-# Errors that certainly had no effect. OFFSET_METADATA_TOO_LARGE, GROUP_SUBSCRIBED_TO_TOPIC and
-# similar errors reject the request.
-DEFINITE = frozenset({3, 12, 22, 23, 24, 25, 26, 28, 42, 68, 69, 79, 81, 82, 86, 110, 111, 113})
+# Errors after which a request has certainly had no effect.
+DEFINITE = frozenset(
+    {
+        kafka_errors.UNKNOWN_TOPIC_OR_PARTITION,
+        kafka_errors.OFFSET_METADATA_TOO_LARGE,
+        kafka_errors.ILLEGAL_GENERATION,
+        kafka_errors.INCONSISTENT_GROUP_PROTOCOL,
+        kafka_errors.INVALID_GROUP_ID,
+        kafka_errors.UNKNOWN_MEMBER_ID,
+        kafka_errors.INVALID_SESSION_TIMEOUT,
+        kafka_errors.INVALID_COMMIT_OFFSET_SIZE,
+        kafka_errors.INVALID_REQUEST,
+        kafka_errors.NON_EMPTY_GROUP,
+        kafka_errors.GROUP_ID_NOT_FOUND,
+        kafka_errors.MEMBER_ID_REQUIRED,
+        kafka_errors.GROUP_MAX_SIZE_REACHED,
+        kafka_errors.FENCED_INSTANCE_ID,
+        kafka_errors.GROUP_SUBSCRIBED_TO_TOPIC,
+        kafka_errors.FENCED_MEMBER_EPOCH,
+        kafka_errors.UNRELEASED_INSTANCE_ID,
+        kafka_errors.STALE_MEMBER_EPOCH,
+    }
+)
 
 OPERATIONS = {
     # One request. Its partitions are written together, or not at all.
