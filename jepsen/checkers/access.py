@@ -38,33 +38,36 @@ def read(directory):
 
 def catch_ups(history):
     """Returns [(node, or None for all; a time whose state it must have before it decides)]."""
-    return [
-        (event["value"].get("node"), event["time"])
-        for event in history.observed
-        if event["value"].get("event") == "started"
-    ] + [
-        (None, event["time"]) for event in history.phases if event["value"].get("phase") == "final"
+    starts = [
+        (event["value"].get("node"), event["time"]) for event in history.observations("started")
     ]
+    return starts + [(None, time) for time in history.phase_times("final")]
 
 
 def states(changes, begin, end):
     """The changes that may have been the latest at some time in this interval."""
+    # The last change that was acknowledged before the interval has replaced all earlier ones.
     first = max(i for i, change in enumerate(changes) if change.outcome and change.end < begin)
     return [change for change in changes[first:] if change.begin < end]
 
 
 def may_be_stale(op):
+    """Whether the node may have decided from an older state."""
     if op.what == "login":
-        return op.outcome and (op.via == "HTTP" or op.end - op.begin >= LEADER_WAIT)
+        has_waited_for_leader = op.end - op.begin >= LEADER_WAIT
+        return op.outcome and (op.via == "HTTP" or has_waited_for_leader)
     return op.what == "read"
 
 
 def fits(op, state):
+    """Whether the decision is right for an account whose latest change is [state]."""
     if op.what == "login":
-        return op.outcome == (op.password == state.password)
+        is_right_password = op.password == state.password
+        return op.outcome == is_right_password
     if op.outcome:
         return state.granted
-    return not state.granted or op.password not in (None, state.password)
+    has_wrong_password = op.password not in (None, state.password)
+    return not state.granted or has_wrong_password
 
 
 def violation(invariant, op, text):
@@ -97,12 +100,15 @@ def check_decision(op, changes, caught_up):
 
 
 def check_effect(op, changes, is_stored):
+    """An acknowledged write is stored, and one that was not allowed is not."""
     if op.outcome and not is_stored:
         yield violation(
             "no_lost_commits", op, f"was acknowledged, but partition {op.partition} has no offset"
         )
     is_forbidden = not any(state.granted for state in states(changes, op.begin, FOREVER))
-    if is_stored and (op.outcome is False or op.outcome is None and is_forbidden):
+    was_denied = op.outcome is False
+    had_to_be_denied = op.outcome is None and is_forbidden
+    if is_stored and (was_denied or had_to_be_denied):
         yield violation(
             "denied_writes", op, f"was not allowed, but partition {op.partition} has its offset"
         )
@@ -124,11 +130,8 @@ def check(operations, caught_up):
 
 def count(operations):
     found = collections.Counter((op.what, op.outcome) for op in operations)
-    return {
-        "account_changes": found["change", True],
-        **{
-            f"{what}s_{word}": found[what, outcome]
-            for what in ("login", "read", "write")
-            for word, outcome in (("accepted", True), ("denied", False))
-        },
-    }
+    counts = {"account_changes": found["change", True]}
+    for what in ("login", "read", "write"):
+        counts[f"{what}s_accepted"] = found[what, True]
+        counts[f"{what}s_denied"] = found[what, False]
+    return counts

@@ -38,7 +38,12 @@ def plan(count):
     """Returns [(kind, bug, seed)], in which correct servers come as often as each bug."""
     cases = [("members", bug) for bug in (None, *generate.MEMBERS_BUGS)]
     cases += [("simple", bug) for bug in (None, *generate.SIMPLE_BUGS)]
-    return [(*cases[n % len(cases)], n // len(cases)) for n in range(count)]
+    planned = []
+    for number in range(count):
+        seed, case = divmod(number, len(cases))
+        kind, bug = cases[case]
+        planned.append((kind, bug, seed))
+    return planned
 
 
 def main(count, operations=OPERATIONS):
@@ -50,32 +55,41 @@ def main(count, operations=OPERATIONS):
 
 
 def compare(cases, operations, folder):
-    rows, differ, paths = collections.defaultdict(collections.Counter), 0, []
-    verdicts, spent = [], 0.0
+    """Checks a history for each of [cases] in all three ways. Returns the exit status."""
+    rows = collections.defaultdict(collections.Counter)
+    paths, verdicts = [], []
+    disagreements = 0
+    exact_s = 0.0
     for number, (kind, bug, seed) in enumerate(cases):
         events, _ = generate.generate(seed, bug, operations, kind)
         begin = time.monotonic()
         verdicts.append(exact(events))
-        spent += time.monotonic() - begin
+        exact_s += time.monotonic() - begin
         paths.append(folder / f"{number}.jsonl")
         paths[-1].write_text("".join(json.dumps(event) + "\n" for event in events))
     begin = time.monotonic()
     results = porcupine.run(paths)
-    other = time.monotonic() - begin
+    porcupine_s = time.monotonic() - begin
     in_windows = porcupine.run(paths, length=WINDOW, width=NARROW)
-    for (kind, bug, seed), one, result, less in zip(cases, verdicts, results, in_windows):
+    for (kind, bug, seed), is_illegal, result, windowed in zip(
+        cases, verdicts, results, in_windows
+    ):
         row = rows[kind, bug or "none"]
         row["histories"] += 1
-        row["exact"] += one
+        row["exact"] += is_illegal
         row["porcupine"] += bool(result["illegal"])
         row["undecided"] += bool(result["unknown"])
-        row["windows"] += bool(less["illegal"])
-        if less["illegal"] and not one or less["unknown"]:
-            differ += 1
-            print(f"in windows, {kind} {bug} seed {seed}: exact {one}, Porcupine {less}")
-        if one != bool(result["illegal"]) or result["unknown"]:
-            differ += 1
-            print(f"they differ on {kind} {bug} seed {seed}: exact {one}, Porcupine {result}")
+        row["windows"] += bool(windowed["illegal"])
+        # Windows may miss a violation, but must not invent one.
+        is_invented = windowed["illegal"] and not is_illegal
+        if is_invented or windowed["unknown"]:
+            disagreements += 1
+            print(f"in windows, {kind} {bug} seed {seed}: exact {is_illegal}, Porcupine {windowed}")
+        if is_illegal != bool(result["illegal"]) or result["unknown"]:
+            disagreements += 1
+            print(
+                f"they differ on {kind} {bug} seed {seed}: exact {is_illegal}, Porcupine {result}"
+            )
     print(
         f"{'server':10}{'bug':12}{'histories':>10}{'exact':>8}{'Porcupine':>11}{'windows':>9}"
         f"{'undecided':>11}"
@@ -85,12 +99,14 @@ def compare(cases, operations, folder):
             f"{kind:10}{bug:12}{row['histories']:10}{row['exact']:8}{row['porcupine']:11}"
             f"{row['windows']:9}{row['undecided']:11}"
         )
+    exact_ms = exact_s / len(cases) * 1000
+    porcupine_ms = porcupine_s / len(cases) * 1000
     print(
-        f"{len(cases)} histories of {operations} operations: {differ} differ; exact "
-        f"{spent / len(cases) * 1000:.1f} ms each, Porcupine {other / len(cases) * 1000:.1f} ms"
+        f"{len(cases)} histories of {operations} operations: {disagreements} differ; "
+        f"exact {exact_ms:.1f} ms each, Porcupine {porcupine_ms:.1f} ms"
     )
-    false = sum(row["exact"] for (_, bug), row in rows.items() if bug == "none")
-    return 1 if differ or false else 0
+    false_alarms = sum(row["exact"] for (_, bug), row in rows.items() if bug == "none")
+    return 1 if disagreements or false_alarms else 0
 
 
 if __name__ == "__main__":

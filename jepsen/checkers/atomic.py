@@ -22,10 +22,12 @@ from jepsen.checkers.verdict import Violation
 def check_group(registers, origin=0):
     """The violations of one group's registers that have no ambiguous values. Reports at most one
     cycle."""
-    many = collections.Counter(id(a.op) for r in registers for a in r.accesses())
-    if all(count == 1 for count in many.values()):
-        return
-    for register in _promote(registers):
+    accesses_by_op = collections.Counter(
+        id(access.op) for register in registers for access in register.accesses()
+    )
+    if all(count == 1 for count in accesses_by_op.values()):
+        return  # no operation spans two registers
+    for register in _confirm_read_commits(registers):
         found = zones.check_register(register, origin)
         if found:
             found.text += " (it was one request with a commit that was read)"
@@ -40,22 +42,25 @@ def check_group(registers, origin=0):
         yield _violation(cycle)
 
 
-def _promote(registers):
+def _confirm_read_commits(registers):
     """A commit had an unknown outcome, and one of its values was read. So it took effect in all its
     partitions. Yields the registers for which this makes a difference."""
-    reads = {}
+    read_by = {}  # such a commit -> the earliest end of a read that has seen it
     for register in registers:
         for read in register.reads:
             write = register.writes.get(read.value)
             if write is not None and not write.is_sure:
-                reads[write.op] = min(reads.get(write.op, FOREVER), read.hi)
+                read_by[write.op] = min(read_by.get(write.op, FOREVER), read.hi)
     for register in registers:
-        is_real = any(w.is_sure for w in register.writes.values())
-        touched = False
+        if not any(write.is_sure for write in register.writes.values()):
+            continue
+        has_changed = False
         for write in register.writes.values():
-            if is_real and not write.is_sure and write.op in reads:
-                write.is_sure, write.hi, touched = True, min(write.hi, reads[write.op]), True
-        if touched:
+            if not write.is_sure and write.op in read_by:
+                write.is_sure = True
+                write.hi = min(write.hi, read_by[write.op])
+                has_changed = True
+        if has_changed:
             yield register
 
 
@@ -64,31 +69,35 @@ class _Graph:
     the number of edges linear when they express an order of intervals."""
 
     def __init__(self):
-        self.edges, self.accesses, self.by_op = [], {}, {}
-        self.times = {}  # op's node -> [lo, hi]
+        self.edges = []  # node -> the nodes that come after it
+        self.by_op = {}  # id(op) -> its node
+        self.accesses = {}  # op's node -> one of its accesses
+        self.times = {}  # op's node -> (lo, hi)
 
-    def _node(self):
+    def _new_node(self):
         self.edges.append([])
         return len(self.edges) - 1
 
-    def _op(self, access):
+    def _node_of(self, access):
+        """The node of the access's operation, whose interval it narrows to that of the access."""
         key = id(access.op)
         if key not in self.by_op:
-            self.by_op[key] = self._node()
-            self.accesses[self.by_op[key]] = access
-            self.times[self.by_op[key]] = [access.lo, access.hi]
+            node = self._new_node()
+            self.by_op[key] = node
+            self.accesses[node] = access
         node = self.by_op[key]
-        time = self.times[node]
-        time[0], time[1] = max(time[0], access.lo), min(time[1], access.hi)
+        lo, hi = self.times.get(node, (access.lo, access.hi))
+        self.times[node] = (max(lo, access.lo), min(hi, access.hi))
         return node
 
     def _chain(self, entries):
         """entries: [(time, node)]. Returns a function that finds the link to which all nodes with
         an earlier time lead, or None."""
         ordered = sorted(entries)
-        times, links = [time for time, _ in ordered], []
+        times = [time for time, _ in ordered]
+        links = []
         for _, node in ordered:
-            link = self._node()
+            link = self._new_node()
             self.edges[node].append(link)
             if links:
                 self.edges[links[-1]].append(link)
@@ -101,39 +110,51 @@ class _Graph:
         return before
 
     def add_register(self, register):
-        found, _ = zones.find_zones(register)
+        register_zones, _ = zones.find_zones(register)
+        ends = self._order_within_zones(register, register_zones)
+        self._order_between_zones(register_zones, ends)
+
+    def _order_within_zones(self, register, register_zones):
+        """A write precedes its reads, and all of them precede a new node that ends the zone.
+        Returns (the zone's earliest end, that node) for each zone."""
         reads = collections.defaultdict(list)
         for read in register.reads:
-            reads[read.value].append(self._op(read))
+            reads[read.value].append(self._node_of(read))
         ends = []
-        for zone in found:
-            end = self._node()
-            ends.append((zone.f, end))
+        for zone in register_zones:
+            end = self._new_node()
+            ends.append((zone.earliest_end, end))
             for node in reads[zone.value]:
                 self.edges[node].append(end)
             if zone.write is not None:
-                write = self._op(zone.write)
+                write = self._node_of(zone.write)
                 self.edges[write].append(end)
                 self.edges[write].extend(n for n in reads[zone.value] if n != write)
+        return ends
+
+    def _order_between_zones(self, register_zones, ends):
+        """A write follows the ends of all zones that certainly came before its own."""
         before = self._chain(ends)
         ends_by_time = sorted(ends)
         times = [time for time, _ in ends_by_time]
-        own = dict(zip((z.value for z in found), (end for _, end in ends)))
-        for zone in found:
+        for zone, (_, own_end) in zip(register_zones, ends):
             if zone.write is None:
                 continue
-            write = self._op(zone.write)
-            link = before(min(zone.f, zone.s))
+            write = self._node_of(zone.write)
+            link = before(min(zone.earliest_end, zone.latest_begin))
             if link is not None:
                 self.edges[link].append(write)
-            if zone.is_forward:  # zones that begin before it and end after it
-                for _, end in ends_by_time[
-                    bisect.bisect_left(times, zone.f) : bisect.bisect_left(times, zone.s)
-                ]:
-                    if end != own[zone.value]:
+            if zone.is_forward:
+                # Zones whose earliest end lies inside this one precede it, too. The chain cannot
+                # express that, because it also contains this zone's own end.
+                first = bisect.bisect_left(times, zone.earliest_end)
+                beyond = bisect.bisect_left(times, zone.latest_begin)
+                for _, end in ends_by_time[first:beyond]:
+                    if end != own_end:
                         self.edges[end].append(write)
 
     def add_real_time(self):
+        """An operation follows all that had ended when it began."""
         before = self._chain([(hi, node) for node, (_, hi) in self.times.items() if hi < FOREVER])
         for node, (lo, _) in self.times.items():
             link = before(lo)
@@ -142,6 +163,7 @@ class _Graph:
 
     def find_cycle(self):
         """The accesses of a cycle's operations in their order, or None."""
+        # Remove nodes without incoming edges while there are any. The rest is in or after a cycle.
         incoming = [0] * len(self.edges)
         for targets in self.edges:
             for target in targets:
@@ -157,25 +179,31 @@ class _Graph:
                     ready.append(target)
         if not left:
             return None
-        return self._walk({n for n, count in enumerate(incoming) if count > 0})
+        return self._shortest_cycle({n for n, count in enumerate(incoming) if count > 0})
 
-    def _walk(self, rest):
+    def _shortest_cycle(self, rest):
         """The shortest cycle through the first operation that is in one."""
         for start in sorted(n for n in rest if n in self.accesses):
-            came, queue = {start: None}, collections.deque([start])
+            predecessors = {start: None}
+            queue = collections.deque([start])
             while queue:
                 node = queue.popleft()
                 for target in self.edges[node]:
                     if target == start:
-                        path = []
-                        while node is not None:
-                            path.append(node)
-                            node = came[node]
-                        return [self.accesses[n] for n in reversed(path) if n in self.accesses]
-                    if target in rest and target not in came:
-                        came[target] = node
+                        return self._accesses_on_path(node, predecessors)
+                    if target in rest and target not in predecessors:
+                        predecessors[target] = node
                         queue.append(target)
         return []
+
+    def _accesses_on_path(self, node, predecessors):
+        """Those from the start of a search to [node]. Links of chains have none."""
+        path = []
+        while node is not None:
+            if node in self.accesses:
+                path.append(self.accesses[node])
+            node = predecessors[node]
+        return path[::-1]
 
 
 def _violation(cycle):
@@ -188,6 +216,6 @@ def _violation(cycle):
         f"{cycle[0].op.group}: each must have taken effect before the next, round a circle: "
         f"{names}",
         events,
-        min(a.op.call for a in cycle),
+        min(access.op.call for access in cycle),
         max(ends, default=0),
     )

@@ -5,11 +5,13 @@ Exit status 0: the run is valid; 1: there is a violation; 2: the run proves noth
 """
 
 import argparse
+import collections
 import json
 import pathlib
 import sys
 import time
 
+from jepsen import history as history_format
 from jepsen.checkers import (
     access,
     atomic,
@@ -29,7 +31,7 @@ from jepsen.checkers import dumps as dumps_module
 from jepsen.checkers import log as log_module
 from jepsen.checkers.generations import Generations
 from jepsen.checkers.liveness import Liveness
-from jepsen.checkers.ops import History, form
+from jepsen.checkers.ops import History
 from jepsen.checkers.ownership import Ownership
 from jepsen.checkers.registers import Registers
 from jepsen.checkers.sessions import Sessions
@@ -38,6 +40,7 @@ from jepsen.report import report
 
 VALID, VIOLATION, INVALID = 0, 1, 2
 VERDICTS = {VALID: "valid", VIOLATION: "violation", INVALID: "invalid"}
+# A fault with one of these words in its name may damage a disk.
 DISK_WORDS = (
     "disk",
     "power",
@@ -54,22 +57,29 @@ DISK_WORDS = (
 )
 LOG_COVERAGE = 0.9  # share of the acknowledged commits that the `log` checker has to cover
 REPORTED_MAX = 50  # reported violations of one checker and invariant
+PRINTED_MAX = 20  # violations on the terminal
 
 
 class CheckResult:
+    """What all checkers have found. `invalid` lists the reasons why the run proves nothing."""
+
     def __init__(self, history):
         self.history = history
         self.violations, self.invalid = [], []
         self.checkers = {}
-        self.counts, self.unavailability, self.coverage, self.porcupine = {}, [], {}, {}
+        self.counts = {}
+        self.unavailability = []
+        self.coverage = {}
+        self.porcupine = {}
         self.pauses = []
 
-    def run(self, name, what):
+    def run(self, name, checker):
         """Collects what a checker yields, and measures its time."""
         begin = time.monotonic()
-        found, reported = list(what()), {}
+        found = list(checker())
+        reported = collections.Counter()
         for violation in found:
-            reported[violation.invariant] = reported.get(violation.invariant, 0) + 1
+            reported[violation.invariant] += 1
             if reported[violation.invariant] <= REPORTED_MAX:
                 self.violations.append(violation)
         entry = self.checkers.setdefault(name, {"seconds": 0, "violations": 0})
@@ -78,14 +88,20 @@ class CheckResult:
 
     @property
     def status(self):
-        return VIOLATION if self.violations else INVALID if self.invalid else VALID
+        if self.violations:
+            return VIOLATION
+        if self.invalid:
+            return INVALID
+        return VALID
 
     def as_dict(self):
+        """The content of results.json."""
+        by_invariant = collections.Counter(violation.invariant for violation in self.violations)
         return {
             "verdict": VERDICTS[self.status],
             "seconds": round((self.history.end - self.history.begin) / S, 1),
             "options": self.history.options,
-            "violations": [v.as_dict() for v in self.violations],
+            "violations": [violation.as_dict() for violation in self.violations],
             "invalid": self.invalid,
             "counts": self.counts,
             "unavailability": self.unavailability,
@@ -93,30 +109,28 @@ class CheckResult:
             "log": self.coverage,
             "porcupine": self.porcupine,
             "checkers": self.checkers,
-            "invariants": {
-                v.invariant: sum(w.invariant == v.invariant for w in self.violations)
-                for v in self.violations
-            },
+            "invariants": dict(by_invariant),
         }
 
 
 def check_registers(history, registers):
     """Checks `linearizability` and `no_lost_commits`."""
     origin = history.begin
-    retention = history.options.get("retention_ms")
-    retention = None if retention is None else retention * MS
+    retention_ms = history.options.get("retention_ms")
+    retention = None if retention_ms is None else retention_ms * MS
     by_group = {}
     for register in registers.registers.values():
+        # The zones are much faster, but need each value to be written only once.
         if register.is_ambiguous or retention is not None:
             found = search.check_register(register, retention, origin)
         else:
             found = zones.check_register(register, origin)
-            by_group.setdefault(register.key[0], []).append(register)
+            by_group.setdefault(register.key.group, []).append(register)
         if found:
             yield found
         yield from regress.check_register(register, retention is not None, origin)
-    for those in by_group.values():
-        yield from atomic.check_group(those, origin)
+    for of_group in by_group.values():
+        yield from atomic.check_group(of_group, origin)
 
 
 def check_cluster(result, history, path):
@@ -131,6 +145,20 @@ def check_cluster(result, history, path):
             result.run("porcupine", lambda: porcupine.check(path, history, result.porcupine))
         except porcupine.Unavailable as reason:
             result.invalid.append(f"Porcupine could not run: {reason}")
+
+
+def check_log(result, history, log):
+    """Compares the last cluster's [history] with its dumps.Log, which must cover most of it."""
+    checker = log_module.LogCheck(history, log)
+    result.run("log", checker.check)
+    result.coverage = checker.coverage
+    result.invalid += [f"the dump of {name} has no end" for name in log.incomplete]
+    least = result.history.options.get("log_share", LOG_COVERAGE)
+    if result.coverage["share"] < least:
+        result.invalid.append(
+            f"the nodes' logs cover {result.coverage['share']:.0%} of the acknowledged "
+            f"commits, at least {least:.0%} are required"
+        )
 
 
 def evaluate(
@@ -155,18 +183,9 @@ def evaluate(
         result.run("pauses", each_client.check)
         result.pauses = each_client.table()
     if dumps:
-        count = len(history.options.get("nodes") or dumps)
-        log = dumps_module.Log(list(dumps), count, earlier)
-        checker = log_module.LogCheck(clusters[-1][0], log)
-        result.run("log", checker.check)
-        result.coverage = checker.coverage
-        result.invalid += [f"the dump of {name} has no end" for name in log.incomplete]
-        least = history.options.get("log_share", LOG_COVERAGE)
-        if result.coverage["share"] < least:
-            result.invalid.append(
-                f"the nodes' logs cover {result.coverage['share']:.0%} of the acknowledged "
-                f"commits, at least {least:.0%} are required"
-            )
+        node_count = len(history.options.get("nodes") or dumps)
+        last_cluster, _ = clusters[-1]
+        check_log(result, last_cluster, dumps_module.Log(list(dumps), node_count, earlier))
     result.run("replicas", lambda: replicas.check(history, dumps, logs))
     result.run("health", lambda: health.check(history, logs))
     result.run("owners", lambda: owners.check(fleet or {}))
@@ -174,7 +193,7 @@ def evaluate(
     result.run("access", lambda: access.check(accounts, access.catch_ups(history)))
     result.run("procedures", lambda: procedures.check(history))
     result.violations += list(durability(history, result.violations))
-    result.violations.sort(key=lambda v: (v.begin, v.invariant))
+    result.violations.sort(key=lambda violation: (violation.begin, violation.invariant))
     result.counts = vacuity.count(history, logs, fleet, records, accounts)
     result.invalid += vacuity.check(history, logs, fleet, records, accounts)
     return result
@@ -182,12 +201,14 @@ def evaluate(
 
 def durability(history, violations):
     """`durability`: offsets that were lost or invented while disks were damaged."""
-    faults = [f for f in history.faults if any(word in (f.name or "") for word in DISK_WORDS)]
+    faults = [fault for fault in history.faults if fault.name_contains(DISK_WORDS)]
     for violation in violations:
         if violation.invariant not in ("linearizability", "no_lost_commits", "no_phantom_reads"):
             continue
         for fault in faults:
-            if not violation.end or (fault.begin <= violation.end and fault.end >= violation.begin):
+            has_no_time = not violation.end
+            overlaps = fault.begin <= violation.end and fault.end >= violation.begin
+            if has_no_time or overlaps:
                 yield Violation(
                     "durability",
                     violation.checker,
@@ -225,22 +246,24 @@ def read_logs(directory):
 
 def read_clusters(path, history):
     """Yields (history, its file for Porcupine) for each cluster of a run. A restore starts one."""
-    if not procedures.events_of(history, "restored"):
+    if not history.observations("restored"):
         yield history, path
         return
-    for number, events in enumerate(procedures.split(form.read(path))):
+    for number, events in enumerate(procedures.split(history_format.read(path))):
         part = path.with_name(f"cluster-{number}.jsonl")
         part.write_text("".join(json.dumps(event) + "\n" for event in events), encoding="utf-8")
         yield History(events, history.options), part
 
 
 def check_directory(directory, with_porcupine=True):
+    """Checks a run, and writes its results.json and report.html. Returns the CheckResult."""
     options = {}
     if (directory / "options.json").exists():
         options = json.loads((directory / "options.json").read_text())
     path = directory / "history.jsonl"
-    history = History(form.read(path), options)
-    dumps, logs = read_dumps(directory), read_logs(directory)
+    history = History(history_format.read(path), options)
+    dumps = read_dumps(directory)
+    logs = read_logs(directory)
     clusters = [
         (part, file if with_porcupine else None) for part, file in read_clusters(path, history)
     ]
@@ -260,10 +283,10 @@ def check_directory(directory, with_porcupine=True):
 
 
 def print_result(result, directory):
-    for violation in result.violations[:20]:
+    for violation in result.violations[:PRINTED_MAX]:
         print(f"{violation.invariant} ({violation.checker}): {violation.text}")
-    if len(result.violations) > 20:
-        print(f"and {len(result.violations) - 20} more: results.json")
+    if len(result.violations) > PRINTED_MAX:
+        print(f"and {len(result.violations) - PRINTED_MAX} more: results.json")
     for reason in result.invalid:
         print(f"coverage: {reason}")
     if result.pauses:

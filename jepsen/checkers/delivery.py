@@ -18,7 +18,7 @@ the input topic. Unused fields are - or 0.
 
 import collections
 
-from jepsen.checkers.ops import FOREVER, Sweep
+from jepsen.checkers.ops import FOREVER, RunningMaximum
 from jepsen.checkers.verdict import Violation
 
 Line = collections.namedtuple("Line", "time what group partition offset number")
@@ -52,7 +52,7 @@ def count(journal):
 def check(journal):
     if journal is None:
         return
-    yield from _offsets(journal)
+    yield from _check_offsets(journal)
     groups = {line.group for line in journal["processed"] + journal["finished"]}
     if not journal["done"]:
         stuck = sorted(groups - {line.group for line in journal["finished"]})
@@ -64,9 +64,9 @@ def check(journal):
             + "; see records/log",
         )
         return
-    yield from _input(journal)
+    yield from _check_input(journal)
     for group in sorted(groups):
-        yield from _records(journal, group)
+        yield from _check_records(journal, group)
 
 
 def _by_partition(lines):
@@ -76,61 +76,58 @@ def _by_partition(lines):
     return found
 
 
-def _offsets(journal):
+def _check_offsets(journal):
     """A fetch returns the offset of a commit that no acknowledged one had replaced before."""
     began = {(line.number, line.partition): line.time for line in journal["fetch"]}
     ended = {(line.number, line.partition): line.time for line in journal["committed"]}
     commits = _by_partition(journal["commit"])
     for (group, partition), fetches in _by_partition(journal["fetched"]).items():
+        # Offset -> (begin, end) of its commits. Offset 0 counts as committed from the start.
         spans = collections.defaultdict(list, {0: [(0, 0)]})
         for line in commits[group, partition]:
             spans[line.offset].append((line.time, ended.get((line.number, partition), FOREVER)))
-        acknowledged = Sweep(
-            (end, (begin, offset)) for offset, some in spans.items() for begin, end in some
+        acknowledged = RunningMaximum(
+            (end, (begin, offset))
+            for offset, intervals in spans.items()
+            for begin, end in intervals
         )
         for line in fetches:
             text = f"{group} resumed partition {partition} at {line.offset}"
-            since, latest = acknowledged.before(began[line.number, partition])
+            latest_began, latest = acknowledged.before(began[line.number, partition])
             ends = [end for begin, end in spans[line.offset] if begin < line.time]
             if not ends:
-                yield Violation(
-                    "resume_offset",
-                    "delivery",
-                    f"{text}, which nobody had committed",
-                    [],
-                    line.time,
-                    line.time,
-                )
-            elif max(ends) < since:
+                problem = f"{text}, which nobody had committed"
+                yield Violation.at(line.time, "resume_offset", "delivery", problem)
+            elif max(ends) < latest_began:
                 yield Violation(
                     "resume_offset",
                     "delivery",
                     f"{text}, after a commit of {latest} was acknowledged",
                     [],
-                    since,
+                    latest_began,
                     line.time,
                 )
 
 
-def _input(journal):
+def _check_input(journal):
     """The producer is idempotent. The response to a retry may have no offset, so values count."""
     copies = collections.Counter(line.number for line in journal["input"])
     for line in journal["produced"]:
         if copies[line.number] != 1:
-            yield Violation(
+            yield Violation.at(
+                line.time,
                 "exactly_once" if copies[line.number] else "no_lost_records",
                 "delivery",
                 f"the input has the acknowledged record {line.number} {copies[line.number]} times",
-                [],
-                line.time,
-                line.time,
             )
 
 
-def _records(journal, group):
-    def records(what, of):
+def _check_records(journal, group):
+    """The group has processed all input. A transactional one has also copied each record once."""
+
+    def records(what, of_group):
         return collections.Counter(
-            (line.partition, line.offset) for line in journal[what] if line.group == of
+            (line.partition, line.offset) for line in journal[what] if line.group == of_group
         )
 
     wanted = records("input", "-")

@@ -15,20 +15,29 @@ import json
 
 from jepsen.checkers.verdict import Violation
 
+VIOLATIONS_MAX = 20
+
+
+def is_applied_batch(entry):
+    return entry["type"] == "command" and entry.get("replayed")
+
 
 class Dump:
     """One node's dump: its entries by raft index, and the lines about the snapshot and the end."""
 
     def __init__(self, name, lines):
         self.name = name
-        self.entries, self.proposals = {}, collections.defaultdict(list)
+        self.entries = {}
+        self.proposals = collections.defaultdict(list)
         self.hashes = {}  # our index -> state hash
-        self.snapshot, self.rows, self.end = None, [], None
+        self.snapshot = None
+        self.rows = []
+        self.end = None
         self.node = None
         for line in lines:
-            self._take(line)
+            self._add_line(line)
 
-    def _take(self, line):
+    def _add_line(self, line):
         kind = line.get("kind")
         if kind == "node":
             self.node = line
@@ -52,11 +61,17 @@ class Dump:
         return {
             entry["index"]: self.proposals.get(raft_index, [])
             for raft_index, entry in self.entries.items()
-            if entry["type"] == "command" and entry.get("replayed") and entry["index"] <= last
+            if is_applied_batch(entry) and entry["index"] <= last
         }
 
     @property
+    def first_replayed(self):
+        """The index of the first batch after its snapshot."""
+        return self.snapshot["index"] + 1 if self.snapshot else 1
+
+    @property
     def last(self):
+        """The raft index at which its log ends."""
         covered = self.snapshot["raft_index"] if self.snapshot else 0
         return max(max(self.entries, default=0), covered)
 
@@ -72,66 +87,72 @@ class Log:
     dumps of earlier parts, the latest part first."""
 
     def __init__(self, dumps, nodes_count=None, earlier=()):
-        self.dumps = [d for d in dumps if d.end is not None]
-        self.incomplete = [d.name for d in dumps if d.end is None]
+        self.dumps = [dump for dump in dumps if dump.end is not None]
+        self.incomplete = [dump.name for dump in dumps if dump.end is None]
         self.violations = []
         majority = (nodes_count or len(dumps)) // 2 + 1
-        lasts = sorted((d.last for d in self.dumps), reverse=True)
+        lasts = sorted((dump.last for dump in self.dumps), reverse=True)
+        # The highest raft index that a majority has.
         self.commit = lasts[majority - 1] if len(lasts) >= majority else 0
-        self.batches, self.rows, self.first = [], [], 1
+        self.batches = []
+        self.rows = []
+        self.first = 1
         self._join(earlier)
 
     def _join(self, earlier):
         self._compare()
         base = self._base()
-        self.first = (base.snapshot["index"] if base and base.snapshot else 0) + 1
-        self.rows = base.rows if base else []
-        best = {}
-        for dump in self.dumps:
-            for raft_index, entry in dump.entries.items():
-                if (
-                    entry["type"] == "command"
-                    and raft_index <= self.commit
-                    and entry.get("index", 0) >= self.first
-                    and entry.get("replayed")
-                ):
-                    best.setdefault(entry["index"], dump.proposals.get(raft_index, []))
-        snapshot = base.snapshot if base else None
+        if base is None:
+            return
+        batches = self._committed_batches(base.first_replayed)
         for dump in earlier:
+            snapshot = base.snapshot
             if snapshot is None or dump.end is None:
                 break
             if dump.hashes.get(snapshot["index"]) != snapshot["hash"]:
                 break  # another node's dump begins earlier than the one to which it leads
-            best.update(dump.replayed(snapshot["index"]))
-            snapshot, self.rows = dump.snapshot, dump.rows
-            self.first = (snapshot["index"] if snapshot else 0) + 1
-        self.batches = sorted(best.items())
+            batches.update(dump.replayed(snapshot["index"]))
+            base = dump
+        self.first = base.first_replayed
+        self.rows = base.rows
+        self.batches = sorted(batches.items())
+
+    def _committed_batches(self, first):
+        """Returns {index: proposals} from the index [first] on, out of all nodes' dumps."""
+        batches = {}
+        for dump in self.dumps:
+            for raft_index, entry in dump.entries.items():
+                is_in_range = entry.get("index", 0) >= first and raft_index <= self.commit
+                if is_in_range and is_applied_batch(entry):
+                    batches.setdefault(entry["index"], dump.proposals.get(raft_index, []))
+        return batches
 
     def _base(self):
         """The dump whose replay begins earliest."""
-        whole = [d for d in self.dumps if d.last >= self.commit] or self.dumps
-        return min(whole, key=lambda d: d.snapshot["index"] if d.snapshot else 0, default=None)
+        whole = [dump for dump in self.dumps if dump.last >= self.commit] or self.dumps
+        return min(whole, key=lambda dump: dump.first_replayed, default=None)
 
     def _compare(self):
+        """All dumps must have the same entry at each committed index."""
         seen = {}
         for dump in self.dumps:
             for raft_index, entry in dump.entries.items():
                 if raft_index > self.commit:
                     continue
-                what = (
+                identity = (
                     entry["raft_term"],
                     entry["type"],
                     entry.get("origin"),
                     entry.get("session"),
                 )
-                other = seen.setdefault(raft_index, (what, dump.name))
-                if other[0] != what and len(self.violations) < 20:
+                other, other_name = seen.setdefault(raft_index, (identity, dump.name))
+                if other != identity and len(self.violations) < VIOLATIONS_MAX:
                     self.violations.append(
                         Violation(
                             "replica_consistency",
                             "log",
-                            f"committed entry {raft_index} is {what} on {dump.name} and "
-                            f"{other[0]} on {other[1]}",
+                            f"committed entry {raft_index} is {identity} on {dump.name} and "
+                            f"{other} on {other_name}",
                         )
                     )
 

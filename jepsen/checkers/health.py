@@ -7,11 +7,11 @@ listed here by the kind of fault. Nothing explains a broken invariant or a sanit
 """
 
 import re
+from signal import SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV
 
-from jepsen.checkers.ops import FOREVER
 from jepsen.checkers.verdict import S, Violation, seconds
 
-NEVER = re.compile(
+ALWAYS_WRONG = re.compile(
     r"Assertion|assertion failed|ensure failed|broken_invariant|raftlog_states_differ"
     r"|ERROR: \w*Sanitizer|AddressSanitizer|runtime error:"
     r"|LeakSanitizer|Segmentation fault|stack smashing|double free|core dumped"
@@ -19,87 +19,78 @@ NEVER = re.compile(
 )
 FATAL = re.compile(r" fatal |\bfatal message=|\bAborted\b|\babort\(\)|terminated by signal")
 
+DISK_WORDS = ("disk", "eio", "enospc", "full", "write", "torn", "lost")
+DAMAGE_WORDS = ("flip", "corrupt", "truncate", "copy", "restore", "damage")
 # By words in the name of a fault: what the node may log when it stops, and when it comes back.
 EXPLAINED = {
-    (
-        "disk",
-        "eio",
-        "enospc",
-        "full",
-        "write",
-        "torn",
-        "lost",
-    ): r"fatal message=.*(disk|space|write|append|I/O|IO|raftlog_)",
-    (
-        "flip",
-        "corrupt",
-        "truncate",
-        "copy",
-        "restore",
-        "damage",
-    ): r"fatal message=.*(corrupt|checksum|damage|raftlog_|start_failed)",
+    DISK_WORDS: r"fatal message=.*(disk|space|write|append|I/O|IO|raftlog_)",
+    DAMAGE_WORDS: r"fatal message=.*(corrupt|checksum|damage|raftlog_|start_failed)",
     ("power",): r"fatal message=.*raftlog_start_failed",
 }
 
 RSS_FACTOR = 4  # growth beyond the first reading that is allowed
 RSS_SLACK_KB = 512 * 1024
 FDS_MAX = 4096
+CRASH_SIGNALS = (SIGILL, SIGABRT, SIGBUS, SIGFPE, SIGSEGV)
+EXIT_DELAY = 30 * S  # a fault explains an exit for this long after its end
 
 
 def explained_by(fault):
+    """The patterns of the fatal lines that the fault's targets may log."""
     patterns = list(fault.value.get("explains") or [])
     for words, pattern in EXPLAINED.items():
-        if any(word in (fault.name or "") for word in words):
+        if fault.name_contains(words):
             patterns.append(pattern)
     return patterns
 
 
 def check(history, logs=None):
     """[logs]: {node: lines}."""
-    allowed = [re.compile(p) for p in history.options.get("allow") or []]
+    allowed = [re.compile(pattern) for pattern in history.options.get("allow") or []]
     for node, lines in (logs or {}).items():
-        patterns = [
-            re.compile(p)
-            for fault in history.faults
-            if _hits(fault, node)
-            for p in explained_by(fault)
-        ]
+        patterns = []
+        for fault in history.faults:
+            if _hits(fault, node):
+                patterns += map(re.compile, explained_by(fault))
         for line in lines:
-            if any(p.search(line) for p in allowed):
+            if any(pattern.search(line) for pattern in allowed):
                 continue
-            if NEVER.search(line):
+            if ALWAYS_WRONG.search(line):
                 yield Violation("process_health", "health", f"{node} says: {line.strip()[:300]}")
-            elif FATAL.search(line) and not any(p.search(line) for p in patterns):
+            elif FATAL.search(line) and not any(pattern.search(line) for pattern in patterns):
                 yield Violation(
                     "process_health",
                     "health",
                     f"{node} ended, and no fault explains it: {line.strip()[:300]}",
                 )
-    yield from _exits(history)
-    yield from _resources(history)
-    yield from _rejections(history)
+    yield from _check_exits(history)
+    yield from _check_resources(history)
+    yield from _check_rejections(history)
 
 
 def _hits(fault, node):
     return not fault.targets or node in fault.targets or "all" in fault.targets
 
 
-def _exits(history):
+def _was_hit(history, node, time):
+    recent = [fault for fault in history.faults if fault.begin <= time <= fault.end + EXIT_DELAY]
+    return any(_hits(fault, node) for fault in recent)
+
+
+def _check_exits(history):
     """A node has ended, and neither the harness nor a fault has ended it."""
-    for event in history.observed:
+    for event in history.observations("exited"):
         value = event["value"]
-        if value.get("event") != "exited":
-            continue
         signal, status = value.get("signal"), value.get("status")
-        if value.get("core") or signal in (4, 6, 7, 8, 11):
-            yield _event(event, "process_health", f"{value['node']} crashed with signal {signal}")
-        elif value.get("expected") or status in (0, None) and signal in (None, 0):
+        is_clean = not status and not signal
+        if value.get("core") or signal in CRASH_SIGNALS:
+            yield _violation(
+                event, "process_health", f"{value['node']} crashed with signal {signal}"
+            )
+        elif value.get("expected") or is_clean:
             continue
-        elif not any(
-            _hits(f, value["node"]) and f.begin <= event["time"] <= f.end + 30 * S
-            for f in history.faults
-        ):
-            yield _event(
+        elif not _was_hit(history, value["node"], event["time"]):
+            yield _violation(
                 event,
                 "process_health",
                 f"{value['node']} ended with status {status}, signal {signal} at "
@@ -107,35 +98,35 @@ def _exits(history):
             )
 
 
-def _resources(history):
-    first = {}
+def _check_resources(history):
+    """No process leaks memory or descriptors."""
+    first = {}  # node -> the first reading of its present process's memory
     for event in history.observed:
         value = event["value"]
         if value.get("event") in ("started", "exited"):
             first.pop(value.get("node"), None)
         if value.get("event") != "resources":
             continue
-        node, rss, fds = value["node"], value.get("rss_kb", 0), value.get("fds", 0)
+        node = value["node"]
+        rss = value.get("rss_kb", 0)
+        fds = value.get("fds", 0)
         base = first.setdefault(node, rss)
         if rss > base * RSS_FACTOR + RSS_SLACK_KB:
-            yield _event(event, "process_health", f"{node} grew from {base} to {rss} kB")
+            yield _violation(event, "process_health", f"{node} grew from {base} to {rss} kB")
         if fds > FDS_MAX:
-            yield _event(event, "process_health", f"{node} holds {fds} descriptors")
+            yield _violation(event, "process_health", f"{node} holds {fds} descriptors")
 
 
-def _rejections(history):
+def _check_rejections(history):
     """A node whose disk was damaged does not serve before the damage is repaired."""
     for fault in history.faults:
         if not fault.value.get("must_reject"):
             continue
-        for event in history.observed:
+        for event in history.observations("ready", "leader"):
             value = event["value"]
-            if (
-                value.get("event") in ("ready", "leader")
-                and value.get("node") in fault.targets
-                and fault.begin < event["time"] < min(fault.end, FOREVER)
-            ):
-                yield _event(
+            is_during_fault = fault.begin < event["time"] < fault.end
+            if is_during_fault and value.get("node") in fault.targets:
+                yield _violation(
                     event,
                     "durability",
                     f"{value['node']} serves at "
@@ -144,5 +135,5 @@ def _rejections(history):
                 )
 
 
-def _event(event, invariant, text):
-    return Violation(invariant, "health", text, [event["index"]], event["time"], event["time"])
+def _violation(event, invariant, text):
+    return Violation.at(event["time"], invariant, "health", text, [event["index"]])

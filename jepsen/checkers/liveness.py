@@ -18,10 +18,10 @@ import statistics
 
 from jepsen.checkers.verdict import MS, S, Violation, seconds
 
-LEADER = 5 * S
-FIRST_COMMIT = 8 * S
-STABLE_SLACK = 10 * S
-TIMEOUT_FACTOR = 2 * S  # a client that gives up earlier has not waited
+LEADER_DEADLINE = 5 * S  # after the last fault
+COMMIT_DEADLINE = 8 * S  # likewise
+STABLE_SLACK = 10 * S  # for a group to become stable, beyond its members' timeouts
+CLIENT_WAIT_MIN = 2 * S  # a client that gives up earlier has not waited
 RESPONSE_DEADLINE = 8 * S  # from this long after the last fault, every request needs a response
 MEDIAN_TIMEOUTS = 2.5
 WORST_TIMEOUTS = 6
@@ -56,7 +56,7 @@ def has_majority(fault):
     declared = fault.value.get("majority")
     if declared is not None:
         return bool(declared)
-    return not any(word in (fault.name or "") for word in NO_MAJORITY)
+    return not fault.name_contains(NO_MAJORITY)
 
 
 class Liveness:
@@ -64,45 +64,40 @@ class Liveness:
         self.history = history
         self.timeout = history.options.get("election_timeout_ms", 300) * MS
         self.is_timed = history.options.get("timed", True)
-        self.responses = sorted(
-            op.ret for f in ("commit", "fetch") for op in history.by_f[f] if op.kind == "ok"
-        )
+        self.responses = history.success_times()
 
     def _at(self, time):
         return seconds(time, self.history.begin)
 
     def check(self):
-        yield from self._after_heal()
+        yield from self._check_after_heal()
         if self.is_timed and not self.history.options.get("each_client"):
-            yield from self._unavailability()
+            yield from self._check_unavailability()
 
     # ---- After the last fault ----
 
-    def _after_heal(self):
+    def _check_after_heal(self):
         heal = self.history.last_heal()
         if heal is None or self.history.options.get("liveness", True) is False:
             return
         if self.history.end - heal < RESPONSE_DEADLINE:
             return  # the run is too short to tell, see vacuity.py
-        yield from self._leader(heal)
-        yield from self._first_commit(heal)
-        yield from self._groups(heal)
+        yield from self._check_leader(heal)
+        yield from self._check_first_commit(heal)
+        yield from self._check_groups(heal)
         if self.is_timed:
-            yield from self._unanswered(heal)
+            yield from self._check_responses(heal)
 
-    def _until(self, heal, limit):
+    def _deadline(self, heal, limit):
         return heal + limit if self.is_timed else self.history.end
 
-    def _leader(self, heal):
+    def _check_leader(self, heal):
         """An election need not have happened, since the old leader may still lead."""
-        until = self._until(heal, LEADER)
-        if any(
-            heal < op.ret <= until and op.kind == "ok"
-            for f in ("fetch", "commit", "describe")
-            for op in self.history.by_f[f]
-        ):
-            return
-        if not any(heal < time <= until for time, _, _ in self.history.leaders()):
+        until = self._deadline(heal, LEADER_DEADLINE)
+        for f in ("fetch", "commit", "describe"):
+            if any(heal < op.ret <= until for op in self.history.succeeded(f)):
+                return
+        if not any(heal < leader.time <= until for leader in self.history.leaders()):
             yield Violation(
                 "liveness",
                 "liveness",
@@ -113,14 +108,13 @@ class Liveness:
                 until,
             )
 
-    def _first_commit(self, heal):
-        until = self._until(heal, FIRST_COMMIT)
+    def _check_first_commit(self, heal):
+        """If a client tries to commit soon after the last fault, some commit succeeds in time."""
+        until = self._deadline(heal, COMMIT_DEADLINE)
         asked = [
-            op for op in self.history.by_f["commit"] if heal < op.call < heal + FIRST_COMMIT / 2
+            op for op in self.history.by_f["commit"] if heal < op.call < heal + COMMIT_DEADLINE / 2
         ]
-        done = [
-            op for op in self.history.by_f["commit"] if op.kind == "ok" and heal < op.ret <= until
-        ]
+        done = [op for op in self.history.succeeded("commit") if heal < op.ret <= until]
         if asked and not done:
             yield Violation(
                 "liveness",
@@ -132,22 +126,22 @@ class Liveness:
                 until,
             )
 
-    def _groups(self, heal):
+    def _check_groups(self, heal):
+        """A rebalance ends once no member has joined or left for long enough."""
         for group, ops in self.history.by_group.items():
             waits = [
                 max(op.value.get("rebalance_ms") or 0, op.value.get("session_ms") or 0)
                 for op in ops["join"]
             ]
-            due = heal + max(waits, default=0) * MS + STABLE_SLACK
+            settle_time = max(waits, default=0) * MS + STABLE_SLACK
             changes = [op.call for f in ("join", "leave") for op in ops[f] if op.call > heal]
+            last_change = max(changes, default=None)
             for op in ops["describe"]:
-                if (
-                    op.kind != "ok"
-                    or op.call < due
-                    or op.response.get("state") in ("Stable", "Empty", "Dead")
-                ):
+                if op.kind != "ok" or op.call < heal + settle_time:
                     continue
-                if not any(op.call - (due - heal) <= change for change in changes):
+                is_rebalancing = op.response.get("state") not in ("Stable", "Empty", "Dead")
+                was_quiet = last_change is None or last_change < op.call - settle_time
+                if is_rebalancing and was_quiet:
                     yield Violation(
                         "liveness",
                         "liveness",
@@ -160,16 +154,14 @@ class Liveness:
                     )
                     break
 
-    def _unanswered(self, heal):
+    def _check_responses(self, heal):
         """Clients give up by themselves, so a timeout does not count as a response."""
         for op in self.history.ops:
-            late = op.call > heal + RESPONSE_DEADLINE and op.ended - op.call >= TIMEOUT_FACTOR
-            if (
-                late
-                and op.kind in ("info", "fail")
-                and op.error == "timeout"
-                and op.f not in ("join", "sync")
-            ):
+            # A join or a sync may rightly wait for other members.
+            needs_response = op.call > heal + RESPONSE_DEADLINE and op.f not in ("join", "sync")
+            has_timed_out = op.kind in ("info", "fail") and op.error == "timeout"
+            has_waited = op.ended - op.call >= CLIENT_WAIT_MIN
+            if needs_response and has_timed_out and has_waited:
                 yield Violation(
                     "liveness",
                     "liveness",
@@ -196,43 +188,47 @@ class Liveness:
     def gap(self, fault):
         """(begin, end) of the longest time without a response that a fault can have caused."""
         times = self.responses
-        at = max(0, bisect.bisect_right(times, fault.begin) - 1)
-        best = (fault.begin, fault.begin)
-        while at < len(times):
+        if not times:
+            return fault.begin, min(fault.end, self.history.end)
+        last_before_fault = max(0, bisect.bisect_right(times, fault.begin) - 1)
+        longest_begin = longest_end = fault.begin
+        for at in range(last_before_fault, len(times)):
             begin = times[at]
             end = times[at + 1] if at + 1 < len(times) else self.history.end
             if begin > fault.end + TAIL:
                 break
             begin = max(begin, fault.begin - LEAD)
-            if end - begin > best[1] - best[0]:
-                best = (begin, end)
-            at += 1
-        return best if times else (fault.begin, min(fault.end, self.history.end))
+            if end - begin > longest_end - longest_begin:
+                longest_begin, longest_end = begin, end
+        return longest_begin, longest_end
 
     def table(self):
         """Returns [{fault, count, checked, checked_ms: [...], median_timeouts, worst_timeouts,
         ...}], by name."""
         by_name = collections.defaultdict(list)
         for fault in self.history.faults:
-            by_name[fault.name].append((fault, self.gap(fault)))
+            begin, end = self.gap(fault)
+            by_name[fault.name].append((fault, end - begin))
         rows = []
-        for name, those in sorted(by_name.items()):
-            checked = [(f, gap) for f, gap in those if has_majority(f) and self._is_undisturbed(f)]
-            lengths = [end - begin for _, (begin, end) in those]
+        for name, gaps in sorted(by_name.items()):
+            lengths = [length for _, length in gaps]
+            checked = [length for fault, length in gaps if self._is_checked(fault)]
             row = {
                 "fault": name,
-                "count": len(those),
+                "count": len(gaps),
                 "checked": len(checked),
                 "median_ms": statistics.median(lengths) / MS,
                 "worst_ms": max(lengths) / MS,
-                "checked_ms": [round((end - begin) / MS) for _, (begin, end) in checked],
+                "checked_ms": [round(length / MS) for length in checked],
             }
             if checked:
-                kept = [end - begin for _, (begin, end) in checked]
-                row["median_timeouts"] = statistics.median(kept) / self.timeout
-                row["worst_timeouts"] = max(kept) / self.timeout
+                row["median_timeouts"] = statistics.median(checked) / self.timeout
+                row["worst_timeouts"] = max(checked) / self.timeout
             rows.append(row)
         return rows
+
+    def _is_checked(self, fault):
+        return has_majority(fault) and self._is_undisturbed(fault)
 
     def _is_undisturbed(self, fault):
         """Whether no other fault takes away the majority at the same time, or so shortly before
@@ -242,14 +238,10 @@ class Liveness:
             for other in self.history.faults
         )
 
-    def _unavailability(self):
+    def _check_unavailability(self):
         for fault in self.history.faults:
             begin, end = self.gap(fault)
-            if (
-                has_majority(fault)
-                and self._is_undisturbed(fault)
-                and end - begin > WORST_TIMEOUTS * self.timeout
-            ):
+            if self._is_checked(fault) and end - begin > WORST_TIMEOUTS * self.timeout:
                 yield Violation(
                     "liveness",
                     "liveness",

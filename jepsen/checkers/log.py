@@ -13,12 +13,13 @@ Operations that lie before it are not checked (`coverage`).
 import bisect
 import collections
 
-from jepsen.checkers.ops import FOREVER, Sweep
-from jepsen.checkers.registers import NONE, identity
+from jepsen.checkers.ops import FOREVER, RunningMaximum
+from jepsen.checkers.registers import NONE, Key, identity
 from jepsen.checkers.verdict import Violation, seconds
 
-BEGINNING = (0, 0)
-END = (1 << 60, 0)
+Position = collections.namedtuple("Position", "batch proposal")
+BEGINNING = Position(0, 0)
+END = Position(1 << 60, 0)
 KAFKA_ROUTES = (3, 4, 5)  # of enum group_route_kind; these remove the group from Roster
 
 
@@ -30,89 +31,86 @@ class Timeline:
         self.version = 0  # the batch that has written the value, or what the row itself says
 
     def put(self, position, value, version=None):
-        self.version = position[0] if version is None else version
+        self.version = position.batch if version is None else version
         if self.positions[-1] == position:
             self.values[-1] = value
         else:
             self.positions.append(position)
             self.values.append(value)
 
-    def spans(self, value, lo, hi):
-        """Returns [(from, to)) within [lo, hi] in which the register had this value."""
+    def first_with(self, value, lo, hi):
+        """The first position in [lo, hi) at which the register had this value, or None."""
         at = max(0, bisect.bisect_right(self.positions, lo) - 1)
-        while at < len(self.positions) and self.positions[at] <= hi:
+        while at < len(self.positions) and self.positions[at] < hi:
             if self.values[at] == value:
-                end = self.positions[at + 1] if at + 1 < len(self.positions) else END
-                yield max(lo, self.positions[at]), end
+                return max(lo, self.positions[at])
             at += 1
-
-    def at(self, position):
-        return self.values[max(0, bisect.bisect_right(self.positions, position) - 1)]
+        return None
 
 
 class Replay:
     """The effects of the covered records, by their verdicts."""
 
     def __init__(self, log):
-        self.timelines = collections.defaultdict(Timeline)
-        self.commits = collections.defaultdict(list)  # value of each register -> positions
-        self.contents = {}
-        self.generations = {}  # group -> (generation, names)
-        self.contents_of = {}  # (group, generation) -> (protocol, leader, names, position)
+        self.timelines = collections.defaultdict(Timeline)  # by Key
+        self.commits = collections.defaultdict(list)  # (Key, value) -> positions
+        self.generations = {}  # group -> (generation, its member ids or None if unknown)
+        self.protocols = {}  # (group, generation) -> the name of its protocol
         self.violations = []
         self.last = BEGINNING
         for fact in log.rows:
-            self._fact(fact, (log.first - 1, 0))
+            self._load_row(fact, Position(log.first - 1, 0))
         for index, number, record in log.records():
-            self.last = (index, number + 1)
+            self.last = Position(index, number + 1)
             verdict = record.get("verdict") or {}
             if verdict.get("error", 0) == 0:
-                self._record(record["record"], record["body"], self.last)
+                self._apply(record["record"], record["body"], self.last)
 
-    def _fact(self, fact, position):
-        body, group = fact["body"], fact.get("group")
+    def _load_row(self, fact, position):
+        body = fact["body"]
+        group = fact.get("group")
         if fact["row"] == "offsets":
             for offset in body["offsets"]:
-                key = (group, body.get("topic_name"), offset["partition"])
+                key = Key(group, body.get("topic_name"), offset["partition"])
                 self.timelines[key].put(
                     position, identity(offset["offset"], offset["metadata"]), offset.get("version")
                 )
         elif fact["row"] == "group":
             self.generations[body["name"]] = (body["generation"], None)
 
-    def _record(self, kind, body, position):
+    def _apply(self, kind, body, position):
         group = body.get("group_name")
         if kind == "offsets":
-            self._offsets(group, body, position)
+            self._apply_commit(group, body, position)
         elif kind == "offsets_deleted":
             for partition in body["partitions"]:
-                self.timelines[group, body.get("topic_name"), partition].put(position, NONE)
+                self.timelines[Key(group, body.get("topic_name"), partition)].put(position, NONE)
         elif kind == "offsets_expired":
             for row in body["offsets"]:
-                timeline = self.timelines[group, row.get("topic_name"), row["partition"]]
-                # otherwise somebody has committed meanwhile, R5 (conditional decisions)
+                timeline = self.timelines[Key(group, row.get("topic_name"), row["partition"])]
+                # An offset that was committed again meanwhile stays: R5 (conditional decisions)
                 if timeline.version == row["version"]:
                     timeline.put(position, NONE)
         elif kind == "group_deleted":
             self.generations.pop(group, None)
-            self._clear(lambda key: key[0] == group, position)
+            self._clear(lambda key: key.group == group, position)
         elif kind == "group_released":
             self.generations.pop(group, None)
         elif kind == "group_routed" and body["kind"] in KAFKA_ROUTES:
             self.generations.pop(body["name"], None)
         elif kind == "topic_deleted":
-            self._clear(lambda key: key[1] == body.get("topic_name"), position)
+            self._clear(lambda key: key.topic == body.get("topic_name"), position)
         elif kind == "generation":
-            self._generation(group, body, position)
+            self._apply_generation(group, body, position)
         elif kind in ("members_removed", "member_replaced"):
-            self._forget(group, kind, body)
+            self._change_members(group, kind, body)
 
     def _clear(self, is_meant, position):
         for key, timeline in self.timelines.items():
             if is_meant(key):
                 timeline.put(position, NONE)
 
-    def _forget(self, group, kind, body):
+    def _change_members(self, group, kind, body):
         generation, names = self.generations.get(group, (None, None))
         if names is None:
             return
@@ -124,34 +122,31 @@ class Replay:
             names |= {member["member_id"] for member in body.get("members") or []}
         self.generations[group] = (generation, names)
 
-    def _generation(self, group, body, position):
-        before = self.generations.get(group, (0, None))[0]
+    def _apply_generation(self, group, body, position):
+        before, _ = self.generations.get(group, (0, None))
         if body["generation"] <= (before or 0):
             self.violations.append(
                 Violation(
                     "generations",
                     "log",
-                    f"{group}: generation {body['generation']} was begun at {position[0]} after "
+                    f"{group}: generation {body['generation']} was begun at {position.batch} after "
                     f"{before}",
                 )
             )
         # Members that were staged in chunks are in records of their own, so the set is not known
         # here.
-        names = {member["member_id"] for member in body["members"]} if body["members"] else None
-        if names is not None and any(
-            m.get("is_kept") and not m["member_id"] for m in body["members"]
-        ):
-            names = None
+        members = body["members"] or []
+        lacks_ids = any(member.get("is_kept") and not member["member_id"] for member in members)
+        names = None
+        if members and not lacks_ids:
+            names = {member["member_id"] for member in members}
         self.generations[group] = (body["generation"], names)
-        self.contents_of[group, body["generation"]] = (
-            body.get("protocol_name"),
-            body.get("leader"),
-            position,
-        )
+        self.protocols[group, body["generation"]] = body.get("protocol_name")
 
-    def _offsets(self, group, body, position):
+    def _apply_commit(self, group, body, position):
         generation, names = self.generations.get(group, (None, None))
         member = body.get("member_name")
+        are_names_known = names is not None and member is not None
         if body["member"] and generation is not None:
             if body["generation"] != generation:
                 self.violations.append(
@@ -159,44 +154,47 @@ class Replay:
                         "fencing",
                         "log",
                         f"{group}: a commit of generation {body['generation']} was accepted at "
-                        f"{position[0]}, where the generation is {generation}",
+                        f"{position.batch}, where the generation is {generation}",
                     )
                 )
-            elif names is not None and member is not None and member not in names:
+            elif are_names_known and member not in names:
                 self.violations.append(
                     Violation(
                         "fencing",
                         "log",
-                        f"{group}: a commit of {member} was accepted at {position[0]}, where the "
-                        f"members are {', '.join(sorted(names))}",
+                        f"{group}: a commit of {member} was accepted at {position.batch}, "
+                        f"where the members are {', '.join(sorted(names))}",
                     )
                 )
         for topic in body["topics"]:
-            # otherwise the register does not exist any more, and is skipped
+            # A topic without a name has been deleted, and its registers with it.
             if topic["topic_name"] is not None:
-                self._topic_offsets(group, topic, position)
+                self._store_offsets(group, topic, position)
 
-    def _topic_offsets(self, group, topic, position):
+    def _store_offsets(self, group, topic, position):
         for offset in topic["offsets"]:
-            key = (group, topic["topic_name"], offset["partition"])
+            key = Key(group, topic["topic_name"], offset["partition"])
             value = identity(offset["offset"], offset["metadata"])
             self.timelines[key].put(position, value)
             self.commits[key, value].append(position)
-            self.contents[key, value] = (offset["offset"], offset["leader_epoch"])
 
 
 class LogCheck:
+    """[log]: a dumps.Log. After check(), `coverage` says how much of the history it covers."""
+
     def __init__(self, history, log):
         self.history, self.log = history, log
         self.replay = Replay(log)
         self.positions = {}  # id(op) -> position
+        self.covered_from = FOREVER
+        self.highest_acknowledged = None  # a RunningMaximum of the commits, by position
         self.coverage = {
             "first": log.first,
-            "last": self.replay.last[0],
+            "last": self.replay.last.batch,
             "commits": 0,
             "fetches": 0,
             "resolved": 0,
-            "share": 1.0,  # number of acknowledged commits that are covered
+            "share": 1.0,  # of the acknowledged commits that are covered
         }
 
     def _at(self, time):
@@ -206,79 +204,96 @@ class LogCheck:
         yield from self.log.violations
         yield from self.replay.violations
         if not self.log.batches:
-            self.covered_from = FOREVER
-            self._measure()
+            self._measure_coverage()
             return
         self.covered_from = self._covered_from()
-        self._measure()
-        yield from self._commits()
-        yield from self._order()
-        yield from self._fetches()
-        yield from self._joins()
+        self._measure_coverage()
+        # The first check finds the commits' positions, and the second orders them for the third.
+        yield from self._check_commits()
+        yield from self._check_order()
+        yield from self._check_fetches()
+        yield from self._check_joins()
 
     def _covered_from(self):
-        """From this time on the log covers the records of all operations; 0 if it is complete."""
+        """The time from which on the log has the records of all operations."""
         if self.log.first == 1:
             return -FOREVER
         ends = [
             op.ret
-            for op in self.history.by_f["commit"]
-            if op.kind == "ok" and any(self.replay.commits.get(key) for key in self._keys(op))
+            for op in self.history.succeeded("commit")
+            if any(self.replay.commits.get(write) for write in self._writes(op))
         ]
         return min(ends, default=FOREVER)
 
-    def _measure(self):
-        done = [op for op in self.history.by_f["commit"] if op.kind == "ok"]
+    def _measure_coverage(self):
+        done = self.history.succeeded("commit")
         covered = sum(op.call > self.covered_from for op in done)
         self.coverage["share"] = round(covered / len(done), 4) if done else 1.0
 
-    def _keys(self, op):
+    def _writes(self, op):
+        """Yields (Key, value) for each partition of a commit."""
         for topic, partition, offset, _, metadata in op.value["parts"]:
-            yield (op.group, topic, partition), identity(offset, metadata)
+            yield Key(op.group, topic, partition), identity(offset, metadata)
 
-    def _commits(self):
+    def _check_commits(self):
         for op in self.history.by_f["commit"]:
-            errors = {(t, p): error for t, p, error in op.response.get("parts") or []}
-            for key, value in self._keys(op):
-                places = self.replay.commits.get((key, value), [])
-                error = errors.get(key[1:], 0 if op.kind == "ok" else None)
-                if places:
+            errors = op.partition_errors()
+            for key, value in self._writes(op):
+                positions = self.replay.commits.get((key, value), [])
+                error = errors.get((key.topic, key.partition), 0 if op.kind == "ok" else None)
+                if positions:
                     self.coverage["commits"] += 1
                     self.coverage["resolved"] += op.is_unknown
-                    self.positions[id(op)] = places[0]
-                detail = None
-                if op.kind == "ok" and error == 0 and not places and op.call > self.covered_from:
-                    detail, invariant = "was acknowledged, but is not in the log", "no_lost_commits"
-                elif len(places) > 1 and not op.may_repeat and value == self._metadata(op, key):
-                    detail, invariant = f"stands in the log {len(places)} times", "linearizability"
-                elif op.is_rejection(error) and places and value == self._metadata(op, key):
-                    detail = (
-                        f"was rejected with {op.error or error}, but accepted at {places[0][0]}"
-                    )
-                    invariant = "no_phantom_reads"
-                if detail:
+                    self.positions[id(op)] = positions[0]
+                problem = self._commit_problem(op, key, value, error, positions)
+                if problem is not None:
+                    invariant, detail = problem
                     yield Violation(
                         invariant,
                         "log",
-                        f"{key[0]} {key[1]}/{key[2]}: the commit of {value} "
+                        f"{key.group} {key.topic}/{key.partition}: the commit of {value} "
                         f"by process {op.process} {detail}",
                         op.events(),
                         op.call,
                         op.ended,
                     )
 
+    def _commit_problem(self, op, key, value, error, positions):
+        """Returns (invariant, text) if one partition of a commit must not be at exactly these
+        [positions] in the log, or else None."""
+        if not positions:
+            was_acknowledged = op.kind == "ok" and error == 0
+            if was_acknowledged and op.call > self.covered_from:
+                return "no_lost_commits", "was acknowledged, but is not in the log"
+            return None
+        if value != self._metadata(op, key):
+            return None  # without an op id, the entries may be those of another commit
+        if len(positions) > 1 and not op.may_repeat:
+            return "linearizability", f"stands in the log {len(positions)} times"
+        if op.is_rejection(error):
+            text = f"was rejected with {op.error or error}, but accepted at {positions[0].batch}"
+            return "no_phantom_reads", text
+        return None
+
     @staticmethod
     def _metadata(op, key):
-        return next((m for t, p, _, _, m in op.value["parts"] if (t, p) == key[1:]), None)
+        for topic, partition, _, _, metadata in op.value["parts"]:
+            if (topic, partition) == (key.topic, key.partition):
+                return metadata
+        return None
 
-    def _order(self):
-        done = [op for op in self.history.by_f["commit"] if id(op) in self.positions]
-        self.before = Sweep((op.ret, (self.positions[id(op)], op.index)) for op in done)
-        by_index = {op.index: op for op in done}
-        for op in done:
-            best = self.before.before(op.call)
-            if best and best[0] > self.positions[id(op)]:
-                other = by_index[best[1]]
+    def _commits_in_log(self):
+        return [op for op in self.history.by_f["commit"] if id(op) in self.positions]
+
+    def _check_order(self):
+        """A commit is in the log after all that were acknowledged before it was sent."""
+        commits = self._commits_in_log()
+        self.highest_acknowledged = RunningMaximum(
+            ((op.ret, op) for op in commits), key=lambda op: (self.positions[id(op)], op.index)
+        )
+        for op in commits:
+            other = self.highest_acknowledged.before(op.call)
+            if other is not None and self.positions[id(other)] > self.positions[id(op)]:
                 yield Violation(
                     "linearizability",
                     "log",
@@ -289,121 +304,123 @@ class LogCheck:
                     op.ended,
                 )
 
-    def _fetches(self):
+    def _upper_bounds(self):
+        """Returns the times at which commits were sent, in order, and for each the lowest position
+        of the commits from it on. The positions end with an additional END."""
+        commits = sorted(self._commits_in_log(), key=lambda op: op.call)
+        bounds = [END]
+        for op in reversed(commits):
+            bounds.append(min(bounds[-1], self.positions[id(op)]))
+        bounds.reverse()
+        return [op.call for op in commits], bounds
+
+    def _check_fetches(self):
         """Puts each operation at the earliest possible position, and later operations not before
         it."""
-        starts = sorted(
-            (op.call, self.positions[id(op)])
-            for op in self.history.by_f["commit"]
-            if id(op) in self.positions
-        )
-        times = [time for time, _ in starts]
-        bounds, least = [END] * (len(starts) + 1), END
-        for n in range(len(starts) - 1, -1, -1):
-            least = min(least, starts[n][1])
-            bounds[n] = least
-        finished = []  # (ret, highest position so far), ordered by ret
-        ordered = sorted(
-            (op for op in self.history.by_f["fetch"] if op.kind == "ok"), key=lambda op: op.ret
-        )
-        for op in ordered:
+        commit_times, upper_bounds = self._upper_bounds()
+        fetch_ends = []  # of the fetches that have a position, in order
+        highest_read = [BEGINNING]  # at index n, the highest position of the first n of them
+        for op in sorted(self.history.succeeded("fetch"), key=lambda op: op.ret):
             if op.call <= self.covered_from:
                 continue
-            best = self.before.before(op.call)
-            lo = best[0] if best else BEGINNING
-            at = bisect.bisect_left(finished, (op.call,)) - 1
-            if at >= 0:
-                lo = max(lo, finished[at][1])
-            hi = bounds[bisect.bisect_right(times, op.ret)]
-            place = self._place(op, lo, hi)
+            # It sees all that was read or acknowledged before it was sent.
+            lo = highest_read[bisect.bisect_left(fetch_ends, op.call)]
+            commit = self.highest_acknowledged.before(op.call)
+            if commit is not None:
+                lo = max(lo, self.positions[id(commit)])
+            # It sees no commit that was sent after its end.
+            hi = upper_bounds[bisect.bisect_right(commit_times, op.ret)]
+            position = self._find_position(op, lo, hi)
             self.coverage["fetches"] += 1
-            if place is None:
-                yield self._misfit(op, lo, hi)
+            if position is None:
+                yield self._fetch_violation(op, lo, hi)
                 continue
-            highest = max(place, finished[-1][1]) if finished else place
-            finished.append((op.ret, highest))
+            fetch_ends.append(op.ret)
+            highest_read.append(max(position, highest_read[-1]))
 
     def _reads(self, op):
+        """Yields (Key, value) for each register that a fetch has read."""
         listed = set()
         for topic, partition, offset, _, metadata, error in op.response.get("parts") or []:
-            listed.add((op.group, topic, partition))
+            key = Key(op.group, topic, partition)
+            listed.add(key)
             if error == 0:
-                yield (
-                    (op.group, topic, partition),
-                    (NONE if offset < 0 else identity(offset, metadata)),
-                )
+                value = NONE if offset < 0 else identity(offset, metadata)
+                yield key, value
+        # A fetch of all partitions also says that the others have no offset.
         if op.value.get("parts") is None:
             for key in self.replay.timelines:
-                if key[0] == op.group and key not in listed:
+                if key.group == op.group and key not in listed:
                     yield key, NONE
 
-    def _place(self, op, lo, hi):
+    def _find_position(self, op, lo, hi):
         """The first position in [lo, hi) at which all registers had the values that were read."""
         reads = [(self.replay.timelines[key], value) for key, value in self._reads(op)]
-        place = lo
-        while place < hi:
+        position = lo
+        while position < hi:
             moved = False
             for timeline, value in reads:
-                span = next(timeline.spans(value, place, hi), None)
-                if span is None or span[0] >= hi:
+                first = timeline.first_with(value, position, hi)
+                if first is None:
                     return None
-                if span[0] > place:
-                    place, moved = span[0], True
+                if first > position:
+                    position = first
+                    moved = True
             if not moved:
-                return place
+                return position
         return None
 
-    def _misfit(self, op, lo, hi):
-        reads = dict(self._reads(op))
-        detail = (
-            "; ".join(
-                f"{key[1]}/{key[2]} was read as {value}, the log has "
-                f"{', '.join(self._values(key, lo, hi))}"
-                for key, value in reads.items()
-                if value not in self._values(key, lo, hi)
-            )
-            or "no single position has all of what was read"
-        )
+    def _fetch_violation(self, op, lo, hi):
+        mismatches = []
+        for key, value in dict(self._reads(op)).items():
+            logged = self._values(key, lo, hi)
+            if value not in logged:
+                mismatches.append(
+                    f"{key.topic}/{key.partition} was read as {value}, "
+                    f"the log has {', '.join(logged)}"
+                )
+        detail = "; ".join(mismatches) or "no single position has all of what was read"
         return Violation(
             "linearizability",
             "log",
             f"{op.group}: a fetch on {op.node} from {self._at(op.call)} to "
-            f"{self._at(op.ret)}, between positions {lo[0]} and "
-            f"{'the end' if hi == END else hi[0]}: {detail}",
+            f"{self._at(op.ret)}, between positions {lo.batch} and "
+            f"{'the end' if hi == END else hi.batch}: {detail}",
             op.events(),
             op.call,
             op.ret,
         )
 
     def _values(self, key, lo, hi):
+        """The first few values that the register had in [lo, hi)."""
         timeline = self.replay.timelines[key]
         begin = max(0, bisect.bisect_right(timeline.positions, lo) - 1)
         end = bisect.bisect_left(timeline.positions, hi)
         return timeline.values[begin : max(end, begin + 1)][:8]
 
-    def _joins(self):
+    def _check_joins(self):
         """The generation that a join received is in the log."""
         for op in self.history.by_f["join"]:
             if op.kind != "ok" or op.call <= self.covered_from:
                 continue
-            key = (op.group, op.response["gen"])
-            fact = self.replay.contents_of.get(key)
-            if fact is None:
-                if self.log.first == 1:
+            gen = op.response["gen"]
+            protocol = self.replay.protocols.get((op.group, gen))
+            if (op.group, gen) not in self.replay.protocols:
+                if self.log.first == 1:  # otherwise it may have begun before the snapshot
                     yield Violation(
                         "generations",
                         "log",
-                        f"{op.group}: a join received generation {key[1]}, which is not in the log",
+                        f"{op.group}: a join received generation {gen}, which is not in the log",
                         op.events(),
                         op.call,
                         op.ret,
                     )
-            elif fact[0] != op.response["protocol"]:
+            elif protocol != op.response["protocol"]:
                 yield Violation(
                     "generations",
                     "log",
-                    f"{op.group} generation {key[1]}: a join received protocol "
-                    f"{op.response['protocol']}, the log says {fact[0]}",
+                    f"{op.group} generation {gen}: a join received protocol "
+                    f"{op.response['protocol']}, the log says {protocol}",
                     op.events(),
                     op.call,
                     op.ret,

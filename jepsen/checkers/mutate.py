@@ -3,269 +3,287 @@ rng) and returns new events, or None if it finds no place. The mutations in NEUT
 remove knowledge, and must not change the verdict.
 """
 
+import collections
 import copy
 import random
 
+from jepsen import kafka_errors
+from jepsen.checkers.verdict import MS
+
+WITHIN_SESSION = 1500 * MS
+
+# One partition of a fetch. [completion]: the index of its event. [row]: its index in the parts.
+# [key]: (group, topic, partition).
+Read = collections.namedtuple("Read", "completion row key offset leader_epoch metadata")
+# One partition of an accepted commit.
+Commit = collections.namedtuple("Commit", "began ended offset leader_epoch metadata")
+
 
 class View:
-    """Invokes and completions by position, and which commit went where."""
+    """Pairs the events. Its methods know an operation by the [index] of its completion."""
 
     def __init__(self, events):
         self.events = events
-        self.pairs, open_ = {}, {}
-        for n, event in enumerate(events):
+        self.invoke_of = {}  # the index of a completion -> that of its invoke
+        open_ = {}
+        for index, event in enumerate(events):
             if event["type"] == "invoke":
-                open_[event["process"]] = n
+                open_[event["process"]] = index
             elif event["process"] in open_:
-                self.pairs[n] = open_.pop(event["process"])
+                self.invoke_of[index] = open_.pop(event["process"])
 
     def completions(self, f, outcome="ok"):
         return [
-            n for n in self.pairs if self.events[n]["f"] == f and self.events[n]["type"] == outcome
+            index
+            for index in self.invoke_of
+            if self.events[index]["f"] == f and self.events[index]["type"] == outcome
         ]
 
-    def asked(self, n):
-        return self.events[self.pairs[n]]["value"]
+    def request(self, index):
+        return self.events[self.invoke_of[index]]["value"]
 
-    def began(self, n):
-        return self.events[self.pairs[n]]["time"]
+    def began(self, index):
+        return self.events[self.invoke_of[index]]["time"]
+
+    def ended(self, index):
+        return self.events[index]["time"]
+
+    def generation(self, index):
+        """The (group, generation) that the request names."""
+        return self.request(index)["group"], self.request(index)["gen"]
 
 
-def _pick(rng, places):
-    return rng.choice(places) if places else None
+def _pick(rng, candidates):
+    return rng.choice(candidates) if candidates else None
 
 
-def _edit(events, n, change):
+def _edit(events, index, change):
+    """Returns a copy of [events] in which change(event) was applied to one of them."""
     edited = list(events)
-    edited[n] = copy.deepcopy(events[n])
-    change(edited[n])
+    edited[index] = copy.deepcopy(events[index])
+    change(edited[index])
     return edited
 
 
+def _edit_read(events, read, offset, leader_epoch, metadata):
+    """Returns a copy of [events] in which [read] has returned these values."""
+    _, topic, partition = read.key
+
+    def change(event):
+        row = [topic, partition, offset, leader_epoch, metadata, kafka_errors.NONE]
+        event["value"]["parts"][read.row] = row
+
+    return _edit(events, read.completion, change)
+
+
 def _reads(view):
-    """Returns [(event, place in its parts, group)] for all offsets that were read, except missing
-    ones."""
-    return [
-        (n, k, view.asked(n)["group"])
-        for n in view.completions("fetch")
-        for k, part in enumerate(view.events[n]["value"].get("parts") or [])
-        if part[5] == 0 and part[2] >= 0
-    ]
+    """All Reads that have found an offset."""
+    reads = []
+    for index in view.completions("fetch"):
+        for row, part in enumerate(view.events[index]["value"].get("parts") or []):
+            topic, partition, offset, leader_epoch, metadata, error = part
+            if error == 0 and offset >= 0:
+                key = (view.request(index)["group"], topic, partition)
+                reads.append(Read(index, row, key, offset, leader_epoch, metadata))
+    return reads
 
 
 def _commits(view):
-    """Returns {(group, topic, partition): [(invoke time, end, part)]} for accepted commits, ordered
-    by their end."""
-    found = {}
-    for n in view.completions("commit"):
-        asked = view.asked(n)
-        errors = {(t, p): error for t, p, error in view.events[n]["value"].get("parts") or []}
-        for part in asked["parts"]:
-            if errors.get((part[0], part[1]), 0) == 0:
-                found.setdefault((asked["group"], part[0], part[1]), []).append(
-                    (view.began(n), view.events[n]["time"], part)
+    """Returns {(group, topic, partition): its Commits, ordered by their end}."""
+    commits = collections.defaultdict(list)
+    for index in sorted(view.completions("commit"), key=view.ended):
+        request = view.request(index)
+        results = view.events[index]["value"].get("parts") or []
+        errors = {(topic, partition): error for topic, partition, error in results}
+        for topic, partition, offset, leader_epoch, metadata in request["parts"]:
+            if errors.get((topic, partition), 0) == 0:
+                commit = Commit(
+                    view.began(index), view.ended(index), offset, leader_epoch, metadata
                 )
-    return {key: sorted(those, key=lambda c: c[1]) for key, those in found.items()}
+                commits[request["group"], topic, partition].append(commit)
+    return commits
+
+
+def _acknowledged_before(view, commits, read):
+    return [commit for commit in commits[read.key] if commit.ended < view.began(read.completion)]
 
 
 def stale_read(events, rng):
     """A fetch returns an offset that had certainly been overwritten when the fetch was sent."""
     view = View(events)
-    commits, places = _commits(view), []
-    for n, k, group in _reads(view):
-        part = events[n]["value"]["parts"][k]
-        done = [c for c in commits.get((group, part[0], part[1]), []) if c[1] < view.began(n)]
-        for old in done[:-1]:
-            if any(old[1] < newer[0] for newer in done) and old[2][4] != part[4]:
-                places.append((n, k, old[2]))
-    place = _pick(rng, places)
-    if place is None:
+    commits = _commits(view)
+    candidates = []
+    for read in _reads(view):
+        acknowledged = _acknowledged_before(view, commits, read)
+        for old in acknowledged[:-1]:
+            is_overwritten = any(old.ended < newer.began for newer in acknowledged)
+            if is_overwritten and old.metadata != read.metadata:
+                candidates.append((read, old))
+    if not candidates:
         return None
-    n, k, old = place
-
-    def change(event):
-        event["value"]["parts"][k][2:5] = [old[2], old[3], old[4]]
-
-    return _edit(events, n, change)
+    read, old = rng.choice(candidates)
+    return _edit_read(events, read, old.offset, old.leader_epoch, old.metadata)
 
 
 def none_read(events, rng):
     """A fetch finds no offset although there was one."""
     view = View(events)
     commits = _commits(view)
-    places = [
-        (n, k)
-        for n, k, group in _reads(view)
-        if any(
-            c[1] < view.began(n)
-            for c in commits.get((group, *events[n]["value"]["parts"][k][:2]), [])
-        )
-    ]
-    place = _pick(rng, places)
-    if place is None:
+    candidates = [read for read in _reads(view) if _acknowledged_before(view, commits, read)]
+    read = _pick(rng, candidates)
+    if read is None:
         return None
-
-    def change(event):
-        event["value"]["parts"][place[1]][2:5] = [-1, -1, None]
-
-    return _edit(events, place[0], change)
+    return _edit_read(events, read, offset=-1, leader_epoch=-1, metadata=None)
 
 
 def other_offset(events, rng):
     """A fetch returns an offset that nobody has committed, with the metadata of some commit."""
-    place = _pick(rng, _reads(View(events)))
-    if place is None:
+    read = _pick(rng, _reads(View(events)))
+    if read is None:
         return None
-
-    def change(event):
-        event["value"]["parts"][place[1]][2] += 1
-
-    return _edit(events, place[0], change)
+    return _edit_read(events, read, read.offset + 1, read.leader_epoch, read.metadata)
 
 
 def rejected_but_read(events, rng):
     """A commit was rejected, and its value was read nevertheless."""
     view = View(events)
-    read = {part[4] for n, k, _ in _reads(view) for part in [events[n]["value"]["parts"][k]]}
-    places = [
-        n
-        for n in view.completions("commit")
-        if any(part[4] in read for part in view.asked(n)["parts"])
+    read_op_ids = {read.metadata for read in _reads(view)}
+    candidates = [
+        index
+        for index in view.completions("commit")
+        if any(op_id in read_op_ids for *_, op_id in view.request(index)["parts"])
     ]
-    n = _pick(rng, places)
-    if n is None:
+    index = _pick(rng, candidates)
+    if index is None:
         return None
 
     def change(event):
-        event.update(type="fail", error=22, value={})
+        event.update(type="fail", error=kafka_errors.ILLEGAL_GENERATION, value={})
 
-    return _edit(events, n, change)
+    return _edit(events, index, change)
 
 
 def older_generation(events, rng):
     """A commit was accepted under a generation that was over."""
     view = View(events)
-    seen = {}
-    for n in view.completions("join"):
-        key = (view.asked(n)["group"], events[n]["value"]["gen"])
-        seen[key] = min(seen.get(key, events[n]["time"]), events[n]["time"])
-    places = [
-        n
-        for n in view.completions("commit")
-        if view.asked(n)["gen"] > 1
-        and seen.get((view.asked(n)["group"], view.asked(n)["gen"]), view.began(n)) < view.began(n)
-    ]
-    n = _pick(rng, places)
-    if n is None:
+    seen = {}  # (group, generation) -> when a join first received it
+    for index in view.completions("join"):
+        key = (view.request(index)["group"], events[index]["value"]["gen"])
+        seen[key] = min(seen.get(key, events[index]["time"]), events[index]["time"])
+    candidates = []
+    for index in view.completions("commit"):
+        seen_at = seen.get(view.generation(index))
+        was_seen_before = seen_at is not None and seen_at < view.began(index)
+        if was_seen_before and view.request(index)["gen"] > 1:
+            candidates.append(index)
+    index = _pick(rng, candidates)
+    if index is None:
         return None
 
     def change(event):
         event["value"]["gen"] -= 1
 
-    return _edit(events, view.pairs[n], change)
+    return _edit(events, view.invoke_of[index], change)
 
 
 def generation_falls(events, rng):
     """A join receives a lower generation than another client received before the join was sent."""
     view = View(events)
     joins = view.completions("join")
-    places = [
-        n
-        for n in joins
-        for m in joins
-        if view.asked(n)["group"] == view.asked(m)["group"]
-        and events[m]["time"] < view.began(n)
-        and events[m]["value"]["gen"] > 1
-    ]
-    n = _pick(rng, places)
-    if n is None:
+    beyond_first = [index for index in joins if events[index]["value"]["gen"] > 1]
+    candidates = []
+    for index in joins:
+        for other in beyond_first:
+            is_same_group = view.request(index)["group"] == view.request(other)["group"]
+            if is_same_group and view.ended(other) < view.began(index):
+                candidates.append(index)
+    index = _pick(rng, candidates)
+    if index is None:
         return None
 
     def change(event):
         event["value"]["gen"] = 1
         event["value"]["members"] = []
 
-    return _edit(events, n, change)
+    return _edit(events, index, change)
 
 
 def other_assignment(events, rng):
     """A member gets a partition that its leader has not assigned to it."""
     view = View(events)
-    sent = {
-        (view.asked(n)["group"], view.asked(n)["gen"])
-        for n in view.completions("sync")
-        if view.asked(n)["assignments"]
-    }
-    places = [
-        n
-        for n in view.completions("sync")
-        if (view.asked(n)["group"], view.asked(n)["gen"]) in sent
-    ]
-    n = _pick(rng, places)
-    if n is None:
+    syncs = view.completions("sync")
+    assigned = {view.generation(index) for index in syncs if view.request(index)["assignments"]}
+    candidates = [index for index in syncs if view.generation(index) in assigned]
+    index = _pick(rng, candidates)
+    if index is None:
         return None
 
     def change(event):
         event["value"]["assignment"] = [*event["value"]["assignment"], ["other", [0]]]
 
-    return _edit(events, n, change)
+    return _edit(events, index, change)
 
 
 def evicted(events, rng):
     """A heartbeat within the session gets UNKNOWN_MEMBER_ID."""
     view = View(events)
-    last, places = {}, []
-    for n in sorted(view.completions("heartbeat")):
-        asked = view.asked(n)
-        key = (asked["group"], asked["member"])
-        if (
-            key in last
-            and view.began(n) > events[last[key]]["time"]
-            and events[n]["time"] - view.began(last[key]) < 1_500_000_000
-        ):
-            places.append(n)
-        last[key] = n
-    n = _pick(rng, places)
-    if n is None:
+    last = {}
+    candidates = []
+    for index in sorted(view.completions("heartbeat")):
+        request = view.request(index)
+        key = (request["group"], request["member"])
+        if key in last:
+            follows_previous = view.began(index) > view.ended(last[key])
+            longest_silence = view.ended(index) - view.began(last[key])
+            if follows_previous and longest_silence < WITHIN_SESSION:
+                candidates.append(index)
+        last[key] = index
+    index = _pick(rng, candidates)
+    if index is None:
         return None
 
     def change(event):
-        event.update(type="fail", error=25, value={})
+        event.update(type="fail", error=kafka_errors.UNKNOWN_MEMBER_ID, value={})
 
-    return _edit(events, n, change)
+    return _edit(events, index, change)
 
 
 def unknown_error(events, rng):
     """A response has an error that no server of this kind gives."""
     view = View(events)
-    n = _pick(rng, list(view.pairs))
+    index = _pick(rng, list(view.invoke_of))
 
     def change(event):
         event.update(type="info", error=999, value={})
 
-    return None if n is None else _edit(events, n, change)
+    return None if index is None else _edit(events, index, change)
 
 
 def lost_response(events, rng):
     """Neutral: the response to a commit was lost."""
     view = View(events)
-    n = _pick(rng, view.completions("commit"))
-    if n is None:
+    index = _pick(rng, view.completions("commit"))
+    if index is None:
         return None
-    process = events[n]["process"]
-    edited = [
-        event if m <= n or event["process"] != process else {**event, "process": f"{process}+"}
-        for m, event in enumerate(events)
-    ]
-    return _edit(edited, n, lambda event: event.update(type="info", error="timeout", value={}))
+    process = events[index]["process"]
+    # After an unknown outcome, a process must continue under another name.
+    edited = list(events)
+    for later in range(index + 1, len(events)):
+        if events[later]["process"] == process:
+            edited[later] = {**events[later], "process": f"{process}+"}
+    return _edit(edited, index, lambda event: event.update(type="info", error="timeout", value={}))
 
 
 def unseen_read(events, rng):
     """Neutral: a fetch failed."""
-    n = _pick(rng, View(events).completions("fetch"))
-    if n is None:
+    index = _pick(rng, View(events).completions("fetch"))
+    if index is None:
         return None
-    return _edit(events, n, lambda event: event.update(type="fail", error=16, value={}))
+
+    def change(event):
+        event.update(type="fail", error=kafka_errors.NOT_COORDINATOR, value={})
+
+    return _edit(events, index, change)
 
 
 BREAKING = (

@@ -39,31 +39,49 @@ log n1 TEXT         a line of a node's log, which is the rest of the line
 raw JSON            an event as it is; only the index is filled in
 """
 
+import collections
 import json
 import re
 
+from jepsen import kafka_errors
 from jepsen.checkers.dumps import Dump
 from jepsen.checkers.ops import History
 
 MS = 1_000_000
 SINGLE = ("assigned", "revoked", "lost", "processed", "life", "observed", "phase")
+# The NAMEs in words of the form NAME=VALUE. Other words with "=" give an offset.
+NAMED_WORD = re.compile(
+    r"(by|client|inst|in|leader|members|session|rebalance|proto|topics|send|got|node|"
+    r"majority|explains|term|index|hash|status|signal|rss_kb|fds|id|gen)="
+)
+
+# An event with its time in milliseconds. Of those with the same time, invokes come first.
+Mark = collections.namedtuple("Mark", "time rank event")
+INVOKE_RANK, OTHER_RANK = 0, 1
 
 
 class Case:
+    """One history with its expected verdict, and the reason for it."""
+
     def __init__(self, is_valid, why):
         self.is_valid, self.why = is_valid, why
-        self.lines, self.options, self.logs, self.raw = [], {}, {}, []
+        self.lines = []
+        self.options = {}
+        self.logs = {}
+        self.raw = []
         self.entries = []  # (node or None, index, words)
 
     def events(self):
+        """The events of the history. Those of equal time and rank stay in the order of the text."""
         marks = []
         for line in self.lines:
             marks += _parse(line)
         for event in self.raw:
-            marks.append((event.get("time", 0), 1, 1 << 30, {**event}))
-        marks.sort(key=lambda mark: mark[:3])
-        events, retired = [], {}
-        for time, _, _, event in marks:
+            marks.append(Mark(event.get("time", 0), OTHER_RANK, {**event}))
+        marks.sort(key=lambda mark: (mark.time, mark.rank))
+        events = []
+        retired = {}  # process -> the number of its unknown outcomes so far
+        for time, _, event in marks:
             who = event.get("process", "")
             if who in retired:
                 event["process"] = who + "'" * retired.get(who, 0)
@@ -77,14 +95,13 @@ class Case:
 
     def dumps(self):
         """The dumps of three nodes; [] if the case says nothing about their logs."""
-        return (
-            [Dump(node, _dump_lines(node, self.entries)) for node in ("n1", "n2", "n3")]
-            if self.entries
-            else []
-        )
+        if not self.entries:
+            return []
+        return [Dump(node, _dump_lines(node, self.entries)) for node in ("n1", "n2", "n3")]
 
 
 def read(path):
+    """The Cases of a file."""
     cases = []
     for line in path.read_text(encoding="utf-8").splitlines():
         if line.startswith(("+ ", "- ")):
@@ -112,71 +129,74 @@ def _add(case, line):
         case.logs.setdefault(node, []).append(text)
     elif line.startswith("entry "):
         _, *words = line.split()
-        node = words.pop(0) if words[0].startswith("n") else None
-        case.entries.append((node, int(words[0]), words[1:]))
+        node = None
+        if words[0].startswith("n"):
+            node = words.pop(0)
+        index, *record = words
+        case.entries.append((node, int(index), record))
     elif line.startswith("raw "):
-        case.raw.append(json.loads(line[4:]))
+        case.raw.append(json.loads(line.removeprefix("raw ")))
     else:
         case.lines += [part.strip() for part in line.split(" | ")]
 
 
 # ---- Lines ----
 
-_counter = [0]
+
+def _time(text):
+    return float(text) if "." in text else int(text)
 
 
 def _parse(line):
-    """Returns [(time, order, n, event)]. Invokes come before completions of the same time."""
+    """The Marks of one operation, fault or single event."""
     who, times, what, *words = line.split()
-    _counter[0] += 1
-    n = _counter[0]
     begin, _, end = times.partition("-")
-    begin = float(begin) if "." in begin else int(begin)
+    begin = _time(begin)
     words = Words(words)
     if what == "nemesis":
-        return _nemesis(begin, end, words, n)
+        return _nemesis(begin, end, words)
     if what in SINGLE:
         kind = "info" if what in ("observed", "phase") else "ok"
-        return [
-            (begin, 1, n, {"process": who, "type": kind, "f": what, "value": _single(what, words)})
-        ]
+        event = {"process": who, "type": kind, "f": what, "value": _single(what, words)}
+        return [Mark(begin, OTHER_RANK, event)]
     f, request, response = OPERATIONS[what](words)
     client = words.named.get("client", "test-client")
     node = words.named.get("node", "n1") if client == "test-client" else None
     base = {"process": who, "node": node, "client": client}
-    marks = [(begin, 0, n, {**base, "type": "invoke", "f": f, "value": request})]
+    marks = [Mark(begin, INVOKE_RANK, {**base, "type": "invoke", "f": f, "value": request})]
     if end in ("", "..."):
         return marks
-    end = float(end) if "." in end else int(end)
     completion = {**base, "type": "ok", "f": f, "value": response}
     if words.unknown:
         completion.update(type="info", error=words.error or "timeout", value={})
     elif words.error is not None:
         completion.update(type="fail", error=words.error, value={})
-        if f == "join" and words.error == 79:
+        if f == "join" and words.error == kafka_errors.MEMBER_ID_REQUIRED:
             completion["value"] = {"member": words.plain[0]}
-    return marks + [(end, 1, n, {k: v for k, v in completion.items() if v is not None})]
+    completion = {key: value for key, value in completion.items() if value is not None}
+    return marks + [Mark(_time(end), OTHER_RANK, completion)]
 
 
 class Words:
-    """Returns plain words, named ones (a=b), the generation and the outcome."""
+    """The words of a line, sorted into plain ones, named ones (a=b), generation and outcome."""
 
     def __init__(self, words):
-        self.plain, self.named, self.gen, self.unknown, self.error = [], {}, 1, False, None
+        self.plain = []
+        self.named = {}
+        self.gen = 1
+        self.unknown = False
+        self.error = None
         for word in words:
             if word.startswith("@"):
                 self.gen = int(word[1:])
             elif word == "?":
                 self.unknown = True
             elif word.startswith("?"):
-                self.unknown, self.error = True, _number(word[1:])
+                self.unknown = True
+                self.error = _number(word[1:])
             elif word.startswith("!"):
                 self.error = _number(word[1:])
-            elif re.match(
-                r"(by|client|inst|in|leader|members|session|rebalance|proto|topics|send|got|node|"
-                r"majority|explains|term|index|hash|status|signal|rss_kb|fds|id|gen)=",
-                word,
-            ):
+            elif NAMED_WORD.match(word):
                 name, _, value = word.partition("=")
                 self.named[name] = value
             else:
@@ -187,10 +207,12 @@ class Words:
         return self.named.get("in", "g")
 
     def request(self, member=None):
+        """The fields by which a request names its group and its member."""
+        default_member = "" if self.gen < 0 else "m1"
         return {
             "group": self.group,
             "gen": self.gen,
-            "member": member or self.named.get("by", "" if self.gen < 0 else "m1"),
+            "member": member or self.named.get("by", default_member),
             "instance": self.named.get("inst"),
         }
 
@@ -200,7 +222,9 @@ def _number(text):
 
 
 def offset_of(name):
-    return (ord(name[0]) - ord("a") + 1) * 10 + int(name[1:] or 0)
+    """The offset of an op id: a is 10, b is 20, and b1 is 21."""
+    letter, digits = name[0], name[1:]
+    return (ord(letter) - ord("a") + 1) * 10 + int(digits or 0)
 
 
 def _part(word):
@@ -208,29 +232,34 @@ def _part(word):
     word, _, error = word.partition("!")
     place, _, name = word.rpartition(":")
     name, _, offset = name.partition("=")
+    partition, error = int(place or 0), int(error or 0)
     if name == "-":
-        return int(place or 0), None, -1, int(error or 0)
-    return int(place or 0), name, int(offset) if offset else offset_of(name), int(error or 0)
+        return partition, None, -1, error
+    offset = int(offset) if offset else offset_of(name)
+    return partition, name, offset, error
+
+
+# ---- Operations. Each returns its f, and the values of its invoke and its ok. ----
 
 
 def _commit(words):
     parts = [_part(word) for word in words.plain]
     request = {
         **words.request(),
-        "parts": [["t", p, offset, -1, name] for p, name, offset, _ in parts],
+        "parts": [["t", partition, offset, -1, name] for partition, name, offset, _ in parts],
     }
-    return "commit", request, {"parts": [["t", p, error] for p, _, _, error in parts]}
+    results = [["t", partition, error] for partition, _, _, error in parts]
+    return "commit", request, {"parts": results}
 
 
 def _fetch(words):
     is_all = "all" in words.plain
     parts = [_part(word) for word in words.plain if word != "all"]
-    request = None if is_all else [["t", p] for p, _, _, _ in parts]
-    return (
-        "fetch",
-        {"group": words.group, "parts": request},
-        {"parts": [["t", p, offset, -1, name, error] for p, name, offset, error in parts]},
-    )
+    request = None if is_all else [["t", partition] for partition, _, _, _ in parts]
+    results = [
+        ["t", partition, offset, -1, name, error] for partition, name, offset, error in parts
+    ]
+    return "fetch", {"group": words.group, "parts": request}, {"parts": results}
 
 
 def _delete(words):
@@ -247,11 +276,14 @@ def _drop(words):
 
 
 def _join(words):
-    member, named = words.plain[0], words.named
+    member = words.plain[0]
+    named = words.named
     leader = named.get("leader", member)
-    members = [
-        pair for pair in named.get("members", member if leader == member else "").split(",") if pair
-    ]
+    listed = named.get("members", member if leader == member else "")
+    members = []
+    for word in filter(None, listed.split(",")):
+        member_id, _, instance = word.partition("/")
+        members.append([member_id, instance or None])
     request = {
         "group": words.group,
         "member": "" if "new" in words.plain else member,
@@ -265,13 +297,13 @@ def _join(words):
         "protocol": named.get("proto", "range"),
         "leader": leader,
         "member": member,
-        "members": [[m.partition("/")[0], m.partition("/")[2] or None] for m in members],
+        "members": members,
     }
     return "join", request, response
 
 
 def _partitions(text):
-    return [["t", [int(p) for p in text.split(",")]]] if text else []
+    return [["t", [int(partition) for partition in text.split(",")]]] if text else []
 
 
 def _sync(words):
@@ -363,10 +395,10 @@ def _single(what, words):
     }
 
 
-def _nemesis(begin, end, words, n):
+def _nemesis(begin, end, words):
     value = {
         "fault": words.plain[0],
-        "targets": [w for w in words.plain[1:] if w != "reject"],
+        "targets": [word for word in words.plain[1:] if word != "reject"],
         "leader": words.named.get("leader"),
     }
     if "majority" in words.named:
@@ -376,9 +408,9 @@ def _nemesis(begin, end, words, n):
     if "explains" in words.named:
         value["explains"] = [words.named["explains"]]
     event = {"process": "nemesis", "type": "info", "f": "nemesis"}
-    marks = [(begin, 1, n, {**event, "value": {**value, "phase": "begin"}})]
+    marks = [Mark(begin, OTHER_RANK, {**event, "value": {**value, "phase": "begin"}})]
     if end and end != "...":
-        marks.append((int(end), 1, n, {**event, "value": {**value, "phase": "end"}}))
+        marks.append(Mark(int(end), OTHER_RANK, {**event, "value": {**value, "phase": "end"}}))
     return marks
 
 
@@ -388,9 +420,12 @@ def _nemesis(begin, end, words, n):
 def _dump_lines(node, entries):
     """A node's dump as logdump would print it, with the parts that the checkers read."""
     own = {index for where, index, _ in entries if where == node}
-    lines, last = [], 0
+    lines = []
+    last = 0
     for where, index, words in entries:
-        if where not in (None, node) or (where is None and index in own):
+        is_of_other_node = where not in (None, node)
+        is_overridden = where is None and index in own
+        if is_of_other_node or is_overridden:
             continue
         if index != last:
             term = 1 if where is None else 2
@@ -413,7 +448,9 @@ def _dump_lines(node, entries):
 
 
 def _records(words):
-    what, words = words[0], Words(words[1:])
+    """The records of one `entry` line, as logdump would print them."""
+    what = words[0]
+    words = Words(words[1:])
     verdict = {"error": words.error or 0}
     body = {"group": 5, "group_name": words.group}
     if what == "read":
@@ -422,8 +459,8 @@ def _records(words):
         member = words.named.get("by", None if words.gen < 0 else "m1")
         parts = [_part(word) for word in words.plain if word != "gone"]
         offsets = [
-            {"partition": p, "offset": offset, "leader_epoch": -1, "metadata": name}
-            for p, name, offset, _ in parts
+            {"partition": partition, "offset": offset, "leader_epoch": -1, "metadata": name}
+            for partition, name, offset, _ in parts
         ]
         name = None if "gone" in words.plain else "t"
         body.update(
@@ -439,7 +476,7 @@ def _records(words):
             generation=int(words.plain[0]),
             protocol_name=words.named.get("proto", "range"),
             leader=members[0],
-            members=[{"member_id": m, "is_kept": False} for m in members],
+            members=[{"member_id": member_id, "is_kept": False} for member_id in members],
         )
         return [{"record": "generation", "body": body, "verdict": verdict}]
     if what == "delete":
@@ -449,8 +486,13 @@ def _records(words):
         rows = [word.split("=") for word in words.plain]
         body.update(
             offsets=[
-                {"topic": 9, "topic_name": "t", "partition": int(p), "version": int(version)}
-                for p, version in rows
+                {
+                    "topic": 9,
+                    "topic_name": "t",
+                    "partition": int(partition),
+                    "version": int(version),
+                }
+                for partition, version in rows
             ]
         )
         return [{"record": "offsets_expired", "body": body, "verdict": verdict}]

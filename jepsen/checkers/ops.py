@@ -3,22 +3,48 @@
 import bisect
 import collections
 
-from jepsen import history as form
-from jepsen.checkers.verdict import MS, S, Violation, seconds  # noqa: F401
+from jepsen import history as history_format
+from jepsen import kafka_errors
+from jepsen.checkers.verdict import Violation
 
-FOREVER = 1 << 62
+FOREVER = 1 << 62  # later than any time
+PROBLEMS_MAX = 100
+
+# [node] was first seen to lead at [time]. [term] may be None.
+Leader = collections.namedtuple("Leader", "time node term")
 
 # Errors that a server may give to the requests of the workloads, besides the definite rejections.
 # Any other error is unexpected, and fails the run.
-INDEFINITE = frozenset({-1, 5, 6, 7, 14, 15, 16, 27})
+INDEFINITE = frozenset(
+    {
+        kafka_errors.UNKNOWN_SERVER_ERROR,
+        kafka_errors.LEADER_NOT_AVAILABLE,
+        kafka_errors.NOT_LEADER_OR_FOLLOWER,
+        kafka_errors.REQUEST_TIMED_OUT,
+        kafka_errors.COORDINATOR_LOAD_IN_PROGRESS,
+        kafka_errors.COORDINATOR_NOT_AVAILABLE,
+        kafka_errors.NOT_COORDINATOR,
+        kafka_errors.REBALANCE_IN_PROGRESS,
+    }
+)
 # "exception": the library of a real client has given up and does not say why.
 ENDINGS = frozenset({"timeout", "closed", "refused", "exception"})
 # Errors that reject a whole request without any effect, and that only the `abuse` workload should
 # get.
-ABUSE = frozenset({17, 35, 42, 44, 86, 100})
-EXPECTED = form.DEFINITE | INDEFINITE | ENDINGS | ABUSE
-WITHOUT_EFFECT = form.DEFINITE | ABUSE | {"refused"}
+ABUSE = frozenset(
+    {
+        kafka_errors.INVALID_TOPIC_EXCEPTION,
+        kafka_errors.UNSUPPORTED_VERSION,
+        kafka_errors.INVALID_REQUEST,
+        kafka_errors.POLICY_VIOLATION,
+        kafka_errors.GROUP_SUBSCRIBED_TO_TOPIC,
+        kafka_errors.UNKNOWN_TOPIC_ID,
+    }
+)
+EXPECTED = history_format.DEFINITE | INDEFINITE | ENDINGS | ABUSE
+WITHOUT_EFFECT = history_format.DEFINITE | ABUSE | {"refused"}
 CHANGING = frozenset({"commit", "delete_offsets", "delete_group"})
+# Events that have no invoke.
 SINGLE = frozenset(
     {"assigned", "revoked", "lost", "processed", "life", "nemesis", "observed", "phase"}
 )
@@ -87,7 +113,17 @@ class Op:
     def is_unknown(self):
         return self.kind in ("info", "open")
 
+    def partition_errors(self):
+        """Returns {(topic, partition): error} from the response to a commit or a deletion."""
+        rows = self.response.get("parts") or []
+        return {(topic, partition): error for topic, partition, error in rows}
+
+    def all_errors(self):
+        """The set of the request's error and those of its partitions."""
+        return {self.error} | {error for *_, error in self.response.get("parts") or []}
+
     def events(self):
+        """The indexes of its events in the history."""
         return [self.index] if self.end_index == self.index else [self.index, self.end_index]
 
     def __repr__(self):
@@ -105,12 +141,18 @@ class History:
         if isinstance(self.options.get("nodes"), int):
             self.options["nodes"] = [f"n{i}" for i in range(1, self.options["nodes"] + 1)]
         self.ops, self.problems = [], []
-        self.nemeses, self.observed, self.phases, self.life = [], [], [], []
+        self.nemeses = []
+        self.observed = []
+        self.phases = []
+        self.life = []
         self.callbacks, self.processed = [], []
-        self.count, self.begin, self.end = 0, 0, 0
-        self._open, self._retired = {}, set()
+        self.count = 0
+        self.begin = 0
+        self.end = 0
+        self._open = {}  # process -> its Op that has no completion yet
+        self._retired = set()  # processes that have had an unknown outcome
         for event in events:
-            self._take(event)
+            self._add_event(event)
         self.by_f = collections.defaultdict(list)
         self.by_group = collections.defaultdict(lambda: collections.defaultdict(list))
         for op in self.ops:
@@ -120,19 +162,13 @@ class History:
         self.faults = self._pair_faults()
 
     def _problem(self, event, text):
-        if len(self.problems) < 100:
-            self.problems.append(
-                Violation(
-                    "format",
-                    "format",
-                    f"event {event.get('index')}: {text}",
-                    [event.get("index")],
-                    event.get("time", 0),
-                    event.get("time", 0),
-                )
-            )
+        if len(self.problems) >= PROBLEMS_MAX:
+            return
+        index, time = event.get("index"), event.get("time", 0)
+        problem = Violation.at(time, "format", "format", f"event {index}: {text}", [index])
+        self.problems.append(problem)
 
-    def _take(self, event):
+    def _add_event(self, event):
         missing = [
             key for key in ("index", "time", "process", "type", "f", "value") if key not in event
         ]
@@ -143,33 +179,35 @@ class History:
             self._problem(event, f"should be number {self.count}")
         if self.count and event["time"] < self.end:
             self._problem(event, "lies before the event before it")
-        self.begin = event["time"] if self.count == 0 else self.begin
+        if self.count == 0:
+            self.begin = event["time"]
         self.end = max(self.end, event["time"])
         self.count = event["index"] + 1
-        if event["f"] not in form.OPERATIONS:
+        if event["f"] not in history_format.OPERATIONS:
             self._problem(event, f"unknown operation {event['f']!r}")
         elif event["f"] in SINGLE:
-            self._single(event)
+            self._add_single(event)
         elif event["type"] == "invoke":
-            self._invoke(event)
+            self._add_invoke(event)
         elif event["type"] in ("ok", "fail", "info"):
-            self._completion(event)
+            self._add_completion(event)
         else:
             self._problem(event, f"unknown type {event['type']!r}")
 
-    def _single(self, event):
+    def _add_single(self, event):
         wanted = "info" if event["f"] in ("nemesis", "observed", "phase") else "ok"
         if event["type"] not in (wanted, "info"):
             self._problem(event, f"{event['f']} is of type {wanted}")
-        {
+        lists = {
             "nemesis": self.nemeses,
             "observed": self.observed,
             "phase": self.phases,
             "life": self.life,
             "processed": self.processed,
-        }.get(event["f"], self.callbacks).append(event)
+        }
+        lists.get(event["f"], self.callbacks).append(event)
 
-    def _invoke(self, event):
+    def _add_invoke(self, event):
         process = event["process"]
         if process in self._open:
             self._problem(event, f"process {process} has an open operation already")
@@ -179,7 +217,7 @@ class History:
         self.ops.append(op)
         self._open[process] = op
 
-    def _completion(self, event):
+    def _add_completion(self, event):
         op = self._open.pop(event["process"], None)
         if op is None or op.f != event["f"]:
             self._problem(event, "completes nothing")
@@ -190,7 +228,9 @@ class History:
         self._check_error(event)
 
     def _check_error(self, event):
+        """A completion has only expected errors, and its type fits them."""
         parts = (event.get("value") or {}).get("parts") or []
+        # The rows of a write have three fields, and those of a fetch six. Both end with the error.
         codes = [part[-1] for part in parts if len(part) in (3, 6)]
         error = event.get("error")
         for code in [error] + codes:
@@ -199,13 +239,15 @@ class History:
         if event["type"] != "ok" and error is None and not codes:
             self._problem(event, "does not say why it is no ok")
         if event["type"] == "fail" and event["f"] in CHANGING:
-            for code in [error] if error is not None else codes:
+            reasons = codes if error is None else [error]
+            for code in reasons:
                 if code not in WITHOUT_EFFECT:
                     self._problem(event, f"error {code!r} leaves the outcome open: not a fail")
 
     def _pair_faults(self):
         """The faults in the order of their begin. A fault without an end ends with the history."""
-        open_, faults = collections.defaultdict(list), []
+        open_ = collections.defaultdict(list)
+        faults = []
         for event in self.nemeses:
             value = event["value"]
             name, phase = value.get("fault"), value.get("phase")
@@ -217,78 +259,112 @@ class History:
             elif phase != "end":
                 self._problem(event, "a nemesis is a begin or an end")
             else:
-                waiting = open_[key] or [f for f in faults if f.name == name and f.end == FOREVER]
-                if not waiting:
-                    self._problem(event, f"the end of a fault {name!r} that did not begin")
-                else:
-                    fault = waiting[0]
-                    fault.end = event["time"]
-                    fault.events.append(event["index"])
-                    if fault in open_[key]:
-                        open_[key].remove(fault)
+                self._end_fault(event, open_[key], faults)
         for fault in faults:
             if fault.end == FOREVER:
                 fault.end = self.end
         return faults
 
+    def _end_fault(self, event, matching, faults):
+        """Ends the oldest of the open faults whose id or targets are [matching]. Without any, ends
+        the oldest open one of all [faults] that has the event's name."""
+        name = event["value"].get("fault")
+        same_name = [fault for fault in faults if fault.name == name and fault.end == FOREVER]
+        if matching:
+            fault = matching.pop(0)
+        elif same_name:
+            fault = same_name[0]
+        else:
+            self._problem(event, f"the end of a fault {name!r} that did not begin")
+            return
+        fault.end = event["time"]
+        fault.events.append(event["index"])
+
+    # ---- Selections ----
+
+    def succeeded(self, f):
+        """The operations [f] that ended with ok."""
+        return [op for op in self.by_f[f] if op.kind == "ok"]
+
+    def success_times(self):
+        """The times at which a commit or a fetch succeeded, in order."""
+        return sorted(op.ret for op in self.succeeded("commit") + self.succeeded("fetch"))
+
+    def observations(self, *names):
+        """The `observed` events with one of these names."""
+        return [event for event in self.observed if event["value"].get("event") in names]
+
+    def phase_times(self, *names):
+        """The times at which a phase with one of these names began."""
+        return [event["time"] for event in self.phases if event["value"].get("phase") in names]
+
     # ---- Metrics of the run ----
 
     def in_fault(self, time, before=0, after=0):
-        return any(f.begin - before <= time <= f.end + after for f in self.faults)
+        return any(fault.begin - before <= time <= fault.end + after for fault in self.faults)
 
     def fault_time(self, begin, end):
         """How much of [begin, end] lies in any fault, in ns."""
-        total, reached = 0, begin
+        total = 0
+        reached = begin
         for fault in self.faults:
-            lo, hi = max(fault.begin, reached), min(fault.end, end)
+            lo = max(fault.begin, reached)
+            hi = min(fault.end, end)
             if hi > lo:
                 total += hi - lo
                 reached = hi
         return total
 
     def leaders(self):
-        """Returns [(time, node, term or None)] for each time that a new leader was seen."""
-        found = []
-        for event in self.observed:
-            if event["value"].get("event") == "leader":
-                node, term = event["value"].get("node"), event["value"].get("term")
-                if not found or found[-1][1:] != (node, term):
-                    found.append((event["time"], node, term))
-        return found
+        """Returns a Leader for each time that a new one was seen."""
+        leaders = []
+        previous = None
+        for event in self.observations("leader"):
+            node, term = event["value"].get("node"), event["value"].get("term")
+            if (node, term) != previous:
+                leaders.append(Leader(event["time"], node, term))
+            previous = (node, term)
+        return leaders
 
     def last_heal(self):
         """The last moment at which a fault was active, or None."""
-        times = [f.end for f in self.faults]
-        times += [e["time"] for e in self.phases if e["value"].get("phase") == "heal"]
+        times = [fault.end for fault in self.faults] + self.phase_times("heal")
         return max(times, default=None)
 
 
 class Fault:
+    """A fault from its [begin] to its [end]. [value] is that of its first event."""
+
     __slots__ = ("name", "value", "targets", "begin", "end", "events")
 
     def __init__(self, event):
         self.value = event["value"]
         self.name = self.value.get("fault")
         self.targets = self.value.get("targets") or []
-        self.begin, self.end = event["time"], FOREVER
+        self.begin = event["time"]
+        self.end = FOREVER
         self.events = [event["index"]]
 
     @property
     def leader(self):
         return self.value.get("leader")
 
+    def name_contains(self, words):
+        """Whether any of [words] is part of its name."""
+        return any(word in (self.name or "") for word in words)
 
-class Sweep:
-    """Returns the maximum of all items that were added with an earlier time than the given one.
-    When all items are added, this takes O(log n). It serves to check the order in real time."""
 
-    def __init__(self, pairs):
-        ordered = sorted(pairs, key=lambda pair: pair[0])
-        self.times = [time for time, _ in ordered]
-        self.best, top = [], None
-        for _, item in ordered:
-            top = item if top is None or item > top else top
-            self.best.append(top)
+class RunningMaximum:
+    """Finds the greatest item before a given time in O(log n), which serves to check the order in
+    real time. [pairs]: (time, item). [key] orders the items, as for max()."""
+
+    def __init__(self, pairs, key=None):
+        self.times = []
+        self.best = []  # for each of the times, the greatest item up to it
+        for time, item in sorted(pairs, key=lambda pair: pair[0]):
+            greatest = max(self.best[-1], item, key=key) if self.best else item
+            self.times.append(time)
+            self.best.append(greatest)
 
     def before(self, time):
         """The greatest item with a time < [time], or None."""

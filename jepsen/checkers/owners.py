@@ -30,7 +30,7 @@ import collections
 import itertools
 import re
 
-from jepsen.checkers.verdict import Violation
+from jepsen.checkers.verdict import MS, Violation
 
 Line = collections.namedtuple("Line", "time what worker shard epoch number")
 FAULTS = ("kill", "term", "stop", "cut", "remove", "duplicate")
@@ -54,25 +54,27 @@ def read(directory):
 
 
 def lease_violations(withholds, takes):
+    """No later owner may begin before the lease of a member that withheld the shard has ended."""
     for withhold, take in itertools.product(withholds, takes):
-        if take.epoch > withhold.epoch and take.time < withhold.number:
-            yield (
-                "mutual_exclusion",
-                (
-                    f"{take.worker} begins {(withhold.number - take.time) // 10**6} ms before "
-                    f"the lease to {withhold.worker} ends"
-                ),
-            )
+        lease_end = withhold.number
+        if take.epoch > withhold.epoch and take.time < lease_end:
+            early_ms = (lease_end - take.time) // MS
+            text = f"{take.worker} begins {early_ms} ms before the lease to {withhold.worker} ends"
+            yield "mutual_exclusion", text
 
 
 class Shard:
-    """Each method checks the line of its name, and yields (invariant, problem)."""
+    """Each public method checks the line of its name, and yields (invariant, problem)."""
 
     def __init__(self):
-        self.owner = Line(0, "", None, "", 0, 0)
+        self.owner = Line(0, "", None, "", 0, 0)  # the last `begin` or `run`
         self.released = {}  # owner epoch -> the offset that was saved with it
-        self.stored = self.read = self.done = self.time = 0
-        self.is_gone = self.is_new = self.is_paused = False
+        self.stored_offset = 0  # known to be stored, for example because a new owner began there
+        self.read_offset = 0  # the last that a reader has got
+        self.done_offset = 0  # the highest that a command has reached
+        self.last_cron_time = 0
+        self.is_gone = self.is_paused = False
+        self.was_reset = False  # the offset was reset, so earlier releases no longer count
         self.workers = {}  # owner epoch -> whose it is
         self.takes, self.withholds = [], []  # lines
         self.versions = {}  # version -> the owner epoch in it
@@ -85,11 +87,14 @@ class Shard:
             f"{line.worker} starts a command while that of {self.owner.worker} runs",
         )
 
-    def take(self, line):
-        before, self.owner = self.owner, line
+    def _change_owner(self, line):
+        before = self.owner
+        self.owner = line
         self.takes.append(line)
         yield from lease_violations(self.withholds, [line])
-        if line.epoch < before.epoch + (line.worker != before.worker):
+        # Only a worker that restarts its own command may keep the epoch.
+        least_epoch = before.epoch if line.worker == before.worker else before.epoch + 1
+        if line.epoch < least_epoch:
             yield (
                 "owner_epochs",
                 (
@@ -98,14 +103,14 @@ class Shard:
                 ),
             )
         else:
-            yield from self.name(line)
+            yield from self._check_epoch_owner(line)
 
     def withheld(self, line):
         self.withholds.append(line)
         yield from lease_violations([line], self.takes)
-        yield from self.name(line)
+        yield from self._check_epoch_owner(line)
 
-    def name(self, line):
+    def _check_epoch_owner(self, line):
         worker = self.workers.setdefault(line.epoch, line.worker)
         if worker != line.worker:
             yield (
@@ -113,52 +118,52 @@ class Shard:
                 f"the owner epoch {line.epoch} is of {worker} and of {line.worker}",
             )
 
-    def work(self, line):
+    def _check_may_work(self, line):
         if self.is_gone:
             yield "shard_deletion", f"{line.worker} works on it after its deletion"
         if self.is_paused:
             yield "pause", f"{line.worker} works on it while it is paused"
 
     def begin(self, line):
-        yield from self.work(line)
-        if self.is_new:
-            self.released = {e: offset for e, offset in self.released.items() if e >= line.epoch}
-            self.is_new = False
-        least = max(
-            self.stored,
-            self.read,
-            *(offset for epoch, offset in self.released.items() if epoch < line.epoch),
-        )
+        yield from self._check_may_work(line)
+        if self.was_reset:
+            self.released = {
+                epoch: offset for epoch, offset in self.released.items() if epoch >= line.epoch
+            }
+            self.was_reset = False
+        released = [offset for epoch, offset in self.released.items() if epoch < line.epoch]
+        least = max(self.stored_offset, self.read_offset, *released)
         if line.number < least:
             yield (
                 "saved_progress",
                 f"{line.worker} begins at {line.number}, though {least} was saved",
             )
-        if line.number > self.done:
+        if line.number > self.done_offset:
             yield (
                 "saved_progress",
-                f"{line.worker} begins at {line.number}, but only {self.done} is done",
+                f"{line.worker} begins at {line.number}, but only {self.done_offset} is done",
             )
+        # A restarted command gets its offset from its worker, which proves nothing stored.
         if line.epoch != self.owner.epoch:
-            self.stored = line.number
-        yield from self.take(line)
+            self.stored_offset = line.number
+        yield from self._change_owner(line)
 
     def run(self, line):
-        if line.number <= self.time:
+        if line.number <= self.last_cron_time:
             yield (
                 "cron_at_most_once",
-                f"{line.worker} runs the time {line.number} after {self.time} was run",
+                f"{line.worker} runs the time {line.number} after {self.last_cron_time} was run",
             )
-        self.time = line.number
-        yield from self.take(line)
+        self.last_cron_time = line.number
+        yield from self._change_owner(line)
 
     def did(self, line):
-        self.done = max(self.done, line.number)
-        return self.work(line)
+        self.done_offset = max(self.done_offset, line.number)
+        return self._check_may_work(line)
 
     def gone(self, _):
-        self.is_gone = self.is_new = True
-        self.stored = self.done = 0
+        self.is_gone = self.was_reset = True
+        self.stored_offset = self.done_offset = 0
         return ()
 
     def make(self, _):
@@ -174,21 +179,23 @@ class Shard:
         return ()
 
     def seek(self, line):
-        self.is_new = True
-        self.stored, self.done = min(self.stored, line.number), max(self.done, line.number)
+        self.was_reset = True
+        # Until the seek is acknowledged, both the old offset and the new one are possible.
+        self.stored_offset = min(self.stored_offset, line.number)
+        self.done_offset = max(self.done_offset, line.number)
         return ()
 
     def sought(self, line):
-        self.stored = self.done = line.number
+        self.stored_offset = self.done_offset = line.number
         return ()
 
     def restored(self, line):
         """Progress goes back, and the watcher may go back once, to the backup's owner. The offset
         of a cron job is its last time in milliseconds."""
         self.may_go_back = True
-        self.stored = self.read = line.number
-        self.time = line.number // 1000
-        self.is_new = True
+        self.stored_offset = self.read_offset = line.number
+        self.last_cron_time = line.number // 1000
+        self.was_reset = True
         return ()
 
     def listed(self, line):
@@ -198,7 +205,7 @@ class Shard:
                 "watch_consistency",
                 f"version {line.number} has the owner epochs {epoch} and {line.epoch}",
             )
-        yield from self.name(line)
+        yield from self._check_epoch_owner(line)
 
     def seen(self, line):
         if line.number < self.seen_version:
@@ -211,22 +218,30 @@ class Shard:
                 "watch_consistency",
                 f"a watcher goes back from owner epoch {self.seen_epoch} to {line.epoch}",
             )
-        self.may_go_back &= line.epoch in (0, self.seen_epoch)
-        self.seen_version, self.seen_epoch = line.number, line.epoch or self.seen_epoch
+        self.seen_version = line.number
+        is_other_owner = line.epoch not in (0, self.seen_epoch)
+        if is_other_owner:
+            self.seen_epoch = line.epoch
+            self.may_go_back = False
         yield from self.listed(line)
 
     def saved(self, line):
-        if line.number < self.read:
-            yield "saved_progress", f"the stored offset falls from {self.read} to {line.number}"
-        self.read = line.number
+        if line.number < self.read_offset:
+            yield (
+                "saved_progress",
+                f"the stored offset falls from {self.read_offset} to {line.number}",
+            )
+        self.read_offset = line.number
 
 
 def work_while_drained(lines):
     """Yields the first such line of each drain. A group has one drain at a time."""
-    drained, work = None, []
+    drained = None
+    work = []
     for line in lines:
         if line.what == "drained":
-            drained, work = line.worker, []
+            drained = line.worker
+            work = []
         elif line.what == "undrain":
             drained = None
         elif line.what in ("begin", "did") and line.worker == drained:
@@ -236,6 +251,7 @@ def work_while_drained(lines):
 
 
 def check(groups):
+    """Yields the violations of [groups], which read() returns."""
     for group, (lines, log) in groups.items():
         shards = collections.defaultdict(Shard)
         for shard, epoch, offset in RELEASED.findall(log):
@@ -243,29 +259,16 @@ def check(groups):
         for text in DAMAGE.findall(log):
             yield Violation("process_health", "owners", f"{group}: a worker says: {text[:300]}")
         for line in work_while_drained(lines):
-            yield Violation(
-                "drain",
-                "owners",
-                f"{group}/{line.shard}: the drained {line.worker} works on it",
-                [],
-                line.time,
-                line.time,
-            )
+            text = f"{group}/{line.shard}: the drained {line.worker} works on it"
+            yield Violation.at(line.time, "drain", "owners", text)
         for line in lines:
             if line.what == "stuck":
-                yield Violation(
-                    "liveness", "owners", f"{group} makes no progress", [], line.time, line.time
-                )
+                yield Violation.at(line.time, "liveness", "owners", f"{group} makes no progress")
             elif line.shard != "-":
-                for invariant, text in getattr(shards[line.shard], line.what)(line):
-                    yield Violation(
-                        invariant,
-                        "owners",
-                        f"{group}/{line.shard}: {text}",
-                        [],
-                        line.time,
-                        line.time,
-                    )
+                check_line = getattr(shards[line.shard], line.what)
+                for invariant, problem in check_line(line):
+                    text = f"{group}/{line.shard}: {problem}"
+                    yield Violation.at(line.time, invariant, "owners", text)
 
 
 def takeovers(groups):
@@ -273,10 +276,14 @@ def takeovers(groups):
     shards}. Faults that have ended before that are left out."""
     found = collections.defaultdict(list)
     for lines, _ in groups.values():
-        owners, fault = {}, None
+        owners = {}
+        fault = None
         for line in lines:
-            if line.what in (*FAULTS, "spared"):
-                fault = line if line.what in FAULTS and line.worker in owners.values() else None
+            if line.what == "spared":
+                fault = None
+            elif line.what in FAULTS:
+                has_shards = line.worker in owners.values()
+                fault = line if has_shards else None
             elif line.what in ("begin", "run"):
                 owners[line.shard] = line.worker
                 if fault and fault.worker not in owners.values():
@@ -286,26 +293,32 @@ def takeovers(groups):
 
 
 def count(groups):
-    lines = [(group, line) for group, (some, _) in groups.items() for line in some]
-    epochs = {
-        (group, line.shard, line.epoch) for group, line in lines if line.what in ("begin", "run")
-    }
+    """Returns {name: how often it happened}, for vacuity.py."""
+    lines_of = collections.Counter()
+    shards, ownerships, versions = set(), set(), set()
+    policy_failovers = 0
+    for group, (lines, _) in groups.items():
+        for line in lines:
+            lines_of[line.what] += 1
+            if line.what in ("begin", "run"):
+                shards.add((group, line.shard))
+                ownerships.add((group, line.shard, line.epoch))
+            elif line.what == "seen":
+                versions.add((group, line.number))
+            elif line.what in ("resume", "lasted") and line.number > 0:
+                policy_failovers += 1
     return {
-        "worker_faults": sum(line.what in FAULTS for _, line in lines),
-        "handovers": len(epochs) - len({key[:2] for key in epochs}),
+        "worker_faults": sum(lines_of[fault] for fault in FAULTS),
+        "handovers": len(ownerships) - len(shards),  # a shard's first owner is no handover
         "fenced_workers": sum(log.count(" fenced group=") for _, log in groups.values()),
-        "offsets_read": sum(line.what == "saved" for _, line in lines),
-        "deletions": sum(line.what == "gone" for _, line in lines),
-        "duplicates": sum(line.what == "duplicate" for _, line in lines),
-        "withheld": sum(line.what == "withheld" for _, line in lines),
-        "pauses": sum(line.what == "paused" for _, line in lines),
-        "seeks": sum(line.what == "sought" for _, line in lines),
-        "drains": sum(line.what == "lasted" for _, line in lines),
-        "policy_failovers": sum(
-            line.what in ("resume", "lasted") and line.number > 0 for _, line in lines
-        ),
-        "versions_seen": len(
-            {(group, line.number) for group, line in lines if line.what == "seen"}
-        ),
-        "cron_runs": sum(line.what == "run" for _, line in lines),
+        "offsets_read": lines_of["saved"],
+        "deletions": lines_of["gone"],
+        "duplicates": lines_of["duplicate"],
+        "withheld": lines_of["withheld"],
+        "pauses": lines_of["paused"],
+        "seeks": lines_of["sought"],
+        "drains": lines_of["lasted"],
+        "policy_failovers": policy_failovers,
+        "versions_seen": len(versions),
+        "cron_runs": lines_of["run"],
     }

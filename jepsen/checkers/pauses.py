@@ -55,11 +55,12 @@ class Client:
         return max(itertools.pairwise(times), key=length)
 
     def interruptions_in(self, begin, end):
-        return [span for span in self.interruptions if begin <= span[0] < end]
+        return [(start, stop) for start, stop in self.interruptions if begin <= start < end]
 
 
 def length(span):
-    return span[1] - span[0]
+    begin, end = span
+    return end - begin
 
 
 def gap_limit(fault, client):
@@ -74,14 +75,16 @@ def kafka_clients(history):
     }
     for op in history.by_f["commit"]:
         # The metadata of a real client's commit begins with the consumer's name.
-        name = op.value["parts"][0][4].split("/")[0]
+        *_, metadata = op.value["parts"][0]
+        name, _, _ = metadata.partition("/")
         if op.kind == "ok" and name in clients:
             clients[name].commits.append(op.ret)
     member_ids = {}
     for event in history.callbacks:
         name, member_id = event["process"], event["value"]["member"]
         if event["f"] == "lost":
-            is_removed = member_ids.pop(name, None) is not None
+            lost_id = member_ids.pop(name, None)
+            is_removed = lost_id is not None
         elif event["f"] == "assigned":
             is_removed = member_ids.get(name, member_id) != member_id
             member_ids[name] = member_id
@@ -94,17 +97,18 @@ def kafka_clients(history):
 
 def worker_client(name, lines, until):
     """[lines]: those of one shard in a journal (owners.py). Its command must work [until] then."""
-    client, saved, worked = Client(name, WORKER), None, None
+    client = Client(name, WORKER)
+    saved_offset = last_worked = None
     for line in lines:
-        if line.what == "saved" and line.number != saved:
-            saved = line.number
+        if line.what == "saved" and line.number != saved_offset:
+            saved_offset = line.number
             client.commits.append(line.time)
-        if line.what == "begin" and worked is not None:
-            client.interruptions.append((worked, line.time))
+        if line.what == "begin" and last_worked is not None:
+            client.interruptions.append((last_worked, line.time))
         if line.what in ("begin", "did"):
-            worked = line.time
-    if worked is not None and worked < until - GAP_MAX:
-        client.interruptions.append((worked, until))
+            last_worked = line.time
+    if last_worked is not None and last_worked < until - GAP_MAX:
+        client.interruptions.append((last_worked, until))
     return client
 
 
@@ -121,19 +125,14 @@ class Pauses:
     def __init__(self, history, fleet):
         """[fleet]: owners.read()."""
         self.history = history
-        finals = (event["time"] for event in history.phases if event["value"]["phase"] == "final")
-        until = next(finals, history.end)
+        until = min(history.phase_times("final"), default=history.end)
         self.clients = worker_clients(fleet, until) + kafka_clients(history)
         ends = [until, *(fault.begin - LEAD for fault in history.faults)]
-        ends += [event["time"] for event in history.observed if event["value"]["event"] == "steady"]
-        self.windows = [
-            (
-                fault,
-                fault.begin - LEAD,
-                min((end for end in ends if end > fault.begin), default=until),
-            )
-            for fault in history.faults
-        ]
+        ends += [event["time"] for event in history.observations("steady")]
+        self.windows = []  # (fault, begin, end) of the time that is attributed to each fault
+        for fault in history.faults:
+            next_end = min((end for end in ends if end > fault.begin), default=until)
+            self.windows.append((fault, fault.begin - LEAD, next_end))
 
     def check(self):
         for fault, begin, end in self.windows:
@@ -143,7 +142,8 @@ class Pauses:
 
     def _check_client(self, client, fault, begin, end):
         def violation(text, span):
-            after = seconds(span[0], fault.begin)
+            span_begin, _ = span
+            after = seconds(span_begin, fault.begin)
             text = f"{fault.name} of {fault.targets[0]}: after {after}, {client.name} {text}"
             return Violation("liveness", "pauses", text, fault.events, *span)
 

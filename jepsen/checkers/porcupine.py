@@ -16,7 +16,7 @@ from jepsen.checkers.verdict import Violation
 
 SOURCE = pathlib.Path(__file__).resolve().parent.parent / "porcupine"
 CACHE = pathlib.Path(os.environ.get("ROSTER_CACHE", SOURCE.parent.parent / ".cache")) / "porcupine"
-TIMEOUT_S = 10  # operations in one window of a register
+TIMEOUT_S = 10  # for one window of a register
 OPERATIONS_MAX = 1_000_000  # operations of all registers; beyond this the run's seed draws a sample
 RUN_S = 300  # of a history
 MEMORY_BYTES = 6 << 30  # limit on addresses; Go reserves more memory than it uses
@@ -28,10 +28,11 @@ class Unavailable(Exception):
 
 
 def build():
-    """The program's path."""
+    """Builds the program unless it is up to date. Returns its path."""
     program = CACHE / "check"
     sources = [*SOURCE.glob("*.go"), SOURCE / "go.mod", SOURCE / "go.sum"]
-    if program.exists() and program.stat().st_mtime > max(s.stat().st_mtime for s in sources):
+    last_change = max(source.stat().st_mtime for source in sources)
+    if program.exists() and program.stat().st_mtime > last_change:
         return program
     if shutil.which("go") is None:
         raise Unavailable("there is no go; Debian's golang-go will do")
@@ -75,14 +76,17 @@ def run(paths, retention_ms=None, timeout_s=TIMEOUT_S, **limits):
 
 def check(path, history, totals):
     """Returns violations. Raises Unavailable. Adds what was checked to [totals]."""
-    result = run(
+    (result,) = run(
         [path],
         history.options.get("retention_ms"),
         operations=OPERATIONS_MAX,
         seed=history.options.get("seed") or 1,
-    )[0]
+    )
     for key in STATISTICS:
-        totals[key] = (max if key == "widest" else sum)((totals.get(key, 0), result[key]))
+        if key == "widest":
+            totals[key] = max(totals.get(key, 0), result[key])
+        else:
+            totals[key] = totals.get(key, 0) + result[key]
     for register in result["illegal"] or []:
         yield Violation(
             "linearizability", "porcupine", f"{register}: not linearizable, says Porcupine"

@@ -13,15 +13,21 @@ from jepsen.checkers.verdict import Violation
 
 NONE = "none"  # the value of a register that has no offset
 
+Key = collections.namedtuple("Key", "group topic partition")
+
 
 class Access:
     """What one operation did to one register. It took effect between [lo] and [hi]. For the write
-    of a member these lie within the time of the member's generation."""
+    of a member these lie within the time of the member's generation. Unless it [is_sure], it may
+    have had no effect."""
 
     __slots__ = ("op", "lo", "hi", "value", "is_write", "is_sure")
 
     def __init__(self, op, value, is_write, is_sure, lo=None, hi=None):
-        self.op, self.value, self.is_write, self.is_sure = op, value, is_write, is_sure
+        self.op = op
+        self.value = value
+        self.is_write = is_write
+        self.is_sure = is_sure
         self.lo = op.call if lo is None else lo
         self.hi = op.ret if hi is None else hi
 
@@ -31,17 +37,19 @@ class Register:
 
     def __init__(self, key):
         self.key = key
-        self.writes, self.reads, self.deletes = {}, [], []
-        self.extra = []  # further writes of the same value
-        self.rejected = {}
+        self.writes = {}
+        self.reads = []
+        self.deletes = []
+        self.repeated_writes = []  # further writes of the same value
+        self.rejected = {}  # value -> the commit that was rejected
 
     @property
     def is_ambiguous(self):
-        return bool(self.extra or self.deletes)
+        return bool(self.repeated_writes or self.deletes)
 
     def accesses(self):
         yield from self.writes.values()
-        yield from self.extra
+        yield from self.repeated_writes
         yield from self.deletes
         yield from self.reads
 
@@ -51,6 +59,7 @@ class Register:
 
 
 def identity(offset, metadata):
+    """The value by which a commit is recognised when it is read."""
     return metadata if metadata else f"offset {offset}"
 
 
@@ -63,37 +72,35 @@ class Registers:
 
     def __init__(self, history, generations):
         self.history, self.generations = history, generations
-        self.registers, self.violations = {}, []
+        self.registers = {}
+        self.violations = []
         self._contents = {}  # (key, value) -> (offset, epoch)
         for op in history.by_f["commit"]:
-            self._commit(op)
+            self._add_commit(op)
         for op in history.by_f["delete_offsets"]:
-            self._delete_offsets(op)
+            self._add_offset_deletion(op)
+        for op in history.succeeded("fetch"):
+            for topic, partition in op.value.get("parts") or []:
+                self._register(Key(op.group, topic, partition))
+        # A deletion or a fetch of a whole group affects all its registers, which are known now.
         keys = collections.defaultdict(list)
-        for op in history.by_f["fetch"]:
-            if op.kind == "ok" and op.value.get("parts"):
-                for topic, partition in op.value["parts"]:
-                    self._register((op.group, topic, partition))
         for key in self.registers:
-            keys[key[0]].append(key)
+            keys[key.group].append(key)
         for op in history.by_f["delete_group"]:
-            self._delete_group(op, keys[op.group])
-        for op in history.by_f["fetch"]:
-            if op.kind == "ok":
-                self._fetch(op, keys[op.group])
+            self._add_group_deletion(op, keys[op.group])
+        for op in history.succeeded("fetch"):
+            self._add_fetch(op, keys[op.group])
 
     def _register(self, key):
         if key not in self.registers:
             self.registers[key] = Register(key)
         return self.registers[key]
 
-    def _commit(self, op):
-        errors = {
-            (topic, partition): error for topic, partition, error in op.response.get("parts") or []
-        }
-        lo, hi = self.generations.clip(op)
+    def _add_commit(self, op):
+        errors = op.partition_errors()
+        lo, hi = self.generations.effect_interval(op)
         for topic, partition, offset, epoch, metadata in op.value["parts"]:
-            register = self._register((op.group, topic, partition))
+            register = self._register(Key(op.group, topic, partition))
             value = identity(offset, metadata)
             error = errors.get((topic, partition), 0 if op.kind == "ok" else op.error)
             self._contents[register.key, value] = (offset, _epoch(epoch))
@@ -101,62 +108,64 @@ class Registers:
                 register.rejected.setdefault(value, op)
                 continue
             is_sure = op.kind == "ok" and error == 0
-            access = Access(op, value, True, is_sure, lo, hi if is_sure else max(hi, lo))
-            if not is_sure:
-                access.hi = self.generations.last_moment(op)
+            latest = hi if is_sure else self.generations.last_moment(op)
+            access = Access(op, value, is_write=True, is_sure=is_sure, lo=lo, hi=latest)
             if value in register.writes:
-                register.extra.append(access)
+                register.repeated_writes.append(access)
             else:
                 register.writes[value] = access
 
-    def _delete_offsets(self, op):
-        errors = {
-            (topic, partition): error for topic, partition, error in op.response.get("parts") or []
-        }
+    def _add_offset_deletion(self, op):
+        errors = op.partition_errors()
         for topic, partition in op.value["parts"]:
             error = errors.get((topic, partition), 0 if op.kind == "ok" else op.error)
             if not op.is_rejection(error):
-                self._register((op.group, topic, partition)).deletes.append(
-                    Access(op, NONE, True, op.kind == "ok" and error == 0)
-                )
+                is_sure = op.kind == "ok" and error == 0
+                register = self._register(Key(op.group, topic, partition))
+                register.deletes.append(Access(op, NONE, is_write=True, is_sure=is_sure))
 
-    def _delete_group(self, op, keys):
+    def _add_group_deletion(self, op, keys):
         if op.kind != "fail":
             for key in keys:
-                self.registers[key].deletes.append(Access(op, NONE, True, op.kind == "ok"))
+                access = Access(op, NONE, is_write=True, is_sure=op.kind == "ok")
+                self.registers[key].deletes.append(access)
 
-    def _fetch(self, op, keys):
+    def _add_fetch(self, op, keys):
         listed = set()
         for topic, partition, offset, epoch, metadata, error in op.response.get("parts") or []:
-            key = (op.group, topic, partition)
+            key = Key(op.group, topic, partition)
             listed.add(key)
             if error == 0:
-                self._read(op, key, offset, epoch, metadata)
+                self._add_read(op, key, offset, epoch, metadata)
+        # A fetch of all partitions also says that the others have no offset.
         if op.value.get("parts") is None:
             for key in keys:
                 if key not in listed:
-                    self._read(op, key, -1, -1, None)
+                    self._add_read(op, key, offset=-1, epoch=-1, metadata=None)
 
-    def _read(self, op, key, offset, epoch, metadata):
+    def _add_read(self, op, key, offset, epoch, metadata):
+        """Adds the read to its register, or reports it if no commit can have written its value."""
         register = self._register(key)
         if offset < 0:
-            register.reads.append(Access(op, NONE, False, True))
+            register.reads.append(Access(op, NONE, is_write=False, is_sure=True))
             return
         value = identity(offset, metadata)
         detail = None
         if value not in register.writes:
             rejected = register.rejected.get(value)
             if rejected is None:
-                detail, events = "nobody committed that", []
+                detail = "nobody committed that"
+                events = []
             else:
-                codes = [part[2] for part in rejected.response.get("parts") or [] if part[2]]
+                codes = [error for error in rejected.partition_errors().values() if error]
                 why = codes[0] if rejected.error is None and codes else rejected.error
-                detail, events = f"that commit was rejected with {why}", rejected.events()
+                detail = f"that commit was rejected with {why}"
+                events = rejected.events()
         elif self._contents[key, value] != (offset, _epoch(epoch)):
             detail = f"it was committed with (offset, leader epoch) {self._contents[key, value]}"
             events = register.writes[value].op.events()
         if detail is None:
-            register.reads.append(Access(op, value, False, True))
+            register.reads.append(Access(op, value, is_write=False, is_sure=True))
         else:
             self.violations.append(
                 Violation(
@@ -174,6 +183,5 @@ class Registers:
 def describe(access):
     """A short description of an access."""
     op = access.op
-    what = {"commit": "commit", "fetch": "fetch"}.get(op.f, op.f)
     outcome = "" if op.kind == "ok" else " (outcome unknown)"
-    return f"{what} of {access.value} by process {op.process} on {op.node}{outcome}"
+    return f"{op.f} of {access.value} by process {op.process} on {op.node}{outcome}"

@@ -6,38 +6,51 @@ must not return an older value, whose commit was certainly over before the commi
 can have begun.
 """
 
-from jepsen.checkers.ops import FOREVER
+import collections
+
+from jepsen.checkers.ops import FOREVER, RunningMaximum
 from jepsen.checkers.registers import NONE, describe
 from jepsen.checkers.verdict import Violation, seconds
+
+# [access] shows that a value was in effect, whose commit cannot have begun before [written_from].
+Evidence = collections.namedtuple("Evidence", "written_from access")
 
 
 def check_register(register, can_expire=False, origin=0):
     """The violations of one register; [] if its values are not unique. Each lost value is reported
     once. [can_expire]: offsets may disappear."""
-    if register.extra:
+    if register.repeated_writes:
         return []
-    marks = [(w.hi, 1, w.lo, n, w) for n, w in enumerate(register.writes.values()) if w.is_sure]
-    for n, read in enumerate(register.reads):
+    newest = RunningMaximum(_evidence(register), key=lambda evidence: evidence.written_from)
+    violations = {}  # by the value that was lost
+    for read in sorted(register.reads, key=lambda read: read.lo):
+        known = newest.before(read.lo)
+        may_have_expired = can_expire and read.value == NONE
+        if known is None or may_have_expired:
+            continue
+        is_older = _last_moment(register, read) < known.written_from
+        if is_older and known.access.value not in violations:
+            violations[known.access.value] = _violation(register, read, known.access, origin)
+    return list(violations.values())
+
+
+def _evidence(register):
+    """Yields (the time from which on it is known, Evidence)."""
+    for write in register.writes.values():
+        if write.is_sure:
+            yield write.hi, Evidence(write.lo, write)
+    for read in register.reads:
         write = register.writes.get(read.value)
         if write is not None:
-            marks.append((read.hi, 1, write.lo, n, read))
-    asks = [(read.lo, 0, 0, n, read) for n, read in enumerate(register.reads)]
-    latest, found, reported = (-FOREVER, None), [], set()
-    for _, is_mark, lo, _, access in sorted(marks + asks, key=lambda m: m[:4]):
-        if is_mark:
-            latest = max(latest, (lo, access), key=lambda pair: pair[0])
-        elif can_expire and access.value == NONE:
-            continue
-        elif _last_moment(register, access) < latest[0] and latest[1].value not in reported:
-            reported.add(latest[1].value)
-            found.append(_violation(register, access, latest[1], origin))
-    return found
+            yield read.hi, Evidence(write.lo, read)
 
 
 def _last_moment(register, read):
+    """The latest moment at which the value of [read] can have been written."""
     if read.value != NONE:
         return register.writes[read.value].hi
-    return max((d.hi for d in register.deletes if d.lo <= read.hi), default=-FOREVER)
+    ends = [deletion.hi for deletion in register.deletes if deletion.lo <= read.hi]
+    return max(ends, default=-FOREVER)
 
 
 def _violation(register, read, known, origin):

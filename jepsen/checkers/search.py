@@ -16,26 +16,27 @@ from jepsen.checkers.registers import NONE, describe
 from jepsen.checkers.verdict import Violation, seconds
 
 STATES_MAX = 200_000
+BEGIN, END = 0, 1  # in this order, so that accesses that touch count as concurrent
 
 
 class Undecided(Exception):
-    pass
+    """The search has reached STATES_MAX."""
 
 
 def check_register(register, retention=None, origin=0):
     """The first violation of `linearizability`, or None. [retention] says how many ns after its
     commit an offset may disappear; None: never."""
     accesses = _relevant(register)
-    events = sorted(
-        [(a.lo, 0, i) for i, a in enumerate(accesses)]
-        + [(a.hi, 1, i) for i, a in enumerate(accesses) if a.hi < FOREVER]
-    )
+    begins = [(access.lo, BEGIN, i) for i, access in enumerate(accesses)]
+    ends = [(access.hi, END, i) for i, access in enumerate(accesses) if access.hi < FOREVER]
     search = _Search(accesses, retention)
     try:
-        for time, is_end, i in events:
-            if not is_end:
+        for time, edge, i in sorted(begins + ends):
+            if edge == BEGIN:
                 search.begin(i)
-            elif not search.end(i, time):
+                continue
+            fits = search.end(i, time)
+            if not fits:
                 return _violation(register, accesses[i], search.values_before, origin)
     except Undecided:
         return Violation(
@@ -50,13 +51,13 @@ def _relevant(register):
     read_by = {}
     for access in register.reads:
         read_by[access.value] = min(read_by.get(access.value, FOREVER), access.hi)
-    twice = {access.value for access in register.extra}
+    written_twice = {access.value for access in register.repeated_writes}
     kept = []
     for access in register.accesses():
         if access.is_write and not access.is_sure:
             if access.value not in read_by:
                 continue
-            if access.value != NONE and access.value not in twice:
+            if access.value != NONE and access.value not in written_twice:
                 access.hi = min(access.hi, read_by[access.value])
                 access.is_sure = True
         kept.append(access)
@@ -64,6 +65,9 @@ def _relevant(register):
 
 
 class _Search:
+    """An operation is its index in [accesses]. A configuration is (value, used, done): the
+    register's value, the number of deletions used up, and the open operations that took effect."""
+
     def __init__(self, accesses, retention):
         self.accesses, self.retention = accesses, retention
         self.open = set()
@@ -77,7 +81,8 @@ class _Search:
 
     def begin(self, i):
         access = self.accesses[i]
-        if access.value == NONE and access.is_write and not access.is_sure:
+        is_deletion = access.is_write and access.value == NONE
+        if is_deletion and not access.is_sure:
             self.deletions += 1
             return
         self.open.add(i)
@@ -91,19 +96,21 @@ class _Search:
         """Returns False if there is no configuration in which operation [i] can have taken effect
         by now."""
         self.values_before = {value for value, _, _ in self.configurations}
-        reached = self._reach(i, time)
+        reached = self._reachable(i, time)
         if self.accesses[i].is_write and not self.accesses[i].is_sure:
-            reached |= self.configurations
+            reached |= self.configurations  # it may have had no effect
         self.open.discard(i)
-        least = {}
+        fewest_used = {}
         for value, used, done in reached:
             key = (value, done - {i})
-            least[key] = min(used, least.get(key, used))
-        self.configurations = {(value, used, done) for (value, done), used in least.items()}
+            fewest_used[key] = min(used, fewest_used.get(key, used))
+        self.configurations = {(value, used, done) for (value, done), used in fewest_used.items()}
         return bool(self.configurations)
 
-    def _reach(self, i, time):
-        found, seen, stack = set(), set(), list(self.configurations)
+    def _reachable(self, i, time):
+        """The configurations that can follow by [time], and in which [i] has just taken effect."""
+        found, seen = set(), set()
+        stack = list(self.configurations)
         while stack:
             configuration = stack.pop()
             if configuration in seen:
@@ -115,36 +122,37 @@ class _Search:
             if i in done:
                 found.add(configuration)
                 continue  # whatever else could be done by now can also be done later
-            for k in self.open - done:
-                if self.accesses[k].is_write:
-                    stack.append(self._settle(self.accesses[k].value, used, done | {k}))
-            if value != NONE and any(self._wants_none(k) for k in self.open - done):
+            for other in self.open - done:
+                if self.accesses[other].is_write:
+                    stack.append(
+                        self._after_write(self.accesses[other].value, used, done | {other})
+                    )
+            waiting_for_none = self._open_reads_of(NONE) - done
+            if value != NONE and waiting_for_none:
                 if used < self.deletions:
-                    stack.append(self._settle(NONE, used + 1, done))
-                if self.retention is not None and time >= self.written[value] + self.retention:
-                    stack.append(self._settle(NONE, used, done))
+                    stack.append(self._after_write(NONE, used + 1, done))
+                age = time - self.written[value]
+                if self.retention is not None and age >= self.retention:
+                    stack.append(self._after_write(NONE, used, done))
         return found
 
-    def _wants_none(self, k):
-        return not self.accesses[k].is_write and self.accesses[k].value == NONE
+    def _open_reads_of(self, value):
+        reads = (i for i in self.open if not self.accesses[i].is_write)
+        return {i for i in reads if self.accesses[i].value == value}
 
-    def _settle(self, value, used, done):
-        reads = {
-            k
-            for k in self.open
-            if not self.accesses[k].is_write and self.accesses[k].value == value
-        }
-        return value, used, done | reads
+    def _after_write(self, value, used, done):
+        """The configuration once [value] is written, and all open reads of it have taken effect."""
+        return value, used, done | self._open_reads_of(value)
 
 
 def _violation(register, access, values, origin):
-    could = ", ".join(sorted(values))
+    possible = ", ".join(sorted(values))
     return Violation(
         "linearizability",
         "registers",
         f"{register}: {describe(access)}, {seconds(access.op.call, origin)} to "
         f"{seconds(access.op.ended, origin)}, fits nowhere: before it the value can only have been "
-        f"{could}",
+        f"{possible}",
         access.op.events(),
         access.op.call,
         min(access.op.ended, access.hi),

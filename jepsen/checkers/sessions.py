@@ -14,21 +14,33 @@ rebalance took longer than allowed, or because its group was deleted.
 
 import bisect
 import collections
+import itertools
 
+from jepsen import kafka_errors
 from jepsen.checkers.ops import FOREVER
 from jepsen.checkers.verdict import MS, S, Violation, seconds
 
-REAL_EVICTION = 7 * S  # 5 s for an election, and 2 s
-CLOCK = 5 * MS  # a timer may fire this much early, because it counts whole ms of the loop's clock
+EXPIRY_SLACK = 7 * S  # 5 s for an election, and a margin of 2 s
+# A timer may fire this much early, because it counts whole milliseconds of the loop's clock.
+TIMER_SLACK = 5 * MS
 
 
 class Member:
     """What the client with one member id has done, in order."""
 
     def __init__(self, name):
-        self.name, self.session, self.rebalance, self.instance = name, None, None, None
-        self.heard, self.joins, self.leaves, self.heartbeats, self.rejections = [], [], [], [], []
-        self.words = []
+        self.name = name
+        self.session_ms = self.rebalance_ms = self.instance = None  # from its joins
+        self.joins = []
+        self.leaves = []
+        self.heartbeats = []
+        self.heard = []  # the operations that have certainly arrived
+        self.rejections = []  # those that received UNKNOWN_MEMBER_ID
+        self.contacts = []  # the times at which its session may have been renewed
+
+    @property
+    def is_checked(self):
+        return bool(self.heartbeats) and self.session_ms is not None
 
 
 def members_of(ops):
@@ -36,40 +48,56 @@ def members_of(ops):
     found = {}
     for f in ("join", "sync", "heartbeat", "commit", "leave"):
         for op in ops[f]:
-            name = (
-                op.response.get("member")
-                if f == "join" and op.kind == "ok"
-                else op.value.get("member")
-            )
+            is_named_by_response = f == "join" and op.kind == "ok"
+            name = op.response.get("member") if is_named_by_response else op.value.get("member")
             if not name:
                 continue
             member = found.setdefault(name, Member(name))
-            _note(member, f, op)
+            _add_operation(member, f, op)
     for member in found.values():
         member.heard.sort(key=lambda op: op.call)
-        member.words.sort()
+        member.contacts.sort()
     return found
 
 
-def _note(member, f, op):
-    member.words.append(op.call)
+def _add_operation(member, f, op):
+    member.contacts.append(op.call)
+    # A member is not silent while it waits for the response to a join or a sync.
     if op.kind != "open" and f in ("join", "sync"):
-        member.words.append(op.ended)
+        member.contacts.append(op.ended)
     if f == "leave":
         member.leaves.append(op)
         return
-    if op.kind == "ok" or (f == "heartbeat" and op.error == 27):
+    is_told_to_rejoin = f == "heartbeat" and op.error == kafka_errors.REBALANCE_IN_PROGRESS
+    if op.kind == "ok" or is_told_to_rejoin:
         member.heard.append(op)
     if f == "join":
         member.joins.append(op)
-        member.session = op.value.get("session_ms", member.session)
-        member.rebalance = op.value.get("rebalance_ms", member.rebalance)
+        member.session_ms = op.value.get("session_ms", member.session_ms)
+        member.rebalance_ms = op.value.get("rebalance_ms", member.rebalance_ms)
         member.instance = op.value.get("instance") or member.instance
     if f == "heartbeat":
         member.heartbeats.append(op)
-    errors = [op.error] + [part[-1] for part in op.response.get("parts") or []]
-    if op.kind == "fail" and 25 in errors:
+    if op.kind == "fail" and kafka_errors.UNKNOWN_MEMBER_ID in op.all_errors():
         member.rejections.append(op)
+
+
+def _has_joined_between(member, begin, end):
+    return any(join.kind == "ok" and begin < join.call < end for join in member.joins)
+
+
+def _may_be_replaced(member, joins, begin, end):
+    """Whether another member may have taken its instance id between these times."""
+    if not member.instance:
+        return False
+    for join in joins:
+        if join.kind == "fail" or join.value.get("instance") != member.instance:
+            continue
+        joiner = join.response.get("member") or join.value.get("member")
+        overlaps = join.call <= end and join.ret >= begin
+        if overlaps and joiner != member.name:
+            return True
+    return False
 
 
 class Sessions:
@@ -80,38 +108,37 @@ class Sessions:
 
     def check(self):
         for group, ops in self.history.by_group.items():
-            life = self.generations.lives[group]
+            facts = self.generations.facts_by_group[group]
             members = members_of(ops)
-            yield from self._false_evictions(group, life, ops, members)
-            yield from self._missing(group, life, ops, members)
-            yield from self._real_evictions(group, life, ops, members)
+            yield from self._check_rejections(group, facts, ops, members)
+            yield from self._check_member_lists(group, facts, ops, members)
+            yield from self._check_expiry(group, facts, ops, members)
 
     def _at(self, time):
         return seconds(time, self.history.begin)
 
     # ---- no_false_eviction ----
 
-    def _false_evictions(self, group, life, ops, members):
+    def _check_rejections(self, group, facts, ops, members):
+        """A member receives UNKNOWN_MEMBER_ID only after a silence, or with an excuse."""
         for member in members.values():
-            if not member.heartbeats or member.session is None:
+            if not member.is_checked:
                 continue
             reported = None
             for op in sorted(member.rejections, key=lambda op: op.ret):
-                if reported is not None and not any(
-                    reported.ret < j.call < op.call and j.kind == "ok" for j in member.joins
-                ):
+                if reported is not None and not _has_joined_between(member, reported.ret, op.call):
                     continue  # the same removal
                 reported = op
                 heard = self._last_heard(member, op)
-                if heard is None or self._is_excused(life, ops, member, heard, op.ret):
+                if heard is None or self._is_excused(facts, ops, member, heard, op.ret):
                     continue
-                if not self._was_silent(heard.call, op.ret, member.session * MS):
-                    yield self._early(group, member, heard, op, op.ret, "received 25")
+                if not self._was_silent(heard.call, op.ret, member.session_ms * MS):
+                    yield self._false_eviction(group, member, heard, op, op.ret, "received 25")
 
     def _last_heard(self, member, op):
         """The latest request that was certainly heard before the rejected one was sent."""
-        before = [h for h in member.heard if h.ret < op.call]
-        if not any(h.f == "join" for h in before):
+        before = [request for request in member.heard if request.ret < op.call]
+        if not any(request.f == "join" for request in before):
             return None  # the client did not know yet that it was a member
         return before[-1]
 
@@ -125,106 +152,96 @@ class Sessions:
         for election in self.elections[bisect.bisect_right(self.elections, heard) :]:
             if election >= removed:
                 break
-            if election - begin >= session - CLOCK:
+            if election - begin >= session - TIMER_SLACK:
                 return True
             # The node began to lead up to this long before it was seen to lead.
             begin = election - self.lag
-        return removed - begin >= session - CLOCK
+        return removed - begin >= session - TIMER_SLACK
 
-    def _is_excused(self, life, ops, member, heard, removed):
+    def _is_excused(self, facts, ops, member, heard, removed):
+        """Whether the removal can have had another reason than the end of the session."""
         since = heard.call
         if any(leave.call <= removed and leave.ret >= since for leave in member.leaves):
             return True
-        if life.can_be_recreated(since, removed):
+        if facts.can_be_recreated(since, removed):
             return True
-        if member.instance and any(
-            j.value.get("instance") == member.instance
-            and j.call <= removed
-            and j.ret >= since
-            and j.kind != "fail"
-            and (j.response.get("member") or j.value.get("member")) != member.name
-            for j in ops["join"]
-        ):
+        if _may_be_replaced(member, ops["join"], since, removed):
             return True
-        return self._missed_round(ops, member, since, removed)
+        return self._may_have_missed_rebalance(member, since, removed)
 
-    def _missed_round(self, ops, member, since, removed):
+    def _may_have_missed_rebalance(self, member, since, removed):
         """A member that does not join or sync again within the rebalance timeout is removed
         although it sends heartbeats. The rebalance cannot have begun before the last heartbeat
         or join without an error. A commit proves nothing, since it succeeds during a rebalance."""
-        if member.rebalance is None:
+        if member.rebalance_ms is None:
             return True
         proofs = member.heartbeats + member.joins
-        calm = max((p.call for p in proofs if p.kind == "ok" and p.ret < removed), default=since)
-        return removed - calm >= member.rebalance * MS
+        stable_at = [op.call for op in proofs if op.kind == "ok" and op.ret < removed]
+        earliest_rebalance = max(stable_at, default=since)
+        return removed - earliest_rebalance >= member.rebalance_ms * MS
 
-    def _early(self, group, member, heard, op, removed, how):
-        election = [t for t in self.elections if heard.call < t < removed]
+    def _false_eviction(self, group, member, heard, op, removed, how):
+        election = [time for time in self.elections if heard.call < time < removed]
         detail = f", a leader was elected at {self._at(election[-1])}" if election else ""
         return Violation(
             "no_false_eviction",
             "sessions",
             f"{group}: {member.name} {how} at {self._at(removed)}; it was heard with a "
-            f"{heard.f} sent at {self._at(heard.call)}{detail}; its session is {member.session} ms",
+            f"{heard.f} sent at {self._at(heard.call)}{detail}; "
+            f"its session is {member.session_ms} ms",
             heard.events() + op.events(),
             heard.call,
             removed,
         )
 
-    def _missing(self, group, life, ops, members):
+    def _check_member_lists(self, group, facts, ops, members):
         """A member is missing in a generation although it was in the one before and has sent
         heartbeats all the time."""
-        lists = {}
-        for op in ops["join"]:
+        first_lists = {}  # generation -> the first join that received the list of its members
+        for op in sorted(ops["join"], key=lambda op: op.ret):
             if op.kind == "ok" and op.response.get("members"):
-                gen = op.response["gen"]
-                if gen not in lists or op.ret < lists[gen][1].ret:
-                    lists[gen] = ({life.name(m) for m, _ in op.response["members"]}, op)
-        gens = sorted(lists)
-        for before, after in zip(gens, gens[1:]):
-            op = lists[after][1]
+                first_lists.setdefault(op.response["gen"], op)
+
+        def names_in(gen):
+            return {facts.name(member) for member, _ in first_lists[gen].response["members"]}
+
+        for before, after in itertools.pairwise(sorted(first_lists)):
+            dropped = names_in(before) - names_in(after)
             for member in members.values():
-                if (
-                    life.name(member.name) not in lists[before][0] - lists[after][0]
-                    or not member.heartbeats
-                    or member.session is None
-                ):
-                    continue
-                heard = [h for h in member.heard if h.ret < op.call]
-                heard = heard or [h for h in member.heard if h.ret < op.ret]
-                if (
-                    any(r.ret < op.ret for r in member.rejections)
-                    or not heard
-                    or self._is_excused(life, ops, member, heard[-1], op.ret)
-                ):
-                    continue
-                if not self._was_silent(heard[-1].call, op.ret, member.session * MS):
-                    yield self._early(
-                        group,
-                        member,
-                        heard[-1],
-                        op,
-                        op.ret,
-                        f"is missing in generation {after}, reported",
-                    )
+                if member.is_checked and facts.name(member.name) in dropped:
+                    yield from self._check_dropped(group, facts, ops, member, first_lists[after])
+
+    def _check_dropped(self, group, facts, ops, member, join):
+        """[member] is no longer in the list that [join] has received."""
+        if any(rejection.ret < join.ret for rejection in member.rejections):
+            return  # _check_rejections() judges this removal
+        heard = [op for op in member.heard if op.ret < join.call]
+        if not heard:
+            heard = [op for op in member.heard if op.ret < join.ret]
+        if not heard or self._is_excused(facts, ops, member, heard[-1], join.ret):
+            return
+        if not self._was_silent(heard[-1].call, join.ret, member.session_ms * MS):
+            how = f"is missing in generation {join.response['gen']}, reported"
+            yield self._false_eviction(group, member, heard[-1], join, join.ret, how)
 
     # ---- session_expiry ----
 
-    def _real_evictions(self, group, life, ops, members):
+    def _check_expiry(self, group, facts, ops, members):
+        """Nothing shows a member in its group after it has been silent for too long."""
         reported = set()
-        proofs = self._proofs(life, ops)
+        proofs = self._proofs(facts, ops)
         for member in members.values():
-            if not member.heartbeats or member.session is None or not member.words:
+            if not member.is_checked:
                 continue
-            words = member.words + [FOREVER]
-            for last, following in zip(words, words[1:]):
-                if following - last < member.session * MS + REAL_EVICTION:
+            for last, following in itertools.pairwise([*member.contacts, FOREVER]):
+                if following - last < member.session_ms * MS + EXPIRY_SLACK:
                     continue
-                due = self._due(last, member.session * MS)
+                due = self._due(last, member.session_ms * MS)
                 if following <= due:
                     continue
                 for op in proofs.get(member.name, []):
-                    if due < op.call and op.ret < following and member.name not in reported:
+                    is_overdue = due < op.call and op.ret < following
+                    if is_overdue and member.name not in reported:
                         reported.add(member.name)
                         yield Violation(
                             "session_expiry",
@@ -248,32 +265,33 @@ class Sessions:
         return due
 
     def _due_under_one_leader(self, begin, session):
-        due = begin + session + REAL_EVICTION
+        """Time in faults does not count. Each extension may take in further faults."""
+        due = begin + session + EXPIRY_SLACK
         while True:
-            later = begin + session + REAL_EVICTION + self.history.fault_time(begin, due)
+            later = begin + session + EXPIRY_SLACK + self.history.fault_time(begin, due)
             if later <= due:
                 return due
             due = later
 
-    def _proofs(self, life, ops):
+    def _proofs(self, facts, ops):
         """Returns {member: operations which prove that it was a member after they were sent}."""
         found = collections.defaultdict(list)
         for op in ops["describe"]:
-            if op.kind == "ok" and op.response.get("state") not in ("Dead",):
+            if op.kind == "ok" and op.response.get("state") != "Dead":
                 for name, _, _ in op.response.get("members") or []:
                     found[name].append(op)
-        sets = {}
+        members_by_gen = {}
         for op in ops["join"]:
             if op.kind == "ok" and op.response.get("members"):
-                sets[op.response["gen"]] = [m for m, _ in op.response["members"]]
+                members_by_gen[op.response["gen"]] = [name for name, _ in op.response["members"]]
                 for name, _ in op.response["members"]:
                     if name != op.response["member"]:
                         found[name].append(op)
         for op in ops["heartbeat"]:
             # If the group is stable, its members are those of its generation.
-            if op.kind == "ok" and not life.is_deletable:
-                for name in sets.get(op.value["gen"], []):
+            if op.kind == "ok" and not facts.is_deletable:
+                for name in members_by_gen.get(op.value["gen"], []):
                     # A static member may have been replaced within the generation.
-                    if name != op.value["member"] and name not in life.instances:
+                    if name != op.value["member"] and name not in facts.instances:
                         found[name].append(op)
         return found

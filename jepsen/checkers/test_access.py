@@ -45,9 +45,8 @@ class Access(unittest.TestCase):
         ):
             for outcome in True, False:
                 attempt = tried(what, begin, outcome, password)
-                self.assertEqual(
-                    violated(attempt), ["access_control"] * (outcome not in valid), attempt
-                )
+                wanted = [] if outcome in valid else ["access_control"]
+                self.assertEqual(violated(attempt), wanted, attempt)
 
     def test_a_node_may_be_stale_until_it_restarts_or_the_run_ends(self):
         for attempt in (

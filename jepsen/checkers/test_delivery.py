@@ -15,8 +15,10 @@ def violated(steps, group="plain", end=", done"):
     """[steps]: `WHAT [OFFSET [NUMBER]]`, with commas, in the order of time."""
     lines = []
     for time, step in enumerate((steps + end).split(","), 1):
-        what, offset, number, *_ = *step.split(), 0, 0
-        lines.append(f"{time} {what} {'-' if what in WITHOUT_GROUP else group} 0 {offset} {number}")
+        what, *numbers = step.split()
+        offset, number, *_ = [*numbers, 0, 0]
+        owner = "-" if what in WITHOUT_GROUP else group
+        lines.append(f"{time} {what} {owner} 0 {offset} {number}")
     return [violation.invariant for violation in delivery.check(delivery.parse(lines))]
 
 

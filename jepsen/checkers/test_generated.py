@@ -26,7 +26,7 @@ RATES = {
 
 
 def evaluate(events):
-    """Returns (found by zones or search, found only by the search, all violations)."""
+    """Returns whether the zones find a violation, whether the search does, and all violations."""
     history = History(events)
     generations = Generations(history)
     registers = Registers(history, generations)
@@ -71,6 +71,8 @@ class Generated(unittest.TestCase):
         for bug in generate.SIMPLE_BUGS:
             for seed in range(SEEDS):
                 events, fired = generate.generate(seed, bug, OPERATIONS, "simple")
-                found[bug] += fired and bool(evaluate(events)[2])
+                _, _, violations = evaluate(events)
+                if fired and violations:
+                    found[bug] += 1
         for bug in generate.SIMPLE_BUGS:
             self.assertGreater(found[bug], 0, bug)

@@ -35,9 +35,9 @@ def recorded():
         return [json.loads(line) for line in file]
 
 
-def is_valid(events):
+def violations_of(events):
     result = check.evaluate(History(events, {"floors": {}}))
-    return not result.violations, result.violations
+    return [violation.text for violation in result.violations]
 
 
 class Mutations(unittest.TestCase):
@@ -46,8 +46,7 @@ class Mutations(unittest.TestCase):
         cls.events = recorded()
 
     def test_unchanged(self):
-        valid, violations = is_valid(self.events)
-        self.assertTrue(valid, [v.text for v in violations])
+        self.assertEqual(violations_of(self.events), [])
 
     def test_breaking(self):
         for mutation in mutate.BREAKING:
@@ -56,7 +55,8 @@ class Mutations(unittest.TestCase):
                 events = mutate.mutate(self.events, mutation, seed)
                 self.assertIsNotNone(events, f"{mutation.__name__} finds no place")
                 tried += 1
-                flipped += not is_valid(events)[0]
+                if violations_of(events):
+                    flipped += 1
             with self.subTest(mutation=mutation.__name__):
                 self.assertGreaterEqual(flipped / tried, RATES[mutation.__name__])
 
@@ -64,6 +64,5 @@ class Mutations(unittest.TestCase):
         for mutation in mutate.NEUTRAL:
             for seed in range(EACH):
                 events = mutate.mutate(self.events, mutation, seed)
-                valid, violations = is_valid(events)
                 with self.subTest(mutation=mutation.__name__, seed=seed):
-                    self.assertTrue(valid, [v.text for v in violations])
+                    self.assertEqual(violations_of(events), [])

@@ -8,6 +8,7 @@ BEFORE = "begin a 0 5 0; did a 0 5 1; did a 0 5 2; "
 
 
 def group(entries, log=""):
+    """[entries]: `WHAT WORKER SHARD OWNER_EPOCH NUMBER`, with semicolons, in the order of time."""
     text = "".join(f"{time} {line}\n" for time, line in enumerate(entries.split(";")))
     return {"g": (owners.parse(text), log)}
 

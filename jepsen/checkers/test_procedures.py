@@ -21,7 +21,7 @@ def observed(time, event, node=None, **more):
 
 
 def restored(letter, time=20, index=9, survivors=()):
-    offset = 10 * (ord(letter) - ord("a") + 1)
+    offset = notation.offset_of(letter)
     return observed(
         time,
         "restored",
@@ -47,7 +47,8 @@ def changed(time, members, removed=(), added=()):
 
 def evaluate(lines, *raw):
     case = notation.Case(True, "")
-    case.lines, case.raw = filter(None, f"{BEFORE} | {lines}".split(" | ")), raw
+    case.lines = filter(None, f"{BEFORE} | {lines}".split(" | "))
+    case.raw = raw
     events = case.events()
     clusters = [(History(some), None) for some in procedures.split(events)]
     return check.evaluate(History(events, {"nodes": 3}), clusters=clusters)

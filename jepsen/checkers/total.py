@@ -30,6 +30,7 @@ SUMMED = (
 
 
 def find(directories):
+    """Yields (directory, the content of its results.json) for each run."""
     for directory in directories:
         direct = directory / "results.json"
         paths = [direct] if direct.exists() else sorted(directory.glob("*/results.json"))
@@ -52,24 +53,20 @@ def add_lab(path, result):
 
 
 def add_up(runs):
+    """Returns the sums of the runs' counts, and the number of runs with each verdict."""
     total = collections.Counter()
-    by_fault = collections.defaultdict(lambda: [0, []])
     verdicts = collections.Counter()
     for _, result in runs:
         verdicts[result["verdict"]] += 1
         total["seconds"] += result.get("seconds", 0)
         for name in SUMMED:
             total[name] += result["counts"].get(name, 0)
-        for row in result["unavailability"]:
-            entry = by_fault[row["fault"]]
-            entry[0] += row["count"]
-            timeout = result["options"].get("election_timeout_ms", 300)
-            entry[1] += [ms / timeout for ms in row.get("checked_ms", [])]
-    return total, by_fault, verdicts
+    return total, verdicts
 
 
 def report(runs):
-    total, by_fault, verdicts = add_up(runs)
+    """Yields the lines to print. [runs]: a list from find()."""
+    total, verdicts = add_up(runs)
     yield f"{len(runs)} runs, {total['seconds'] / 3600:.2f} hours: " + ", ".join(
         f"{n} {verdict}" for verdict, n in sorted(verdicts.items())
     )
@@ -89,13 +86,25 @@ def report(runs):
         for reason in result["invalid"][:3]:
             yield f"{directory}: coverage: {reason}"
     yield ""
+    yield from unavailability_table(runs)
+
+
+def unavailability_table(runs):
+    counts = collections.Counter()
+    gaps_by_fault = collections.defaultdict(list)  # the checked ones, in election timeouts
+    for _, result in runs:
+        for row in result["unavailability"]:
+            timeout_ms = result["options"].get("election_timeout_ms", 300)
+            counts[row["fault"]] += row["count"]
+            gaps_by_fault[row["fault"]] += [ms / timeout_ms for ms in row.get("checked_ms", [])]
     yield "| fault | times | checked | median | worst |"
     yield "|---|---|---|---|---|"
-    for fault, (count, gaps) in sorted(by_fault.items()):
+    for fault, count in sorted(counts.items()):
+        gaps = gaps_by_fault[fault]
         median = f"{statistics.median(gaps):.2f}" if gaps else "–"
         worst = f"{max(gaps):.2f}" if gaps else "–"
         yield f"| {fault} | {count} | {len(gaps)} | {median} | {worst} |"
-    every = [gap for _, gaps in by_fault.values() for gap in gaps]
+    every = [gap for gaps in gaps_by_fault.values() for gap in gaps]
     if every:
         yield f"| all | | {len(every)} | {statistics.median(every):.2f} | {max(every):.2f} |"
     yield "\nUnavailability in election timeouts, where a healthy majority stayed connected."
@@ -109,7 +118,11 @@ def main(arguments):
     for line in report(runs):
         print(line)
     verdicts = {result["verdict"] for _, result in runs}
-    return 1 if "violation" in verdicts else 2 if "invalid" in verdicts or not runs else 0
+    if "violation" in verdicts:
+        return 1
+    if "invalid" in verdicts or not runs:
+        return 2
+    return 0
 
 
 if __name__ == "__main__":

@@ -6,24 +6,35 @@ options under `floors`, which can also lower them. `calm` in the options stands 
 faults.
 """
 
+import bisect
+import collections
 import re
 
+from jepsen import kafka_errors
 from jepsen.checkers import access, delivery, owners, procedures
 from jepsen.checkers.verdict import MS, S
 
 DEFAULTS = {"ok_per_s_calm": 50, "faults": 1, "final_reads": 1, "history_events": 1}
 CALM = {"ok_per_s_calm": 50, "faults": 0, "final_reads": 0, "history_events": 1}
 INSTALLED = re.compile(r"snapshots_installed=(\d+)")
-SETTLE = 2 * S
+SETTLE = 2 * S  # how long the effects of a fault may outlast it
+FENCING_ERRORS = frozenset(
+    {
+        kafka_errors.ILLEGAL_GENERATION,
+        kafka_errors.UNKNOWN_MEMBER_ID,
+        kafka_errors.FENCED_INSTANCE_ID,
+        kafka_errors.FENCED_MEMBER_EPOCH,
+        kafka_errors.STALE_MEMBER_EPOCH,
+    }
+)
 
 
 def count(history, logs=None, fleet=None, records=None, accounts=()):
-    leaders = [node for _, node, _ in history.leaders()]
-    started = {}
-    for event in history.observed:
-        if event["value"].get("event") == "started":
-            node = event["value"].get("node")
-            started[node] = started.get(node, 0) + 1
+    """Returns {name: how often it happened}. The arguments are those of check.evaluate()."""
+    leaders = history.leaders()
+    started = collections.Counter(
+        event["value"].get("node") for event in history.observations("started")
+    )
     commits = history.by_f["commit"]
     return {
         "history_events": history.count,
@@ -31,9 +42,7 @@ def count(history, logs=None, fleet=None, records=None, accounts=()):
         "leader_changes": max(0, len(leaders) - 1),
         "rebalances_in_faults": _rebalances(history),
         "unknown": sum(op.is_unknown for op in commits),
-        "fenced": sum(
-            op.kind == "fail" and bool(_codes(op) & {22, 25, 82, 110, 113}) for op in commits
-        ),
+        "fenced": sum(map(_is_fenced, commits)),
         "snapshot_installs": _installs(history, logs or {}),
         "restarts": sum(n - 1 for n in started.values()),
         "ok_per_s_calm": round(_calm_rate(history), 1),
@@ -54,7 +63,7 @@ def floors(options):
 
 
 def check(history, logs=None, fleet=None, records=None, accounts=()):
-    """Each [text] is a reason why the run is invalid."""
+    """Returns the reasons why the run is invalid, as lines of text."""
     counts = count(history, logs, fleet, records, accounts)
     reasons = []
     for name, floor in sorted(floors(history.options).items()):
@@ -71,11 +80,12 @@ def check(history, logs=None, fleet=None, records=None, accounts=()):
     return reasons
 
 
-def _codes(op):
-    return {op.error} | {part[-1] for part in op.response.get("parts") or []}
+def _is_fenced(op):
+    return op.kind == "fail" and bool(op.all_errors() & FENCING_ERRORS)
 
 
 def _rebalances(history):
+    """The number of generations that were first seen during a fault."""
     first = {}
     for op in history.by_f["join"]:
         if op.kind == "ok":
@@ -85,48 +95,50 @@ def _rebalances(history):
 
 
 def _installs(history, logs):
-    total = sum(e["value"].get("event") == "snapshot_installed" for e in history.observed)
+    """The number of snapshots that nodes have installed."""
+    total = len(history.observations("snapshot_installed"))
     for lines in logs.values():
-        best = 0
+        previous = 0
         for line in lines:
-            found = INSTALLED.search(line)
-            if found:  # a counter that starts at zero with each process
-                total += best if int(found[1]) < best else 0
-                best = int(found[1])
-        total += best
+            match = INSTALLED.search(line)
+            if not match:
+                continue
+            counter = int(match[1])
+            if counter < previous:  # a new process has started to count at zero
+                total += previous
+            previous = counter
+        total += previous
     return total
 
 
-def _calm_rate(history):
-    """Operations per second that ended with ok, before the last phase and outside of faults and
-    their consequences."""
-    final = next(
-        (e["time"] for e in history.phases if e["value"].get("phase") in ("final", "end")),
-        history.end,
-    )
-    calm, reached = 0, history.begin
+def _calm_spans(history):
+    """Returns (begin, end) of the times before the last phase that no fault has affected."""
+    final = min(history.phase_times("final", "end"), default=history.end)
+    reached = history.begin
     spans = []
-    for fault in sorted(history.faults, key=lambda f: f.begin):
+    for fault in sorted(history.faults, key=lambda fault: fault.begin):
         if fault.begin > reached:
             spans.append((reached, min(fault.begin, final)))
         reached = max(reached, fault.end + SETTLE)
     spans.append((reached, final))
-    spans = [(a, b) for a, b in spans if b - a >= 10 * MS]
-    calm = sum(b - a for a, b in spans)
+    return [(begin, end) for begin, end in spans if end - begin >= 10 * MS]
+
+
+def _calm_rate(history):
+    """Operations per second that ended with ok in calm times."""
+    spans = _calm_spans(history)
+    calm = sum(end - begin for begin, end in spans)
     if not calm:
         return 0.0
     ends = sorted(op.ret for op in history.ops if op.kind == "ok")
-    at, total = 0, 0
+    total = 0
     for begin, end in spans:
-        while at < len(ends) and ends[at] <= begin:
-            at += 1
-        while at < len(ends) and ends[at] <= end:
-            at, total = at + 1, total + 1
+        total += bisect.bisect_right(ends, end) - bisect.bisect_right(ends, begin)
     return total * S / calm
 
 
 def _final_reads(history):
-    final = next((e["time"] for e in history.phases if e["value"].get("phase") == "final"), None)
+    final = min(history.phase_times("final"), default=None)
     if final is None:
         return 0
     return sum(op.kind == "ok" and op.call >= final for op in history.by_f["fetch"])

@@ -20,9 +20,15 @@ class Violation:
     begin: int = 0
     end: int = 0
 
+    @classmethod
+    def at(cls, time, invariant, checker, text, events=()):
+        """A violation at one moment."""
+        return cls(invariant, checker, text, list(events), time, time)
+
     def as_dict(self):
         return dataclasses.asdict(self)
 
 
 def seconds(ns, origin=0):
+    """The time since [origin], as text."""
     return f"{(ns - origin) / S:.3f} s"

@@ -11,6 +11,7 @@ happened.
 """
 
 import bisect
+import itertools
 
 from jepsen.checkers.ops import FOREVER
 from jepsen.checkers.registers import NONE, describe
@@ -18,74 +19,77 @@ from jepsen.checkers.verdict import Violation, seconds
 
 
 class Zone:
-    __slots__ = ("value", "write", "first", "last", "f", "s")
+    """The accesses to one value. [write] is None for the initial value."""
+
+    __slots__ = ("value", "write", "first", "last", "earliest_end", "latest_begin")
 
     def __init__(self, value, write, reads):
         self.value, self.write = value, write
         accesses = reads if write is None else [write, *reads]
-        self.first = min(accesses, key=lambda a: a.hi)  # whose end is f
-        self.last = max(accesses, key=lambda a: a.lo)  # whose begin is s
-        self.f = self.first.hi if write is not None else -FOREVER
-        self.s = self.last.lo
+        self.first = min(accesses, key=lambda access: access.hi)
+        self.last = max(accesses, key=lambda access: access.lo)
+        self.earliest_end = self.first.hi if write is not None else -FOREVER
+        self.latest_begin = self.last.lo
 
     @property
     def is_forward(self):
-        return self.f < self.s
+        return self.earliest_end < self.latest_begin
 
 
 def find_zones(register):
-    """Returns (zones, violations). The initial value NONE has a zone from the beginning of time."""
+    """Returns the zones, and (read, write) for each read that ended before its write began. The
+    initial value NONE has a zone from the beginning of time."""
     reads = {}
     for access in register.reads:
         reads.setdefault(access.value, []).append(access)
-    zones, early = [], []
+    zones, early_reads = [], []
     for value in set(register.writes) | set(reads):
         write = register.writes.get(value)
-        those = reads.get(value, [])
-        if write is not None and not those and not write.is_sure:
-            continue
-        for read in those:
-            if write is not None and read.hi < write.lo:
-                early.append((read, write))
-        zones.append(Zone(value, write, those))
-    return zones, early
+        its_reads = reads.get(value, [])
+        if write is not None:
+            if not its_reads and not write.is_sure:
+                continue
+            early_reads += [(read, write) for read in its_reads if read.hi < write.lo]
+        zones.append(Zone(value, write, its_reads))
+    return zones, early_reads
 
 
 def check_register(register, origin=0):
     """The first violation of `linearizability` in a register without ambiguous values, or None."""
-    zones, early = find_zones(register)
-    if early:
-        read, write = early[0]
+    zones, early_reads = find_zones(register)
+    if early_reads:
+        read, write = early_reads[0]
         return _violation(
             register,
             [read, write],
             f"{describe(read)} ended at "
             f"{seconds(read.hi, origin)}, before its commit can have taken effect",
         )
-    forward = sorted((z for z in zones if z.is_forward), key=lambda z: z.f)
-    for before, after in zip(forward, forward[1:]):
-        if after.f < before.s:
-            return _broken(register, before, after, origin)
-    begins = [z.f for z in forward]
+    forward = [zone for zone in zones if zone.is_forward]
+    forward.sort(key=lambda zone: zone.earliest_end)
+    for before, after in itertools.pairwise(forward):
+        if after.earliest_end < before.latest_begin:
+            return _overlap_violation(register, before, after, origin)
+    begins = [zone.earliest_end for zone in forward]
     for zone in zones:
         if zone.is_forward:
             continue
-        at = bisect.bisect_left(begins, zone.s) - 1
-        if at >= 0 and forward[at].s > zone.f:
-            return _broken(register, forward[at], zone, origin)
+        # Forward zones do not overlap, so only the last that begins before it can contain it.
+        at = bisect.bisect_left(begins, zone.latest_begin) - 1
+        if at >= 0 and forward[at].latest_begin > zone.earliest_end:
+            return _overlap_violation(register, forward[at], zone, origin)
     return None
 
 
-def _broken(register, outer, inner, origin):
+def _overlap_violation(register, outer, inner, origin):
     """[outer]'s value was there before and after a moment at which [inner]'s value must have been
     there."""
-    begin = (
-        "from the beginning"
-        if outer.value == NONE
-        else f"at {seconds(outer.f, origin)} ({describe(outer.first)})"
-    )
+    if outer.value == NONE:
+        begin = "from the beginning"
+    else:
+        begin = f"at {seconds(outer.earliest_end, origin)} ({describe(outer.first)})"
     text = (
-        f"{outer.value} was there {begin} and still at {seconds(outer.s, origin)} "
+        f"{outer.value} was there {begin} and still at {seconds(outer.latest_begin, origin)} "
         f"({describe(outer.last)}), yet {inner.value} was in between ({describe(inner.first)}, "
         f"{seconds(inner.first.lo, origin)} to {seconds(inner.first.hi, origin)})"
     )
@@ -94,12 +98,12 @@ def _broken(register, outer, inner, origin):
 
 def _violation(register, accesses, text):
     events = sorted({index for access in accesses for index in access.op.events()})
-    ends = [a.op.ended for a in accesses if a.op.ended < FOREVER]
+    ends = [access.op.ended for access in accesses if access.op.ended < FOREVER]
     return Violation(
         "linearizability",
         "registers",
         f"{register}: {text}",
         events,
-        min(a.op.call for a in accesses),
-        max(ends + [a.op.call for a in accesses]),
+        min(access.op.call for access in accesses),
+        max(ends + [access.op.call for access in accesses]),
     )

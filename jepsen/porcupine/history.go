@@ -12,7 +12,11 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-const forever = math.MaxInt64
+// Times after and before all others. There is room to subtract from longAgo.
+const (
+	forever = math.MaxInt64
+	longAgo = math.MinInt64 / 2
+)
 
 type event struct {
 	Index   int64           `json:"index"`
@@ -85,7 +89,7 @@ type step struct {
 	do          action
 }
 
-func name(group, topic string, partition int64) string {
+func registerKey(group, topic string, partition int64) string {
 	return fmt.Sprintf("%s %s/%d", group, topic, partition)
 }
 
@@ -95,6 +99,7 @@ func readRegisters(path string) (map[string]*register, error) {
 		return nil, err
 	}
 	b := builder{registers: map[string]*register{}, ofGroup: map[string][]string{}}
+	// A deletion or a fetch of a whole group affects all its registers, so they must exist first.
 	for _, r := range requests {
 		b.declare(r)
 	}
@@ -114,13 +119,13 @@ type builder struct {
 func (r *request) keys() []string {
 	var keys []string
 	for _, raw := range r.request.Parts {
-		topic, partition := place(raw)
-		keys = append(keys, name(r.request.Group, topic, partition))
+		topic, partition := partitionOf(raw)
+		keys = append(keys, registerKey(r.request.Group, topic, partition))
 	}
 	return keys
 }
 
-func place(raw json.RawMessage) (string, int64) {
+func partitionOf(raw json.RawMessage) (string, int64) {
 	var fields []interface{}
 	if json.Unmarshal(raw, &fields) != nil || len(fields) < 2 {
 		return "", -1
@@ -135,19 +140,21 @@ func (b *builder) declare(r *request) {
 		return
 	}
 	for _, key := range r.keys() {
-		if b.registers[key] == nil {
-			b.registers[key] = &register{}
-			b.ofGroup[r.request.Group] = append(b.ofGroup[r.request.Group], key)
-		}
+		b.ensureRegister(r.request.Group, key)
 	}
 }
 
-func (b *builder) put(key string, r *request, do action) {
+func (b *builder) ensureRegister(group, key string) *register {
 	if b.registers[key] == nil {
 		b.registers[key] = &register{}
-		b.ofGroup[r.request.Group] = append(b.ofGroup[r.request.Group], key)
+		b.ofGroup[group] = append(b.ofGroup[group], key)
 	}
-	b.registers[key].steps = append(b.registers[key].steps, step{r.call, r.ended, do})
+	return b.registers[key]
+}
+
+func (b *builder) put(key string, r *request, do action) {
+	reg := b.ensureRegister(r.request.Group, key)
+	reg.steps = append(reg.steps, step{r.call, r.ended, do})
 }
 
 func (b *builder) add(r *request) {
@@ -168,20 +175,21 @@ func (b *builder) add(r *request) {
 	case "delete_group":
 		for _, key := range b.ofGroup[r.request.Group] {
 			if r.outcome != "fail" {
-				b.put(key, r, action{kind: "delete", whole: true, sure: r.outcome == "ok"})
+				b.put(key, r, action{kind: "delete", deletesGroup: true, sure: r.outcome == "ok"})
 			}
 		}
 	}
 }
 
+// The error of each partition in a response, by the key of its register.
 func errorsOf(r *request) map[string]int64 {
 	errors := map[string]int64{}
 	for _, raw := range r.response.Parts {
 		var fields []interface{}
 		if json.Unmarshal(raw, &fields) == nil && len(fields) > 2 {
-			topic, partition := place(raw)
+			topic, partition := partitionOf(raw)
 			code, _ := fields[len(fields)-1].(float64)
-			errors[name(r.request.Group, topic, partition)] = int64(code)
+			errors[registerKey(r.request.Group, topic, partition)] = int64(code)
 		}
 	}
 	return errors
@@ -197,8 +205,8 @@ func (b *builder) addCommit(r *request) {
 		if json.Unmarshal(raw, &fields) != nil || len(fields) < 5 {
 			continue
 		}
-		topic, partition := place(raw)
-		key := name(r.request.Group, topic, partition)
+		topic, partition := partitionOf(raw)
+		key := registerKey(r.request.Group, topic, partition)
 		if definite[errors[key]] {
 			continue
 		}
@@ -206,8 +214,8 @@ func (b *builder) addCommit(r *request) {
 		if r.request.Gen != nil {
 			gen = *r.request.Gen
 		}
-		b.put(key, r, action{kind: "commit", value: content(fields[2], fields[3], fields[4]), gen: gen,
-			sure: r.outcome == "ok" && errors[key] == 0})
+		sure := r.outcome == "ok" && errors[key] == 0
+		b.put(key, r, action{kind: "commit", value: content(fields), gen: gen, sure: sure})
 	}
 }
 
@@ -218,13 +226,14 @@ func (b *builder) addFetch(r *request) {
 		if json.Unmarshal(raw, &fields) != nil || len(fields) < 6 {
 			continue
 		}
-		topic, partition := place(raw)
-		key := name(r.request.Group, topic, partition)
+		topic, partition := partitionOf(raw)
+		key := registerKey(r.request.Group, topic, partition)
 		listed[key] = true
 		if code, _ := fields[5].(float64); code == 0 {
-			b.put(key, r, action{kind: "fetch", value: content(fields[2], fields[3], fields[4])})
+			b.put(key, r, action{kind: "fetch", value: content(fields)})
 		}
 	}
+	// A fetch of all partitions also says that the others have no offset.
 	if r.request.Parts == nil {
 		for _, key := range append([]string(nil), b.ofGroup[r.request.Group]...) {
 			if !listed[key] {
@@ -234,92 +243,112 @@ func (b *builder) addFetch(r *request) {
 	}
 }
 
-// An offset with its leader epoch and metadata as one string; "" is none.
-func content(offset, epoch, metadata interface{}) string {
-	o, _ := offset.(float64)
-	if o < 0 {
+// The offset, leader epoch and metadata in the row of a commit or a fetch, as one string. Without
+// an offset it is "".
+func content(row []interface{}) string {
+	offset, _ := row[2].(float64)
+	epoch, hasEpoch := row[3].(float64)
+	metadata, _ := row[4].(string)
+	if offset < 0 {
 		return ""
 	}
-	e, is := epoch.(float64)
-	if !is || e < 0 {
-		e = -1
+	if !hasEpoch || epoch < 0 {
+		epoch = -1
 	}
-	m, _ := metadata.(string)
-	return fmt.Sprintf("%d %d %s", int64(o), int64(e), m)
+	return fmt.Sprintf("%d %d %s", int64(offset), int64(epoch), metadata)
 }
 
-// A generation begins between the first join that can have caused it and the first ok that knows
-// it; and, since generations rise, after the call of every request that an older one accepted, and
-// before the first ok that knows a newer one.
+// What the successful requests of one generation say about its time.
+type generation struct {
+	number    int64
+	firstJoin int64 // the earliest call of a join that can have begun it
+	firstSeen int64 // the earliest response
+	lastCall  int64
+}
+
+// Adds the beginning of each generation to all registers of its group.
 func (b *builder) addGenerations(requests []*request) {
-	type birth struct{ call, seen, last int64 }
-	births := map[string]map[int64]birth{}
-	lost := map[string]int64{}
+	byGroup := map[string][]*request{}
 	for _, r := range requests {
-		if r.f == "join" && r.outcome == "info" {
-			if first, known := lost[r.request.Group]; !known || r.call < first {
-				lost[r.request.Group] = r.call
-			}
+		byGroup[r.request.Group] = append(byGroup[r.request.Group], r)
+	}
+	for group, ofGroup := range byGroup {
+		steps := generationSteps(generationsOf(ofGroup))
+		for _, key := range b.ofGroup[group] {
+			b.registers[key].steps = append(b.registers[key].steps, steps...)
 		}
-		gen, known := r.presupposes()
+	}
+}
+
+// The generations that the requests of one group show, in rising order.
+func generationsOf(requests []*request) []*generation {
+	// A join whose response was lost may have begun any generation.
+	firstLostJoin := int64(forever)
+	for _, r := range requests {
+		if r.f == "join" && r.outcome == "info" && r.call < firstLostJoin {
+			firstLostJoin = r.call
+		}
+	}
+	byNumber := map[int64]*generation{}
+	var all []*generation
+	for _, r := range requests {
+		number, known := r.presupposes()
 		if !known {
 			continue
 		}
-		if births[r.request.Group] == nil {
-			births[r.request.Group] = map[int64]birth{}
-		}
-		now, old := births[r.request.Group][gen]
-		if !old {
-			now = birth{forever, forever, math.MinInt64 / 2}
-		}
-		if r.f == "join" && r.call < now.call {
-			now.call = r.call
-		}
-		if r.ended < now.seen {
-			now.seen = r.ended
-		}
-		if r.call > now.last {
-			now.last = r.call
-		}
-		births[r.request.Group][gen] = now
-	}
-	for group, those := range births {
-		order := make([]int64, 0, len(those))
-		for gen := range those {
-			order = append(order, gen)
-		}
-		sort.Slice(order, func(a, b int) bool { return order[a] < order[b] })
-		last, first := int64(math.MinInt64/2), int64(forever)
-		for i := range order { // backwards: what newer ones say
-			gen := order[len(order)-1-i]
-			when := those[gen]
-			if when.seen > first {
-				when.seen = first
+		gen := byNumber[number]
+		if gen == nil {
+			gen = &generation{
+				number:    number,
+				firstJoin: firstLostJoin,
+				firstSeen: forever,
+				lastCall:  longAgo,
 			}
-			first = when.seen
-			those[gen] = when
+			byNumber[number] = gen
+			all = append(all, gen)
 		}
-		for _, gen := range order {
-			when := those[gen]
-			bound := last
-			if when.last > last {
-				last = when.last
-			}
-			if first, known := lost[group]; known && first < when.call {
-				when.call = first
-			}
-			if when.call == forever || when.call > when.seen {
-				when.call = math.MinInt64 / 2 // nobody's join is in the history
-			}
-			if when.call < bound && bound <= when.seen {
-				when.call = bound // else generations fall, which is others' to say
-			}
-			for _, key := range b.ofGroup[group] {
-				b.registers[key].steps = append(b.registers[key].steps,
-					step{when.call, when.seen, action{kind: "generation", gen: gen, sure: true}})
-			}
+		if r.f == "join" && r.call < gen.firstJoin {
+			gen.firstJoin = r.call
+		}
+		if r.ended < gen.firstSeen {
+			gen.firstSeen = r.ended
+		}
+		if r.call > gen.lastCall {
+			gen.lastCall = r.call
 		}
 	}
+	sort.Slice(all, func(a, b int) bool { return all[a].number < all[b].number })
+	return all
+}
+
+// A generation begins between the first join that can have caused it and the first response that
+// shows it. Generations rise, so its neighbours narrow that interval.
+func generationSteps(rising []*generation) []step {
+	// It has begun by the time that a newer one is seen.
+	for i := len(rising) - 2; i >= 0; i-- {
+		if newer := rising[i+1]; newer.firstSeen < rising[i].firstSeen {
+			rising[i].firstSeen = newer.firstSeen
+		}
+	}
+	var steps []step
+	lastOlderCall := int64(longAgo)
+	for _, gen := range rising {
+		earliest := gen.firstJoin
+		if earliest == forever || earliest > gen.firstSeen {
+			earliest = longAgo // the join that began it is not in the history
+		}
+		// It begins after each call that an older one accepted. If that is impossible, generations
+		// have fallen, which another checker reports.
+		if earliest < lastOlderCall && lastOlderCall <= gen.firstSeen {
+			earliest = lastOlderCall
+		}
+		begin := action{kind: "generation", gen: gen.number, sure: true}
+		steps = append(steps, step{earliest, gen.firstSeen, begin})
+		if gen.lastCall > lastOlderCall {
+			lastOlderCall = gen.lastCall
+		}
+	}
+	return steps
 }
 
 // The generation that an ok response presupposes.
@@ -341,23 +370,23 @@ func (r *request) presupposes() (int64, bool) {
 	return 0, false
 }
 
-// What Porcupine is given. Left out are commits of unknown outcome that nobody read; one that was
-// read has taken effect by the end of that read. Groups that were deleted have no fences: their
-// generations begin over.
+// The register's operations for Porcupine, ordered by their calls. A commit of unknown outcome is
+// left out if nobody read it. Otherwise it has taken effect by the end of the first read. If the
+// group can be deleted, its generations may start over, so they are left out, too.
 func (reg *register) operations(retention time.Duration) []porcupine.Operation {
-	read := map[string]int64{}
-	writers := map[string]int{}
+	firstReadEnd := map[string]int64{} // by value
+	writers := map[string]int{}        // the number of commits of each value
 	deletable := retention > 0
 	for _, s := range reg.steps {
 		if s.do.kind == "fetch" {
-			if first, known := read[s.do.value]; !known || s.ended < first {
-				read[s.do.value] = s.ended
+			if first, wasRead := firstReadEnd[s.do.value]; !wasRead || s.ended < first {
+				firstReadEnd[s.do.value] = s.ended
 			}
 		}
 		if s.do.kind == "commit" {
 			writers[s.do.value]++
 		}
-		deletable = deletable || s.do.whole
+		deletable = deletable || s.do.deletesGroup
 	}
 	var operations []porcupine.Operation
 	for _, s := range reg.steps {
@@ -365,11 +394,12 @@ func (reg *register) operations(retention time.Duration) []porcupine.Operation {
 			continue
 		}
 		if s.do.kind == "commit" || s.do.kind == "delete" {
-			first, known := read[s.do.value]
-			if !s.do.sure && !known {
+			first, wasRead := firstReadEnd[s.do.value]
+			if !s.do.sure && !wasRead {
 				continue
 			}
-			if !s.do.sure && s.do.kind == "commit" && writers[s.do.value] == 1 {
+			isOnlyWriter := s.do.kind == "commit" && writers[s.do.value] == 1
+			if !s.do.sure && isOnlyWriter {
 				s.do.sure = true
 				if first < s.ended {
 					s.ended = first
@@ -394,21 +424,21 @@ func (reg *register) operations(retention time.Duration) []porcupine.Operation {
 }
 
 // Each operation gets the lowest client that is free: Porcupine wants to know the caller.
-func giveClients(operations []porcupine.Operation) {
-	var busy []int64
+func assignClients(operations []porcupine.Operation) {
+	var busyUntil []int64
 	for i := range operations {
 		client := -1
-		for c, until := range busy {
+		for c, until := range busyUntil {
 			if until < operations[i].Call {
 				client = c
 				break
 			}
 		}
 		if client < 0 {
-			client = len(busy)
-			busy = append(busy, 0)
+			client = len(busyUntil)
+			busyUntil = append(busyUntil, 0)
 		}
-		busy[client] = operations[i].Return
+		busyUntil[client] = operations[i].Return
 		operations[i].ClientId = client
 	}
 }

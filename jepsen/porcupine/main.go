@@ -81,7 +81,7 @@ func (v *verdict) decide(operations []porcupine.Operation, limits limits,
 	worst := porcupine.CheckResult(porcupine.Ok)
 	for _, window := range windows(operations, limits.length) {
 		window, thinned := thin(window, limits.width, rng)
-		giveClients(window)
+		assignClients(window)
 		v.Windows++
 		v.Thinned += thinned
 		if width := widest(window); width > v.Widest {

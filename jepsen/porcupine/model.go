@@ -6,29 +6,30 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// kind: commit, fetch, delete, generation, credit: a deletion of unknown outcome was asked for, or
-// forget: from here on nobody knows what the state is.
-// value: what is written or was read, "" is none. gen: what a commit was made under, -1 for none;
-// what a generation is. sure: it has certainly taken effect. whole: the group was deleted.
+// One operation on a register. Its kind is one of:
+//
+//	commit, fetch, delete
+//	generation  a generation begins
+//	credit      a deletion of unknown outcome was requested, and may take effect at any later time
+//	forget      the state is unknown from here on
 type action struct {
-	kind  string
-	value string
-	gen   int64
-	sure  bool
-	whole bool
+	kind         string
+	value        string // what is written or was read; "" if there is no offset
+	gen          int64  // the generation that begins, or that a commit names; -1 for none
+	sure         bool   // it has certainly taken effect
+	deletesGroup bool
 }
 
-// A register, the generation of its group (0 before the first), and how many deletions of unknown
-// outcome may still take effect. One of them does where none is read and nothing else explains it:
-// at any other time it would make no difference.
+// A register, and the generation of its group.
 type state struct {
 	value    string
-	gen      int64
-	credits  int
-	anyValue bool // nobody knows
-	anyGen   bool
+	gen      int64 // 0 before the first
+	credits  int   // deletions of unknown outcome that may still take effect
+	anyValue bool  // the value is unknown
+	anyGen   bool  // the generation is unknown
 }
 
+// Returns whether the action is possible in this state, and the state after it.
 func stepState(s state, do action, mayExpire bool) (bool, state) {
 	switch do.kind {
 	case "forget":
@@ -45,7 +46,10 @@ func stepState(s state, do action, mayExpire bool) (bool, state) {
 			s.value, s.anyValue = do.value, false
 			return true, s
 		}
-		if do.value == "" && s.value != "" && !mayExpire {
+		// A credit is used only when nothing else explains a missing offset. At any other time it
+		// would make no difference.
+		hasVanished := do.value == "" && s.value != ""
+		if hasVanished && !mayExpire {
 			s.credits--
 			s.value = ""
 			return s.credits >= 0, s
@@ -57,8 +61,9 @@ func stepState(s state, do action, mayExpire bool) (bool, state) {
 	case "delete":
 		s.value, s.anyValue = "", false
 		return true, s
-	default:
-		if do.gen >= 0 && do.gen != s.gen && !s.anyGen {
+	default: // commit
+		isOtherGeneration := !s.anyGen && do.gen != s.gen
+		if do.gen >= 0 && isOtherGeneration {
 			return !do.sure, s
 		}
 		if do.gen >= 0 {
@@ -76,16 +81,15 @@ func model(retention time.Duration) porcupine.Model {
 		Step: func(s, input, _ interface{}) []interface{} {
 			do := input.(action)
 			ok, next := stepState(s.(state), do, retention > 0)
-			if !ok && (do.sure || do.kind != "generation") {
-				return nil
+			var possible []interface{}
+			if ok {
+				possible = append(possible, next)
 			}
-			if !ok {
-				return []interface{}{s}
+			mayHaveNoEffect := !do.sure && (do.kind == "commit" || do.kind == "generation")
+			if mayHaveNoEffect {
+				possible = append(possible, s)
 			}
-			if !do.sure && (do.kind == "commit" || do.kind == "generation") {
-				return []interface{}{next, s}
-			}
-			return []interface{}{next}
+			return possible
 		},
 	}
 	return model.ToModel()

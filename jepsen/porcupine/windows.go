@@ -7,18 +7,18 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Porcupine's time and memory grow with the length of what it is given and, exponentially, with how
-// much of it is open at once. So a register is checked in windows of limited length, each from a state
-// that nobody knows, and reads are left out where too much is open at once. Either only takes
-// knowledge away: no legal history becomes illegal.
+// Porcupine's time and memory grow with the number of operations, and exponentially with the number
+// that are open at once. So a register is checked in windows of limited length, each from an
+// unknown state, and reads are left out where too many operations are open. Both only remove
+// knowledge, so no legal history becomes illegal.
 
-// Parts of at most [length] operations, by their call; [operations] are in that order. What began
-// before a window and ended in it may have taken effect before it, what ended behind it after it:
-// such writes may or may not happen, such reads say nothing.
+// Splits [operations], which are ordered by their calls, after every [length] of them. An operation
+// that crosses a window's edge may have taken effect outside. So such a write becomes uncertain,
+// and such a read is left out.
 func windows(operations []porcupine.Operation, length int) [][]porcupine.Operation {
 	var all [][]porcupine.Operation
-	var before []porcupine.Operation  // of windows before, that may still be open
-	var credits []porcupine.Operation // of all windows before
+	var carriedOver []porcupine.Operation // of windows before, that may still be open
+	var credits []porcupine.Operation     // of all windows before
 	for lo := 0; lo < len(operations); lo += length {
 		hi := lo + length
 		end := int64(forever)
@@ -37,17 +37,17 @@ func windows(operations []porcupine.Operation, length int) [][]porcupine.Operati
 			o.Call, o.Return = begin, begin
 			window = append(window, o)
 		}
-		for _, o := range before {
+		for _, o := range carriedOver {
 			if o.Return < begin {
 				continue
 			}
 			open = append(open, o)
-			if left, keeps := possibly(o); keeps {
-				left.Call = begin
-				if left.Input.(action).kind == "credit" {
-					left.Return = begin
+			if uncertain, isWrite := asUncertain(o); isWrite {
+				uncertain.Call = begin
+				if uncertain.Input.(action).kind == "credit" {
+					uncertain.Return = begin
 				}
-				window = append(window, left)
+				window = append(window, uncertain)
 			}
 		}
 		for _, o := range operations[lo:hi] {
@@ -59,18 +59,18 @@ func windows(operations []porcupine.Operation, length int) [][]porcupine.Operati
 				continue
 			}
 			open = append(open, o)
-			if left, keeps := possibly(o); keeps {
-				window = append(window, left)
+			if uncertain, isWrite := asUncertain(o); isWrite {
+				window = append(window, uncertain)
 			}
 		}
-		before = open
+		carriedOver = open
 		all = append(all, window)
 	}
 	return all
 }
 
-// The operation as one that may or may not take effect; false: a read, which then says nothing.
-func possibly(o porcupine.Operation) (porcupine.Operation, bool) {
+// The operation as one that may or may not take effect. Returns false for a read.
+func asUncertain(o porcupine.Operation) (porcupine.Operation, bool) {
 	do := o.Input.(action)
 	switch do.kind {
 	case "fetch":
@@ -84,8 +84,8 @@ func possibly(o porcupine.Operation) (porcupine.Operation, bool) {
 	return o, true
 }
 
-// Without the reads that make more than [width] operations be open at once, as far as reads do.
-// [rng] says which.
+// Leaves out a random read wherever more than [width] operations are open at once. Returns the
+// remaining operations, and the number of reads left out.
 func thin(operations []porcupine.Operation, width int, rng *rand.Rand) ([]porcupine.Operation, int) {
 	sort.SliceStable(operations, func(a, b int) bool {
 		return operations[a].Call < operations[b].Call
@@ -94,23 +94,23 @@ func thin(operations []porcupine.Operation, width int, rng *rand.Rand) ([]porcup
 	var open []int
 	count := 0
 	for i := range operations {
-		var still, reads []int
+		var stillOpen, reads []int
 		for _, j := range append(open, i) {
 			if operations[j].Return >= operations[i].Call {
-				still = append(still, j)
+				stillOpen = append(stillOpen, j)
 				if operations[j].Input.(action).kind == "fetch" {
 					reads = append(reads, j)
 				}
 			}
 		}
-		open = still
+		open = stillOpen
 		if len(open) > width && len(reads) > 0 {
-			leave := reads[rng.Intn(len(reads))]
-			dropped[leave] = true
+			victim := reads[rng.Intn(len(reads))]
+			dropped[victim] = true
 			count++
 			open = open[:0]
-			for _, j := range still {
-				if j != leave {
+			for _, j := range stillOpen {
+				if j != victim {
 					open = append(open, j)
 				}
 			}

@@ -4,9 +4,10 @@ metrics.
 """
 
 import html
+import itertools
 import json
 
-from jepsen.checkers import pauses
+from jepsen.checkers import pauses, vacuity
 from jepsen.report.timeline import S, Timeline
 
 EVENTS_MAX = 12
@@ -54,6 +55,7 @@ HEADLINES = {
 
 
 def render(history, result):
+    """Returns the page. [result]: a check.CheckResult."""
     summary = result.as_dict()
     timeline = Timeline(history, result.violations, gaps(history))
     body = [
@@ -79,12 +81,13 @@ def render(history, result):
 def gaps(history):
     """Times longer than an election timeout in which no commit or fetch succeeded."""
     timeout = history.options.get("election_timeout_ms", 300) * MS
-    times = sorted(op.ret for f in ("commit", "fetch") for op in history.by_f[f] if op.kind == "ok")
-    return [(a, b) for a, b in zip(times, times[1:]) if b - a > timeout]
+    pairs = itertools.pairwise(history.success_times())
+    return [(begin, end) for begin, end in pairs if end - begin > timeout]
 
 
 def verdict(history, summary):
-    options, numbers = history.options, summary["counts"]
+    options = history.options
+    numbers = summary["counts"]
     facts = [
         f"suite {options.get('suite', '–')}",
         f"seed {options.get('seed', '–')}",
@@ -114,17 +117,18 @@ def violations(history, found):
     items = []
     for n, violation in enumerate(found, 1):
         lines = []
-        for index in list(dict.fromkeys(violation.events))[:EVENTS_MAX]:
+        distinct_events = list(dict.fromkeys(violation.events))
+        for index in distinct_events[:EVENTS_MAX]:
             line = event_line(history, operations.get(index), others.get(index), index)
             if line not in lines:
                 lines.append(line)
-        when = (
-            f" <span class='soft'>{(violation.begin - history.begin) / S:.3f} s to "
-            f"{(violation.end - history.begin) / S:.3f} s</span>"
-            if violation.end
-            else ""
-        )
-        shown = f"<pre>{html.escape(chr(10).join(lines))}</pre>" if lines else ""
+        when = ""
+        if violation.end:
+            begin_s = (violation.begin - history.begin) / S
+            end_s = (violation.end - history.begin) / S
+            when = f" <span class='soft'>{begin_s:.3f} s to {end_s:.3f} s</span>"
+        listing = html.escape("\n".join(lines))
+        shown = f"<pre>{listing}</pre>" if lines else ""
         items.append(
             f'<li id="v{n}"><b>{violation.invariant}</b> ({violation.checker}){when}<br>'
             f"{html.escape(violation.text)}{shown}</li>"
@@ -133,6 +137,7 @@ def violations(history, found):
 
 
 def event_line(history, op, other, index):
+    """Describes the event [index], which belongs to the operation [op] or is the event [other]."""
     if op is None:
         return f"{index}: {json.dumps(other['value']) if other else '?'}"
     end = f"{(op.ended - history.begin) / S:.3f}" if op.ended <= history.end else "…"
@@ -144,17 +149,18 @@ def event_line(history, op, other, index):
     )
 
 
-def table(heads, rows):
-    head = "".join(
-        f"<th{'' if n == 0 else ' class=n'}>{html.escape(h)}</th>" for n, h in enumerate(heads)
-    )
-    lines = []
-    for row in rows:
-        cells = "".join(
-            f"<td{'' if n == 0 else ' class=n'}>{cell}</td>" for n, cell in enumerate(row)
-        )
-        lines.append(f"<tr>{cells}</tr>")
-    return f'<div class="scroll"><table><tr>{head}</tr>{"".join(lines)}</table></div>'
+def table_row(tag, cells):
+    """The first cell is a label. The others are aligned as numbers."""
+    label, *numbers = cells
+    aligned = "".join(f"<{tag} class=n>{number}</{tag}>" for number in numbers)
+    return f"<tr><{tag}>{label}</{tag}>{aligned}</tr>"
+
+
+def table(headings, rows):
+    """[headings] are plain text, and the cells of [rows] are HTML."""
+    head = table_row("th", map(html.escape, headings))
+    body = "".join(table_row("td", row) for row in rows)
+    return f'<div class="scroll"><table>{head}{body}</table></div>'
 
 
 def unavailability(rows):
@@ -177,7 +183,7 @@ def unavailability(rows):
         for row in rows
     ]
     return (
-        "<h2>Unavailability by fault</h2><p class='soft'>The longest time without an "
+        "<h2>Unavailability by fault</h2><p class='soft'>The longest time without a "
         "response around each fault. Faults that leave a healthy majority are checked, in "
         "election timeouts.</p>"
         + table(["fault", "times", "checked", "median ms", "worst ms", "median", "worst"], cells)
@@ -192,11 +198,7 @@ def gaps_of_clients(rows):
 
 
 def counts(numbers, options):
-    from jepsen.checkers.vacuity import (
-        floors,  # this program is called from the folder of the checkers
-    )
-
-    wanted = floors(options)
+    wanted = vacuity.floors(options)
     rows = []
     for name, value in numbers.items():
         floor = wanted.get(name)
@@ -217,11 +219,11 @@ def checkers(summary):
         for name, entry in summary["checkers"].items()
     ]
     covered = summary.get("log")
-    note = (
-        f"<p class='soft'>Log: batches {covered['first']} to {covered['last']}, "
-        f"{covered['commits']:,} commits and {covered['fetches']:,} fetches placed, "
-        f"{covered['resolved']:,} unknown outcomes resolved.</p>"
-        if covered
-        else ""
-    )
+    note = ""
+    if covered:
+        note = (
+            f"<p class='soft'>Log: batches {covered['first']} to {covered['last']}, "
+            f"{covered['commits']:,} commits and {covered['fetches']:,} fetches placed, "
+            f"{covered['resolved']:,} unknown outcomes resolved.</p>"
+        )
     return "<h2>Checkers</h2>" + table(["checker", "violations", "seconds"], rows) + note

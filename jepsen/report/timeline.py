@@ -10,6 +10,8 @@ ROW, GAP = 22, 14
 RATE_HEIGHT = 90
 GROUPS_MAX = 16
 TICKS = 12
+TICK_STEPS_S = (0.1, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800)
+POINT_EVENTS = ("started", "exited", "cannot_start", "snapshot_installed")
 S = 1_000_000_000
 PALETTE = (
     "#4e79a7",
@@ -34,9 +36,19 @@ def text(x, y, what, style="", anchor="start"):
     )
 
 
+def rows_of(fault):
+    """The labels of the rows in which a fault is drawn."""
+    return [str(target) for target in fault.targets] or ["all"]
+
+
 class Timeline:
+    """Draws from top to bottom: each row appends SVG to self.parts, and advances self.y. [gaps]:
+    (begin, end) of the times without responses."""
+
     def __init__(self, history, violations, gaps):
-        self.history, self.violations, self.gaps = history, violations, gaps
+        self.history = history
+        self.violations = violations
+        self.gaps = gaps
         self.span = max(history.end - history.begin, 1)
         self.y = 20
         self.parts = []
@@ -98,9 +110,9 @@ class Timeline:
     def nodes(self):
         """A row for each node, and for each other target of a fault."""
         targets = list(self.history.options.get("nodes") or [])
-        seen = [n for _, n, _ in self.history.leaders()]
+        seen = [leader.node for leader in self.history.leaders()]
         for fault in self.history.faults:
-            seen += [str(target) for target in fault.targets] or ["all"]
+            seen += rows_of(fault)
         targets += sorted(set(seen) - set(targets), key=str)
         self.heading("Faults and leaders, by node")
         for target in targets[:40]:
@@ -115,7 +127,7 @@ class Timeline:
         leaders = self.history.leaders()
         for n, (time, node, term) in enumerate(leaders):
             if node == target:
-                end = leaders[n + 1][0] if n + 1 < len(leaders) else self.history.end
+                end = leaders[n + 1].time if n + 1 < len(leaders) else self.history.end
                 self.bar(
                     time,
                     end,
@@ -125,7 +137,7 @@ class Timeline:
                     f"{node} leads from {self.at(time)}, term {term}",
                 )
         for fault in self.history.faults:
-            if target in map(str, fault.targets) or (not fault.targets and target == "all"):
+            if target in rows_of(fault):
                 self.bar(
                     fault.begin,
                     fault.end,
@@ -136,17 +148,14 @@ class Timeline:
                     self.colours.get(fault.name),
                 )
         for event in self.history.observed:
-            if event["value"].get("node") == target and event["value"].get("event") in (
-                "started",
-                "exited",
-                "cannot_start",
-                "snapshot_installed",
-            ):
+            value = event["value"]
+            if value.get("node") == target and value.get("event") in POINT_EVENTS:
                 self.point(event)
         self.y += ROW
 
     def point(self, event):
-        x, value = self.x(event["time"]), event["value"]
+        x = self.x(event["time"])
+        value = event["value"]
         self.parts.append(
             f'<circle cx="{x:.1f}" cy="{self.y + 8}" r="2.5" class="{value["event"]}">'
             f"<title>{html.escape(value['event'])} at {self.at(event['time'])}"
@@ -155,20 +164,21 @@ class Timeline:
 
     def rate(self):
         self.heading("Successful operations, per second")
-        width = max(self.span // 400, S // 10)
+        bucket_ns = max(self.span // 400, S // 10)
         counts = collections.Counter(
-            (op.ret - self.history.begin) // width for op in self.history.ops if op.kind == "ok"
+            (op.ret - self.history.begin) // bucket_ns for op in self.history.ops if op.kind == "ok"
         )
         top = max(counts.values(), default=1)
         base = self.y + RATE_HEIGHT
         points = [f"{LEFT},{base}"]
-        for n in range(int(self.span // width) + 1):
-            height = counts.get(n, 0) / top * (RATE_HEIGHT - 6)
-            points.append(f"{self.x(self.history.begin + n * width):.1f},{base - height:.1f}")
-            points.append(f"{self.x(self.history.begin + (n + 1) * width):.1f},{base - height:.1f}")
+        for bucket in range(int(self.span // bucket_ns) + 1):
+            height = counts.get(bucket, 0) / top * (RATE_HEIGHT - 6)
+            begin = self.history.begin + bucket * bucket_ns
+            for time in (begin, begin + bucket_ns):
+                points.append(f"{self.x(time):.1f},{base - height:.1f}")
         points.append(f"{self.x(self.history.end):.1f},{base}")
         self.parts.append(f'<polygon points="{" ".join(points)}" class="rate"/>')
-        self.label(f"{top * S / width:,.0f}", self.y + 12)
+        self.label(f"{top * S / bucket_ns:,.0f}", self.y + 12)
         self.label("0", base)
         self.y = base + 4
 
@@ -182,45 +192,39 @@ class Timeline:
         self.y += 14
 
     def generations(self):
-        first = collections.defaultdict(dict)
+        first_seen = collections.defaultdict(dict)  # group -> {generation: when it was first seen}
         for op in self.history.by_f["join"]:
             if op.kind == "ok":
-                known = first[op.group]
+                known = first_seen[op.group]
                 known[op.response["gen"]] = min(known.get(op.response["gen"], op.ret), op.ret)
-        if not first:
+        if not first_seen:
             return
         self.heading(
             "Generations, by group"
-            + (f" ({GROUPS_MAX} of {len(first)})" if len(first) > GROUPS_MAX else "")
+            + (f" ({GROUPS_MAX} of {len(first_seen)})" if len(first_seen) > GROUPS_MAX else "")
         )
-        for group, those in sorted(first.items(), key=lambda item: (-len(item[1]), item[0]))[
-            :GROUPS_MAX
-        ]:
+        busiest_first = sorted(first_seen, key=lambda group: (-len(first_seen[group]), group))
+        for group in busiest_first[:GROUPS_MAX]:
             self.label(group, self.y + 12)
-            reached = 0
-            for gen, time in sorted(those.items(), key=lambda item: item[1]):
+            last_label_end = 0  # a number that would overlap the one before is left out
+            seen_at = first_seen[group]
+            for gen in sorted(seen_at, key=seen_at.get):
+                time = seen_at[gen]
                 x = self.x(time)
                 self.parts.append(
                     f'<line x1="{x:.1f}" x2="{x:.1f}" y1="{self.y + 2}" y2="{self.y + 15}" '
                     f'class="gen"><title>{html.escape(group)} generation {gen} at '
                     f"{self.at(time)}</title></line>"
                 )
-                if x > reached:
+                if x > last_label_end:
                     self.parts.append(text(x + 2, self.y + 12, gen, "small"))
-                    reached = x + 8 + 6 * len(str(gen))
+                    last_label_end = x + 8 + 6 * len(str(gen))
             self.y += 18
 
     def axis(self):
         self.y += 8
         seconds = self.span / S
-        step = next(
-            (
-                s
-                for s in (0.1, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800)
-                if seconds / s <= TICKS
-            ),
-            3600,
-        )
+        step = min((step for step in TICK_STEPS_S if seconds / step <= TICKS), default=3600)
         tick = 0.0
         while tick <= seconds:
             x = self.x(self.history.begin + int(tick * S))
@@ -232,6 +236,7 @@ class Timeline:
         self.y += 16
 
     def marks(self, height):
+        """A vertical line for each violation that has a time, linked to its description."""
         for n, violation in enumerate(self.violations, 1):
             if not violation.end:
                 continue
