@@ -22,6 +22,8 @@ TIMEOUT_LINES = re.compile(r"^.*(?://|#) leaves a silent node.*\n", re.M)
 
 @dataclasses.dataclass
 class Kind:
+    """A client library, and how its example is changed to get this kind of worker."""
+
     language: str
     changes: dict = dataclasses.field(default_factory=dict)  # of the example's text
     is_classic: bool = False
@@ -44,10 +46,13 @@ class Worker:
     [has_timeouts], the library's defaults apply."""
 
     def __init__(self, lab, name, place, bootstrap, has_timeouts):
-        self.name, self.kind, self.place = name, KINDS[name], place
+        self.name = name
+        self.kind = KINDS[name]
+        self.place = place
         language = dataclasses.replace(LANGUAGES[self.kind.language], name=f"lab-{name}")
-        self.group, self.log = language.group, language.place / "worker.log"
-        examples.build(language, self._text(lab, bootstrap, has_timeouts))
+        self.group = language.group
+        self.log = language.place / "worker.log"
+        examples.build(language, self._source(lab, bootstrap, has_timeouts))
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
                 lab.client_command(place, language.command),
@@ -57,17 +62,20 @@ class Worker:
                 stderr=log,
             )
 
-    def _text(self, lab, bootstrap, has_timeouts):
+    def _source(self, lab, bootstrap, has_timeouts):
+        """The example's source code, with the addresses of this lab."""
         page = (ROOT / "docs/getting-started/kafka.md").read_text()
         text = examples.fenced(page, LANGUAGES[self.kind.language].fence, examples.GROUP)
         if not has_timeouts:
             text = TIMEOUT_LINES.sub("", text)
         addresses = [f"{lab.names[i]}:{CLIENT_PORT}" for i in bootstrap]
 
-        def address(found):
-            if found[1] is None:
+        def address(match):
+            """The example has either one address, or one for each of three numbered nodes."""
+            node_number = match[1]
+            if node_number is None:
                 return ",".join(addresses)
-            return addresses[int(found[1]) % len(addresses)]
+            return addresses[int(node_number) % len(addresses)]
 
         changes = {r"(?:roster-(\d)|localhost):9092": address, **self.kind.changes}
         return examples.replaced(text, changes)
@@ -83,7 +91,8 @@ class Worker:
             _, state, _, members = client.describe_group(self.group)
             return state, [member["member_id"] for member in members]
         (group,) = client.describe(self.group)
-        return group["state"], [(one["member_id"], one["epoch"]) for one in group["members"]]
+        epochs = [(member["member_id"], member["epoch"]) for member in group["members"]]
+        return group["state"], epochs
 
     def stop(self):
         self.process.kill()

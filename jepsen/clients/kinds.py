@@ -18,22 +18,21 @@ CACHE = installer.CACHE
 
 @dataclasses.dataclass
 class Kind:
+    """A client library with its program."""
+
     name: str
     command: list
-    needs: object  # an installer.Client
+    installation: object  # an installer.Client
     is_shared: bool = False  # all its consumers run in one process
 
 
 def _go(name):
-    needs = installer.Client(
-        "jepsen-go",
-        [],
-        [],
-        ["go"],
-        [(HERE / "go", ["go", "build", "-o", f"{CACHE}/jepsen-go/", "./franz-go", "./sarama"])],
-        source=str(HERE / "go"),
+    """Both Go programs are built together."""
+    build = ["go", "build", "-o", f"{CACHE}/jepsen-go/", "./franz-go", "./sarama"]
+    installation = installer.Client(
+        "jepsen-go", [], [], ["go"], [(HERE / "go", build)], source=str(HERE / "go")
     )
-    return Kind(name, [f"{CACHE}/jepsen-go/{name}"], needs)
+    return Kind(name, [f"{CACHE}/jepsen-go/{name}"], installation)
 
 
 def _java():
@@ -47,17 +46,19 @@ def _java():
         "dependency:copy-dependencies",
         f"-DoutputDirectory={output / 'lib'}",
     ]
-    needs = installer.Client(
+    installation = installer.Client(
         "jepsen-java", [], [], ["java", "mvn"], [(HERE / "java", goals)], source=str(HERE / "java")
     )
     command = [*installer.JVM, "-cp", f"{output}/jepsen-client-java-1.jar:{output}/lib/*", "Driver"]
-    return Kind("java", command, needs, is_shared=True)
+    return Kind("java", command, installation, is_shared=True)
 
 
 def _librdkafka():
-    needs = next(c for c in installer.CURRENT if c.name == "confluent-kafka")
+    installation = next(c for c in installer.CURRENT if c.name == "confluent-kafka")
     return Kind(
-        "librdkafka", [f"{CACHE}/confluent-kafka/bin/python", f"{HERE}/librdkafka/worker.py"], needs
+        "librdkafka",
+        [f"{CACHE}/confluent-kafka/bin/python", f"{HERE}/librdkafka/worker.py"],
+        installation,
     )
 
 
@@ -66,7 +67,7 @@ KINDS = {kind.name: kind for kind in (_librdkafka(), _go("franz-go"), _go("saram
 
 def prepare(names):
     """Installs from the network what is missing. Raises installer.InstallError."""
-    needs = {KINDS[name].needs.name: KINDS[name].needs for name in names}
-    installer.install_tools(list(needs.values()))
-    for client in needs.values():
+    installations = {KINDS[name].installation.name: KINDS[name].installation for name in names}
+    installer.install_tools(list(installations.values()))
+    for client in installations.values():
         installer.install(client)

@@ -18,43 +18,58 @@ MEMBERS = 3  # of a group of one kind
 MIXED = "real_clients-mixed"
 TOPICS = "real_clients"
 PACE_MS = 200
-BACK_S = (0.5, 4.0)  # a slot stays empty for this long
+RESTART_DELAY_S = (0.5, 4.0)  # a slot stays empty for this long
+
+
+def assignor_of(group):
+    """The libraries' defaults differ, and the members of a group need one in common."""
+    return "range" if group == MIXED else ""
 
 
 class Slot:
-    """[groups]: one for each consumer of the program."""
+    """Holds one program at a time. [groups]: one for each consumer of the program. [place]: its
+    network namespace."""
 
     def __init__(self, kind, groups, place):
-        self.kind, self.groups, self.place = kind, groups, place
+        self.kind = kind
+        self.groups = groups
+        self.place = place
         self.program = None
-        self.due = 0.0  # when it is to be filled
+        self.refill_at_s = 0.0  # 0 while its program runs
 
 
 class ClientPool:
-    """[nodes]: {"n1": (host, port)}. [command](place, argv) returns the command that runs a program
-    in a place."""
+    """Keeps the programs of real clients running. [names]: keys of KINDS. [nodes]: {"n1": (host,
+    port)}. [command](place, argv) returns the command that runs a program in a place."""
 
     def __init__(
         self, recorder, nodes, places, command, settings, names, seed, out, has_mixed_group
     ):
-        self.recorder, self.nodes, self.command, self.settings = recorder, nodes, command, settings
+        self.recorder = recorder
+        self.nodes = nodes
+        self.command = command
+        self.settings = settings
         self.kinds = [KINDS[name] for name in names]
-        self.rng, self.out = random.Random(f"{seed}/pool"), out
+        self.rng = random.Random(f"{seed}/pool")
+        self.out = out
         self.numbers = collections.defaultdict(lambda: itertools.count(1))
-        self.slots, self.is_calm, self.programs = [], False, []
-        self.stopped, self.lock = threading.Event(), threading.RLock()
-        self.supervisor = threading.Thread(target=self._keep, daemon=True)
-        self._lay_out(places, has_mixed_group and len(self.kinds) > 1)
+        self.slots = []
+        self.is_calm = False
+        self.programs = []
+        self.stopped = threading.Event()
+        self.lock = threading.RLock()
+        self.supervisor = threading.Thread(target=self._supervise, daemon=True)
+        self._create_slots(places, has_mixed_group and len(self.kinds) > 1)
 
-    def _lay_out(self, places, has_mixed_group):
-        turn = itertools.cycle(places)
+    def _create_slots(self, places, has_mixed_group):
+        place_cycle = itertools.cycle(places)
         for kind in self.kinds:
             own = [f"real_clients-{kind.name}"] * MEMBERS
             mixed = [MIXED] if has_mixed_group else []
             if kind.is_shared:
-                self.slots.append(Slot(kind, own + mixed, next(turn)))
+                self.slots.append(Slot(kind, own + mixed, next(place_cycle)))
             else:
-                self.slots += [Slot(kind, [group], next(turn)) for group in own + mixed]
+                self.slots += [Slot(kind, [group], next(place_cycle)) for group in own + mixed]
 
     def groups(self):
         return sorted({group for slot in self.slots for group in slot.groups})
@@ -68,19 +83,18 @@ class ClientPool:
         self.supervisor.start()
 
     def _fill(self, slot):
+        """Starts a program whose consumers have new names."""
         kind = slot.kind.name
         names = [f"{kind}-{next(self.numbers[kind])}" for _ in slot.groups]
         groups = dict(zip(names, slot.groups))
-        consumers = [
-            f"{name}:{group}:{'range' if group == MIXED else ''}" for name, group in groups.items()
-        ]
+        consumers = [f"{name}:{group}:{assignor_of(group)}" for name, group in groups.items()]
         session_ms = self.settings.session_ms
         options = {
             "bootstrap": ",".join(f"{host}:{port}" for host, port in self.nodes.values()),
             "clients": ",".join(consumers if slot.kind.is_shared else names),
             "group": slot.groups[0],
             "topics": TOPICS,
-            "assignor": "range" if slot.groups[0] == MIXED else "",
+            "assignor": assignor_of(slot.groups[0]),
             "session_ms": session_ms,
             "rebalance_ms": session_ms,
             "heartbeat_ms": session_ms // 4,
@@ -98,19 +112,19 @@ class ClientPool:
         ).start()
         self.programs.append(slot.program)
 
-    def _keep(self):
+    def _supervise(self):
         """Fills empty slots."""
         while not self.stopped.wait(0.2):
             with self.lock:
                 for slot in self.slots:
                     if slot.program.is_alive():
-                        slot.due = 0.0
-                    elif not slot.due:
-                        slot.due = time.monotonic() + self.rng.uniform(*BACK_S)
-                    elif time.monotonic() >= slot.due:
+                        slot.refill_at_s = 0.0
+                    elif not slot.refill_at_s:
+                        slot.refill_at_s = time.monotonic() + self.rng.uniform(*RESTART_DELAY_S)
+                    elif time.monotonic() >= slot.refill_at_s:
                         self._fill(slot)
 
-    # for faults, a program has the name of its first consumer
+    # Calls for faults. A program goes by the name of its first consumer.
 
     def names(self):
         with self.lock:
@@ -120,30 +134,31 @@ class ClientPool:
         with self.lock:
             return next((slot.program for slot in self.slots if slot.program.name == name), None)
 
-    def _tell(self, name, what):
+    def _call_if_alive(self, name, method):
         program = self._program(name)
         if program is not None and program.is_alive():
-            getattr(program, what)()
+            getattr(program, method)()
 
     def pause(self, name):
-        self._tell(name, "pause")
+        self._call_if_alive(name, "pause")
 
     def resume(self, name):
-        self._tell(name, "resume")
+        self._call_if_alive(name, "resume")
 
     def kill(self, name):
-        self._tell(name, "kill")
+        self._call_if_alive(name, "kill")
 
     def churn(self):
         """One program leaves gracefully, and its slot is filled again."""
         names = self.names()
         if names and not self.is_calm:
             name = self.rng.choice(names)
-            threading.Thread(target=self._tell, args=(name, "close"), daemon=True).start()
+            threading.Thread(target=self._call_if_alive, args=(name, "close"), daemon=True).start()
             return name
         return None
 
     def calm(self):
+        """Ends the churn and all pauses."""
         self.is_calm = True
         for name in self.names():
             self.resume(name)

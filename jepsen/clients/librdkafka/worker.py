@@ -1,219 +1,292 @@
-"""A member of a group by librdkafka (confluent-kafka). Its application processes a made-up feed of
-each partition that it owns (README.md of this folder's parent).
+"""A member of a consumer group that uses librdkafka, through confluent-kafka.
+
+It pretends to process records of the partitions that it owns, and commits its positions. It reports
+every step to the harness, which writes the history. ../README.md describes the arguments and the
+events.
 """
 
+import collections
 import itertools
 import json
 import os
 import queue
 import random
+import struct
 import sys
 import threading
 import time
 
 import confluent_kafka
-from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
-CALL_S = 10
-POLL_S = 0.02
-METADATA_MAGIC = b"CGMDv2:"
+FETCH_TIMEOUT_S = 10
+POLL_TIMEOUT_S = 0.02
+RECORDS_PER_ROUND_MAX = 5
+GROUP_METADATA_MAGIC = b"CGMDv2:"
+NO_ERROR = 0
+NO_OFFSET = -1
+NO_LEADER_EPOCH = -1
+
+# Unlike the library's TopicPartition, this has no offset. JSON writes it as [topic, number].
+Partition = collections.namedtuple("Partition", "topic number")
 
 
-class Driver:
-    """Exchanges lines with the harness that has started the program."""
+class Harness:
+    """The process that has started this program. It reads events from standard output, and sends
+    `ack N` and `close NAME` to standard input."""
 
-    def __init__(self, name):
-        self.name, self.numbers = name, itertools.count(1)
-        self.acks = queue.Queue()
-        self.is_closing = False
-        threading.Thread(target=self._read, daemon=True).start()
+    def __init__(self, consumer_name):
+        self.wants_close = False
+        self._consumer_name = consumer_name
+        self._ack_numbers = itertools.count(1)
+        self._acks = queue.Queue()
+        threading.Thread(target=self._read_commands, daemon=True).start()
 
-    def _read(self):
+    def _read_commands(self):
         for line in sys.stdin:
             if line.startswith("ack"):
-                self.acks.put(line)
+                self._acks.put(line)
             else:
-                self.is_closing = True
+                self.wants_close = True
+        # The program ends with its input. sys.exit() would end only this thread.
         os._exit(0)
 
-    def tell(self, event, **fields):
-        print(json.dumps({"event": event, "who": self.name, **fields}), flush=True)
+    def report(self, event, **fields):
+        print(json.dumps({"event": event, "who": self._consumer_name, **fields}), flush=True)
 
-    def ask(self, event, **fields):
-        """Reports an event, and waits until it is in the history. Only one thread calls this."""
-        self.tell(event, ack=next(self.numbers), **fields)
-        self.acks.get()
-
-
-def by_topic(places):
-    topics = {}
-    for topic, partition in sorted(places):
-        topics.setdefault(topic, []).append(partition)
-    return [[topic, found] for topic, found in topics.items()]
+    def report_and_wait(self, event, **fields):
+        """Returns when the event is in the history, so whatever follows is later there, too."""
+        ack_number = next(self._ack_numbers)
+        self.report(event, ack=ack_number, **fields)
+        # Only one thread reports, so the next acknowledgement is for this event.
+        self._acks.get()
 
 
-def failure(error):
-    """The error as the history has it."""
-    known = isinstance(error, KafkaException) and hasattr(error.args[0], "code")
-    code = error.args[0].code() if known else None
-    if code == confluent_kafka.KafkaError._TIMED_OUT:
+def partition_of(topic_partition):
+    return Partition(topic_partition.topic, topic_partition.partition)
+
+
+def group_by_topic(partitions):
+    """Returns [[topic, [number...]]...], the history's form of an assignment."""
+    numbers_by_topic = collections.defaultdict(list)
+    for partition in sorted(partitions):
+        numbers_by_topic[partition.topic].append(partition.number)
+    return [[topic, numbers] for topic, numbers in numbers_by_topic.items()]
+
+
+def error_code_of(result):
+    """Kafka's error code in [result], a TopicPartition that a commit or a fetch has returned."""
+    return result.error.code() if result.error else NO_ERROR
+
+
+def history_error_of(exception):
+    """The history's name for a failure: Kafka's error code, "timeout" or "exception"."""
+    if not isinstance(exception, KafkaException):
+        return "exception"
+    cause = exception.args[0]
+    if not isinstance(cause, KafkaError):
+        return "exception"
+    if cause.code() == KafkaError._TIMED_OUT:
         return "timeout"
-    return code if code is not None and code > 0 else "exception"
+    # The library's own errors have negative codes.
+    is_from_server = cause.code() > 0
+    return cause.code() if is_from_server else "exception"
 
 
-def on_the_wire(metadata):
-    """The metadata that a commit with this text stores. confluent-kafka sends a zero byte behind
-    the text, and the other libraries do not. When it reads, it looks for this zero byte. With
-    the text of another client it would also return bytes that follow in memory. So each text
-    says where it ends."""
-    text, end, _ = metadata.partition(";")
-    return text + end + ("\0" if text.startswith("librdkafka-") else "")
+def stored_metadata(metadata):
+    """What the server stores for [metadata] that was given to the library or returned by it.
+
+    confluent-kafka sends a zero byte after the text, and other libraries do not. It also reads up
+    to a zero byte, so another library's text comes back with whatever follows it in memory. For
+    this reason all programs end their texts with a semicolon.
+    """
+    text, semicolon, _stray_bytes = metadata.partition(";")
+    is_from_this_library = text.startswith("librdkafka-")
+    terminator = "\0" if is_from_this_library else ""
+    return text + semicolon + terminator
+
+
+def fetched_row(result):
+    """The history's row for [result], a TopicPartition that a fetch has returned."""
+    # The library has its own negative number for a partition without an offset.
+    offset = max(result.offset, NO_OFFSET)
+    leader_epoch = NO_LEADER_EPOCH if result.leader_epoch is None else result.leader_epoch
+    metadata = stored_metadata(result.metadata or "")
+    return [result.topic, result.partition, offset, leader_epoch, metadata, error_code_of(result)]
+
+
+def consumer_config(arguments):
+    config = {
+        "bootstrap.servers": arguments["bootstrap"],
+        "group.id": arguments["group"],
+        "client.id": arguments["clients"],
+        "session.timeout.ms": int(arguments["session_ms"]),
+        "max.poll.interval.ms": int(arguments["rebalance_ms"]),
+        "heartbeat.interval.ms": int(arguments["heartbeat_ms"]),
+        # An automatic commit would be missing from the history.
+        "enable.auto.commit": False,
+    }
+    if arguments.get("assignor") == "range":
+        config["partition.assignment.strategy"] = "range"
+    return config
 
 
 class Worker:
-    def __init__(self, args):
-        self.driver = Driver(args["clients"])
-        self.rng = random.Random(int(args["seed"]))
-        self.pace_s = int(args["pace_ms"]) / 1000
-        self.at = {}  # (topic, partition) -> next record, None: not known yet
-        self.ops = itertools.count(1)
-        config = {
-            "bootstrap.servers": args["bootstrap"],
-            "group.id": args["group"],
-            "client.id": args["clients"],
-            "session.timeout.ms": int(args["session_ms"]),
-            "max.poll.interval.ms": int(args["rebalance_ms"]),
-            "heartbeat.interval.ms": int(args["heartbeat_ms"]),
-            "enable.auto.commit": False,
-        }
-        if args.get("assignor") == "range":
-            config["partition.assignment.strategy"] = "range"
-        self.consumer = Consumer(config)
+    """One consumer and its application. [arguments]: {name: value} from the command line."""
+
+    def __init__(self, arguments):
+        self.name = arguments["clients"]
+        self.harness = Harness(self.name)
+        self.rng = random.Random(int(arguments["seed"]))
+        self.round_interval_s = int(arguments["pace_ms"]) / 1000
+        # The next offset to process in each owned Partition, or None until it has been fetched.
+        self.positions = {}
+        self.unique_numbers = itertools.count(1)
+        self.consumer = Consumer(consumer_config(arguments))
         self.consumer.subscribe(
-            args["topics"].split(","),
-            on_assign=self.assigned,
-            on_revoke=self.revoked,
-            on_lost=self.lost,
+            arguments["topics"].split(","),
+            on_assign=self.on_assign,
+            on_revoke=self.on_revoke,
+            on_lost=self.on_lost,
         )
-
-    def _identity(self):
-        """Member id and generation. The generation is taken from the metadata that a transaction
-        would get."""
-        metadata = self.consumer.consumer_group_metadata()
-        assert metadata.startswith(METADATA_MAGIC), metadata
-        start = len(METADATA_MAGIC)
-        generation = int.from_bytes(metadata[start : start + 4], sys.byteorder, signed=True)
-        return {"member": self.consumer.memberid() or "", "gen": generation}
-
-    def _hold(self, event, partitions):
-        self.driver.ask(
-            event, parts=by_topic((p.topic, p.partition) for p in partitions), **self._identity()
-        )
-
-    def assigned(self, _, partitions):
-        self._hold("assigned", partitions)
-        self.at.update({(p.topic, p.partition): None for p in partitions})
-
-    def revoked(self, _, partitions):
-        self.commit([(p.topic, p.partition) for p in partitions])
-        self._forget("revoked", partitions)
-
-    def lost(self, _, partitions):
-        self._forget("lost", partitions)
-
-    def _forget(self, event, partitions):
-        for partition in partitions:
-            self.at.pop((partition.topic, partition.partition), None)
-        self._hold(event, partitions)
-
-    def work(self):
-        unknown = [place for place, at in self.at.items() if at is None]
-        if unknown:
-            self.find(unknown)
-        places = sorted(place for place, at in self.at.items() if at is not None)
-        if not places:
-            return
-        for place in places:
-            self.at[place] += self.rng.randint(1, 5)
-        self.driver.ask("processed", rows=[[*place, self.at[place]] for place in places])
-        self.commit(places)
-
-    def find(self, places):
-        op = self._begin("fetch", parts=[list(place) for place in places])
-        try:
-            found = self.consumer.committed(
-                [TopicPartition(*place) for place in places], timeout=CALL_S
-            )
-            if any(p.offset >= 0 and not p.metadata for p in found):
-                raise ValueError("metadata that could not be read")
-        except Exception as error:
-            self._failed(op, error)
-            return
-        rows = []
-        for p in found:
-            code = p.error.code() if p.error else 0
-            epoch = -1 if p.leader_epoch is None else p.leader_epoch
-            rows.append(
-                [
-                    p.topic,
-                    p.partition,
-                    max(p.offset, -1),
-                    epoch,
-                    on_the_wire(p.metadata or ""),
-                    code,
-                ]
-            )
-            if code == 0:
-                self.at[p.topic, p.partition] = max(p.offset, 0)
-        self.driver.tell("done", op=op, error=None, parts=rows)
-
-    def commit(self, places):
-        rows, offsets = [], []
-        for place in places:
-            if self.at.get(place) is not None:
-                text = f"{self.driver.name}/{next(self.ops)};"
-                rows.append([*place, self.at[place], -1, on_the_wire(text)])
-                offsets.append(TopicPartition(*place, self.at[place], text))
-        if not rows:
-            return
-        op = self._begin("commit", parts=rows, **self._identity())
-        try:
-            done = self.consumer.commit(offsets=offsets, asynchronous=False)
-        except Exception as error:
-            self._failed(op, error)
-            return
-        self.driver.tell(
-            "done",
-            op=op,
-            error=None,
-            parts=[[p.topic, p.partition, p.error.code() if p.error else 0] for p in done],
-        )
-
-    def _begin(self, f, **fields):
-        op = next(self.ops)
-        self.driver.ask("invoke", op=op, f=f, **fields)
-        return op
-
-    def _failed(self, op, error):
-        self.driver.tell("done", op=op, error=failure(error), parts=None, text=str(error))
 
     def run(self):
-        self.driver.tell(
-            "ready",
-            library=f"confluent-kafka {confluent_kafka.version()[0]},"
-            f" librdkafka {confluent_kafka.libversion()[0]}",
+        """Works until the harness sends `close`, and then leaves the group."""
+        binding_version = confluent_kafka.__version__
+        library_version, _ = confluent_kafka.libversion()
+        self.harness.report(
+            "ready", library=f"confluent-kafka {binding_version}, librdkafka {library_version}"
         )
-        due = time.monotonic() + self.pace_s
-        while not self.driver.is_closing:
-            message = self.consumer.poll(POLL_S)
+        next_round_s = time.monotonic() + self.round_interval_s
+        while not self.harness.wants_close:
+            # The topics have no records. Polling runs the callbacks and delivers errors.
+            message = self.consumer.poll(POLL_TIMEOUT_S)
             if message is not None and message.error():
-                self.driver.tell("error", text=str(message.error()))
-            if time.monotonic() >= due:
-                due = time.monotonic() + self.pace_s
-                self.work()
+                self.harness.report("error", text=str(message.error()))
+            if time.monotonic() >= next_round_s:
+                next_round_s = time.monotonic() + self.round_interval_s
+                self.process_round()
         self.consumer.close()
-        self.driver.tell("closed")
+        self.harness.report("closed")
+
+    # Rebalances. The library calls these inside poll() and close(), so never during a round.
+
+    def on_assign(self, _consumer, topic_partitions):
+        partitions = list(map(partition_of, topic_partitions))
+        self._report_rebalance("assigned", partitions)
+        for partition in partitions:
+            self.positions[partition] = None
+
+    def on_revoke(self, _consumer, topic_partitions):
+        partitions = list(map(partition_of, topic_partitions))
+        # The next owner resumes at this commit.
+        self.commit_positions(self._with_position(partitions))
+        self._forget_positions(partitions)
+        self._report_rebalance("revoked", partitions)
+
+    def on_lost(self, _consumer, topic_partitions):
+        partitions = list(map(partition_of, topic_partitions))
+        # It is too late to commit: another member may own them already.
+        self._forget_positions(partitions)
+        self._report_rebalance("lost", partitions)
+
+    def _forget_positions(self, partitions):
+        for partition in partitions:
+            self.positions.pop(partition, None)
+
+    def _with_position(self, partitions):
+        """Those of [partitions] that are owned, and whose position has been fetched."""
+        return [partition for partition in partitions if self.positions.get(partition) is not None]
+
+    # The application
+
+    def process_round(self):
+        """Advances each partition by a few records, and commits."""
+        unfetched = [partition for partition, offset in self.positions.items() if offset is None]
+        if unfetched:
+            self.fetch_positions(unfetched)
+        partitions = self._with_position(sorted(self.positions))
+        if not partitions:
+            return
+        rows = []
+        for partition in partitions:
+            self.positions[partition] += self.rng.randint(1, RECORDS_PER_ROUND_MAX)
+            rows.append([partition.topic, partition.number, self.positions[partition]])
+        # The checkers reject a commit of records that the history does not show as processed.
+        self.harness.report_and_wait("processed", rows=rows)
+        self.commit_positions(partitions)
+
+    def fetch_positions(self, partitions):
+        """Resumes at the committed offsets. After a failure, the next round tries again."""
+        request = [TopicPartition(partition.topic, partition.number) for partition in partitions]
+        operation = self._report_invoke("fetch", parts=partitions)
+        try:
+            results = self.consumer.committed(request, timeout=FETCH_TIMEOUT_S)
+            # Every commit has metadata, by which the checkers tell which one was read.
+            if any(result.offset >= 0 and not result.metadata for result in results):
+                raise ValueError("metadata that could not be read")
+        except Exception as exception:
+            self._report_failure(operation, exception)
+            return
+        for result in results:
+            if error_code_of(result) == NO_ERROR:
+                # A partition without a committed offset begins at 0.
+                self.positions[partition_of(result)] = max(result.offset, 0)
+        self._report_response(operation, [fetched_row(result) for result in results])
+
+    def commit_positions(self, partitions):
+        """Commits in one request. Each offset gets metadata that is unique in the run."""
+        if not partitions:
+            return
+        request = []
+        request_rows = []
+        for partition in partitions:
+            offset = self.positions[partition]
+            commit_number = next(self.unique_numbers)
+            metadata = f"{self.name}/{commit_number};"
+            request.append(TopicPartition(partition.topic, partition.number, offset, metadata))
+            request_rows.append([*partition, offset, NO_LEADER_EPOCH, stored_metadata(metadata)])
+        operation = self._report_invoke("commit", parts=request_rows, **self._membership())
+        try:
+            results = self.consumer.commit(offsets=request, asynchronous=False)
+        except Exception as exception:
+            self._report_failure(operation, exception)
+            return
+        rows = [[result.topic, result.partition, error_code_of(result)] for result in results]
+        self._report_response(operation, rows)
+
+    # Events
+
+    def _membership(self):
+        """The member id and the generation, as fields of an event."""
+        # The library has no call that returns the generation. But the group metadata that it
+        # serializes for transactions begins with it, as 32 bits in the machine's byte order.
+        serialized = self.consumer.consumer_group_metadata()
+        assert serialized.startswith(GROUP_METADATA_MAGIC), serialized
+        (generation,) = struct.unpack_from("=i", serialized, len(GROUP_METADATA_MAGIC))
+        return {"member": self.consumer.memberid() or "", "gen": generation}
+
+    def _report_rebalance(self, event, partitions):
+        self.harness.report_and_wait(event, parts=group_by_topic(partitions), **self._membership())
+
+    def _report_invoke(self, function, **fields):
+        """Announces a "commit" or a "fetch". Returns the number under which to report its end."""
+        operation = next(self.unique_numbers)
+        self.harness.report_and_wait("invoke", op=operation, f=function, **fields)
+        return operation
+
+    def _report_response(self, operation, rows):
+        self.harness.report("done", op=operation, error=None, parts=rows)
+
+    def _report_failure(self, operation, exception):
+        error = history_error_of(exception)
+        self.harness.report("done", op=operation, error=error, parts=None, text=str(exception))
+
+
+def main():
+    arguments = dict(argument.split("=", 1) for argument in sys.argv[1:])
+    Worker(arguments).run()
 
 
 if __name__ == "__main__":
-    Worker(dict(argument.split("=", 1) for argument in sys.argv[1:])).run()
+    main()

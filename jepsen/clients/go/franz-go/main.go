@@ -22,6 +22,7 @@ type library struct {
 	group  string
 }
 
+// failure gives an error the name that it has in the history.
 func failure(err error) worker.Result {
 	var known *kerr.Error
 	if errors.As(err, &known) {
@@ -33,22 +34,24 @@ func failure(err error) worker.Result {
 	return worker.Result{Error: "exception", Text: err.Error()}
 }
 
-func (l *library) Commit(rows []worker.Row, invoke func(string, int32)) worker.Result {
-	offsets, texts := map[string]map[int32]kgo.EpochOffset{}, map[worker.Place]string{}
-	for _, row := range rows {
-		topic, partition := row[0].(string), row[1].(int32)
-		if offsets[topic] == nil {
-			offsets[topic] = map[int32]kgo.EpochOffset{}
+func (l *library) Commit(commits []worker.Commit, invoke func(string, int32)) worker.Result {
+	offsets := map[string]map[int32]kgo.EpochOffset{}
+	texts := map[worker.TopicPartition]string{}
+	for _, commit := range commits {
+		if offsets[commit.Topic] == nil {
+			offsets[commit.Topic] = map[int32]kgo.EpochOffset{}
 		}
-		offsets[topic][partition] = kgo.EpochOffset{Epoch: -1, Offset: row[2].(int64)}
-		texts[worker.Place{Topic: topic, Partition: partition}] = row[4].(string)
+		offset := kgo.EpochOffset{Epoch: worker.NoLeaderEpoch, Offset: commit.Offset}
+		offsets[commit.Topic][commit.Partition] = offset
+		texts[commit.TopicPartition] = commit.Metadata
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
+	// Only this hook can set the metadata, and see the generation that is really sent.
 	ctx = kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
 		for i, topic := range request.Topics {
 			for j, partition := range topic.Partitions {
-				text := texts[worker.Place{Topic: topic.Topic, Partition: partition.Partition}]
+				text := texts[worker.TopicPartition{Topic: topic.Topic, Partition: partition.Partition}]
 				request.Topics[i].Partitions[j].Metadata = &text
 			}
 		}
@@ -64,23 +67,24 @@ func (l *library) Commit(rows []worker.Row, invoke func(string, int32)) worker.R
 		}
 		for _, topic := range response.Topics {
 			for _, partition := range topic.Partitions {
-				result.Rows = append(result.Rows, worker.Row{topic.Topic, partition.Partition, partition.ErrorCode})
+				row := worker.Row{topic.Topic, partition.Partition, partition.ErrorCode}
+				result.Rows = append(result.Rows, row)
 			}
 		}
 	})
 	return result
 }
 
-func (l *library) Fetch(places []worker.Place) worker.Result {
+func (l *library) Fetch(partitions []worker.TopicPartition) worker.Result {
 	request := kmsg.NewPtrOffsetFetchRequest()
 	request.Group = l.group
 	byTopic := map[string][]int32{}
-	for _, place := range places {
-		byTopic[place.Topic] = append(byTopic[place.Topic], place.Partition)
+	for _, partition := range partitions {
+		byTopic[partition.Topic] = append(byTopic[partition.Topic], partition.Partition)
 	}
-	for name, partitions := range byTopic {
+	for name, numbers := range byTopic {
 		topic := kmsg.NewOffsetFetchRequestTopic()
-		topic.Topic, topic.Partitions = name, partitions
+		topic.Topic, topic.Partitions = name, numbers
 		request.Topics = append(request.Topics, topic)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
@@ -95,7 +99,8 @@ func (l *library) Fetch(places []worker.Place) worker.Result {
 	var result worker.Result
 	for _, topic := range response.Topics {
 		for _, p := range topic.Partitions {
-			result.Rows = append(result.Rows, worker.Row{topic.Topic, p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode})
+			row := worker.Row{topic.Topic, p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode}
+			result.Rows = append(result.Rows, row)
 		}
 	}
 	return result
@@ -106,26 +111,22 @@ func (l *library) Close() {
 	l.client.Close()
 }
 
-type listener func(context.Context, *kgo.Client, map[string][]int32)
+type rebalanceCallback func(context.Context, *kgo.Client, map[string][]int32)
 
-func listen(callback func([]worker.Place, string, int32)) listener {
+// listen adapts a callback of the worker to the library.
+func listen(callback func([]worker.TopicPartition, string, int32)) rebalanceCallback {
 	return func(_ context.Context, client *kgo.Client, byTopic map[string][]int32) {
-		places := []worker.Place{}
-		for topic, partitions := range byTopic {
-			for _, partition := range partitions {
-				places = append(places, worker.Place{Topic: topic, Partition: partition})
-			}
-		}
 		member, generation := client.GroupMetadata()
-		callback(places, member, generation)
+		callback(worker.Flatten(byTopic), member, generation)
 	}
 }
 
 func main() {
 	w := worker.New()
 	l := &library{group: w.Args["group"]}
+	// The client may call back before NewClient has returned, when the worker cannot use it yet.
 	ready := make(chan struct{})
-	later := func(callback func([]worker.Place, string, int32)) listener {
+	whenReady := func(callback func([]worker.TopicPartition, string, int32)) rebalanceCallback {
 		inner := listen(callback)
 		return func(ctx context.Context, client *kgo.Client, byTopic map[string][]int32) {
 			<-ready
@@ -142,9 +143,9 @@ func main() {
 		kgo.HeartbeatInterval(w.Milliseconds("heartbeat_ms")),
 		kgo.DisableAutoCommit(),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)),
-		kgo.OnPartitionsAssigned(later(w.Assigned)),
-		kgo.OnPartitionsRevoked(later(w.Revoked)),
-		kgo.OnPartitionsLost(later(w.Lost)),
+		kgo.OnPartitionsAssigned(whenReady(w.Assigned)),
+		kgo.OnPartitionsRevoked(whenReady(w.Revoked)),
+		kgo.OnPartitionsLost(whenReady(w.Lost)),
 	}
 	if w.Args["assignor"] == "range" {
 		options = append(options, kgo.Balancers(kgo.RangeBalancer()))
@@ -161,7 +162,7 @@ func main() {
 				return
 			}
 			fetches.EachError(func(_ string, _ int32, err error) {
-				w.Tell("error", worker.Fields{"text": err.Error()})
+				w.Report("error", worker.Fields{"text": err.Error()})
 			})
 		}
 	}()

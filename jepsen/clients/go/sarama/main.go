@@ -17,13 +17,13 @@ import (
 	"roster.test/jepsen/clients/worker"
 )
 
-const pause = 200 * time.Millisecond
+const retryDelay = 200 * time.Millisecond
 
 type library struct {
-	worker *worker.Worker
-	client sarama.Client
-	group  sarama.ConsumerGroup
-	name   string
+	worker  *worker.Worker
+	client  sarama.Client
+	group   sarama.ConsumerGroup
+	groupID string
 	// The present session, which ends before its partitions are given back.
 	mutex   sync.Mutex
 	session sarama.ConsumerGroupSession
@@ -44,34 +44,34 @@ func failure(err error) worker.Result {
 }
 
 func (l *library) coordinator() (*sarama.Broker, error) {
-	broker, err := l.client.Coordinator(l.name)
+	broker, err := l.client.Coordinator(l.groupID)
 	if err != nil {
 		return nil, err
 	}
-	if is, _ := broker.Connected(); !is {
+	if isConnected, _ := broker.Connected(); !isConnected {
 		broker.Open(l.client.Config())
 	}
 	return broker, nil
 }
 
-// retire forgets a coordinator that cannot be reached, or does not lead any more.
-func (l *library) retire(broker *sarama.Broker, result worker.Result) {
+// refreshCoordinator forgets a coordinator that cannot be reached, or does not lead any more.
+func (l *library) refreshCoordinator(broker *sarama.Broker, result worker.Result) {
 	switch result.Error {
 	case "timeout", "exception":
 		broker.Close()
-		l.client.RefreshCoordinator(l.name)
-	case 15, 16:
-		l.client.RefreshCoordinator(l.name)
+		l.client.RefreshCoordinator(l.groupID)
+	case int(sarama.ErrConsumerCoordinatorNotAvailable), int(sarama.ErrNotCoordinatorForConsumer):
+		l.client.RefreshCoordinator(l.groupID)
 	}
 }
 
 func (l *library) failed(broker *sarama.Broker, err error) worker.Result {
 	result := failure(err)
-	l.retire(broker, result)
+	l.refreshCoordinator(broker, result)
 	return result
 }
 
-func (l *library) Commit(rows []worker.Row, invoke func(string, int32)) worker.Result {
+func (l *library) Commit(commits []worker.Commit, invoke func(string, int32)) worker.Result {
 	l.mutex.Lock()
 	session := l.session
 	l.mutex.Unlock()
@@ -80,13 +80,18 @@ func (l *library) Commit(rows []worker.Row, invoke func(string, int32)) worker.R
 	}
 	broker, err := l.coordinator()
 	if err != nil {
-		time.Sleep(pause)
+		time.Sleep(retryDelay)
 		return failure(err)
 	}
-	request := &sarama.OffsetCommitRequest{Version: 6, ConsumerGroup: l.name, ConsumerID: session.MemberID(),
-		ConsumerGroupGeneration: session.GenerationID()}
-	for _, row := range rows {
-		request.AddBlockWithLeaderEpoch(row[0].(string), row[1].(int32), row[2].(int64), row[3].(int32), 0, row[4].(string))
+	request := &sarama.OffsetCommitRequest{
+		Version:                 6,
+		ConsumerGroup:           l.groupID,
+		ConsumerID:              session.MemberID(),
+		ConsumerGroupGeneration: session.GenerationID(),
+	}
+	for _, commit := range commits {
+		request.AddBlockWithLeaderEpoch(commit.Topic, commit.Partition, commit.Offset,
+			worker.NoLeaderEpoch, 0, commit.Metadata)
 	}
 	invoke(session.MemberID(), session.GenerationID())
 	response, err := broker.CommitOffset(request)
@@ -97,20 +102,20 @@ func (l *library) Commit(rows []worker.Row, invoke func(string, int32)) worker.R
 	for topic, partitions := range response.Errors {
 		for partition, code := range partitions {
 			result.Rows = append(result.Rows, worker.Row{topic, partition, int(code)})
-			l.retire(broker, worker.Result{Error: int(code)})
+			l.refreshCoordinator(broker, worker.Result{Error: int(code)})
 		}
 	}
 	return result
 }
 
-func (l *library) Fetch(places []worker.Place) worker.Result {
+func (l *library) Fetch(partitions []worker.TopicPartition) worker.Result {
 	broker, err := l.coordinator()
 	if err != nil {
 		return failure(err)
 	}
-	request := &sarama.OffsetFetchRequest{Version: 5, ConsumerGroup: l.name}
-	for _, place := range places {
-		request.AddPartition(place.Topic, place.Partition)
+	request := &sarama.OffsetFetchRequest{Version: 5, ConsumerGroup: l.groupID}
+	for _, partition := range partitions {
+		request.AddPartition(partition.Topic, partition.Partition)
 	}
 	response, err := broker.FetchOffset(request)
 	if err == nil && response.Err != sarama.ErrNoError {
@@ -120,9 +125,11 @@ func (l *library) Fetch(places []worker.Place) worker.Result {
 		return l.failed(broker, err)
 	}
 	var result worker.Result
-	for topic, partitions := range response.Blocks {
-		for partition, block := range partitions {
-			result.Rows = append(result.Rows, worker.Row{topic, partition, block.Offset, block.LeaderEpoch, block.Metadata, int(block.Err)})
+	for topic, blocks := range response.Blocks {
+		for partition, block := range blocks {
+			code := int(block.Err)
+			row := worker.Row{topic, partition, block.Offset, block.LeaderEpoch, block.Metadata, code}
+			result.Rows = append(result.Rows, row)
 		}
 	}
 	return result
@@ -135,14 +142,8 @@ func (l *library) Close() {
 	l.client.Close()
 }
 
-func claims(session sarama.ConsumerGroupSession) []worker.Place {
-	places := []worker.Place{}
-	for topic, partitions := range session.Claims() {
-		for _, partition := range partitions {
-			places = append(places, worker.Place{Topic: topic, Partition: partition})
-		}
-	}
-	return places
+func claims(session sarama.ConsumerGroupSession) []worker.TopicPartition {
+	return worker.Flatten(session.Claims())
 }
 
 // Setup, Cleanup and ConsumeClaim are sarama's ConsumerGroupHandler.
@@ -176,8 +177,8 @@ func (l *library) consume(topics []string) {
 	defer close(l.ended)
 	for l.ctx.Err() == nil {
 		if err := l.group.Consume(l.ctx, topics, l); err != nil && l.ctx.Err() == nil {
-			l.worker.Tell("error", worker.Fields{"text": err.Error()})
-			time.Sleep(pause)
+			l.worker.Report("error", worker.Fields{"text": err.Error()})
+			time.Sleep(retryDelay)
 		}
 	}
 }
@@ -200,24 +201,24 @@ func configuration(w *worker.Worker) *sarama.Config {
 func main() {
 	sarama.Logger = log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)
 	w := worker.New()
-	l := &library{worker: w, name: w.Args["group"], ended: make(chan struct{})}
+	l := &library{worker: w, groupID: w.Args["group"], ended: make(chan struct{})}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	var err error
 	for l.client == nil {
 		l.client, err = sarama.NewClient(strings.Split(w.Args["bootstrap"], ","), configuration(w))
 		if err != nil {
-			w.Tell("error", worker.Fields{"text": err.Error()})
+			w.Report("error", worker.Fields{"text": err.Error()})
 			l.client = nil
-			time.Sleep(pause)
+			time.Sleep(retryDelay)
 		}
 	}
-	l.group, err = sarama.NewConsumerGroupFromClient(l.name, l.client)
+	l.group, err = sarama.NewConsumerGroupFromClient(l.groupID, l.client)
 	if err != nil {
 		panic(err)
 	}
 	go func() {
 		for err := range l.group.Errors() {
-			w.Tell("error", worker.Fields{"text": err.Error()})
+			w.Report("error", worker.Fields{"text": err.Error()})
 		}
 	}()
 	started := make(chan struct{})

@@ -1,5 +1,5 @@
-// Package worker is what the Go programs share: the talk with the driver, and the application, which
-// processes a fake feed of each partition that it owns and commits how far it came (README.md).
+// Package worker is what the Go programs share: the exchange with the harness, and the application.
+// That pretends to process the partitions that it owns, and commits its positions (README.md).
 package worker
 
 import (
@@ -19,30 +19,40 @@ import (
 // unknown is the position of a partition whose committed offset is not known yet.
 const unknown = -1
 
+// NoLeaderEpoch is the leader epoch of every commit.
+const NoLeaderEpoch = -1
+
 // Fields are what an event carries beside its name.
 type Fields map[string]any
 
-// Row is one partition of a commit or a fetch, as the history has it: topic, partition, offset, leader
-// epoch, metadata, and for a fetch the error.
+// Row is one partition of a commit or a fetch, as the history has it: topic, partition, offset,
+// leader epoch, metadata, and for a fetch the error.
 type Row []any
 
-// Place is one partition.
-type Place struct {
+// TopicPartition names one partition.
+type TopicPartition struct {
 	Topic     string
 	Partition int32
 }
 
+// Commit is the offset to commit for one partition. Its metadata is unique in the run.
+type Commit struct {
+	TopicPartition
+	Offset   int64
+	Metadata string
+}
+
 // Library is the client under test.
 type Library interface {
-	// Commit commits rows. It calls invoke with the member id and generation of the request just
-	// before it is sent; what it returns is ignored where it never did.
-	Commit(rows []Row, invoke func(member string, generation int32)) Result
+	// Commit calls invoke with the request's member id and generation just before it is sent. If
+	// it never calls invoke, its result is ignored.
+	Commit(commits []Commit, invoke func(member string, generation int32)) Result
 	// Fetch returns what is committed.
-	Fetch(places []Place) Result
+	Fetch(partitions []TopicPartition) Result
 	Close()
 }
 
-// Result is how a call ended. Error: nil, Kafka's code, or a word of the history's.
+// Result is how a call ended. Error is nil, Kafka's code, "timeout" or "exception".
 type Result struct {
 	Error any
 	Rows  []Row
@@ -53,15 +63,17 @@ type Result struct {
 type Worker struct {
 	Args    map[string]string
 	Name    string
-	output  sync.Mutex
-	acks    sync.Map // number -> chan struct{}
-	numbers int      // guarded by output
-	feed    sync.Mutex
-	at      map[Place]int64 // the next record of each partition that is owned; guarded by feed
-	ops     int             // guarded by feed
-	rng     *rand.Rand      // guarded by feed
 	library Library
 	closing chan struct{}
+	acks    sync.Map // number -> chan struct{}
+
+	outputMutex sync.Mutex // guards standard output and lastAck
+	lastAck     int
+
+	stateMutex sync.Mutex               // guards the fields below
+	positions  map[TopicPartition]int64 // the next offset of each owned partition
+	lastNumber int                      // makes operations and metadata unique
+	rng        *rand.Rand
 }
 
 // New reads the arguments, name=value each.
@@ -71,7 +83,12 @@ func New() *Worker {
 		name, value, _ := strings.Cut(word, "=")
 		args[name] = value
 	}
-	w := &Worker{Args: args, Name: args["clients"], at: map[Place]int64{}, closing: make(chan struct{})}
+	w := &Worker{
+		Args:      args,
+		Name:      args["clients"],
+		positions: map[TopicPartition]int64{},
+		closing:   make(chan struct{}),
+	}
 	w.rng = rand.New(rand.NewSource(int64(w.Int("seed"))))
 	return w
 }
@@ -98,39 +115,50 @@ func Version(path string) string {
 	return "unknown"
 }
 
-// Tell reports an event and continues.
-func (w *Worker) Tell(event string, more Fields) {
-	w.output.Lock()
-	defer w.output.Unlock()
-	w.write(event, more)
+// Report sends an event to the harness and continues.
+func (w *Worker) Report(event string, fields Fields) {
+	w.outputMutex.Lock()
+	defer w.outputMutex.Unlock()
+	w.write(event, fields)
 }
 
-// Ask reports an event and waits until it stands in the history.
-func (w *Worker) Ask(event string, more Fields) {
-	heard := make(chan struct{})
-	w.output.Lock()
-	w.numbers++
-	more["ack"] = w.numbers
-	w.acks.Store(w.numbers, heard)
-	w.write(event, more)
-	w.output.Unlock()
-	<-heard
+// ReportAndWait returns when the event is in the history.
+func (w *Worker) ReportAndWait(event string, fields Fields) {
+	acked := make(chan struct{})
+	w.outputMutex.Lock()
+	w.lastAck++
+	fields["ack"] = w.lastAck
+	w.acks.Store(w.lastAck, acked)
+	w.write(event, fields)
+	w.outputMutex.Unlock()
+	<-acked
 }
 
-func (w *Worker) write(event string, more Fields) {
-	more["event"], more["who"] = event, w.Name
-	text, err := json.Marshal(more)
+func (w *Worker) write(event string, fields Fields) {
+	fields["event"], fields["who"] = event, w.Name
+	text, err := json.Marshal(fields)
 	if err != nil {
 		panic(err)
 	}
 	os.Stdout.Write(append(text, '\n'))
 }
 
-// Partitions lists places by topic.
-func Partitions(places []Place) [][]any {
+// Flatten turns partition numbers by topic into one list.
+func Flatten(byTopic map[string][]int32) []TopicPartition {
+	partitions := []TopicPartition{}
+	for topic, ofTopic := range byTopic {
+		for _, number := range ofTopic {
+			partitions = append(partitions, TopicPartition{Topic: topic, Partition: number})
+		}
+	}
+	return partitions
+}
+
+// groupByTopic returns [[topic, [number...]]...], the history's form of an assignment.
+func groupByTopic(partitions []TopicPartition) [][]any {
 	byTopic := map[string][]int32{}
-	for _, place := range places {
-		byTopic[place.Topic] = append(byTopic[place.Topic], place.Partition)
+	for _, partition := range partitions {
+		byTopic[partition.Topic] = append(byTopic[partition.Topic], partition.Partition)
 	}
 	rows := [][]any{}
 	for topic, found := range byTopic {
@@ -141,65 +169,67 @@ func Partitions(places []Place) [][]any {
 	return rows
 }
 
-func holding(places []Place, member string, generation int32) Fields {
-	return Fields{"parts": Partitions(places), "member": member, "gen": generation}
+func rebalanceFields(partitions []TopicPartition, member string, generation int32) Fields {
+	return Fields{"parts": groupByTopic(partitions), "member": member, "gen": generation}
 }
 
-// Assigned takes partitions over; where to begin is asked for when they are worked on.
-func (w *Worker) Assigned(places []Place, member string, generation int32) {
-	w.feed.Lock()
-	defer w.feed.Unlock()
-	w.Ask("assigned", holding(places, member, generation))
-	for _, place := range places {
-		w.at[place] = unknown
+// Assigned takes partitions over. The next round fetches their positions.
+func (w *Worker) Assigned(partitions []TopicPartition, member string, generation int32) {
+	w.stateMutex.Lock()
+	defer w.stateMutex.Unlock()
+	w.ReportAndWait("assigned", rebalanceFields(partitions, member, generation))
+	for _, partition := range partitions {
+		w.positions[partition] = unknown
 	}
 }
 
-// find asks where to begin with the partitions of which that is not known.
-func (w *Worker) find(places []Place) {
-	op := w.begin("fetch", Fields{"parts": pairs(places)})
-	result := w.library.Fetch(places)
-	w.end(op, result)
+// fetchPositions resumes at the committed offsets. After a failure, the next round tries again.
+func (w *Worker) fetchPositions(partitions []TopicPartition) {
+	op := w.reportInvoke("fetch", Fields{"parts": pairs(partitions)})
+	result := w.library.Fetch(partitions)
+	w.reportDone(op, result)
 	for _, row := range result.Rows {
-		w.at[Place{row[0].(string), row[1].(int32)}] = max(row[2].(int64), 0)
+		topic, number, offset := row[0].(string), row[1].(int32), row[2].(int64)
+		w.positions[TopicPartition{topic, number}] = max(offset, 0)
 	}
 }
 
-func pairs(places []Place) [][]any {
+func pairs(partitions []TopicPartition) [][]any {
 	rows := [][]any{}
-	for _, place := range places {
-		rows = append(rows, []any{place.Topic, place.Partition})
+	for _, partition := range partitions {
+		rows = append(rows, []any{partition.Topic, partition.Partition})
 	}
 	return rows
 }
 
 // Revoked gives partitions back, after what was processed of them is committed.
-func (w *Worker) Revoked(places []Place, member string, generation int32) {
-	w.feed.Lock()
-	defer w.feed.Unlock()
-	w.commit(w.owned(places))
-	w.forget("revoked", places, member, generation)
+func (w *Worker) Revoked(partitions []TopicPartition, member string, generation int32) {
+	w.stateMutex.Lock()
+	defer w.stateMutex.Unlock()
+	w.commit(w.withPosition(partitions))
+	w.forget("revoked", partitions, member, generation)
 }
 
 // Lost reports that partitions belong to somebody else.
-func (w *Worker) Lost(places []Place, member string, generation int32) {
-	w.feed.Lock()
-	defer w.feed.Unlock()
-	w.forget("lost", places, member, generation)
+func (w *Worker) Lost(partitions []TopicPartition, member string, generation int32) {
+	w.stateMutex.Lock()
+	defer w.stateMutex.Unlock()
+	w.forget("lost", partitions, member, generation)
 }
 
-func (w *Worker) forget(event string, places []Place, member string, generation int32) {
-	for _, place := range places {
-		delete(w.at, place)
+func (w *Worker) forget(event string, partitions []TopicPartition, member string, generation int32) {
+	for _, partition := range partitions {
+		delete(w.positions, partition)
 	}
-	w.Ask(event, holding(places, member, generation))
+	w.ReportAndWait(event, rebalanceFields(partitions, member, generation))
 }
 
-func (w *Worker) owned(places []Place) []Place {
-	found := []Place{}
-	for _, place := range places {
-		if at, is := w.at[place]; is && at != unknown {
-			found = append(found, place)
+// withPosition returns those partitions that are owned, and whose position has been fetched.
+func (w *Worker) withPosition(partitions []TopicPartition) []TopicPartition {
+	found := []TopicPartition{}
+	for _, partition := range partitions {
+		if position, isOwned := w.positions[partition]; isOwned && position != unknown {
+			found = append(found, partition)
 		}
 	}
 	return found
@@ -207,89 +237,101 @@ func (w *Worker) owned(places []Place) []Place {
 
 // work processes some records of every partition that is owned, and commits.
 func (w *Worker) work() {
-	w.feed.Lock()
-	defer w.feed.Unlock()
-	lost, all := []Place{}, []Place{}
-	for place, at := range w.at {
-		all = append(all, place)
-		if at == unknown {
-			lost = append(lost, place)
+	w.stateMutex.Lock()
+	defer w.stateMutex.Unlock()
+	unfetched, all := []TopicPartition{}, []TopicPartition{}
+	for partition, position := range w.positions {
+		all = append(all, partition)
+		if position == unknown {
+			unfetched = append(unfetched, partition)
 		}
 	}
-	if len(lost) > 0 {
-		w.find(lost)
+	if len(unfetched) > 0 {
+		w.fetchPositions(unfetched)
 	}
-	places := w.owned(all)
-	sort.Slice(places, func(i, j int) bool {
-		a, b := places[i], places[j]
-		return a.Topic < b.Topic || a.Topic == b.Topic && a.Partition < b.Partition
+	partitions := w.withPosition(all)
+	sort.Slice(partitions, func(i, j int) bool {
+		a, b := partitions[i], partitions[j]
+		if a.Topic != b.Topic {
+			return a.Topic < b.Topic
+		}
+		return a.Partition < b.Partition
 	})
 	done := [][]any{}
-	for _, place := range places {
-		w.at[place] += int64(1 + w.rng.Intn(5))
-		done = append(done, []any{place.Topic, place.Partition, w.at[place]})
+	for _, partition := range partitions {
+		w.positions[partition] += int64(1 + w.rng.Intn(5))
+		done = append(done, []any{partition.Topic, partition.Partition, w.positions[partition]})
 	}
 	if len(done) > 0 {
-		w.Ask("processed", Fields{"rows": done})
-		w.commit(places)
+		w.ReportAndWait("processed", Fields{"rows": done})
+		w.commit(partitions)
 	}
 }
 
-func (w *Worker) commit(places []Place) {
-	if len(places) == 0 {
+func (w *Worker) commit(partitions []TopicPartition) {
+	if len(partitions) == 0 {
 		return
 	}
-	op := 0
+	commits := []Commit{}
 	rows := []Row{}
-	for _, place := range places {
-		w.ops++
-		rows = append(rows, Row{place.Topic, place.Partition, w.at[place], int32(-1), fmt.Sprintf("%s/%d;", w.Name, w.ops)})
+	for _, partition := range partitions {
+		w.lastNumber++
+		metadata := fmt.Sprintf("%s/%d;", w.Name, w.lastNumber)
+		offset := w.positions[partition]
+		commits = append(commits, Commit{partition, offset, metadata})
+		rows = append(rows, Row{partition.Topic, partition.Partition, offset, NoLeaderEpoch, metadata})
 	}
-	result := w.library.Commit(rows, func(member string, generation int32) {
+	// The library may send the request several times, or never. The history gets one operation
+	// at most.
+	op := 0
+	result := w.library.Commit(commits, func(member string, generation int32) {
 		if op == 0 {
-			op = w.begin("commit", Fields{"parts": rows, "member": member, "gen": generation})
+			op = w.reportInvoke("commit", Fields{"parts": rows, "member": member, "gen": generation})
 		}
 	})
 	if op != 0 {
-		w.end(op, result)
+		w.reportDone(op, result)
 	}
 }
 
-func (w *Worker) begin(f string, more Fields) int {
-	w.ops++
-	more["op"], more["f"] = w.ops, f
-	w.Ask("invoke", more)
-	return more["op"].(int)
+func (w *Worker) reportInvoke(f string, fields Fields) int {
+	w.lastNumber++
+	fields["op"], fields["f"] = w.lastNumber, f
+	w.ReportAndWait("invoke", fields)
+	return fields["op"].(int)
 }
 
-func (w *Worker) end(op int, result Result) {
-	w.Tell("done", Fields{"op": op, "error": result.Error, "parts": result.Rows, "text": result.Text})
+func (w *Worker) reportDone(op int, result Result) {
+	fields := Fields{"op": op, "error": result.Error, "parts": result.Rows, "text": result.Text}
+	w.Report("done", fields)
 }
 
-// Start names the library; before it calls back.
+// Start sets the library. Call it before the library can call back.
 func (w *Worker) Start(library Library) {
 	w.library = library
 }
 
-// Run obeys the driver until it ends or says close. [version]: of the library.
+// Run follows the harness's commands until its input ends, or it says close. The version is that
+// of the library.
 func (w *Worker) Run(version string) {
-	w.Tell("ready", Fields{"library": version})
-	go w.workForEver()
+	w.Report("ready", Fields{"library": version})
+	go w.workUntilClosed()
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		words := strings.Fields(lines.Text())
 		if words[0] == "ack" {
 			number, _ := strconv.Atoi(words[1])
-			if heard, is := w.acks.LoadAndDelete(number); is {
-				close(heard.(chan struct{}))
+			if acked, isAwaited := w.acks.LoadAndDelete(number); isAwaited {
+				close(acked.(chan struct{}))
 			}
 		} else {
+			// Closing reports events, whose acknowledgements this loop has to read.
 			go w.close()
 		}
 	}
 }
 
-func (w *Worker) workForEver() {
+func (w *Worker) workUntilClosed() {
 	for {
 		select {
 		case <-w.closing:
@@ -303,6 +345,6 @@ func (w *Worker) workForEver() {
 func (w *Worker) close() {
 	close(w.closing)
 	w.library.Close()
-	w.Tell("closed", Fields{})
+	w.Report("closed", Fields{})
 	os.Exit(0)
 }

@@ -7,14 +7,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * Several members of groups by Java's kafka-clients in one JVM, and their talk with the driver. The
- * argument clients lists them, each as name:group:assignor.
+ * Runs several consumers of Java's kafka-clients in one JVM, and exchanges their lines with the
+ * harness. The argument clients lists them, each as name:group:assignor.
  */
 public class Driver {
   private final Map<Integer, CountDownLatch> acks = new ConcurrentHashMap<>();
   private final Map<String, Worker> workers = new ConcurrentHashMap<>();
   private final Map<String, String> args = new HashMap<>();
-  private int numbers; // guarded by this
+  private int lastAck; // guarded by this
 
   public static void main(String[] words) throws IOException {
     new Driver().run(words);
@@ -33,17 +33,17 @@ public class Driver {
     }
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
-      obey(line.split(" "));
+      handleCommand(line.split(" "));
     }
     Runtime.getRuntime().halt(0);
   }
 
-  private void obey(String[] words) {
+  private void handleCommand(String[] words) {
     switch (words[0]) {
       case "ack" -> {
-        CountDownLatch heard = acks.remove(Integer.parseInt(words[1]));
-        if (heard != null) {
-          heard.countDown();
+        CountDownLatch acked = acks.remove(Integer.parseInt(words[1]));
+        if (acked != null) {
+          acked.countDown();
         }
       }
       case "close" -> workers.remove(words[1]).end();
@@ -57,29 +57,24 @@ public class Driver {
     worker.start();
   }
 
-  /** Reports an event and continues. */
-  synchronized void tell(String who, String event, String fields) {
-    System.out.println(
-        "{\"event\":\""
-            + event
-            + "\",\"who\":"
-            + Json.quote(who)
-            + (fields.isEmpty() ? "" : ",")
-            + fields
-            + "}");
+  /** Reports an event and continues. The fields are members of a JSON object, without braces. */
+  synchronized void report(String who, String event, String fields) {
+    String head = "\"event\":" + Json.quote(event) + ",\"who\":" + Json.quote(who);
+    String separator = fields.isEmpty() ? "" : ",";
+    System.out.println("{" + head + separator + fields + "}");
     System.out.flush();
   }
 
   /** Reports an event and waits until it stands in the history. */
-  void ask(String who, String event, String fields) {
-    CountDownLatch heard = new CountDownLatch(1);
+  void reportAndWait(String who, String event, String fields) {
+    CountDownLatch acked = new CountDownLatch(1);
     synchronized (this) {
-      int number = ++numbers;
-      acks.put(number, heard);
-      tell(who, event, "\"ack\":" + number + "," + fields);
+      int number = ++lastAck;
+      acks.put(number, acked);
+      report(who, event, "\"ack\":" + number + "," + fields);
     }
     try {
-      heard.await();
+      acked.await();
     } catch (InterruptedException error) {
       throw new IllegalStateException(error);
     }

@@ -19,26 +19,27 @@ final class Json {
   private Json() {}
 
   /** A partition and more fields: numbers, or JSON already. */
-  static String row(TopicPartition place, Object... more) {
+  static String row(TopicPartition partition, Object... more) {
     return "["
-        + quote(place.topic())
+        + quote(partition.topic())
         + ","
-        + place.partition()
+        + partition.partition()
         + Arrays.stream(more).map(field -> "," + field).collect(Collectors.joining())
         + "]";
   }
 
-  static String pair(TopicPartition place) {
-    return row(place);
+  static String pair(TopicPartition partition) {
+    return row(partition);
   }
 
   static String list(List<String> items) {
     return "[" + String.join(",", items) + "]";
   }
 
-  static String byTopic(Collection<TopicPartition> places) {
+  /** Returns [[topic, [number...]]...], the history's form of an assignment. */
+  static String byTopic(Collection<TopicPartition> partitions) {
     Map<String, List<Integer>> found =
-        places.stream()
+        partitions.stream()
             .sorted(ORDER)
             .collect(
                 Collectors.groupingBy(

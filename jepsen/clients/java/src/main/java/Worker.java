@@ -2,6 +2,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
@@ -21,16 +22,22 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /** One consumer and its application, which processes a fake feed of each partition that it owns. */
 class Worker extends Thread implements ConsumerRebalanceListener {
-  private static final Duration POLL = Duration.ofMillis(20);
-  private static final Duration CALL = Duration.ofSeconds(10);
+  private static final Duration POLL_TIMEOUT = Duration.ofMillis(20);
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(10);
   private static final long UNKNOWN = -1;
+  private static final long NO_OFFSET = -1;
+  private static final int NO_LEADER_EPOCH = -1;
+  private static final int NO_ERROR = 0;
 
   private final Driver driver;
   private final Map<String, String> args;
   private final KafkaConsumer<byte[], byte[]> consumer;
   private final Random rng;
-  private final Map<TopicPartition, Long> at = new HashMap<>();
-  private long ops;
+
+  /** The next offset to process in each owned partition, or UNKNOWN until it has been fetched. */
+  private final Map<TopicPartition, Long> positions = new HashMap<>();
+
+  private long lastNumber;
   private volatile boolean isClosing;
 
   Worker(Driver driver, String name, Map<String, String> args) {
@@ -61,151 +68,157 @@ class Worker extends Thread implements ConsumerRebalanceListener {
 
   @Override
   public void run() {
-    driver.tell(getName(), "ready", "\"library\":" + Json.quote("kafka-clients " + Json.version()));
-    long pace = Long.parseLong(args.get("pace_ms")) * 1_000_000;
-    long next = System.nanoTime() + pace;
+    driver.report(
+        getName(), "ready", "\"library\":" + Json.quote("kafka-clients " + Json.version()));
+    long intervalNs = Long.parseLong(args.get("pace_ms")) * 1_000_000;
+    long nextRoundNs = System.nanoTime() + intervalNs;
     while (!isClosing) {
       try {
-        consumer.poll(POLL);
-        if (System.nanoTime() >= next) {
-          next = System.nanoTime() + pace;
+        consumer.poll(POLL_TIMEOUT);
+        if (System.nanoTime() >= nextRoundNs) {
+          nextRoundNs = System.nanoTime() + intervalNs;
           work();
         }
       } catch (RuntimeException error) {
-        driver.tell(getName(), "error", "\"text\":" + Json.quote(error.toString()));
+        driver.report(getName(), "error", "\"text\":" + Json.quote(error.toString()));
       }
     }
     try {
       consumer.close();
     } catch (RuntimeException error) {
-      driver.tell(getName(), "error", "\"text\":" + Json.quote(error.toString()));
+      driver.report(getName(), "error", "\"text\":" + Json.quote(error.toString()));
     }
-    driver.tell(getName(), "closed", "");
+    driver.report(getName(), "closed", "");
   }
 
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> assigned) {
-    driver.ask(getName(), "assigned", holding(assigned));
-    assigned.forEach(place -> at.put(place, UNKNOWN));
+    driver.reportAndWait(getName(), "assigned", rebalanceFields(assigned));
+    assigned.forEach(partition -> positions.put(partition, UNKNOWN));
   }
 
   @Override
   public void onPartitionsRevoked(Collection<TopicPartition> revoked) {
     try {
-      commit(known(revoked));
+      commit(withPosition(revoked));
     } finally {
-      revoked.forEach(at::remove);
-      driver.ask(getName(), "revoked", holding(revoked));
+      revoked.forEach(positions::remove);
+      driver.reportAndWait(getName(), "revoked", rebalanceFields(revoked));
     }
   }
 
   @Override
   public void onPartitionsLost(Collection<TopicPartition> lost) {
-    lost.forEach(at::remove);
-    driver.ask(getName(), "lost", holding(lost));
+    lost.forEach(positions::remove);
+    driver.reportAndWait(getName(), "lost", rebalanceFields(lost));
   }
 
-  private List<TopicPartition> known(Collection<TopicPartition> places) {
-    return places.stream()
-        .filter(place -> at.getOrDefault(place, UNKNOWN) != UNKNOWN)
+  /** Those of the partitions that are owned and have a position, in order. */
+  private List<TopicPartition> withPosition(Collection<TopicPartition> partitions) {
+    return partitions.stream()
+        .filter(partition -> positions.getOrDefault(partition, UNKNOWN) != UNKNOWN)
         .sorted(Json.ORDER)
         .collect(Collectors.toList());
   }
 
+  /** Advances each partition by a few records, and commits. */
   private void work() {
-    List<TopicPartition> lost =
-        at.keySet().stream().filter(place -> at.get(place) == UNKNOWN).toList();
-    if (!lost.isEmpty()) {
-      find(lost);
+    List<TopicPartition> unfetched =
+        positions.keySet().stream()
+            .filter(partition -> positions.get(partition) == UNKNOWN)
+            .toList();
+    if (!unfetched.isEmpty()) {
+      fetchPositions(unfetched);
     }
-    List<TopicPartition> places = known(at.keySet());
-    if (places.isEmpty()) {
+    List<TopicPartition> partitions = withPosition(positions.keySet());
+    if (partitions.isEmpty()) {
       return;
     }
-    places.forEach(place -> at.merge(place, 1L + rng.nextInt(5), Long::sum));
-    driver.ask(
-        getName(),
-        "processed",
-        "\"rows\":"
-            + Json.list(places.stream().map(place -> Json.row(place, at.get(place))).toList()));
-    commit(places);
+    partitions.forEach(partition -> positions.merge(partition, 1L + rng.nextInt(5), Long::sum));
+    List<String> rows =
+        partitions.stream()
+            .map(partition -> Json.row(partition, positions.get(partition)))
+            .toList();
+    driver.reportAndWait(getName(), "processed", "\"rows\":" + Json.list(rows));
+    commit(partitions);
   }
 
-  private void find(List<TopicPartition> places) {
-    long op = begin("fetch", "\"parts\":" + Json.list(places.stream().map(Json::pair).toList()));
+  /** Resumes at the committed offsets. After a failure, the next round tries again. */
+  private void fetchPositions(List<TopicPartition> partitions) {
+    long op =
+        reportInvoke(
+            "fetch", "\"parts\":" + Json.list(partitions.stream().map(Json::pair).toList()));
     try {
       List<String> rows = new ArrayList<>();
-      consumer
-          .committed(new java.util.HashSet<>(places), CALL)
-          .forEach(
-              (place, found) -> {
-                at.put(place, found == null ? 0 : Math.max(found.offset(), 0));
-                rows.add(
-                    found == null
-                        ? Json.row(place, -1, -1, "\"\"", 0)
-                        : Json.row(
-                            place,
-                            found.offset(),
-                            found.leaderEpoch().orElse(-1),
-                            Json.quote(found.metadata()),
-                            0));
-              });
-      end(op, rows);
+      var committed = consumer.committed(new HashSet<>(partitions), CALL_TIMEOUT);
+      for (var entry : committed.entrySet()) {
+        OffsetAndMetadata stored = entry.getValue();
+        positions.put(entry.getKey(), stored == null ? 0 : Math.max(stored.offset(), 0));
+        rows.add(fetchedRow(entry.getKey(), stored));
+      }
+      reportDone(op, rows);
     } catch (RuntimeException error) {
-      end(op, error);
+      reportDone(op, error);
     }
   }
 
-  private void commit(List<TopicPartition> places) {
-    if (places.isEmpty()) {
+  /** The history's row for a fetched offset, which is null if there is none. */
+  private static String fetchedRow(TopicPartition partition, OffsetAndMetadata stored) {
+    if (stored == null) {
+      return Json.row(partition, NO_OFFSET, NO_LEADER_EPOCH, Json.quote(""), NO_ERROR);
+    }
+    int leaderEpoch = stored.leaderEpoch().orElse(NO_LEADER_EPOCH);
+    return Json.row(
+        partition, stored.offset(), leaderEpoch, Json.quote(stored.metadata()), NO_ERROR);
+  }
+
+  private void commit(List<TopicPartition> partitions) {
+    if (partitions.isEmpty()) {
       return;
     }
     Map<TopicPartition, OffsetAndMetadata> offsets = new TreeMap<>(Json.ORDER);
     List<String> rows = new ArrayList<>();
-    for (TopicPartition place : places) {
-      String text = getName() + "/" + ++ops + ";";
-      offsets.put(place, new OffsetAndMetadata(at.get(place), text));
-      rows.add(Json.row(place, at.get(place), -1, Json.quote(text)));
+    for (TopicPartition partition : partitions) {
+      lastNumber++;
+      String text = getName() + "/" + lastNumber + ";";
+      offsets.put(partition, new OffsetAndMetadata(positions.get(partition), text));
+      rows.add(Json.row(partition, positions.get(partition), NO_LEADER_EPOCH, Json.quote(text)));
     }
-    long op = begin("commit", "\"parts\":" + Json.list(rows) + "," + identity());
+    long op = reportInvoke("commit", "\"parts\":" + Json.list(rows) + "," + identity());
     try {
-      consumer.commitSync(offsets, CALL);
-      end(op, places.stream().map(place -> Json.row(place, 0)).toList());
+      consumer.commitSync(offsets, CALL_TIMEOUT);
+      reportDone(op, partitions.stream().map(partition -> Json.row(partition, NO_ERROR)).toList());
     } catch (RuntimeException error) {
-      end(op, error);
+      reportDone(op, error);
     }
   }
 
-  private long begin(String f, String fields) {
-    ops++;
-    driver.ask(getName(), "invoke", "\"op\":" + ops + ",\"f\":" + Json.quote(f) + "," + fields);
-    return ops;
+  private long reportInvoke(String f, String fields) {
+    lastNumber++;
+    driver.reportAndWait(
+        getName(), "invoke", "\"op\":" + lastNumber + ",\"f\":" + Json.quote(f) + "," + fields);
+    return lastNumber;
   }
 
-  private void end(long op, List<String> rows) {
-    driver.tell(getName(), "done", "\"op\":" + op + ",\"error\":null,\"parts\":" + Json.list(rows));
+  private void reportDone(long op, List<String> rows) {
+    driver.report(
+        getName(), "done", "\"op\":" + op + ",\"error\":null,\"parts\":" + Json.list(rows));
   }
 
-  private void end(long op, RuntimeException error) {
+  private void reportDone(long op, RuntimeException error) {
     String code = "\"exception\"";
     if (error instanceof TimeoutException) {
       code = "\"timeout\"";
     } else if (error instanceof ApiException && Errors.forException(error).code() > 0) {
       code = String.valueOf(Errors.forException(error).code());
     }
-    driver.tell(
-        getName(),
-        "done",
-        "\"op\":"
-            + op
-            + ",\"error\":"
-            + code
-            + ",\"parts\":null,\"text\":"
-            + Json.quote(error.toString()));
+    String outcome =
+        "\"error\":" + code + ",\"parts\":null,\"text\":" + Json.quote(error.toString());
+    driver.report(getName(), "done", "\"op\":" + op + "," + outcome);
   }
 
-  private String holding(Collection<TopicPartition> places) {
-    return "\"parts\":" + Json.byTopic(places) + "," + identity();
+  private String rebalanceFields(Collection<TopicPartition> partitions) {
+    return "\"parts\":" + Json.byTopic(partitions) + "," + identity();
   }
 
   private String identity() {
