@@ -8,6 +8,8 @@
 
 #include "jepsen/lab/control.h"
 
+enum { DELAY_US_MAX = 60 * 1000 * 1000 };
+
 static int open_directory(int at, const char *name)
 {
     if (mkdirat(at, name, 0755) != 0 && errno != EEXIST) {
@@ -27,11 +29,15 @@ int disk_open(struct disk *disk, const char *store)
         return -errno;
     }
     disk->names.root = open_directory(fd, "data");
+    if (disk->names.root < 0) {
+        return disk->names.root;
+    }
     disk->names.trash = open_directory(fd, "trash");
+    if (disk->names.trash < 0) {
+        return disk->names.trash;
+    }
     disk->names.kept = open_directory(fd, "kept");
-    int worst = disk->names.root < disk->names.trash ? disk->names.root : disk->names.trash;
-    worst = worst < disk->names.kept ? worst : disk->names.kept;
-    return worst < 0 ? worst : 0;
+    return disk->names.kept < 0 ? disk->names.kept : 0;
 }
 
 static const char *const operation_names[FAULT_OPERATIONS] = {"read", "write", "sync", "name"};
@@ -63,9 +69,12 @@ static bool cut(struct disk *disk, const char *seed, struct buf *response)
 
 static bool fail(struct disk *disk, const char *operation, const char *times)
 {
+    if (operation == NULL || times == NULL) {
+        return false;
+    }
     uint64_t count = FAULTS_ALWAYS;
-    if (operation == NULL || times == NULL ||
-        (strcmp(times, "always") != 0 && !control_number(times, FAULTS_ALWAYS - 1, &count))) {
+    bool is_always = strcmp(times, "always") == 0;
+    if (!is_always && !control_number(times, FAULTS_ALWAYS - 1, &count)) {
         return false;
     }
     for (size_t i = 0; i < FAULT_OPERATIONS; i++) {
@@ -79,10 +88,13 @@ static bool fail(struct disk *disk, const char *operation, const char *times)
 
 static bool limit_space(struct disk *disk, const char *amount, const char *mode)
 {
+    bool is_valid_mode = mode == NULL || strcmp(mode, "hard") == 0;
+    if (amount == NULL || !is_valid_mode) {
+        return false;
+    }
     uint64_t bytes = FAULTS_SPACE_ANY;
-    if (amount == NULL ||
-        (strcmp(amount, "any") != 0 && !control_number(amount, FAULTS_SPACE_ANY - 1, &bytes)) ||
-        (mode != NULL && strcmp(mode, "hard") != 0)) {
+    bool is_unlimited = strcmp(amount, "any") == 0;
+    if (!is_unlimited && !control_number(amount, FAULTS_SPACE_ANY - 1, &bytes)) {
         return false;
     }
     disk->faults.space_bytes = bytes;
@@ -120,41 +132,63 @@ static void say_counters(const struct disk *disk, struct buf *response)
                 (unsigned long long)names_pending(&disk->names));
 }
 
-static bool act(struct disk *disk, char *line, struct buf *response)
+static bool crash_torn(struct disk *disk, const char *seed, struct buf *response)
 {
-    const char *what = control_word(&line);
-    uint64_t number;
-    if (what == NULL) {
+    uint64_t rng;
+    if (!control_number(seed, UINT64_MAX, &rng)) {
         return false;
     }
-    if (strcmp(what, "fail") == 0) {
-        const char *operation = control_word(&line);
-        return fail(disk, operation, control_word(&line));
+    crash(disk, &rng, response);
+    return true;
+}
+
+static bool set_flag(bool *flag, const char *word)
+{
+    uint64_t number;
+    if (!control_number(word, 1, &number)) {
+        return false;
     }
-    if (strcmp(what, "cut") == 0) {
-        return cut(disk, control_word(&line), response);
+    *flag = number == 1;
+    return true;
+}
+
+/* Returns false if [line] is none of the commands that lossfs.c describes. */
+static bool run_command(struct disk *disk, char *line, struct buf *response)
+{
+    const char *command = control_word(&line);
+    const char *argument = control_word(&line);
+    const char *second_argument = control_word(&line);
+    if (command == NULL) {
+        return false;
     }
-    if (strcmp(what, "space") == 0) {
-        const char *amount = control_word(&line);
-        return limit_space(disk, amount, control_word(&line));
+    if (strcmp(command, "fail") == 0) {
+        return fail(disk, argument, second_argument);
     }
-    if (strcmp(what, "crash") == 0) {
+    if (strcmp(command, "cut") == 0) {
+        return cut(disk, argument, response);
+    }
+    if (strcmp(command, "space") == 0) {
+        return limit_space(disk, argument, second_argument);
+    }
+    if (strcmp(command, "torn") == 0) {
+        return crash_torn(disk, argument, response);
+    }
+    if (strcmp(command, "delay") == 0) {
+        return control_number(argument, DELAY_US_MAX, &disk->faults.delay_us);
+    }
+    if (strcmp(command, "lose") == 0) {
+        return set_flag(&disk->faults.loses, argument);
+    }
+    if (strcmp(command, "keep") == 0) {
+        return set_flag(&disk->names.keeps, argument);
+    }
+    if (strcmp(command, "crash") == 0) {
         crash(disk, NULL, response);
-    } else if (strcmp(what, "torn") == 0 &&
-               control_number(control_word(&line), UINT64_MAX, &number)) {
-        crash(disk, &number, response);
-    } else if (strcmp(what, "delay") == 0 &&
-               control_number(control_word(&line), 60000000, &number)) {
-        disk->faults.delay_us = number;
-    } else if (strcmp(what, "lose") == 0 && control_number(control_word(&line), 1, &number)) {
-        disk->faults.loses = number == 1;
-    } else if (strcmp(what, "keep") == 0 && control_number(control_word(&line), 1, &number)) {
-        disk->names.keeps = number == 1;
-    } else if (strcmp(what, "stall") == 0) {
+    } else if (strcmp(command, "stall") == 0) {
         disk->faults.is_stalled = true;
-    } else if (strcmp(what, "heal") == 0) {
+    } else if (strcmp(command, "heal") == 0) {
         heal(disk);
-    } else if (strcmp(what, "stat") == 0) {
+    } else if (strcmp(command, "stat") == 0) {
         say_counters(disk, response);
     } else {
         return false;
@@ -166,7 +200,7 @@ void disk_respond(void *ctx, char *line, struct buf *response)
 {
     struct disk *disk = ctx;
     pthread_mutex_lock(&disk->lock);
-    if (!act(disk, line, response)) {
+    if (!run_command(disk, line, response)) {
         control_say(response, "error: not a command\n");
     } else if (response->len == 0) {
         control_say(response, "ok\n");

@@ -70,14 +70,23 @@ static void write_log(const char *how, const char *directory)
     char path[1024];
     snprintf(path, sizeof path, "%s/log", directory);
     bool is_aio = strcmp(how, "aio") == 0;
-    bool is_allocated = is_aio || strcmp(how, "dsync") == 0;
-    int flags = is_aio ? O_DIRECT : strcmp(how, "dsync") == 0 ? O_DSYNC : 0;
-    int fd = open(path, O_CREAT | O_TRUNC | O_WRONLY | flags, 0644);
+    bool is_dsync = strcmp(how, "dsync") == 0;
+    int flags = O_CREAT | O_TRUNC | O_WRONLY;
+    if (is_aio) {
+        flags |= O_DIRECT;
+    } else if (is_dsync) {
+        flags |= O_DSYNC;
+    }
+    int fd = open(path, flags, 0644);
     ensure(fd >= 0);
-    ensure(!is_allocated || posix_fallocate(fd, 0, (off_t)RECORDS_MAX * RECORD_BYTES) == 0);
+    if (is_aio || is_dsync) {
+        ensure(posix_fallocate(fd, 0, (off_t)RECORDS_MAX * RECORD_BYTES) == 0);
+    }
     sync_directory(directory);
     aio_context_t context = 0;
-    ensure(!is_aio || syscall(SYS_io_setup, 1L, &context) == 0);
+    if (is_aio) {
+        ensure(syscall(SYS_io_setup, 1L, &context) == 0);
+    }
     for (uint32_t number = 1; number <= RECORDS_MAX; number++) {
         off_t offset = (off_t)(number - 1) * RECORD_BYTES;
         fill(number);
@@ -86,13 +95,16 @@ static void write_log(const char *how, const char *directory)
         } else {
             ensure(pwrite(fd, record, RECORD_BYTES, offset) == RECORD_BYTES);
         }
-        ensure(strcmp(how, "fsync") != 0 || fsync(fd) == 0);
-        ensure(strcmp(how, "fdatasync") != 0 || fdatasync(fd) == 0);
+        if (strcmp(how, "fsync") == 0) {
+            ensure(fsync(fd) == 0);
+        } else if (strcmp(how, "fdatasync") == 0) {
+            ensure(fdatasync(fd) == 0);
+        }
         acknowledge(number);
     }
 }
 
-static void write_files(bool is_careful, const char *directory)
+static void write_files(bool syncs_directory, const char *directory)
 {
     char path[1024];
     char final[1024];
@@ -100,11 +112,13 @@ static void write_files(bool is_careful, const char *directory)
     snprintf(final, sizeof final, "%s/record", directory);
     for (uint32_t number = 1; number <= RECORDS_MAX; number++) {
         int fd = open(path, O_CREAT | O_TRUNC | O_WRONLY, 0644);
+        ensure(fd >= 0);
         fill(number);
-        ensure(fd >= 0 && write(fd, record, RECORD_BYTES) == RECORD_BYTES && fsync(fd) == 0);
+        ensure(write(fd, record, RECORD_BYTES) == RECORD_BYTES);
+        ensure(fsync(fd) == 0);
         close(fd);
         ensure(rename(path, final) == 0);
-        if (is_careful) {
+        if (syncs_directory) {
             sync_directory(directory);
         }
         acknowledge(number);

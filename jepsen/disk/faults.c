@@ -24,12 +24,16 @@ int faults_allocate(struct faults *faults, uint64_t bytes, bool is_overwrite)
     if (faults->space_bytes == FAULTS_SPACE_ANY) {
         return 0;
     }
-    bool is_rejected = is_overwrite ? faults->space_bytes == 0 && faults->is_full_hard
-                                    : faults->space_bytes == 0 || bytes > faults->space_bytes;
+    bool is_full = faults->space_bytes == 0;
+    bool rejects_overwrite = is_full && faults->is_full_hard;
+    bool rejects_growth = is_full || bytes > faults->space_bytes;
+    bool is_rejected = is_overwrite ? rejects_overwrite : rejects_growth;
     if (is_rejected) {
         faults->rejected++;
         return -ENOSPC;
     }
-    faults->space_bytes -= is_overwrite ? 0 : bytes;
+    if (!is_overwrite) {
+        faults->space_bytes -= bytes;
+    }
     return 0;
 }

@@ -32,7 +32,7 @@ struct file *files_open(struct files *files, int fd)
     return file;
 }
 
-static void clean(struct file *file)
+static void mark_clean(struct file *file)
 {
     if (file->is_dirty) {
         pages_close(&file->pages);
@@ -68,7 +68,7 @@ void files_release(struct files *files, struct file *file)
     ensure(file->handles > 0);
     file->handles--;
     if (is_out_of_reach(file)) {
-        clean(file);
+        mark_clean(file);
     }
     forget_if_idle(files, file);
 }
@@ -79,13 +79,14 @@ void files_sweep(struct files *files)
     for (struct file *file = files->first; file != NULL; file = next) {
         next = file->next;
         if (is_out_of_reach(file)) {
-            clean(file);
+            mark_clean(file);
         }
         forget_if_idle(files, file);
     }
 }
 
-static void touch(struct file *file, int fd)
+/* Before the first change after a sync, remembers the length to which a crash goes back. */
+static void mark_dirty(struct file *file, int fd)
 {
     if (!file->is_dirty) {
         file->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
@@ -97,22 +98,22 @@ static void touch(struct file *file, int fd)
 
 void file_will_write(struct file *file, int fd, uint64_t offset, uint64_t len)
 {
-    touch(file, fd);
+    mark_dirty(file, fd);
     pages_keep(&file->pages, fd, offset, len);
 }
 
 void file_will_resize(struct file *file, int fd, uint64_t bytes)
 {
-    touch(file, fd);
-    uint64_t now = (uint64_t)stat_of(fd).st_size;
-    if (bytes < now) {
-        pages_keep(&file->pages, fd, bytes, now - bytes);
+    mark_dirty(file, fd);
+    uint64_t length = (uint64_t)stat_of(fd).st_size;
+    if (bytes < length) {
+        pages_keep(&file->pages, fd, bytes, length - bytes);
     }
 }
 
 void file_synced(struct file *file)
 {
-    clean(file);
+    mark_clean(file);
 }
 
 void file_wrote_durably(struct file *file, uint64_t offset, uint64_t len)
@@ -127,11 +128,11 @@ void file_wrote_durably(struct file *file, uint64_t offset, uint64_t len)
 
 static void crash(struct file *file, uint64_t *rng)
 {
-    uint64_t now = (uint64_t)stat_of(file->fd).st_size;
+    uint64_t length = (uint64_t)stat_of(file->fd).st_size;
     bool keeps_length = rng != NULL && rng_below(rng, 2) == 0;
     pages_restore(&file->pages, file->fd, rng);
-    ensure(ftruncate(file->fd, (off_t)(keeps_length ? now : file->durable_bytes)) == 0);
-    clean(file);
+    ensure(ftruncate(file->fd, (off_t)(keeps_length ? length : file->durable_bytes)) == 0);
+    mark_clean(file);
 }
 
 uint64_t files_crash(struct files *files, uint64_t *rng)

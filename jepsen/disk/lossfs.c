@@ -82,6 +82,7 @@ static void lock(void)
     pthread_mutex_lock(&disk.lock);
 }
 
+/* Passes [result] on, so that an operation can unlock and return in one statement. */
 static int unlock(int result)
 {
     pthread_mutex_unlock(&disk.lock);
@@ -89,10 +90,12 @@ static int unlock(int result)
 }
 
 /* Takes the lock, after the disk's stall and delay. */
-static void lock_slowly(void)
+static void lock_after_delay(void)
 {
     lock();
-    disk.faults.stalled += disk.faults.is_stalled;
+    if (disk.faults.is_stalled) {
+        disk.faults.stalled++;
+    }
     while (disk.faults.is_stalled) {
         pthread_cond_wait(&disk.healed, &disk.lock);
     }
@@ -108,11 +111,24 @@ static void lock_slowly(void)
     lock();
 }
 
-/* Returns whether a sync is carried out, and not only acknowledged. */
-static bool is_honest(void)
+/* Returns whether a sync is carried out. If it is only acknowledged, counts it as lost. */
+static bool admit_sync(void)
 {
-    disk.faults.lost_syncs += disk.faults.loses;
-    return !disk.faults.loses;
+    if (disk.faults.loses) {
+        disk.faults.lost_syncs++;
+        return false;
+    }
+    return true;
+}
+
+/* Returns the error with which a fault rejects a new file or directory, or 0. */
+static int admit_new_name(void)
+{
+    int rv = faults_check(&disk.faults, FAULT_NAME);
+    if (rv != 0) {
+        return rv;
+    }
+    return faults_allocate(&disk.faults, 0, false);
 }
 
 /* Files */
@@ -139,9 +155,12 @@ static int open_handle(const char *path, int flags, mode_t mode, struct fuse_fil
 static int on_create(const char *path, mode_t mode, struct fuse_file_info *info)
 {
     lock();
-    int rv = faults_check(&disk.faults, FAULT_NAME);
-    rv = rv == 0 ? faults_allocate(&disk.faults, 0, false) : rv;
-    rv = rv == 0 ? open_handle(path, O_CREAT | O_EXCL, mode, info) : rv;
+    int rv = admit_new_name();
+    if (rv != 0) {
+        return unlock(rv);
+    }
+    /* O_EXCL tells whether the name is new, and so can be lost in a crash. */
+    rv = open_handle(path, O_CREAT | O_EXCL, mode, info);
     if (rv == 0) {
         names_created(&disk.names, relative(path));
     } else if (rv == -EEXIST) {
@@ -199,13 +218,15 @@ static int write_at(struct handle *handle,
                     bool is_durable)
 {
     uint64_t length = length_of(handle->fd);
-    uint64_t more = offset + len > length ? offset + len - length : 0;
-    int rv = faults_allocate(&disk.faults, more, more == 0);
+    uint64_t growth = offset + len > length ? offset + len - length : 0;
+    int rv = faults_allocate(&disk.faults, growth, growth == 0);
     if (rv != 0) {
         return rv;
     }
-    disk.faults.durable_writes += is_durable;
-    is_durable = is_durable && is_honest();
+    if (is_durable) {
+        disk.faults.durable_writes++;
+        is_durable = admit_sync();
+    }
     if (!is_durable) {
         file_will_write(handle->file, handle->fd, offset, len);
     }
@@ -237,10 +258,11 @@ static int on_write(const char *path,
                     struct fuse_file_info *info)
 {
     (void)path;
-    lock_slowly();
+    lock_after_delay();
     int rv = faults_check(&disk.faults, FAULT_WRITE);
     if (rv == 0) {
-        rv = write_at(handle_of(info), in, len, (uint64_t)offset, (info->flags & O_DSYNC) != 0);
+        bool is_durable = (info->flags & O_DSYNC) != 0;
+        rv = write_at(handle_of(info), in, len, (uint64_t)offset, is_durable);
     } else if (disk.faults.is_cut && disk.faults.tears) {
         tear(handle_of(info)->fd, in, len, (uint64_t)offset);
     }
@@ -292,17 +314,21 @@ static int on_fallocate(const char *path,
     }
     struct handle *handle = handle_of(info);
     lock();
-    bool is_longer = (uint64_t)(offset + len) > length_of(handle->fd);
-    return unlock(is_longer ? resize(handle->file, handle->fd, (uint64_t)(offset + len)) : 0);
+    uint64_t end = (uint64_t)(offset + len);
+    int rv = 0;
+    if (end > length_of(handle->fd)) {
+        rv = resize(handle->file, handle->fd, end);
+    }
+    return unlock(rv);
 }
 
 static int on_fsync(const char *path, int only_data, struct fuse_file_info *info)
 {
     (void)path;
     (void)only_data; /* the length is needed to read the data */
-    lock_slowly();
+    lock_after_delay();
     int rv = faults_check(&disk.faults, FAULT_SYNC);
-    if (rv == 0 && is_honest()) {
+    if (rv == 0 && admit_sync()) {
         file_synced(handle_of(info)->file);
     }
     return unlock(rv);
@@ -314,9 +340,9 @@ static int on_fsyncdir(const char *path, int only_data, struct fuse_file_info *i
 {
     (void)only_data;
     (void)info;
-    lock_slowly();
+    lock_after_delay();
     int rv = faults_check(&disk.faults, FAULT_SYNC);
-    if (rv == 0 && is_honest()) {
+    if (rv == 0 && admit_sync()) {
         names_synced(&disk.names, relative(path));
         files_sweep(&disk.files);
     }
@@ -330,37 +356,52 @@ static int on_rename(const char *from, const char *to, unsigned flags)
     }
     lock();
     int rv = faults_check(&disk.faults, FAULT_NAME);
-    return unlock(rv == 0 ? names_rename(&disk.names, relative(from), relative(to)) : rv);
+    if (rv == 0) {
+        rv = names_rename(&disk.names, relative(from), relative(to));
+    }
+    return unlock(rv);
 }
 
 static int on_unlink(const char *path)
 {
     lock();
     int rv = faults_check(&disk.faults, FAULT_NAME);
-    return unlock(rv == 0 ? names_remove(&disk.names, relative(path)) : rv);
+    if (rv == 0) {
+        rv = names_remove(&disk.names, relative(path));
+    }
+    return unlock(rv);
 }
 
 static int on_mkdir(const char *path, mode_t mode)
 {
     lock();
-    int rv = faults_check(&disk.faults, FAULT_NAME);
-    rv = rv == 0 ? faults_allocate(&disk.faults, 0, false) : rv;
-    return unlock(rv == 0 ? names_make_directory(&disk.names, relative(path), mode) : rv);
+    int rv = admit_new_name();
+    if (rv == 0) {
+        rv = names_make_directory(&disk.names, relative(path), mode);
+    }
+    return unlock(rv);
 }
 
 static int on_rmdir(const char *path)
 {
     lock();
     int rv = faults_check(&disk.faults, FAULT_NAME);
-    return unlock(rv == 0 ? names_remove_directory(&disk.names, relative(path)) : rv);
+    if (rv == 0) {
+        rv = names_remove_directory(&disk.names, relative(path));
+    }
+    return unlock(rv);
 }
 
 /* What is always durable */
 
 static int on_getattr(const char *path, struct stat *out, struct fuse_file_info *info)
 {
-    int rv = info != NULL ? fstat(handle_of(info)->fd, out)
-                          : fstatat(disk.names.root, relative(path), out, AT_SYMLINK_NOFOLLOW);
+    int rv;
+    if (info != NULL) {
+        rv = fstat(handle_of(info)->fd, out);
+    } else {
+        rv = fstatat(disk.names.root, relative(path), out, AT_SYMLINK_NOFOLLOW);
+    }
     return rv == 0 ? 0 : -errno;
 }
 
@@ -375,7 +416,10 @@ static int on_readdir(const char *path,
     (void)info;
     (void)flags;
     int fd = openat(disk.names.root, relative(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+    if (fd < 0) {
+        return -errno;
+    }
+    DIR *dir = fdopendir(fd);
     if (dir == NULL) {
         return -errno;
     }
@@ -427,6 +471,7 @@ static void *on_init(struct fuse_conn_info *connection, struct fuse_config *conf
     (void)connection;
     config->use_ino = 1;
     config->hard_remove = 1;
+    /* A crash changes files without the kernel's knowledge, so it must cache nothing. */
     config->attr_timeout = 0;
     config->entry_timeout = 0;
     config->negative_timeout = 0;
@@ -466,8 +511,10 @@ static int serve(char *program, const char *mount)
     struct fuse_args args = FUSE_ARGS_INIT(2, words);
     struct fuse *fuse = fuse_new(&args, &operations, sizeof operations, NULL);
     fuse_opt_free_args(&args);
-    if (fuse == NULL || fuse_mount(fuse, mount) != 0 ||
-        fuse_set_signal_handlers(fuse_get_session(fuse)) != 0) {
+    if (fuse == NULL || fuse_mount(fuse, mount) != 0) {
+        return 1;
+    }
+    if (fuse_set_signal_handlers(fuse_get_session(fuse)) != 0) {
         return 1;
     }
     struct fuse_loop_config *config = fuse_loop_cfg_create();

@@ -14,15 +14,17 @@
 #include "jepsen/lab/rng.h"
 #include "rpc/base/ensure.h"
 
+enum { TRASH_NAME_LEN = 24 };
+
 enum kind { MADE, REMOVED, REMOVED_DIRECTORY, RENAMED };
 
 struct name_change {
     struct name_change *older;
     enum kind kind;
-    char *path;     /* the name after the change; for a removal the one before it */
-    char *from;     /* RENAMED */
-    char trash[24]; /* the name in the trash of what was removed or replaced; or empty */
-    mode_t mode;    /* REMOVED_DIRECTORY */
+    char *path;                 /* the name after the change; for a removal the one before it */
+    char *from;                 /* RENAMED */
+    char trash[TRASH_NAME_LEN]; /* where the removed or replaced file is; or empty */
+    mode_t mode;                /* REMOVED_DIRECTORY */
     bool is_path_synced;
     bool is_from_synced; /* of RENAMED; true else */
 };
@@ -34,7 +36,7 @@ static char *copy_of(const char *text)
     return copy;
 }
 
-static struct name_change *add(struct names *names, enum kind kind, const char *path)
+static struct name_change *add_change(struct names *names, enum kind kind, const char *path)
 {
     struct name_change *change = calloc(1, sizeof *change);
     ensure(change != NULL);
@@ -45,9 +47,9 @@ static struct name_change *add(struct names *names, enum kind kind, const char *
 }
 
 /* The next name in the trash. */
-static void name_trash(struct names *names, char name[24])
+static void name_trash(struct names *names, char name[TRASH_NAME_LEN])
 {
-    snprintf(name, 24, "%llu", (unsigned long long)names->trashed++);
+    snprintf(name, TRASH_NAME_LEN, "%llu", (unsigned long long)names->trashed++);
 }
 
 static void free_change(struct name_change *change)
@@ -64,7 +66,10 @@ static void remove_tree(int at, const char *path)
         return;
     }
     int fd = openat(at, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+    if (fd < 0) {
+        return;
+    }
+    DIR *dir = fdopendir(fd);
     if (dir == NULL) {
         return;
     }
@@ -84,18 +89,21 @@ int names_make_directory(struct names *names, const char *path, mode_t mode)
     if (mkdirat(names->root, path, mode) != 0) {
         return -errno;
     }
-    add(names, MADE, path);
+    add_change(names, MADE, path);
     return 0;
 }
 
 int names_remove_directory(struct names *names, const char *path)
 {
     struct stat found;
-    if (fstatat(names->root, path, &found, AT_SYMLINK_NOFOLLOW) != 0 ||
-        unlinkat(names->root, path, AT_REMOVEDIR) != 0) {
+    if (fstatat(names->root, path, &found, AT_SYMLINK_NOFOLLOW) != 0) {
         return -errno;
     }
-    add(names, REMOVED_DIRECTORY, path)->mode = found.st_mode & 07777;
+    if (unlinkat(names->root, path, AT_REMOVEDIR) != 0) {
+        return -errno;
+    }
+    struct name_change *change = add_change(names, REMOVED_DIRECTORY, path);
+    change->mode = found.st_mode & 07777;
     return 0;
 }
 
@@ -109,7 +117,7 @@ static void keep(const struct names *names, const char *path, const char *number
 
 int names_remove(struct names *names, const char *path)
 {
-    char trash[24];
+    char trash[TRASH_NAME_LEN];
     name_trash(names, trash);
     struct stat found;
     if (fstatat(names->root, path, &found, AT_SYMLINK_NOFOLLOW) != 0) {
@@ -124,20 +132,22 @@ int names_remove(struct names *names, const char *path)
     if (renameat(names->root, path, names->trash, trash) != 0) {
         return -errno;
     }
-    memcpy(add(names, REMOVED, path)->trash, trash, sizeof trash);
+    struct name_change *change = add_change(names, REMOVED, path);
+    memcpy(change->trash, trash, sizeof trash);
     return 0;
 }
 
 int names_rename(struct names *names, const char *from, const char *to)
 {
     struct stat found;
-    char trash[24] = "";
+    char trash[TRASH_NAME_LEN] = "";
     if (fstatat(names->root, from, &found, AT_SYMLINK_NOFOLLOW) != 0) {
         return -errno;
     }
     if (S_ISDIR(found.st_mode)) {
         return -EOPNOTSUPP;
     }
+    /* A crash may bring back the file that is replaced, so it goes to the trash. */
     if (fstatat(names->root, to, &found, AT_SYMLINK_NOFOLLOW) == 0) {
         if (S_ISDIR(found.st_mode)) {
             return -EISDIR;
@@ -149,10 +159,12 @@ int names_rename(struct names *names, const char *from, const char *to)
     }
     if (renameat(names->root, from, names->root, to) != 0) {
         int error = errno;
-        ensure(trash[0] == '\0' || renameat(names->trash, trash, names->root, to) == 0);
+        if (trash[0] != '\0') {
+            ensure(renameat(names->trash, trash, names->root, to) == 0);
+        }
         return -error;
     }
-    struct name_change *change = add(names, RENAMED, to);
+    struct name_change *change = add_change(names, RENAMED, to);
     change->from = copy_of(from);
     change->is_from_synced = false;
     memcpy(change->trash, trash, sizeof trash);
@@ -161,7 +173,7 @@ int names_rename(struct names *names, const char *from, const char *to)
 
 void names_created(struct names *names, const char *path)
 {
-    add(names, MADE, path);
+    add_change(names, MADE, path);
 }
 
 /* Durability */

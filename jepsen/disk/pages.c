@@ -83,6 +83,15 @@ static void write_back(int fd, const struct page *page, size_t from, size_t len)
     ensure(n == (ssize_t)len);
 }
 
+static void write_back_random_sectors(int fd, const struct page *page, uint64_t *rng)
+{
+    for (size_t at = 0; at < PAGE_BYTES; at += SECTOR_BYTES) {
+        if (rng_below(rng, 2) == 0) {
+            write_back(fd, page, at, SECTOR_BYTES);
+        }
+    }
+}
+
 void pages_restore(const struct pages *pages, int fd, uint64_t *rng)
 {
     enum { WRITTEN, LOST, TORN, OUTCOMES };
@@ -90,11 +99,8 @@ void pages_restore(const struct pages *pages, int fd, uint64_t *rng)
         uint64_t outcome = rng == NULL ? LOST : rng_below(rng, OUTCOMES);
         if (outcome == LOST) {
             write_back(fd, &pages->items[i], 0, PAGE_BYTES);
-        }
-        for (size_t at = 0; outcome == TORN && at < PAGE_BYTES; at += SECTOR_BYTES) {
-            if (rng_below(rng, 2) == 0) {
-                write_back(fd, &pages->items[i], at, SECTOR_BYTES);
-            }
+        } else if (outcome == TORN) {
+            write_back_random_sectors(fd, &pages->items[i], rng);
         }
     }
 }

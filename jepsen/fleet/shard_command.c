@@ -52,15 +52,20 @@ int main(int argc, char **argv)
         note("conflict", offset);
         return EXIT_FAILURE;
     }
+    /* With --cron, the command runs once for each time. */
     if (getenv("ROSTER_TIME") != NULL) {
         note("run", strtoll(required_env("ROSTER_TIME"), NULL, 10));
         return nanosleep(&item_time, NULL);
     }
     note("begin", offset);
-    for (bool continues = true; continues;) {
-        continues =
-            sigtimedwait(&term, NULL, &item_time) < 0 || strcmp(argv[3], "ignore-term") == 0;
-        note("did", ++offset);
+    bool ignores_term = strcmp(argv[3], "ignore-term") == 0;
+    bool continues = true;
+    while (continues) {
+        /* The wait stands for the work on one item, which is reported even after SIGTERM. */
+        bool got_term = sigtimedwait(&term, NULL, &item_time) >= 0;
+        continues = !got_term || ignores_term;
+        offset++;
+        note("did", offset);
         dprintf(1, "roster::offset %lld\n", offset);
     }
     return EXIT_SUCCESS;

@@ -64,37 +64,37 @@ void json_quoted(struct buf *out, struct span text)
     buf_put_u8(out, '"');
 }
 
-static void put_scalar(struct printer *p, enum kafka_kind kind, const uint8_t *at)
+static void put_scalar(struct printer *printer, enum kafka_kind kind, const uint8_t *at)
 {
     char text[UUID_TEXT_LEN + 1];
     const struct span *span = (const void *)at;
     switch (kind) {
         case KIND_bool:
-            json_print(p->out, *(const bool *)(const void *)at ? "true" : "false");
+            json_print(printer->out, *(const bool *)(const void *)at ? "true" : "false");
             break;
         case KIND_f64:
-            json_print(p->out, "%.17g", *(const double *)(const void *)at);
+            json_print(printer->out, "%.17g", *(const double *)(const void *)at);
             break;
         case KIND_uvarint:
-            json_print(p->out, "%" PRIu64, (uint64_t)value_load(kind, at));
+            json_print(printer->out, "%" PRIu64, (uint64_t)value_load(kind, at));
             break;
         case KIND_uuid:
             uuid_format(*(const struct uuid *)(const void *)at, text);
-            json_print(p->out, "\"%s\"", text);
+            json_print(printer->out, "\"%s\"", text);
             break;
         case KIND_string:
-            json_quoted(p->out, *span);
+            json_quoted(printer->out, *span);
             break;
         case KIND_bytes:
         case KIND_records:
             if (span_is_null(*span)) {
-                json_print(p->out, "null");
+                json_print(printer->out, "null");
             } else {
-                put_hex(p->out, *span);
+                put_hex(printer->out, *span);
             }
             break;
         default:
-            json_print(p->out, "%" PRId64, value_load(kind, at));
+            json_print(printer->out, "%" PRId64, value_load(kind, at));
             break;
     }
 }
@@ -102,9 +102,12 @@ static void put_scalar(struct printer *p, enum kafka_kind kind, const uint8_t *a
 bool json_is_id(const struct kafka_field *field)
 {
     static const char *const names[] = {"group", "topic", "member", "members", "old", "leader"};
-    bool is_number = field->kind == KIND_uvarint ||
-                     (field->kind == KIND_list && field->item_kind == KIND_uvarint);
-    for (size_t i = 0; is_number && i < sizeof names / sizeof *names; i++) {
+    bool is_number = field->kind == KIND_uvarint;
+    bool is_number_list = field->kind == KIND_list && field->item_kind == KIND_uvarint;
+    if (!is_number && !is_number_list) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(names[i], field->name) == 0) {
             return true;
         }
@@ -117,93 +120,98 @@ static uint64_t id_at(const uint8_t *at)
     return (uint64_t)value_load(KIND_uvarint, at);
 }
 
-static void put_names(struct printer *p, const struct kafka_field *f, const uint8_t *in)
+static void put_names(struct printer *printer, const struct kafka_field *field, const uint8_t *in)
 {
-    json_print(p->out, ",\"%s_name\":", f->name);
-    if (f->kind == KIND_uvarint) {
-        json_quoted(p->out, p->name(p->ctx, f->name, id_at(in + f->offset)));
+    json_print(printer->out, ",\"%s_name\":", field->name);
+    if (field->kind == KIND_uvarint) {
+        json_quoted(printer->out,
+                    printer->name(printer->ctx, field->name, id_at(in + field->offset)));
         return;
     }
-    const uint8_t *item = value_pointer(f, in);
-    buf_put_u8(p->out, '[');
-    for (int32_t i = 0; i < value_get_count(f, in); i++, item += value_size(KIND_uvarint)) {
-        json_print(p->out, i == 0 ? "" : ",");
-        json_quoted(p->out, p->name(p->ctx, f->name, id_at(item)));
+    const uint8_t *item = value_pointer(field, in);
+    buf_put_u8(printer->out, '[');
+    for (int32_t i = 0; i < value_get_count(field, in); i++, item += value_size(KIND_uvarint)) {
+        json_print(printer->out, i == 0 ? "" : ",");
+        json_quoted(printer->out, printer->name(printer->ctx, field->name, id_at(item)));
     }
-    buf_put_u8(p->out, ']');
+    buf_put_u8(printer->out, ']');
 }
 
-static void put_struct(struct printer *p, const struct kafka_schema *schema, const uint8_t *in);
+static void put_struct(struct printer *printer,
+                       const struct kafka_schema *schema,
+                       const uint8_t *in);
 
-static void put_items(struct printer *p, const struct kafka_field *f, const uint8_t *in)
+static void put_items(struct printer *printer, const struct kafka_field *field, const uint8_t *in)
 {
-    const struct kafka_schema *element = f->kind == KIND_array ? f->element() : NULL;
-    size_t size = element != NULL ? element->size : value_size(f->item_kind);
-    const uint8_t *item = value_pointer(f, in);
-    int32_t count = value_get_count(f, in);
+    const struct kafka_schema *element = field->kind == KIND_array ? field->element() : NULL;
+    size_t size = element != NULL ? element->size : value_size(field->item_kind);
+    const uint8_t *item = value_pointer(field, in);
+    int32_t count = value_get_count(field, in);
     if (count < 0) {
-        json_print(p->out, "null");
+        json_print(printer->out, "null");
         return;
     }
-    buf_put_u8(p->out, '[');
+    buf_put_u8(printer->out, '[');
     for (int32_t i = 0; i < count; i++, item += size) {
-        json_print(p->out, i == 0 ? "" : ",");
+        json_print(printer->out, i == 0 ? "" : ",");
         if (element != NULL) {
-            put_struct(p, element, item);
+            put_struct(printer, element, item);
         } else {
-            put_scalar(p, f->item_kind, item);
+            put_scalar(printer, field->item_kind, item);
         }
     }
-    buf_put_u8(p->out, ']');
+    buf_put_u8(printer->out, ']');
 }
 
-static void put_value(struct printer *p, const struct kafka_field *f, const uint8_t *in)
+static void put_value(struct printer *printer, const struct kafka_field *field, const uint8_t *in)
 {
     const uint8_t *part;
-    if (strcmp(f->name, "stored_key") == 0 || strcmp(f->name, "server_key") == 0) {
-        json_print(p->out,
-                   "\"secret\""); /* a dump goes to places where a data directory does not */
+    if (strcmp(field->name, "stored_key") == 0 || strcmp(field->name, "server_key") == 0) {
+        /* A dump is passed on more freely than a data directory. */
+        json_print(printer->out, "\"secret\"");
         return;
     }
-    switch (f->kind) {
+    switch (field->kind) {
         case KIND_array:
         case KIND_list:
-            put_items(p, f, in);
+            put_items(printer, field, in);
             break;
         case KIND_nested:
-            put_struct(p, f->element(), in + f->offset);
+            put_struct(printer, field->element(), in + field->offset);
             break;
         case KIND_optional:
-            part = value_pointer(f, in);
+            part = value_pointer(field, in);
             if (part == NULL) {
-                json_print(p->out, "null");
+                json_print(printer->out, "null");
             } else {
-                put_struct(p, f->element(), part);
+                put_struct(printer, field->element(), part);
             }
             break;
         default:
-            put_scalar(p, f->kind, in + f->offset);
+            put_scalar(printer, field->kind, in + field->offset);
             break;
     }
 }
 
-static void put_struct(struct printer *p, const struct kafka_schema *schema, const uint8_t *in)
+static void put_struct(struct printer *printer,
+                       const struct kafka_schema *schema,
+                       const uint8_t *in)
 {
     bool is_first = true;
-    buf_put_u8(p->out, '{');
+    buf_put_u8(printer->out, '{');
     for (unsigned i = 0; i < schema->field_count; i++) {
-        const struct kafka_field *f = &schema->fields[i];
-        if (!value_is_on_wire(f, p->version)) {
+        const struct kafka_field *field = &schema->fields[i];
+        if (!value_is_on_wire(field, printer->version)) {
             continue;
         }
-        json_print(p->out, "%s\"%s\":", is_first ? "" : ",", f->name);
-        put_value(p, f, in);
-        if (json_is_id(f)) {
-            put_names(p, f, in);
+        json_print(printer->out, "%s\"%s\":", is_first ? "" : ",", field->name);
+        put_value(printer, field, in);
+        if (json_is_id(field)) {
+            put_names(printer, field, in);
         }
         is_first = false;
     }
-    buf_put_u8(p->out, '}');
+    buf_put_u8(printer->out, '}');
 }
 
 void json_struct(struct buf *out,
@@ -213,8 +221,8 @@ void json_struct(struct buf *out,
                  json_name_fn *name,
                  void *ctx)
 {
-    struct printer p = {.out = out, .version = version, .name = name, .ctx = ctx};
-    put_struct(&p, schema, in);
+    struct printer printer = {.out = out, .version = version, .name = name, .ctx = ctx};
+    put_struct(&printer, schema, in);
 }
 
 void json_visit_ids(const struct kafka_schema *schema,
@@ -223,17 +231,18 @@ void json_visit_ids(const struct kafka_schema *schema,
                     void *ctx)
 {
     for (unsigned i = 0; i < schema->field_count; i++) {
-        const struct kafka_field *f = &schema->fields[i];
-        bool is_many = f->kind == KIND_array || f->kind == KIND_list;
-        const struct kafka_schema *element = f->kind == KIND_array ? f->element() : NULL;
-        const uint8_t *at = is_many ? value_pointer(f, in) : (const uint8_t *)in + f->offset;
-        int32_t count = is_many ? value_get_count(f, in) : 1;
+        const struct kafka_field *field = &schema->fields[i];
+        bool is_many = field->kind == KIND_array || field->kind == KIND_list;
+        const struct kafka_schema *element = field->kind == KIND_array ? field->element() : NULL;
+        const uint8_t *at =
+            is_many ? value_pointer(field, in) : (const uint8_t *)in + field->offset;
+        int32_t count = is_many ? value_get_count(field, in) : 1;
         for (int32_t n = 0; n < count; n++) {
             if (element != NULL) {
                 json_visit_ids(element, at, fn, ctx);
                 at += element->size;
-            } else if (json_is_id(f)) {
-                fn(ctx, f->name, id_at(at));
+            } else if (json_is_id(field)) {
+                fn(ctx, field->name, id_at(at));
                 at += value_size(KIND_uvarint);
             }
         }

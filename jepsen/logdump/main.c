@@ -37,7 +37,7 @@ static void flush(struct dump *dump, size_t least)
     }
 }
 
-/* ---- Who it was ---- */
+/* ---- The node's identity ---- */
 
 /* The rest of the line that begins with [key], in a small text file of the data directory. */
 static bool read_line(struct dump *dump, const char *name, const char *key, char value[LINE_LEN])
@@ -45,14 +45,15 @@ static bool read_line(struct dump *dump, const char *name, const char *key, char
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", dump->dir, name);
     FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return false;
+    }
     bool is_found = false;
-    while (file != NULL && !is_found && fgets(value, LINE_LEN, file) != NULL) {
+    while (!is_found && fgets(value, LINE_LEN, file) != NULL) {
         value[strcspn(value, "\n")] = '\0';
         is_found = strncmp(value, key, strlen(key)) == 0;
     }
-    if (file != NULL) {
-        fclose(file);
-    }
+    fclose(file);
     if (is_found) {
         memmove(value, value + strlen(key), strlen(value + strlen(key)) + 1);
     }
@@ -136,7 +137,9 @@ static uint64_t first_covered_index(const struct dump *dump)
     for (size_t i = 0; i < dump->log.count; i++) {
         struct log_reader_entry entry = log_reader_entry(&dump->log, i);
         bool is_covered = dump->log.has_snapshot && entry.index <= dump->log.snapshot_index;
-        index -= is_covered && entry.kind == LOG_READER_COMMAND;
+        if (is_covered && entry.kind == LOG_READER_COMMAND) {
+            index--;
+        }
     }
     return index;
 }
@@ -153,7 +156,9 @@ static bool print_entries(struct dump *dump)
             snprintf(dump->message, MESSAGE_LEN, "%s: %s", dump->dir, why);
             return false;
         }
-        index += is_covered && entry.kind == LOG_READER_COMMAND;
+        if (is_covered && entry.kind == LOG_READER_COMMAND) {
+            index++;
+        }
         flush(dump, FLUSH_BYTES);
     }
     return true;
@@ -181,25 +186,36 @@ static void print_end(struct dump *dump)
                totals->groups, totals->members, totals->offsets, totals->topics, dump->lines);
 }
 
+static bool print_contents(struct dump *dump)
+{
+    if (dump->log.has_snapshot) {
+        if (!restore(dump)) {
+            return false;
+        }
+    }
+    if (!print_entries(dump)) {
+        return false;
+    }
+    if (dump->with_facts) {
+        print_facts(dump);
+    }
+    print_end(dump);
+    return true;
+}
+
 static bool print_log(struct dump *dump)
 {
     dump->state = state_new();
     replay_init(&dump->replay, dump->state);
     print_node(dump);
-    bool is_good = (!dump->log.has_snapshot || restore(dump)) && print_entries(dump);
-    if (is_good && dump->with_facts) {
-        print_facts(dump);
-    }
-    if (is_good) {
-        print_end(dump);
-    }
+    bool is_good = print_contents(dump);
     flush(dump, 0);
     replay_close(&dump->replay);
     state_free(dump->state);
     return is_good;
 }
 
-static bool run(struct dump *dump)
+static bool print_directory(struct dump *dump)
 {
     if (!read_identity(dump)) {
         return false;
@@ -251,12 +267,18 @@ int main(int argc, char **argv)
     static struct dump dump;
     dump.with_facts = argc == 3 && strcmp(argv[2], "--state") == 0;
     bool is_backup = argc == 2 && strcmp(argv[1], "--backup") == 0;
-    if (!is_backup && (argc != 2 + dump.with_facts || argv[1][0] == '-')) {
+    bool is_directory = (argc == 2 || dump.with_facts) && argv[1][0] != '-';
+    if (!is_backup && !is_directory) {
         fprintf(stderr, "usage: logdump DIR [--state]\n       logdump --backup < FILE\n");
         return 2;
     }
     dump.dir = argv[1];
-    bool is_good = is_backup ? print_backup(&dump) : run(&dump);
+    bool is_good;
+    if (is_backup) {
+        is_good = print_backup(&dump);
+    } else {
+        is_good = print_directory(&dump);
+    }
     buf_close(&dump.out);
     if (!is_good) {
         fprintf(stderr, "logdump: %s\n", dump.message);

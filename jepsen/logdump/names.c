@@ -50,8 +50,10 @@ static struct span find_now(struct names *names, const char *field, uint64_t id)
         return topic == NULL ? SPAN_NULL : topic->name;
     }
     const struct group_slot *slot = find_group(names, names->group);
-    const struct member *member =
-        slot == NULL || id == 0 ? NULL : group_member_by_id(slot->committed, id);
+    if (slot == NULL || id == 0) {
+        return SPAN_NULL;
+    }
+    const struct member *member = group_member_by_id(slot->committed, id);
     return member == NULL ? SPAN_NULL : arena_copy(&names->arena, member->member_id);
 }
 
@@ -75,13 +77,18 @@ struct span names_find(void *ctx, const char *field, uint64_t id)
 {
     struct names *names = ctx;
     struct span name = find_now(names, field, id);
-    for (size_t i = 0; i < names->count && id != 0 && span_is_null(name); i++) {
+    if (!span_is_null(name)) {
+        return name;
+    }
+    if (id == 0) {
+        /* Group 0 is the one just created. It was not replayed, and does not exist any more. */
+        return strcmp(field, "group") == 0 ? names->created : SPAN_NULL;
+    }
+    /* The proposal itself may have removed what the id stands for. */
+    for (size_t i = 0; i < names->count; i++) {
         if (names->before[i].id == id) {
-            name = names->before[i].name;
+            return names->before[i].name;
         }
     }
-    if (span_is_null(name) && id == 0 && strcmp(field, "group") == 0) {
-        return names->created; /* was not replayed, and does not exist any more */
-    }
-    return name;
+    return SPAN_NULL;
 }

@@ -12,7 +12,7 @@
 
 enum { NAME_PREFIX = sizeof("record_") - 1, RECORDS_MAX = 1 << 16 };
 
-/* One proposal on its way. */
+/* The proposal that is being applied and printed. */
 struct proposal {
     struct replay *replay;
     uint64_t index;
@@ -58,50 +58,51 @@ static void begin_record(struct names *names, const struct record *record)
 
 /* Remembers the names of the proposal's ids before it is applied. Returns the number of records, or
  * -1. */
-static int note_names(struct proposal *p)
+static int note_names(struct proposal *proposal)
 {
-    struct reader reader = reader_of(p->records);
+    struct reader reader = reader_of(proposal->records);
     struct record record;
     int count = 0;
     int rv;
-    names_reset(&p->replay->names);
-    while ((rv = record_read(&reader, &p->arena, &record)) > 0) {
-        begin_record(&p->replay->names, &record);
-        json_visit_ids(record_schema(record.type), record.body, names_note, &p->replay->names);
+    names_reset(&proposal->replay->names);
+    while ((rv = record_read(&reader, &proposal->arena, &record)) > 0) {
+        begin_record(&proposal->replay->names, &record);
+        json_visit_ids(record_schema(record.type), record.body, names_note,
+                       &proposal->replay->names);
         count++;
     }
     return rv < 0 || count > RECORDS_MAX ? -1 : count;
 }
 
-static void print_proposal(struct proposal *p, uint64_t raft_index)
+static void print_proposal(struct proposal *proposal, uint64_t raft_index)
 {
-    struct buf *out = &p->replay->lines;
-    struct reader reader = reader_of(p->records);
+    struct buf *out = &proposal->replay->lines;
+    struct reader reader = reader_of(proposal->records);
     struct record record;
     json_print(out,
                "{\"kind\":\"proposal\",\"raft_index\":%" PRIu64 ",\"index\":%" PRIu64
                ",\"term\":%" PRIu64 ",\"number\":%" PRIu64 ",\"records\":[",
-               raft_index, p->index, p->term, p->number);
-    for (int i = 0; record_read(&reader, &p->arena, &record) > 0; i++) {
+               raft_index, proposal->index, proposal->term, proposal->number);
+    for (int i = 0; record_read(&reader, &proposal->arena, &record) > 0; i++) {
         const struct kafka_schema *schema = record_schema(record.type);
-        begin_record(&p->replay->names, &record);
+        begin_record(&proposal->replay->names, &record);
         json_print(out, "%s{\"record\":\"%s\",\"version\":%u,\"body\":", i == 0 ? "" : ",",
                    schema->name + NAME_PREFIX, record.version);
-        json_struct(out, schema, record.version, record.body, names_find, &p->replay->names);
-        if (p->apply_results != NULL) {
-            const struct apply_result *v = &p->apply_results[i];
+        json_struct(out, schema, record.version, record.body, names_find, &proposal->replay->names);
+        if (proposal->apply_results != NULL) {
+            const struct apply_result *result = &proposal->apply_results[i];
             json_print(out, ",\"verdict\":{\"error\":%d,\"group\":%" PRIu64 ",\"id\":%" PRIu64 "}",
-                       v->error, v->group, v->id);
+                       result->error, result->group, result->id);
         }
         json_print(out, "}");
     }
     json_print(out, "]}\n");
 }
 
-static bool run_proposal(struct proposal *p, uint64_t raft_index, bool is_replayed)
+static bool run_proposal(struct proposal *proposal, uint64_t raft_index, bool is_replayed)
 {
-    struct replay *replay = p->replay;
-    int count = note_names(p);
+    struct replay *replay = proposal->replay;
+    int count = note_names(proposal);
     if (count < 0) {
         return false;
     }
@@ -109,12 +110,12 @@ static bool run_proposal(struct proposal *p, uint64_t raft_index, bool is_replay
     if (is_replayed) {
         apply_results = calloc((size_t)count + 1, sizeof *apply_results);
         ensure(apply_results != NULL);
-        int applied = state_apply(replay->state, p->index, p->term, replay->stamp_ms, p->records,
-                                  apply_results, count);
+        int applied = state_apply(replay->state, proposal->index, proposal->term, replay->stamp_ms,
+                                  proposal->records, apply_results, count);
         ensure(applied == count);
     }
-    p->apply_results = apply_results;
-    print_proposal(p, raft_index);
+    proposal->apply_results = apply_results;
+    print_proposal(proposal, raft_index);
     free(apply_results);
     return true;
 }
@@ -128,15 +129,15 @@ static bool run_proposals(struct replay *replay,
                           bool is_replayed,
                           uint64_t *lines)
 {
-    struct proposal p = {.replay = replay, .index = index, .term = batch->header.term};
+    struct proposal proposal = {.replay = replay, .index = index, .term = batch->header.term};
     bool is_good = true;
-    arena_init(&p.arena, SIZE_MAX);
-    while (is_good && batch_next(batch, &p.number, &p.records)) {
-        is_good = run_proposal(&p, raft_index, is_replayed);
-        arena_reset(&p.arena, 1 << 20);
+    arena_init(&proposal.arena, SIZE_MAX);
+    while (is_good && batch_next(batch, &proposal.number, &proposal.records)) {
+        is_good = run_proposal(&proposal, raft_index, is_replayed);
+        arena_reset(&proposal.arena, 1 << 20);
         ++*lines;
     }
-    arena_close(&p.arena);
+    arena_close(&proposal.arena);
     return is_good;
 }
 
@@ -170,7 +171,8 @@ static bool run_command(struct replay *replay,
     if (is_replayed) { /* as apply_batch() in raftlog/replication/fsm.c */
         replay->stamp_ms = stamp_ms > replay->stamp_ms ? stamp_ms : replay->stamp_ms;
         stamp_ms = replay->stamp_ms;
-        index = ++replay->index;
+        replay->index++;
+        index = replay->index;
     }
     replay->lines.len = 0;
     if (!run_proposals(replay, &batch, entry->index, index, is_replayed, lines)) {
@@ -201,9 +203,10 @@ bool replay_entry(struct replay *replay,
     replay->raft_index = entry->index;
     replay->term = entry->term;
     print_head(entry, is_replayed, out);
-    if (is_command &&
-        !run_command(replay, entry, is_replayed, index, out, lines, message, message_len)) {
-        return false;
+    if (is_command) {
+        if (!run_command(replay, entry, is_replayed, index, out, lines, message, message_len)) {
+            return false;
+        }
     }
     json_print(out, "}\n");
     ++*lines;

@@ -42,6 +42,8 @@ enum {
 
 enum { SOURCE_TIMER = PORTS_MAX, SOURCE_CONTROL };
 
+enum command { COMMAND_UNKNOWN, COMMAND_SET, COMMAND_CLEAR, COMMAND_STAT };
+
 struct port {
     char name[IFNAMSIZ];
     int fd;
@@ -73,10 +75,11 @@ static void deliver(struct net *net, size_t to, const uint8_t *bytes, size_t len
     (void)n;
 }
 
-static void pass(struct net *net, size_t from, size_t to, uint8_t *bytes, size_t len)
+/* Sends a frame over one link, whose rule may drop, copy, damage, hold or delay it. */
+static void forward(struct net *net, size_t from, size_t to, uint8_t *bytes, size_t len)
 {
-    uint32_t at = (uint32_t)(from * PORTS_MAX + to);
-    struct link *link = &net->links[at];
+    uint32_t link_index = (uint32_t)(from * PORTS_MAX + to);
+    struct link *link = &net->links[link_index];
     struct link_copy copies[LINK_COPIES_MAX];
     uint64_t now = now_ns();
     size_t count = link_decide(link, len, now, &net->rng, copies);
@@ -87,28 +90,30 @@ static void pass(struct net *net, size_t from, size_t to, uint8_t *bytes, size_t
         } else if (copies[i].outcome == LINK_DUE && copies[i].due_ns <= now) {
             deliver(net, to, bytes, len);
         } else if (copies[i].outcome == LINK_DUE) {
-            frames_put(&net->frames, copies[i].due_ns, at, bytes, len);
+            frames_put(&net->frames, copies[i].due_ns, link_index, bytes, len);
         }
+        /* Undo the damage, since other copies and ports get the same bytes. */
         bytes[copies[i].corrupt_at] ^= copies[i].corrupt_xor;
     }
 }
 
 static void switch_frame(struct net *net, size_t from, uint8_t *bytes, size_t len)
 {
-    static const uint8_t ours[MAC_LEN - 1] = {2, 0, 0, 0, 0};
+    static const uint8_t port_prefix[MAC_LEN - 1] = {2, 0, 0, 0, 0};
     if (len < LINK_PROTECTED_BYTES) {
         return;
     }
-    if (memcmp(bytes, ours, sizeof ours) == 0) {
+    if (memcmp(bytes, port_prefix, sizeof port_prefix) == 0) {
         size_t to = (size_t)bytes[MAC_LEN - 1] - 1;
         if (to < net->ports_count && to != from) {
-            pass(net, from, to, bytes, len);
+            forward(net, from, to, bytes, len);
         }
         return;
     }
+    /* Any other address is treated as a broadcast. */
     for (size_t to = 0; to < net->ports_count; to++) {
         if (to != from) {
-            pass(net, from, to, bytes, len);
+            forward(net, from, to, bytes, len);
         }
     }
 }
@@ -149,7 +154,9 @@ static bool is_named(const char *list, const char *name)
     size_t len = strlen(name);
     for (const char *at = list; *at != '\0';) {
         size_t word_len = strcspn(at, ",");
-        if ((word_len == 1 && *at == '*') || (word_len == len && memcmp(at, name, len) == 0)) {
+        bool is_wildcard = word_len == 1 && *at == '*';
+        bool is_same = word_len == len && memcmp(at, name, len) == 0;
+        if (is_wildcard || is_same) {
             return true;
         }
         at += at[word_len] == ',' ? word_len + 1 : word_len;
@@ -174,7 +181,7 @@ static bool are_known(const struct net *net, const char *list)
     return *list != '\0';
 }
 
-/* Sets all keys of [words], or none if one of them is wrong. */
+/* Sets the keys of [words]. Returns false at the first that is wrong. */
 static bool set_rule(struct link_rule *rule, const char *words)
 {
     char copy[CONTROL_LINE_MAX];
@@ -193,24 +200,24 @@ static bool set_rule(struct link_rule *rule, const char *words)
     return true;
 }
 
-static void send_held(struct net *net, uint32_t at)
+static void send_held(struct net *net, uint32_t link_index)
 {
-    struct link *link = &net->links[at];
+    struct link *link = &net->links[link_index];
     const uint8_t *frame;
     size_t len;
     for (size_t next = 0; link_next_held(link, &next, &frame, &len);) {
         link->counters.delivered++;
-        deliver(net, at % PORTS_MAX, frame, len);
+        deliver(net, link_index % PORTS_MAX, frame, len);
     }
     link_forget(link);
 }
 
-static void clear(struct net *net, uint32_t at)
+static void clear(struct net *net, uint32_t link_index)
 {
-    link_clear(&net->links[at]);
-    frames_make_due(&net->frames, at);
+    link_clear(&net->links[link_index]);
+    frames_make_due(&net->frames, link_index);
     send_due(net);
-    send_held(net, at);
+    send_held(net, link_index);
 }
 
 static void say_counters(const struct net *net, size_t from, size_t to, struct buf *response)
@@ -229,46 +236,64 @@ static void say_counters(const struct net *net, size_t from, size_t to, struct b
     }
 }
 
-static void act(struct net *net,
-                size_t from,
-                size_t to,
-                char what,
-                const char *words,
-                struct buf *response)
+static void run_command(struct net *net,
+                        size_t from,
+                        size_t to,
+                        enum command command,
+                        const char *words,
+                        struct buf *response)
 {
-    uint32_t at = (uint32_t)(from * PORTS_MAX + to);
-    if (what == 's') {
-        bool was_held = net->links[at].rule.hold;
-        set_rule(&net->links[at].rule, words);
-        if (was_held && !net->links[at].rule.hold) {
-            send_held(net, at);
+    uint32_t link_index = (uint32_t)(from * PORTS_MAX + to);
+    if (command == COMMAND_SET) {
+        bool was_held = net->links[link_index].rule.hold;
+        set_rule(&net->links[link_index].rule, words);
+        if (was_held && !net->links[link_index].rule.hold) {
+            send_held(net, link_index);
         }
-    } else if (what == 'c') {
-        clear(net, at);
+    } else if (command == COMMAND_CLEAR) {
+        clear(net, link_index);
     } else {
         say_counters(net, from, to, response);
     }
 }
 
+static enum command parse_command(const char *word)
+{
+    if (word == NULL) {
+        return COMMAND_UNKNOWN;
+    }
+    if (strcmp(word, "set") == 0) {
+        return COMMAND_SET;
+    }
+    if (strcmp(word, "clear") == 0) {
+        return COMMAND_CLEAR;
+    }
+    return strcmp(word, "stat") == 0 ? COMMAND_STAT : COMMAND_UNKNOWN;
+}
+
+/* Tries [words] on a rule that no link uses, so that a wrong command changes nothing. */
+static bool is_valid_rule(const char *words)
+{
+    struct link_rule trial = {.drop = false};
+    return set_rule(&trial, words);
+}
+
 static void respond(void *ctx, char *line, struct buf *response)
 {
     struct net *net = ctx;
-    const char *what = control_word(&line);
+    enum command command = parse_command(control_word(&line));
     const char *from = control_word(&line);
     const char *to = control_word(&line);
-    struct link_rule trial = {.drop = false};
-    bool is_set = what != NULL && strcmp(what, "set") == 0;
-    bool is_known =
-        is_set || (what != NULL && (strcmp(what, "clear") == 0 || strcmp(what, "stat") == 0));
-    if (!is_known || to == NULL || !are_known(net, from) || !are_known(net, to) ||
-        (is_set && !set_rule(&trial, line))) {
+    bool has_ports = to != NULL && are_known(net, from) && are_known(net, to);
+    bool has_wrong_rule = command == COMMAND_SET && !is_valid_rule(line);
+    if (command == COMMAND_UNKNOWN || !has_ports || has_wrong_rule) {
         control_say(response, "error: set|clear|stat FROM TO [KEY=VALUE...]\n");
         return;
     }
     for (size_t i = 0; i < net->ports_count; i++) {
         for (size_t j = 0; j < net->ports_count; j++) {
             if (i != j && is_named(from, net->ports[i].name) && is_named(to, net->ports[j].name)) {
-                act(net, i, j, is_set ? 's' : what[0] == 'c' ? 'c' : 'q', line, response);
+                run_command(net, i, j, command, line, response);
             }
         }
     }
@@ -333,7 +358,9 @@ static void run(struct net *net)
 int main(int argc, char **argv)
 {
     static struct net net;
-    if (argc < 4 || argc - 3 > PORTS_MAX || !control_number(argv[2], UINT64_MAX, &net.rng)) {
+    int names_count = argc - 3;
+    bool has_names = names_count >= 1 && names_count <= PORTS_MAX;
+    if (!has_names || !control_number(argv[2], UINT64_MAX, &net.rng)) {
         fprintf(stderr, "usage: chaosnet SOCKET SEED NAME... (at most %d)\n", PORTS_MAX);
         return 64;
     }

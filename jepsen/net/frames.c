@@ -15,7 +15,10 @@ void frames_close(struct frames *frames)
 
 static bool is_before(const struct frame *a, const struct frame *b)
 {
-    return a->due_ns != b->due_ns ? a->due_ns < b->due_ns : a->number < b->number;
+    if (a->due_ns != b->due_ns) {
+        return a->due_ns < b->due_ns;
+    }
+    return a->number < b->number;
 }
 
 static void swap(struct frames *frames, size_t a, size_t b)
@@ -95,6 +98,7 @@ void frames_make_due(struct frames *frames, uint32_t link)
             frames->items[i].due_ns = 0;
         }
     }
+    /* The changed times have broken the order of the heap. */
     for (size_t i = frames->count / 2; i-- > 0;) {
         sift_down(frames, i);
     }

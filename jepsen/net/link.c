@@ -45,6 +45,7 @@ static void decide_due(struct link *link,
         link->counters.reordered++;
         due_ns += rule->reorder_us * 1000;
     } else {
+        /* Jitter alone must not let a frame overtake the one before it. */
         due_ns = due_ns > link->last_due_ns ? due_ns : link->last_due_ns;
         link->last_due_ns = due_ns;
     }

@@ -2,7 +2,7 @@
  *
  * The steps are, in this order: drop (all frames, or those above the MTU), loss (at random) and
  * duplication. Then each copy may get one wrong byte, or be held (until it is released, in order).
- * The rate comes next, with a queue of RULE_BACKLOG_MS, beyond which frames are dropped, and then
+ * The rate comes next, with a queue of LINK_BACKLOG_MS, beyond which frames are dropped, and then
  * delay and jitter. Frames keep their order, except those that "reorder" delays further.
  *
  * The code is pure: it gets the time as a parameter, and returns what has to be done. */
