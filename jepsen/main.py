@@ -45,9 +45,11 @@ PACKAGES = (
     "procps",
 )
 VALID, VIOLATION, INVALID = 0, 1, 2
+VERDICTS = {VALID: "valid", VIOLATION: "VIOLATION", INVALID: "INVALID RUN"}
+BUILD_TARGETS = ("rosterd", "chaosnet", "lossfs", "logdump", "rosterctl", "shard_command")
 
 
-def parse(argv):
+def parse_options(argv):
     parser = argparse.ArgumentParser(prog="jepsen/run", description=__doc__.splitlines()[0])
     parser.add_argument("suite", nargs="?", choices=sorted(SUITES))
     parser.add_argument("--time", type=float, help="seconds of the phase with faults")
@@ -73,7 +75,8 @@ def parse(argv):
     parser.add_argument("--faults", action="store_true")
     parser.add_argument("--clean", action="store_true")
     options = parser.parse_args(argv)
-    if not (options.suite or options.list or options.faults or options.clean or options.prepare):
+    has_other_action = options.list or options.faults or options.clean or options.prepare
+    if not options.suite and not has_other_action:
         parser.error("which suite? --list names them")
     try:
         nemesis.named(filter(None, options.faults_only.split(",")))
@@ -85,7 +88,7 @@ def parse(argv):
 # These steps run outside of the sandbox, because they need the network or other users' files
 
 
-def need(*packages):
+def install_packages(*packages):
     if subprocess.run([ROOT / "deploy/need", *packages], check=False).returncode != 0:
         sys.exit(1)
 
@@ -95,22 +98,11 @@ def build_programs(build=None):
     tree."""
     if build is None:
         build = BUILD
-        need(*PACKAGES)
+        install_packages(*PACKAGES)
         configure = '. tests/harness/builds.sh; configure release -B "$0" -DROSTER_TESTS=ON'
         subprocess.run(["bash", "-ec", configure, build], cwd=ROOT, check=True)
         subprocess.run(
-            [
-                "cmake",
-                "--build",
-                build,
-                "--target",
-                "rosterd",
-                "chaosnet",
-                "lossfs",
-                "logdump",
-                "rosterctl",
-                "shard_command",
-            ],
+            ["cmake", "--build", build, "--target", *BUILD_TARGETS],
             check=True,
             stdout=subprocess.DEVNULL,
         )
@@ -118,27 +110,29 @@ def build_programs(build=None):
 
 
 def prepare(options, suite=None):
-    """Returns the build tree."""
+    """Installs and builds what every run needs, and what [suite] needs. Returns the build tree."""
     build = build_programs(options.build)
     missing = labs.Programs(build, options.binary).missing()
     if missing or clock.library() is None:
         sys.exit(f"missing: {' '.join(missing) or 'libfaketime'}")
     if not options.no_clients:
         if shutil.which("go") is None:
-            need("golang-go")  # for Porcupine
+            install_packages("golang-go")  # for Porcupine
         if check.prepare() != VALID:
             sys.exit(INVALID)
-    if suite is not None and suite.clients and not options.no_clients:
+    if suite is None:
+        return build
+    if suite.clients and not options.no_clients:
         clients.prepare(suite.clients)
-    if suite is not None and suite.has_kafka:
+    if suite.has_kafka:
         records.prepare()
-    if suite is not None and suite.lab.packages:
-        need(*suite.lab.packages)
+    if suite.lab.packages:
+        install_packages(*suite.lab.packages)
     return build
 
 
-def describe(options, suite, seed, extra):
-    """What options.json says."""
+def describe_run(options, suite, seed, extra):
+    """The content of options.json, which tells the checkers what to expect of the run."""
 
     def output_of(*command):
         done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT)
@@ -171,6 +165,7 @@ def describe(options, suite, seed, extra):
 
 
 def wanted_faults(options, suite):
+    """The classes of the suite's faults, or of those that --faults-only names."""
     return nemesis.named(options.faults_only.split(",") if options.faults_only else suite.faults)
 
 
@@ -180,7 +175,7 @@ def faults_of(options, suite):
 
 
 def skipped_faults(options, suite):
-    """Returns {name: what this machine lacks} of the other ones."""
+    """Returns {name: what this machine lacks} for the wanted faults that it cannot inject."""
     missing = {fault.name: fault.missing() for fault in wanted_faults(options, suite)}
     return {name: what for name, what in missing.items() if what is not None}
 
@@ -192,7 +187,7 @@ def is_short(options, suite):
 
 
 def floors_of(options, suite):
-    """The least that a suite must do in its whole time, with all its faults."""
+    """Returns {count: its minimum}. A run with less proves nothing (checkers/vacuity.py)."""
     if is_short(options, suite):
         names = [name for workload in suite.workloads for name in SHORT_FLOORS.get(workload, ())]
         return dict.fromkeys(("ok_per_s_calm", *names), 1)
@@ -201,12 +196,14 @@ def floors_of(options, suite):
     return suite.floors
 
 
-# Inside
+# These steps run inside the sandbox
 
 
-def play(options, suite, seed, out):
-    """The run itself. Returns errors that no checker sees."""
-    problems, load = [], [os.getloadavg()[0]]
+def run_suite(options, suite, seed, out):
+    """Runs the suite and checks it. Returns the problems that no checker sees, as lines of text,
+    and the exit status."""
+    problems = []
+    load = [machine_load()]
     with history.Writer(out / "history.jsonl") as writer:
         programs = labs.Programs(options.build, options.binary, options.rosterctl)
         lab = suite.lab(
@@ -223,27 +220,36 @@ def play(options, suite, seed, out):
             write_options(options, suite, seed, out, running)
             schedule = Schedule(lab, faults_of(options, suite), seed, writer, running)
             schedule.run(options.time or suite.seconds, each_once=suite.checks_each_client)
-            load.append(os.getloadavg()[0])
+            load.append(machine_load())
             if running is not None:
-                problems += read_all(running)
+                problems += final_reads(running)
             schedule.phase("end")
             if running is not None:
                 running.stop()
-            problems += schedule.problems + lab.compare_states() + end(lab)
-            (out / "net.json").write_text(
-                json.dumps(
-                    {" ".join(pair): some for pair, some in lab.net.counters().items()}, indent=1
-                )
-            )
-            (out / "disks.json").write_text(
-                json.dumps(
-                    {lab.names[i]: disk.counters() for i, disk in lab.disks.items()}, indent=1
-                )
-            )
-            return problems, evaluate(options, out, problems, lab, load)
+            problems += schedule.problems
+            problems += lab.compare_states()
+            problems += stop_nodes(lab)
+            write_counters(lab, out)
+            # The lab is still open, so that the nodes' directories can be copied from its disks.
+            status = evaluate(options, out, problems, lab, load)
+            return problems, status
 
 
-def read_all(running):
+def machine_load():
+    last_minute, _, _ = os.getloadavg()
+    return last_minute
+
+
+def write_counters(lab, out):
+    """Saves what the network and the disks have counted."""
+    by_link = {" ".join(ends): counters for ends, counters in lab.net.counters().items()}
+    (out / "net.json").write_text(json.dumps(by_link, indent=1))
+    by_node = {lab.names[i]: disk.counters() for i, disk in lab.disks.items()}
+    (out / "disks.json").write_text(json.dumps(by_node, indent=1))
+
+
+def final_reads(running):
+    """Has the workloads read everything once more. Returns a list of problems."""
     try:
         running.final_reads()
     except concurrent.futures.TimeoutError:
@@ -259,19 +265,20 @@ def start_clients(options, lab, suite, seed, writer, out):
 
 def write_options(options, suite, seed, out, running):
     topics = dict(getattr(running, "topics", {}))
-    text = json.dumps(describe(options, suite, seed, {"topics": topics}), indent=1)
+    text = json.dumps(describe_run(options, suite, seed, {"topics": topics}), indent=1)
     (out / "options.json").write_text(text + "\n", encoding="utf-8")
 
 
-def end(lab):
-    """Stops the nodes and decodes their directories."""
+def stop_nodes(lab):
+    """Stops the nodes and decodes their directories. Returns a list of problems."""
     codes = lab.stop()
     problems = [
         f"{lab.names[i]} ended with {code} when it was asked to end"
         for i, code in codes.items()
         if code != 0
     ]
-    return problems + [f"logdump cannot read {name}'s directory" for name in lab.dump()]
+    unreadable = lab.dump()
+    return problems + [f"logdump cannot read {name}'s directory" for name in unreadable]
 
 
 def evaluate(options, out, problems, lab, load):
@@ -279,7 +286,8 @@ def evaluate(options, out, problems, lab, load):
     status = VALID
     if not options.no_clients:
         status = check.main([str(out)])
-    status = VIOLATION if problems else status
+    if problems:
+        status = VIOLATION
     (out / "lab.json").write_text(
         json.dumps({"problems": problems, "status": status, "load": load}, indent=1)
     )
@@ -289,7 +297,7 @@ def evaluate(options, out, problems, lab, load):
 
 
 def main(argv):
-    options = parse(argv)
+    options = parse_options(argv)
     if options.list or options.faults:
         print_lists(options)
         return VALID
@@ -305,25 +313,25 @@ def main(argv):
         suite = dataclasses.replace(suite, commits_per_s=options.commits)
     seed = options.seed if options.seed is not None else random.SystemRandom().randrange(1 << 32)
     if not sandbox.is_inside():
-        sandbox.require_root()
-        build = prepare(options, suite)
-        out = options.out or ROOT / ".build/chaos" / f"{suite.name}-{seed}-{int(time.time())}"
-        shutil.rmtree(out, ignore_errors=True)
-        out.mkdir(parents=True)
-        sandbox.enter(
-            [
-                "-m",
-                "jepsen.main",
-                *argv,
-                "--seed",
-                str(seed),
-                "--out",
-                str(out.resolve()),
-                "--build",
-                str(build),
-            ]
-        )
+        restart_in_sandbox(argv, options, suite, seed)
     sandbox.enter()
+    return run_and_report(options, suite, seed)
+
+
+def restart_in_sandbox(argv, options, suite, seed):
+    """Prepares the run, and repeats this command in a sandbox. Does not return."""
+    sandbox.require_root()
+    build = prepare(options, suite)
+    out = options.out or ROOT / ".build/chaos" / f"{suite.name}-{seed}-{int(time.time())}"
+    shutil.rmtree(out, ignore_errors=True)
+    out.mkdir(parents=True)
+    # The second process must not choose these anew.
+    chosen = ["--seed", str(seed), "--out", str(out.resolve()), "--build", str(build)]
+    sandbox.enter(["-m", "jepsen.main", *argv, *chosen])
+
+
+def run_and_report(options, suite, seed):
+    """Runs the suite and prints its verdict. Returns the exit status."""
     print(
         f"suite {suite.name}, seed {seed}, {options.time or suite.seconds:.0f} s of faults, "
         f"about {STEADY_S + SETTLE_S + 20} s more; results in {options.out}",
@@ -336,16 +344,14 @@ def main(argv):
         print("INVALID RUN: no fault is left")
         return INVALID
     try:
-        problems, status = play(options, suite, seed, options.out)
+        problems, status = run_suite(options, suite, seed, options.out)
     except Exception:  # an error of the lab or of a checker, so the run proves nothing
         traceback.print_exc(file=sys.stdout)
-        problems, status = [], INVALID
+        problems = []
+        status = INVALID
     for problem in problems:
         print(f"PROBLEM {problem}")
-    print(
-        {VALID: "valid", VIOLATION: "VIOLATION", INVALID: "INVALID RUN"}[status],
-        f"seed={seed} results={options.out}",
-    )
+    print(f"{VERDICTS[status]} seed={seed} results={options.out}")
     return status
 
 

@@ -44,25 +44,24 @@ CHECKERS = (
     "format",
 )
 
-CUT = "isolate-leader,partition-with-clients,isolate-one"
-DIE = "kill-leader,kill-all,kill-in-rebalance"
-# bug -> (suite, the faults). The bugs 5, 7, 12, 19, 20 and 99 are not here, because they show too
-# rarely.
+PARTITIONS = "isolate-leader,partition-with-clients,isolate-one"
+KILLS = "kill-leader,kill-all,kill-in-rebalance"
+# The number of a bug in tests/mutation/bugs.py -> (the suite, the faults that reveal it).
 PLAN = {
-    1: ("crash", f"{CUT},kill-leader,kill-majority"),
+    1: ("crash", f"{PARTITIONS},kill-leader,kill-majority"),
     2: ("crash", "power-all,power-majority"),
     3: ("crash", "restart-storm,partition-halves,flaky-loss"),
     4: ("partition", "isolate-leader"),
     5: ("crash", "kill-leader,flaky-loss,isolate-leader"),
     6: ("calm", ""),
-    7: ("churn", f"{DIE},isolate-leader"),
+    7: ("churn", f"{KILLS},isolate-leader"),
     8: ("churn", "kill-leader,isolate-leader,pause-leader"),
     9: ("clock", "clock-step,clock-offsets,clock-strobe"),
     10: ("calm", ""),
     11: ("crash", "kill-one,kill-all,power-one,lose-directory"),
     12: ("churn", "reset-once,reset-storm,kill-in-rebalance"),
     13: ("churn", "kill-in-rebalance,reset-once"),
-    14: ("partition", f"{CUT},partition-one-way"),
+    14: ("partition", f"{PARTITIONS},partition-one-way"),
     15: ("churn", "isolate-leader,partition-one-way,pause-leader"),
     17: ("disk", "disk-write-error,disk-full"),
     18: ("disk", "flip-segment,truncate-segment"),
@@ -84,7 +83,7 @@ PLAN = {
 }
 
 
-def parse(argv):
+def parse_options(argv):
     parser = argparse.ArgumentParser(
         prog="/usr/bin/python3 -m jepsen.mutation", description=__doc__.splitlines()[0]
     )
@@ -107,25 +106,29 @@ def programs_with(bug):
     BINARIES.mkdir(parents=True, exist_ok=True)
     with open(BINARIES / "lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        made = build(bug, set(names), BINARIES)
-        return [shutil.copy2(made / "server" / name, BINARIES / f"{name}-{bug}") for name in names]
+        build_tree = build(bug, set(names), BINARIES)
+        return [
+            shutil.copy2(build_tree / "server" / name, BINARIES / f"{name}-{bug}") for name in names
+        ]
 
 
 def message_of(out):
     """The most specific violation of a run."""
     results, lab = out / "results.json", out / "lab.json"
     if results.exists():
-        found = json.loads(results.read_text(encoding="utf-8"))["violations"]
-        for violation in sorted(found, key=lambda v: CHECKERS.index(v["checker"])):
-            return f"{violation['invariant']} ({violation['checker']}): {violation['text']}"
+        violations = json.loads(results.read_text(encoding="utf-8"))["violations"]
+        if violations:
+            best = min(violations, key=lambda violation: CHECKERS.index(violation["checker"]))
+            return f"{best['invariant']} ({best['checker']}): {best['text']}"
     if lab.exists():
-        for problem in json.loads(lab.read_text(encoding="utf-8"))["problems"]:
-            return problem
+        problems = json.loads(lab.read_text(encoding="utf-8"))["problems"]
+        if problems:
+            return problems[0]
     return "the lab ended without a verdict"
 
 
 def detect(bug, options):
-    """Returns the first run that detects the mutation, or None."""
+    """Returns {suite, seeds, seconds, message} once a run has detected the bug, or else None."""
     suite, faults = PLAN[bug]
     binary, rosterctl = programs_with(bug)
     began_s = time.monotonic()
@@ -147,8 +150,10 @@ def detect(bug, options):
             "--seed",
             str(options.seed + run - 1),
         ]
+        if faults:
+            command += ["--faults-only", faults]
         done = subprocess.run(
-            [*command, *(["--faults-only", faults] if faults else [])],
+            command,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -170,7 +175,7 @@ def detect(bug, options):
 
 
 def main(argv):
-    options = parse(argv)
+    options = parse_options(argv)
     if options.build is None:
         options.build = TOOLS
         subprocess.run([HERE / "run", "--prepare"], check=True)
@@ -183,8 +188,8 @@ def main(argv):
             print(f"FAILED  bug {bug:2}: {error}", flush=True)
             missed += 1
             continue
-        missed += result is None
         if result is None:
+            missed += 1
             print(
                 f"FAILED  bug {bug:2} {BUGS[bug].what}: not detected in {options.runs} runs",
                 flush=True,

@@ -9,16 +9,18 @@ from jepsen.lab.proxy import ProxyLab
 from jepsen.lab.secure import SecureLab
 from jepsen.nemesis import minority
 
-TEST_CLIENT = ("probe", "commits", "churn", "idle", "static", "simple")
+DEFAULT_WORKLOADS = ("probe", "commits", "churn", "idle", "static", "simple")
 
 
 @dataclasses.dataclass(frozen=True)
 class Suite:
+    """What `jepsen/run NAME` does. A run whose counts stay below the [floors] proves nothing."""
+
     name: str
     about: str
     faults: tuple  # names of families of faults, or of single faults (nemesis/)
-    workloads: tuple = TEST_CLIENT  # of workloads.WORKLOADS
-    clients: tuple = ()  # names from clients.CLIENTS, for the `real_clients` workload
+    workloads: tuple = DEFAULT_WORKLOADS  # of workloads.WORKLOADS
+    clients: tuple = ()  # names from clients.KINDS, for the `real_clients` workload
     lab: type = Lab
     nodes: int = 3
     places: int = 4  # namespaces for clients
@@ -37,8 +39,8 @@ class Suite:
         return "records" in self.workloads
 
 
-REAL = ("franz-go", "sarama", "librdkafka", "java")
-DECISIONS = (
+REAL_CLIENTS = ("franz-go", "sarama", "librdkafka", "java")
+ACCESS_DECISIONS = (
     "logins_accepted",
     "logins_denied",
     "reads_accepted",
@@ -52,7 +54,7 @@ SHORT_FLOORS = {
     "workers": ("handovers", "offsets_read", "versions_seen"),
     "steady_workers": ("offsets_read",),
     "records": ("output", "moved_to_kafka", "moved_to_roster"),
-    "accounts": ("account_changes", *DECISIONS),
+    "accounts": ("account_changes", *ACCESS_DECISIONS),
     "operated_workers": ("handovers", "pauses"),
     "membership": ("node_changes",),
     "backups": ("backups",),
@@ -111,7 +113,7 @@ SUITES = {
             "real clients of four languages under kills, partitions and pauses",
             ("kill-leader", "isolate-leader", "pause-leader", "rolling-restart", "clients"),
             workloads=("probe", "commits", "real_clients"),
-            clients=REAL,
+            clients=REAL_CLIENTS,
         ),
         Suite(
             "workers",
@@ -147,7 +149,7 @@ SUITES = {
             "one node is impaired for longer than a session, and no client may be interrupted",
             ("minority",),
             workloads=("real_clients", "steady_workers"),
-            clients=REAL,
+            clients=REAL_CLIENTS,
             floors={"ok_per_s_calm": 10, "leader_changes": 1, "offsets_read": 1000},
             seconds=1500,
             session_ms=minority.SESSION_S * 1000,
@@ -180,7 +182,7 @@ SUITES = {
                 "restarts": 3,
                 "snapshot_installs": 1,
                 "account_changes": 50,
-                **dict.fromkeys(DECISIONS, 30),
+                **dict.fromkeys(ACCESS_DECISIONS, 30),
                 **OPERATOR_FLOORS,
             },
             seconds=240,
@@ -248,7 +250,7 @@ SUITES = {
                 "partition-bridge",
                 "partition-random",
             ),
-            workloads=(*TEST_CLIENT, "membership", "backups", "few_workers"),
+            workloads=(*DEFAULT_WORKLOADS, "membership", "backups", "few_workers"),
             floors={
                 "node_changes": 15,
                 "node_changes_in_faults": 5,
@@ -265,7 +267,7 @@ SUITES = {
             "restore",
             "the cluster is lost, and restored or recovered, while its clients run",
             ("disaster", "kill-leader", "power-all", "isolate-leader", "partition-one-way"),
-            workloads=(*TEST_CLIENT, "backups", "few_workers"),
+            workloads=(*DEFAULT_WORKLOADS, "backups", "few_workers"),
             floors={"restores": 2, "recoveries": 1, "backups_in_faults": 3, "handovers": 20},
             lab=ManagedLab,
             is_timed=False,

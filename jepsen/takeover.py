@@ -43,7 +43,9 @@ def parse():
 
 
 def evaluate(groups):
-    violations, counts = list(owners.check(groups)), owners.count(groups)
+    """Prints violations and takeover times. [groups]: owners.read(). Returns the exit status."""
+    violations = list(owners.check(groups))
+    counts = owners.count(groups)
     for violation in violations[:20]:
         print(f"{violation.invariant}: {violation.text}")
     takeovers = owners.takeovers(groups)
@@ -58,7 +60,9 @@ def evaluate(groups):
         f"{counts['offsets_read']} offsets read, {len(violations)} violations"
     )
     is_slow = timing.CHECKS_TIMES and max(takeovers["kill"], default=0) > S
-    return 1 if violations or is_slow or not (counts["handovers"] and counts["offsets_read"]) else 0
+    has_tested = counts["handovers"] > 0 and counts["offsets_read"] > 0
+    has_passed = has_tested and not violations and not is_slow
+    return 0 if has_passed else 1
 
 
 def main():
@@ -72,18 +76,18 @@ def main():
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir(parents=True)
     print(f"sessions of {fleet.SESSION_S} s; journals and logs in {out}", flush=True)
-    with labs.Lab(
-        3, labs.Programs(options.build), out, options.seed, clients=options.groups * fleet.WORKERS
-    ) as lab:
-        fleet.Fleet(
+    places = options.groups * fleet.WORKERS  # so that each worker can be cut off alone
+    with labs.Lab(3, labs.Programs(options.build), out, options.seed, clients=places) as lab:
+        workers = fleet.Fleet(
             lab,
             options.seed,
             out,
-            ["shards"] * options.groups,
-            ("kill", "kill", "stop", "cut"),
-            options.faults,
+            kinds=["shards"] * options.groups,
+            faults=("kill", "kill", "stop", "cut"),
+            count=options.faults,
             rest_s=0.4,
-        ).finish()
+        )
+        workers.finish()
     return evaluate(owners.read(out))
 
 

@@ -16,11 +16,17 @@ import unittest
 from jepsen.lab import control
 from jepsen.lab.disk import Disk, sync_directory
 from jepsen.testing import IN_SANDBOX, PROGRAMS
+from tests.harness import timing
 
 pytestmark = IN_SANDBOX
 
 RECORD_BYTES = 4096
 CRASHES = 100
+
+
+def record(number):
+    """A record as disk_writer writes it."""
+    return struct.pack("<I", number) * (RECORD_BYTES // 4)
 
 
 def write(path, data, offset=0, flags=0):
@@ -70,16 +76,16 @@ class Crashes(unittest.TestCase):
         return int(acked[-1]), found
 
     def whole_records(self):
+        """The number of intact records with which the log begins."""
         path = self.mount / "log"
         data = path.read_bytes() if path.exists() else b""
         number = 0
-        while data[number * RECORD_BYTES : (number + 1) * RECORD_BYTES] == struct.pack(
-            "<I", number + 1
-        ) * (RECORD_BYTES // 4):
+        while data.startswith(record(number + 1), number * RECORD_BYTES):
             number += 1
         return number
 
     def whole_record(self):
+        """The number of the record that was renamed into place, or 0."""
         path = self.mount / "record"
         data = path.read_bytes() if path.exists() else b""
         number = struct.unpack("<I", data[:4])[0] if len(data) == RECORD_BYTES else 0
@@ -152,6 +158,7 @@ class Crashes(unittest.TestCase):
         self.assertEqual((self.mount / "f").read_bytes(), b"a" * 10000)
 
     def synced(self, name, data):
+        """Creates a durable file, and returns its open descriptor."""
         fd = write(self.mount / name, data)
         os.fsync(fd)
         sync_directory(self.mount)
@@ -280,8 +287,12 @@ class Crashes(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             try:
                 held = [pool.submit(os.pwrite, written, b"c", 0), pool.submit(os.fsync, synced)]
-                while self.disk.counters()["stalled"] < len(held):
+
+                def are_all_stalled():
                     self.assertFalse(any(call.done() for call in held))
+                    return self.disk.counters()["stalled"] >= len(held)
+
+                timing.wait_until(are_all_stalled, 10, "the calls do not reach the disk")
                 self.assertGreater(os.statvfs(self.mount).f_bavail, 0)
                 self.assertEqual((self.mount / "f").stat().st_size, 1)
                 self.assertEqual((self.mount / "g").read_bytes(), b"b")

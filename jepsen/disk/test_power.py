@@ -1,13 +1,14 @@
 """A single node loses power while it commits, on each of its write paths. No peer can make up for a
 write that was not synced, or for a torn one that is mistaken for damage."""
 
+import contextlib
 import pathlib
 import subprocess
 import tempfile
 import threading
-import time
 import unittest
 
+from jepsen import kafka_errors
 from jepsen.lab import sandbox
 from jepsen.lab.disk import Disk
 from jepsen.testing import IN_SANDBOX, PROGRAMS
@@ -29,8 +30,10 @@ class PowerLoss(unittest.TestCase):
         self.assertIn("raftlog_write_fallback", self.survive_outages([WITHOUT_DIRECT_IO]))
 
     def survive_outages(self, prefix):
+        """Runs a node, with [prefix] before its command, through all outages. Returns its log."""
         home = pathlib.Path(tempfile.mkdtemp(dir=sandbox.scratch()))
-        self.log, self.disk = home / "log", Disk(PROGRAMS.lossfs, home)
+        self.log = home / "log"
+        self.disk = Disk(PROGRAMS.lossfs, home)
         self.addCleanup(self.disk.close)
         acknowledged = 0
         for seed in range(OUTAGES + 1):
@@ -60,17 +63,25 @@ class PowerLoss(unittest.TestCase):
         return self.log.read_text()
 
     def connect(self, node):
-        deadline = time.monotonic() + 20 * timing.TIMEOUT_FACTOR
-        while node.poll() is None and time.monotonic() < deadline:
-            try:
-                with groups.Client("127.0.0.1", PORT) as client:
-                    if client.create_topic("jobs", SHARDS) in (0, 36):
-                        return groups.Client("127.0.0.1", PORT)
-            except OSError:
-                time.sleep(0.05)
-        self.fail("the node does not serve:\n" + self.log.read_text())
+        """Waits until the node serves and has the topic. Returns a new connection."""
+
+        def problem():
+            return "the node does not serve:\n" + self.log.read_text()
+
+        def try_connect():
+            if node.poll() is not None:
+                self.fail(problem())
+            with contextlib.suppress(OSError), groups.Client("127.0.0.1", PORT) as client:
+                error = client.create_topic("jobs", SHARDS)
+                if error in (kafka_errors.NONE, kafka_errors.TOPIC_ALREADY_EXISTS):
+                    return groups.Client("127.0.0.1", PORT)
+            return None
+
+        return timing.wait_until(try_connect, 20, problem)
 
     def commit_until_outage(self, client, offset, seed):
+        """Returns the last offset of partition 1 that was acknowledged."""
+
         def commit(n):
             return not groups.error_of(
                 client.commit("g", {("jobs", p): n * p**4 for p in range(SHARDS)})

@@ -25,7 +25,7 @@ from .stuck_member import StuckMember
 
 WORKERS, SHARDS, TOPIC = 3, 4, "workers"
 SESSION_S = 3
-WAIT_S = 10 * timing.TIMEOUT_FACTOR
+WAIT_S = 10
 Worker = collections.namedtuple("Worker", "process place member_name")
 
 
@@ -33,26 +33,36 @@ class Group:
     """[kind]: "shards", "named", "single" or "cron". [places]: one for each worker."""
 
     def __init__(self, fleet, name, kind, places):
-        self.fleet, self.lab, self.name, self.kind = fleet, fleet.lab, name, kind
-        self.places, self.rng = places, random.Random(f"{fleet.seed}/{name}")
+        self.fleet = fleet
+        self.lab = fleet.lab
+        self.name = name
+        self.kind = kind
+        self.places = places
+        self.rng = random.Random(f"{fleet.seed}/{name}")
         self.topic = name if kind == "named" else TOPIC
-        self.shards = {
-            "shards": [str(n) for n in range(SHARDS)],
-            "named": [f"bot-{n}" for n in range(SHARDS)],
-        }.get(kind, ["leader"])
+        if kind == "shards":
+            self.shards = [str(n) for n in range(SHARDS)]
+        elif kind == "named":
+            self.shards = [f"bot-{n}" for n in range(SHARDS)]
+        else:
+            self.shards = ["leader"]
         self.journal = fleet.out / f"{name}.journal"
         self.journal.touch()
         self.names = (f"w{number}" for number in itertools.count(1))
-        self.workers, self.owners, self.read_bytes = {}, {}, 0
-        self.duplicates = set()
+        self.workers = {}  # name -> Worker
+        self.owners = {}  # shard -> the name of the worker that was last seen to work on it
+        self.read_bytes = 0  # how much of the journal self.owners reflects
+        self.duplicates = set()  # names of the workers that began with another's member name
         self.operator = Operator(self)
 
     def note(self, what, worker="-", shard="-", number=0, epoch=0):
+        """Appends a line to the journal. checkers/owners.py describes the fields."""
         with open(self.journal, "a", encoding="ascii") as file:
             file.write(f"{time.monotonic_ns()} {what} {worker} {shard} {epoch} {number}\n")
 
     def add_worker(self, place, member_name=None, nodes=None):
-        """[nodes]: their names, in the order in which the worker tries them; by default any."""
+        """Starts a worker, and returns its name. [nodes]: their names, in the order in which the
+        worker tries them; by default any."""
         name = next(self.names)
         member_name = member_name or name
         shared = ["--group", self.name, "--topic", self.topic]
@@ -67,7 +77,8 @@ class Group:
             timeouts = [f"--session-timeout={SESSION_S}s", "--stop-timeout=400ms"]
             on_term = self.rng.choice(("graceful", "graceful", "ignore-term"))
         else:
-            timeouts, on_term = [], "graceful"
+            timeouts = []
+            on_term = "graceful"
         argv = [
             self.lab.programs.rosterctl,
             "work",
@@ -106,10 +117,11 @@ class Group:
         session."""
         for name in self.duplicates & self.workers.keys():
             if self.workers[name].process.poll() == 1:
-                self.add_worker(self.workers.pop(name).place)
+                fenced = self.workers.pop(name)
+                self.add_worker(fenced.place)
 
-    def assignments(self):
-        """Returns {worker: on how many shards it has given the last sign of life}."""
+    def update_owners(self):
+        """Reads the new lines of the journal, as far as they are complete."""
         with open(self.journal, "rb") as file:
             file.seek(self.read_bytes)
             for line in itertools.takewhile(lambda line: line.endswith(b"\n"), file):
@@ -117,13 +129,18 @@ class Group:
                 _, what, worker, shard, *_ = line.decode().split()
                 if what in ("begin", "did", "run"):
                     self.owners[shard] = worker
+
+    def assignments(self):
+        """Returns {worker: the number of shards on which it was the last to work}."""
+        self.update_owners()
         return collections.Counter(self.owners.values())
 
     def forget_owner(self, shard):
-        self.assignments()
+        self.update_owners()  # otherwise an unread line could bring the owner back
         self.owners.pop(shard, None)
 
     def is_even(self):
+        """Whether the present workers work on all shards, and share them evenly."""
         self.replace_fenced_duplicates()
         assignments = self.assignments()
         counts = [assignments[name] for name in self.workers]
@@ -132,50 +149,66 @@ class Group:
     def is_steady(self, since_ns):
         """Whether all workers have worked on all shards since then, and no command has begun."""
         text = self.journal.read_text(encoding="ascii")
-        lines = [line for line in parse(text[: text.rfind("\n") + 1]) if line.time > since_ns]
+        complete_lines, _, _ = text.rpartition("\n")
+        lines = [line for line in parse(complete_lines) if line.time > since_ns]
         work = [line for line in lines if line.what == "did"]
-        return (
-            {line.shard for line in work} == set(self.shards)
-            and len({line.worker for line in work}) == len(self.places)
-            and not any(line.what == "begin" for line in lines)
+        has_all_shards = {line.shard for line in work} == set(self.shards)
+        has_all_workers = len({line.worker for line in work}) == len(self.places)
+        has_new_command = any(line.what == "begin" for line in lines)
+        return has_all_shards and has_all_workers and not has_new_command
+
+    def wait(self, probe, accept=bool):
+        """Returns the first result of probe() that is accepted. Raises Stuck."""
+        problem = f"{self.name} makes no progress"
+        return timing.wait_until(
+            probe, WAIT_S, problem, accept=accept, interval_s=0.05, error=Stuck
         )
 
-    def wait(self, probe):
-        deadline = time.monotonic() + WAIT_S
-        while not (result := probe()):
-            if time.monotonic() > deadline:
-                raise Stuck
-            time.sleep(0.05)
-        return result
+    def call_until(self, method, path, statuses):
+        """Repeats a call of the worker port until it gets one of the [statuses]."""
+
+        def attempt():
+            status, _ = self.fleet.call(method, path)
+            return status in statuses
+
+        self.wait(attempt)
 
     def settle(self):
-        self.assignments()
+        """Waits until the shards are shared evenly. Only work from now on counts."""
+        self.update_owners()
         self.owners.clear()
         self.wait(self.is_even)
 
-    def live(self):
+    def run(self):
+        """The group's thread. It starts the workers, and injects faults while the fleet has any."""
         try:
-            for shard in self.shards if self.kind == "named" else ():
-                self.make(shard)
+            if self.kind == "named":
+                for shard in self.shards:
+                    self.create_shard(shard)
             for place in self.places:
                 self.add_worker(place)
             self.settle()
-            while fault := self.fleet.draw(self.rng):
+            while fault := self.fleet.next_fault(self.rng):
                 time.sleep(self.rng.uniform(0, self.fleet.rest_s))
-                name = self.rng.choice(sorted(set(self.owners.values())))
-                if self.kind == "named" and fault != "pause":
-                    fault = self.rng.choice((fault, "delete"))
-                # A stuck member would never get a single shard.
-                fault = "duplicate" if fault == "withhold" and len(self.shards) == 1 else fault
-                self.note(fault, name)
-                getattr(self, fault)(name)
+                self.inject(fault)
                 self.settle()
         except Stuck:
             self.note("stuck")
 
+    def inject(self, fault):
+        """Calls the method [fault], or one that suits this group, for a worker that has shards."""
+        name = self.rng.choice(sorted(set(self.owners.values())))
+        if self.kind == "named" and fault != "pause":
+            fault = self.rng.choice((fault, "delete"))
+        if fault == "withhold" and len(self.shards) == 1:
+            fault = "duplicate"  # a stuck member would never get the only shard
+        self.note(fault, name)
+        getattr(self, fault)(name)
+
     # The faults
 
     def kill(self, name, number=signal.SIGKILL):
+        """Ends the worker with a signal, and replaces it when others have taken its shards."""
         worker = self.workers.pop(name)
         worker.process.send_signal(number)
         self.wait(lambda: worker.process.poll() is not None and not self.assignments()[name])
@@ -186,34 +219,37 @@ class Group:
 
     def stop(self, name):
         self.workers[name].process.send_signal(signal.SIGSTOP)
-        self.last(name)
+        self.let_fault_last(name)
         self.workers[name].process.send_signal(signal.SIGCONT)
 
     def cut(self, name):
         """Packets are lost in both directions, or only the responses are. The worker must have its
         place to itself."""
-        place, net = [self.workers[name].place], self.lab.net
-        self.rng.choice((net.both, net.set))(list(self.lab.nodes), place, drop=1)
-        self.last(name)
+        place = [self.workers[name].place]
+        net = self.lab.net
+        set_rule = self.rng.choice((net.both, net.set))
+        set_rule(list(self.lab.nodes), place, drop=1)
+        self.let_fault_last(name)
         net.both(list(self.lab.nodes), place, drop=0)
 
     def remove(self, name):
         """An operator removes the member while it runs."""
         member_name = self.workers[name].member_name
-        self.fleet.ask(lambda client: client.leave(self.name, [("", member_name)]))
+        self.fleet.call_kafka(lambda client: client.leave(self.name, [("", member_name)]))
         time.sleep(1)
 
     def duplicate(self, name):
         """A second process has the worker's name. The one that joins later fences the other."""
         first = self.workers.pop(name)
-        self.duplicates.add(self.add_worker(first.place, first.member_name))
+        second_name = self.add_worker(first.place, first.member_name)
+        self.duplicates.add(second_name)
         time.sleep(self.rng.uniform(0.3, 1) * SESSION_S)
         first.process.terminate()
         self.wait(lambda: first.process.poll() is not None)
 
     def withhold(self, _):
         """A further member takes a shard, and its release never comes."""
-        StuckMember(self, SESSION_S * 1000).live()
+        StuckMember(self, SESSION_S * 1000).run()
 
     def pause(self, _):
         self.operator.pause()
@@ -223,19 +259,20 @@ class Group:
 
     def delete(self, name):
         """One of the worker's shards is deleted, and a new one gets its name."""
-        shard = self.rng.choice(sorted(s for s, owner in self.owners.items() if owner == name))
+        owned = sorted(shard for shard, owner in self.owners.items() if owner == name)
+        shard = self.rng.choice(owned)
         path = f"topics/{self.topic}/shards/{shard}?wait_ms=500"
-        self.wait(lambda: self.fleet.call("DELETE", path)[0] == 204)
+        self.call_until("DELETE", path, statuses=(204,))
         self.note("gone", shard=shard)
         time.sleep(self.rng.choice((0, 0.5)))
-        self.make(shard)
+        self.create_shard(shard)
 
-    def make(self, shard):
+    def create_shard(self, shard):
         self.note("make", shard=shard)
         path = f"topics/{self.topic}/shards/{shard}"
-        self.wait(lambda: self.fleet.call("PUT", path)[0] in (200, 201))
+        self.call_until("PUT", path, statuses=(200, 201))
 
-    def last(self, name):
+    def let_fault_last(self, name):
         """Half of these faults last until others have taken over, and the rest end earlier."""
         if self.rng.random() < 0.5:
             self.wait(lambda: not self.assignments()[name])
@@ -255,8 +292,13 @@ class Fleet:
     def __init__(
         self, lab, seed, out, kinds, faults, count=float("inf"), rest_s=4.0, is_watched=False
     ):
-        self.lab, self.seed, self.out = lab, seed, out / "fleet"
-        self.faults, self.left, self.rest_s, self.lock = faults, count, rest_s, threading.Lock()
+        self.lab = lab
+        self.seed = seed
+        self.out = out / "fleet"
+        self.faults = faults
+        self.rest_s = rest_s
+        self.faults_left = count
+        self.lock = threading.Lock()  # guards self.faults_left
         self.is_finishing = threading.Event()
         self.out.mkdir()
         lab.create_topic(TOPIC, SHARDS)
@@ -265,31 +307,32 @@ class Fleet:
             Group(self, f"workers-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
             for i, kind in enumerate(kinds)
         ]
+        # Each group may need a thread for itself, its router and its operator. One reads offsets.
         pool = concurrent.futures.ThreadPoolExecutor(3 * len(kinds) + 1)
-        self.lives = [pool.submit(group.live) for group in self.groups]
-        self.readers = [pool.submit(self.read)]
-        self.readers += [
-            pool.submit(self.watch, Router(group))
-            for group in self.groups
-            if is_watched and len(group.shards) > 1
-        ]
-        self.readers += [
-            pool.submit(self.watch, group.operator) for group in self.groups if "pause" in faults
-        ]
+        self.group_runs = [pool.submit(group.run) for group in self.groups]
+        self.readers = [pool.submit(self.record_offsets)]
+        for group in self.groups:
+            if is_watched and len(group.shards) > 1:
+                self.readers.append(pool.submit(self.watch, Router(group)))
+            if "pause" in faults:
+                self.readers.append(pool.submit(self.watch, group.operator))
 
-    def draw(self, rng):
+    def next_fault(self, rng):
+        """The name of a random fault, or None if there are to be no more."""
         with self.lock:
-            self.left -= 1
-            is_over = self.left < 0 or not threading.main_thread().is_alive()
-            return None if is_over or not self.faults else rng.choice(self.faults)
+            self.faults_left -= 1
+            is_over = self.faults_left < 0 or not threading.main_thread().is_alive()
+            if is_over or not self.faults:
+                return None
+            return rng.choice(self.faults)
 
     def unsteady(self, since_ns):
         """The names of the groups that were not steady since then."""
         return [group.name for group in self.groups if not group.is_steady(since_ns)]
 
-    def ask(self, call, timeout_s=3.0):
+    def call_kafka(self, call, timeout_s=3.0):
         """Tries a call of Kafka's protocol once, at the node that was last seen to lead."""
-        leader = self.lab.watch.led_by or 1
+        leader = self.lab.watch.last_leader or 1
         with contextlib.suppress(OSError), self.lab.connect(leader, timeout_s) as client:
             call(client)
 
@@ -298,10 +341,11 @@ class Fleet:
         return self.lab.http(random.choice(list(self.lab.nodes)), WORKERS_PORT, method, path, body)
 
     def watch(self, watcher):
-        while concurrent.futures.wait(self.lives, 0.1).not_done:
+        """Calls watcher.step() repeatedly while any group runs."""
+        while concurrent.futures.wait(self.group_runs, 0.1).not_done:
             watcher.step()
 
-    def read(self):
+    def record_offsets(self):
         """Writes down the offsets that the cluster has stored, repeatedly."""
 
         def fetch(client):
@@ -309,12 +353,14 @@ class Fleet:
                 if group.kind == "named":
                     continue  # this call tells numbers, not names
                 error, offsets = client.fetch(group.name)
-                for (topic, shard), offset in offsets.items() if error == 0 else ():
+                if error != 0:
+                    continue
+                for (topic, shard), offset in offsets.items():
                     group.note("saved", shard=shard if topic == TOPIC else "leader", number=offset)
 
         while not self.is_finishing.wait(0.5) and threading.main_thread().is_alive():
             # Waiting long for a deposed leader would look like a gap in the workers' commits.
-            self.ask(fetch, timeout_s=1.0)
+            self.call_kafka(fetch, timeout_s=1.0)
 
     def note_restore(self, offsets):
         """The cluster goes back to [offsets] (ManagedLab.read_backup). Not for named shards."""
@@ -325,13 +371,13 @@ class Fleet:
 
     def calm(self):
         with self.lock:
-            self.left = 0
+            self.faults_left = 0
 
     def finish(self):
         """Waits for the last fault, and until all shards are worked on again. Ends the workers."""
-        concurrent.futures.wait(self.lives)
+        concurrent.futures.wait(self.group_runs)
         self.is_finishing.set()
-        for future in (*self.lives, *self.readers):
+        for future in (*self.group_runs, *self.readers):
             future.result()
         processes = [worker.process for group in self.groups for worker in group.workers.values()]
         for process in processes:

@@ -13,18 +13,21 @@ import time
 from jepsen.lab.lab import ADMIN_PORT
 
 HOLD_S = (1, 10)  # how long a pause or a drain lasts
-UNKNOWN = (None, 504)
+UNKNOWN = (None, 504)  # the HTTP statuses that leave the outcome unknown; None: no response
 
 
 class Operator:
     def __init__(self, group):
-        self.group, self.lab, self.rng = group, group.lab, group.rng
+        self.group = group
+        self.lab = group.lab
+        self.rng = group.rng
         self.reasons = map(str, itertools.count())
         self.pausable = list(group.shards)
         self.is_in_doubt = False  # a change of this fault has an unknown outcome
         self.late_reasons = set()  # of finished pauses that may take effect again
 
     def call(self, path, body=None):
+        """Tries a request below the group's path once. Returns the status and the JSON."""
         return self.lab.http(
             self.rng.choice(list(self.lab.nodes)),
             ADMIN_PORT,
@@ -38,15 +41,18 @@ class Operator:
 
         def attempt():
             status, _ = self.call(path, body)
-            self.is_in_doubt |= status in UNKNOWN
-            return status in final and status
+            if status in UNKNOWN:
+                self.is_in_doubt = True
+            return status
 
-        return self.group.wait(attempt)
+        return self.group.wait(attempt, accept=lambda status: status in final)
 
     def read(self, path):
+        """Repeats a GET until it succeeds, and returns the JSON."""
+
         def attempt():
             status, body = self.call(path)
-            return status == 200 and body
+            return body if status == 200 else None
 
         return self.group.wait(attempt)
 
@@ -61,9 +67,12 @@ class Operator:
     # Pauses
 
     def pause(self):
+        """Pauses a shard, holds the pause through a rebalance, and resumes it."""
         if not self.pausable:
             return
-        group, shard, reason = self.group, self.rng.choice(self.pausable), next(self.reasons)
+        group = self.group
+        shard = self.rng.choice(self.pausable)
+        reason = next(self.reasons)
         request = {"shards": [f"{group.topic}/{shard}"], "reason": reason}
         self.is_in_doubt = False
 
@@ -73,12 +82,14 @@ class Operator:
             return any(pause["reason"] == reason for pause in self.read("/policy")["pauses"])
 
         group.wait(is_stored)
+        # The status is 202 until the owner has released the shard.
         self.change("/pause", request, 200)
         group.note("paused", shard=shard)
         group.forget_owner(shard)
-        if group.kind == "named":  # Fleet.read() expects the other groups' offsets to rise
+        if group.kind == "named":  # the other groups' offsets are checked never to fall
             self.seek(shard)
-        group.note("resume", shard=shard, number=self.hold(group.workers))
+        elections = self.hold(group.workers)
+        group.note("resume", shard=shard, number=elections)
         self.change("/resume", {"all": True, "only_reason": reason}, 204)
         if self.is_in_doubt:
             self.late_reasons.add(reason)
@@ -98,7 +109,9 @@ class Operator:
         """Resumes late pauses. Runs beside the faults."""
         time.sleep(1)
         status, policy = self.call("/policy")
-        for pause in policy["pauses"] if status == 200 else ():
+        if status != 200:
+            return
+        for pause in policy["pauses"]:
             if pause["reason"] in self.late_reasons:
                 self.call("/resume", {"all": True, "only_reason": pause["reason"]})
 
@@ -106,28 +119,27 @@ class Operator:
 
     def member_of(self, worker):
         """Its member id, or None. A fenced member has no name."""
-        return next(
-            (
-                member["member_id"]
-                for member in self.read("")["members"]
-                if member["address"] == worker and member["instance_id"]
-            ),
-            None,
-        )
+        for member in self.read("")["members"]:
+            if member["address"] == worker and member["instance_id"]:
+                return member["member_id"]
+        return None
 
     def has_lasted(self, worker, member):
         """A drain ends with its member. After its session, a worker rejoins with the same id."""
+        if self.member_of(worker) != member:
+            return False
         expiry = f"member_expired group={self.group.name} member={member}"
-        return self.member_of(worker) == member and not any(
-            self.lab.says(i, expiry) for i in self.lab.ids
-        )
+        return not any(self.lab.says(i, expiry) for i in self.lab.ids)
 
     def drain(self, worker):
-        group, member = self.group, self.member_of(worker)
+        """Drains the worker, holds the drain through a rebalance, and ends it."""
+        group = self.group
+        member = self.member_of(worker)
         if member is None:
             return
         self.is_in_doubt = False
-        if self.change("/drain", {"member": member}, 200, 404) == 200:
+        status = self.change("/drain", {"member": member}, 200, 404)
+        if status == 200:
             group.note("drained", worker)
             elections = self.hold(group.workers.keys() - {worker})
             group.note("undrain", worker)

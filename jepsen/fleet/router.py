@@ -9,8 +9,10 @@ NOBODY = {"address": "-", "owner_epoch": 0}
 
 class Router:
     def __init__(self, group):
-        self.group, self.path = group, f"groups/{group.name}/owners"
-        self.version, self.owners = 0, {}
+        self.group = group
+        self.path = f"groups/{group.name}/owners"
+        self.version = 0
+        self.owners = {}
 
     def ask(self, query):
         status, response = self.group.fleet.call("GET", self.path + query)
@@ -22,9 +24,15 @@ class Router:
             self.group.note(what, owner["address"], shard, version, owner["owner_epoch"])
 
     def step(self):
-        if response := self.ask(f"?version={self.version}&wait_ms=300"):
-            self.owners = {**(self.owners if "since" in response else {}), **response["owners"]}
-            self.version = response["version"]
+        """Waits briefly for a change of the owners, and then looks all of them up."""
+        change = self.ask(f"?version={self.version}&wait_ms=300")
+        if change:
+            is_incremental = "since" in change
+            if not is_incremental:
+                self.owners.clear()
+            self.owners.update(change["owners"])
+            self.version = change["version"]
             self.write("seen", self.version, self.owners)
-        if response := self.ask(""):
-            self.write("listed", response["version"], response["owners"])
+        listing = self.ask("")
+        if listing:
+            self.write("listed", listing["version"], listing["owners"])

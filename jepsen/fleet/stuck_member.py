@@ -13,34 +13,37 @@ RELEASE_MS = 500
 
 class StuckMember:
     def __init__(self, group, session_ms):
-        self.group, self.name = group, next(group.names)
+        self.group = group
+        self.name = next(group.names)
         self.path = f"groups/{group.name}/members/{uuid.uuid4()}"
-        self.about = {
+        self.settings = {
             "topics": [group.topic],
             "address": self.name,
             "session_ms": session_ms,
             "release_ms": RELEASE_MS,
             "wait_ms": 0,
         }
-        self.version, self.assignment = 0, {}
+        self.version = 0
+        self.assignment = {}
         self.leases = {}  # (shard, owner epoch) -> its end in nanoseconds
 
-    def is_fenced(self):
-        """Sends one heartbeat."""
-        sent = time.monotonic_ns()
-        heartbeat = {**self.about, "version": self.version, "leaving": bool(self.leases)}
+    def send_heartbeat(self):
+        """Returns whether the member has been fenced."""
+        sent_ns = time.monotonic_ns()
+        heartbeat = {**self.settings, "version": self.version, "leaving": bool(self.leases)}
         status, response = self.group.fleet.call("PUT", self.path, heartbeat)
         if status == 200:
-            self.version, self.assignment = (
-                response["version"],
-                response.get("shards", self.assignment),
-            )
+            self.version = response["version"]
+            self.assignment = response.get("shards", self.assignment)
             epochs = {shard: start["owner_epoch"] for shard, start in self.assignment.items()}
-            for held in {**epochs, **response.get("release", {})}.items():
-                self.leases[held] = sent + response["valid_ms"] * 10**6
+            # The lease also covers the shards that it is asked to release.
+            epochs.update(response.get("release", {}))
+            for shard, epoch in epochs.items():
+                self.leases[shard, epoch] = sent_ns + response["valid_ms"] * 10**6
         return status == 410
 
-    def live(self):
-        self.group.wait(self.is_fenced)
+    def run(self):
+        self.group.wait(self.send_heartbeat)
         for (shard, epoch), end in self.leases.items():
-            self.group.note("withheld", self.name, shard.split("/")[1], end, epoch)
+            _topic, shard_name = shard.split("/")
+            self.group.note("withheld", self.name, shard_name, number=end, epoch=epoch)

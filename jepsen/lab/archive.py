@@ -8,6 +8,7 @@ piece may still have entries that were never committed, so its user has to compa
 (dumps.py).
 """
 
+import collections
 import dataclasses
 import pathlib
 import re
@@ -16,6 +17,9 @@ import shutil
 SEGMENT = re.compile(r"(\d{16})-(\d{16})$")
 SNAPSHOT = re.compile(r"snapshot-\d+-(\d+)-\d+$")
 LOG = pathlib.Path("raft/raft")  # in a data directory
+
+Segment = collections.namedtuple("Segment", "first last path")  # with the indexes of its entries
+Snapshot = collections.namedtuple("Snapshot", "index paths")
 
 
 @dataclasses.dataclass
@@ -40,66 +44,77 @@ class Piece:
             ),
         )
         for path in self.paths:
-            shutil.copyfile(path, target / LOG / original(path))
+            shutil.copyfile(path, target / LOG / original_name(path))
 
 
-def original(path):
-    """The name without the number of its removal."""
-    return path.name.split(".", 1)[1] if path.parent.name == "kept" else path.name
+def original_name(path):
+    """The name that the node gave to the file. A removed file is kept as NUMBER.NAME."""
+    if path.parent.name != "kept":
+        return path.name
+    _, name = path.name.split(".", 1)
+    return name
 
 
-def removal(path):
+def removal_number(path):
     """The number of its removal. Files that still exist count as removed last."""
-    return int(path.name.split(".", 1)[0]) if path.parent.name == "kept" else 1 << 62
+    if path.parent.name != "kept":
+        return float("inf")
+    number, _ = path.name.split(".", 1)
+    return int(number)
 
 
 def segments(paths):
-    """Returns [(first entry, last entry, path)] of closed segments, in the order of their
-    removal."""
-    found = [(SEGMENT.search(path.name), path) for path in paths]
-    rows = [(int(match[1]), int(match[2]), path) for match, path in found if match]
-    return sorted(rows, key=lambda row: (removal(row[2]), row[1]))
+    """The closed Segments among [paths], in the order of their removal."""
+    found = []
+    for path in paths:
+        if match := SEGMENT.search(path.name):
+            first, last = map(int, match.groups())
+            found.append(Segment(first, last, path))
+    return sorted(found, key=lambda segment: (removal_number(segment.path), segment.last))
+
+
+def complete_snapshots(paths):
+    """The Snapshots that have both of their files among [paths], the oldest first."""
+    metas = {original_name(path): path for path in paths if original_name(path).endswith(".meta")}
+    found = []
+    for path in paths:
+        match = SNAPSHOT.search(original_name(path))
+        meta = metas.get(original_name(path) + ".meta")
+        if match and meta is not None:
+            found.append(Snapshot(int(match[1]), [path, meta]))
+    return sorted(found, key=lambda snapshot: snapshot.index)
 
 
 def chains(paths):
-    """Returns [(first entry, last entry, paths)]. Each chain begins with the newest segment that is
+    """Yields (first entry, last entry, paths). Each chain begins with the newest segment that is
     in no chain yet, and goes back as far as it can."""
-    rows = segments(paths)
-    by_end = {end: (begin, path) for begin, end, path in rows}
-    taken, found = set(), []
-    for begin, end, path in reversed(rows):
-        if path in taken:
-            continue
-        first, used = begin, [path]
-        taken.add(path)
-        while first - 1 in by_end and by_end[first - 1][1] not in taken:
-            first, path = by_end[first - 1]
-            used.append(path)
-            taken.add(path)
-        found.append((first, end, used))
-    return found
+    closed = segments(paths)
+    by_last_entry = {segment.last: segment for segment in closed}
+    taken = set()
+    for newest in reversed(closed):
+        chain = []
+        segment = newest
+        while segment is not None and segment not in taken:
+            chain.append(segment)
+            taken.add(segment)
+            segment = by_last_entry.get(segment.first - 1)
+        if chain:
+            yield chain[-1].first, newest.last, [segment.path for segment in chain]
 
 
 def pieces(data, kept):
     """The pieces of one node. [kept]: the folder for removed files on its disk."""
     paths = [*(data / LOG).iterdir(), *kept.iterdir()]
-    metas = {original(path): path for path in paths if original(path).endswith(".meta")}
-    snapshots = []
-    for path in paths:
-        match = SNAPSHOT.search(original(path))
-        meta = metas.get(original(path) + ".meta")
-        if match and meta is not None:
-            snapshots.append((int(match[1]), [path, meta]))
-    snapshots.sort(key=lambda row: row[0])
+    snapshots = complete_snapshots(paths)
     found = []
-    for first, end, used in chains(paths):
+    for first, last, segment_paths in chains(paths):
         if first == 1:
-            found.append(Piece(data, 0, end, used))
+            found.append(Piece(data, 0, last, segment_paths))
             continue
-        fitting = [row for row in snapshots if first - 1 <= row[0] < end]
+        fitting = [snapshot for snapshot in snapshots if first - 1 <= snapshot.index < last]
         if fitting:
-            index, files = fitting[0]
-            found.append(Piece(data, index, end, used + files))
+            oldest = fitting[0]
+            found.append(Piece(data, oldest.index, last, segment_paths + oldest.paths))
     return found
 
 

@@ -9,7 +9,8 @@ and can_throttle() and can_freeze() say what it cannot do.
 import contextlib
 import os
 import pathlib
-import time
+
+from tests.harness import timing
 
 PERIOD_US = 100_000
 FREEZE_S = 5
@@ -90,15 +91,22 @@ def remove(sandbox):
 
 
 def _remove_when_empty(path):
-    deadline = time.monotonic() + BUSY_S
-    while True:
+    def try_remove():
+        """Returns the error, or None."""
         try:
             os.rmdir(path)
-            return
-        except OSError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.05)
+        except OSError as error:
+            return error
+        return None
+
+    timing.wait_until(
+        try_remove,
+        BUSY_S,
+        f"{path} cannot be removed",
+        accept=lambda error: error is None,
+        factor=1,
+        error=OSError,
+    )
 
 
 class Cgroup:
@@ -111,9 +119,8 @@ class Cgroup:
         self.quota_file = _quota_file(self.paths)
         self.freeze_file = _find(self.paths, "cgroup.freeze")
 
-    def joining(self):
-        """The words before a command that put it into the group. They are replaced by the
-        command."""
+    def command_prefix(self):
+        """The words before a command that run it in the group, without a process in between."""
         script = "".join(f"echo 0 >{path}/cgroup.procs && " for path in self.paths)
         return ["sh", "-c", script + 'exec "$@"', "sh"]
 
@@ -129,11 +136,14 @@ class Cgroup:
         self.freeze_file.write_text(str(int(is_frozen)), encoding="ascii")
         events = self.freeze_file.with_name("cgroup.events")
         wanted = f"frozen {int(is_frozen)}"
-        deadline = time.monotonic() + FREEZE_S
-        while wanted not in events.read_text(encoding="ascii").splitlines():
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"{events} does not say {wanted}")
-            time.sleep(0.01)
+        timing.wait_until(
+            lambda: wanted in events.read_text(encoding="ascii").splitlines(),
+            FREEZE_S,
+            f"{events} does not say {wanted}",
+            interval_s=0.01,
+            factor=1,
+            error=RuntimeError,
+        )
 
     def heal(self):
         if self.quota_file is not None:

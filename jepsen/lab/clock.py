@@ -34,6 +34,7 @@ class Clock:
 
     def set(self, offset_s):
         """The clock is ahead of the true time by this much; negative: behind."""
+        # The node must never read a file that is half written.
         new = self.path.with_suffix(".new")
         new.write_text(f"{offset_s:+f}\n", encoding="ascii")
         os.replace(new, self.path)

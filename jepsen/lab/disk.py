@@ -4,9 +4,9 @@ import os
 import pathlib
 import shutil
 import subprocess
-import time
 
 from jepsen.lab import control
+from tests.harness import timing
 
 START_S = 10
 
@@ -25,6 +25,8 @@ def sync_file(path):
 
 
 class Disk:
+    """A running lossfs. disk/lossfs.c describes the commands that the methods send."""
+
     def __init__(self, binary, directory):
         """Makes [directory], with mount, store and socket in it."""
         directory = pathlib.Path(directory)
@@ -36,11 +38,14 @@ class Disk:
         self.process = subprocess.Popen(
             [str(binary), str(self.mount), str(self.store), str(self.socket)]
         )
-        deadline = time.monotonic() + START_S
-        while not os.path.ismount(self.mount):
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError("lossfs does not start")
-            time.sleep(0.01)
+        timing.wait_until(
+            self._is_mounted, START_S, "lossfs does not start", factor=1, error=RuntimeError
+        )
+
+    def _is_mounted(self):
+        if self.process.poll() is not None:
+            raise RuntimeError(f"lossfs has exited with {self.process.returncode}")
+        return os.path.ismount(self.mount)
 
     def _ask(self, line):
         return control.numbers(control.ask(self.socket, line))
@@ -51,7 +56,7 @@ class Disk:
         return self._ask("crash")
 
     def torn(self, seed):
-        """Does the same, but a part was being written."""
+        """Like crash(), but a random part of what was not synced has reached the disk."""
         return self._ask(f"torn {seed}")
 
     def cut(self, torn=None):
@@ -60,21 +65,27 @@ class Disk:
         return self._ask("cut" if torn is None else f"cut {torn}")
 
     def fail(self, operation, times="always"):
+        """The next [times] calls of [operation] fail with EIO: "read", "write", "sync" or
+        "name"."""
         self._ask(f"fail {operation} {times}")
 
     def limit_space(self, size_bytes, hard=False):
+        """Leaves this much free. If [hard], a full disk rejects even overwrites."""
         self._ask(f"space {size_bytes}{' hard' if hard else ''}")
 
     def delay(self, us):
         self._ask(f"delay {us}")
 
     def stall(self):
+        """Writes and syncs hang until heal()."""
         self._ask("stall")
 
     def lose_syncs(self):
+        """Syncs succeed without making anything durable."""
         self._ask("lose 1")
 
     def keep(self):
+        """From now on, removed files are kept in self.kept."""
         self._ask("keep 1")
 
     def heal(self):

@@ -60,6 +60,8 @@ NODE_SETTINGS = {
 
 
 class Kafka(brokers.Kafka):
+    """The brokers, each in its own network namespace."""
+
     def __init__(self, logs, keystore):
         super().__init__(
             len(BROKERS),
@@ -81,29 +83,30 @@ class Kafka(brokers.Kafka):
     def command(self, i):
         return [*Net.inside(BROKERS[i]), *super().command(i)]
 
-    def grant_rights(self):
-        rights = [
+    def grant_permissions(self):
+        permissions = [
             acls.allow(user, acls.ALL, resource, "*")
             for user in USERS
             for resource in (acls.TOPIC, acls.GROUP, TRANSACTIONAL_ID)
         ]
         with Connection(self.host_of(1), self.port(1), brokers.START_S) as connection:
-            if any(errors := acls.create(connection, rights)):
+            errors = acls.create(connection, permissions)
+            if any(errors):
                 raise brokers.KafkaError(f"Kafka rejects the ACLs: {errors}")
 
 
 class GatewayLab(Lab):
     other_places = tuple(BROKERS.values())
 
-    def __init__(self, n, programs, out, *more, settings, **named):
+    def __init__(self, n, programs, out, *args, settings, **kwargs):
         self.authority = Authority(sandbox.scratch() / "keys")
         self.kafka = Kafka(out / "kafka", self.authority.node(hosts=self.other_places).pem)
         super().__init__(
             n,
             programs,
             out,
-            *more,
-            **named,
+            *args,
+            **kwargs,
             settings={
                 **NODE_SETTINGS,
                 **settings,
@@ -138,7 +141,7 @@ class GatewayLab(Lab):
     def start(self, timeout_s=20.0):
         leader = super().start(timeout_s)
         self.kafka.start()
-        self.kafka.grant_rights()
+        self.kafka.grant_permissions()
         return leader
 
     def stop(self):

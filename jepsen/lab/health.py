@@ -10,9 +10,9 @@ def majority(nodes):
 def core(nodes, is_healthy, is_clear):
     """The largest set of healthy nodes in which each two are connected without loss in both
     directions; [] if it is no majority. If there is such a set, the cluster must work."""
-    fit = [node for node in nodes if is_healthy(node)]
-    for size in range(len(fit), majority(nodes) - 1, -1):
-        for some in itertools.combinations(fit, size):
-            if all(is_clear(a, b) for a, b in itertools.combinations(some, 2)):
-                return list(some)
+    healthy = [node for node in nodes if is_healthy(node)]
+    for size in range(len(healthy), majority(nodes) - 1, -1):
+        for candidates in itertools.combinations(healthy, size):
+            if all(is_clear(a, b) for a, b in itertools.combinations(candidates, 2)):
+                return list(candidates)
     return []

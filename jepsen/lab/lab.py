@@ -55,10 +55,11 @@ SANITIZER = {
 }
 
 
-def begin_of(path):
+def snapshot_of(path):
     """The line of a dump that describes its snapshot, or None."""
     with open(path, "rb") as file:
-        second = (file.readline(), file.readline())[1]
+        file.readline()  # describes the node
+        second = file.readline()
     line = json.loads(second) if second else {}
     return line if line.get("kind") == "snapshot" else None
 
@@ -68,6 +69,7 @@ def leads_to(path, goal):
     key = b'"index":%d,' % goal["index"]
     with open(path, "rb") as file:
         for text in file:
+            # Dumps are large, so only lines that can match are parsed.
             if text.startswith(b'{"kind":"entry"') and key in text:
                 line = json.loads(text)
                 if line.get("index") == goal["index"] and line.get("hash") == goal["hash"]:
@@ -92,6 +94,10 @@ class Programs:
 
 
 class Lab(Cluster):
+    """[n] nodes, and [clients] places for clients. A place is a network namespace. Methods take a
+    node's id [i]; the network and the history use its name. [writer]: a history.Writer for what the
+    lab observes, or None."""
+
     kafka = None  # see gateway.py
     login = None  # see secure.py
     proxies = ()  # see proxy.py
@@ -99,11 +105,17 @@ class Lab(Cluster):
     packages = ()  # Debian packages that only this kind of lab needs
 
     def __init__(self, n, programs, out, seed, writer=None, clients=4, settings=None):
-        self.programs, self.writer, self.out = programs, writer, pathlib.Path(out)
+        self.programs = programs
+        self.writer = writer
+        self.out = pathlib.Path(out)
         self.scratch = sandbox.scratch()
         self.lock = threading.RLock()
-        self.wanted, self.damaged, self.impairments, self.ended = set(), set(), {}, {}
-        self.starts = seed  # counted from here, so that runs differ in who uses the fallback
+        self.should_run = set()  # ids of the nodes that are restarted if they exit
+        self.damaged = set()  # ids of the nodes that reject their directories
+        self.impairments = {}  # id -> the names of the faults that keep the node from working
+        self.ended = {}  # id -> its last process whose exit is in the history
+        # Every second start is without direct I/O. The seed makes runs differ in which ones.
+        self.starts = seed
         self.names = {i: f"n{i}" for i in range(1, n + 1)}
         self.ids_by_name = {name: i for i, name in self.names.items()}
         self.client_places = [f"c{i}" for i in range(1, clients + 1)]
@@ -172,6 +184,7 @@ class Lab(Cluster):
         return ["-b", ",".join(rng.sample(list(self.nodes), len(self.nodes)))]
 
     def client_command(self, place, argv):
+        """The command that runs [argv] in the network namespace [place]."""
         return [*Net.inside(place or SELF), *argv]
 
     def connect(self, i, timeout_s=5.0):
@@ -195,12 +208,14 @@ class Lab(Cluster):
     # Processes
 
     def observe(self, name, event, **more):
+        """Writes an `observed` event about the node [name] into the history."""
         if self.writer is not None:
             self.writer.write("lab", "info", "observed", {"node": name, "event": event, **more})
 
     def spawn(self, i):
+        """Starts the node in its namespace and cgroups and with its clock, unless it runs."""
         with self.lock:
-            self.wanted.add(i)
+            self.should_run.add(i)
             if self.is_alive(i):
                 return
             variables = {**SANITIZER, **self.clocks[i].environment()}
@@ -208,7 +223,7 @@ class Lab(Cluster):
             fallback = [WITHOUT_DIRECT_IO] if self.starts % 2 else []
             command = [
                 *Net.inside(self.names[i]),
-                *self.cgroups[i].joining(),
+                *self.cgroups[i].command_prefix(),
                 *fallback,
                 "env",
                 *(f"{key}={value}" for key, value in variables.items()),
@@ -229,40 +244,42 @@ class Lab(Cluster):
 
     def kill(self, i, sig=signal.SIGKILL, timeout_s=20.0):
         """Ends the node, which then stays down. SIGSTOP and SIGCONT are only sent."""
+        only_pauses_or_resumes = sig in (signal.SIGSTOP, signal.SIGCONT)
         with self.lock:
-            if sig not in (signal.SIGSTOP, signal.SIGCONT):
-                self.wanted.discard(i)
+            if not only_pauses_or_resumes:
+                self.should_run.discard(i)
             if not self.is_alive(i):
-                self._note_end(i)
+                self._record_exit(i)
                 return self.processes[i].returncode
             self.processes[i].send_signal(sig)
-        if sig in (signal.SIGSTOP, signal.SIGCONT):
+        if only_pauses_or_resumes:
             return None
         try:
             status = self.processes[i].wait(timeout_s * timing.TIMEOUT_FACTOR)
         except subprocess.TimeoutExpired:
             raise ClusterError(f"node {i} still runs {timeout_s} s after signal {sig}") from None
         with self.lock:
-            self._note_end(i)
+            self._record_exit(i)
         return status
 
-    def power_off(self, some, rng=None):
+    def power_off(self, ids, rng=None):
         """These nodes lose power at the same moment. What was not synced is lost or, with a source
         of randomness, torn. Returns {name: what was lost}. Afterwards the nodes are down, and their
         disks work."""
         with self.lock:
-            self.wanted.difference_update(some)
-        lost = {
-            self.names[i]: self.disks[i].cut(None if rng is None else rng.getrandbits(32))
-            for i in some
-        }
-        for i in some:
+            self.should_run.difference_update(ids)
+        # All disks are cut before any node is killed, so that no node writes after another's end.
+        lost = {}
+        for i in ids:
+            torn_seed = None if rng is None else rng.getrandbits(32)
+            lost[self.names[i]] = self.disks[i].cut(torn_seed)
+        for i in ids:
             self.kill(i)
             self.disks[i].heal()
         return lost
 
-    def _note_end(self, i):
-        """Called once for each process, with the lock held."""
+    def _record_exit(self, i):
+        """Writes the exit into the history, unless it is there already. The lock is held."""
         process = self.processes[i]
         if self.ended.get(i) is process:
             return
@@ -273,7 +290,7 @@ class Lab(Cluster):
             "exited",
             status=code if code >= 0 else None,
             signal=-code if code < 0 else None,
-            expected=i not in self.wanted,
+            expected=i not in self.should_run,
         )
 
     def supervise(self):
@@ -282,10 +299,10 @@ class Lab(Cluster):
             with self.lock:
                 if i not in self.processes or self.is_alive(i):
                     continue
-                self._note_end(i)
-                if i in self.wanted and i in self.damaged:
-                    self.wanted.discard(i)
-                if i in self.wanted and self.watch.down_for_s(i) >= RESTART_S:
+                self._record_exit(i)
+                if i in self.should_run and i in self.damaged:
+                    self.should_run.discard(i)
+                if i in self.should_run and self.watch.down_for_s(i) >= RESTART_S:
                     self.spawn(i)
 
     def rejoin(self, i):
@@ -324,18 +341,15 @@ class Lab(Cluster):
 
         def is_rejoining(i):
             text = self.log(i).read_bytes()
-            return text.rfind(b"join_state=rejoining") > max(
-                text.rfind(b"join_state=voter"), text.rfind(b"raftlog_rejoined")
-            )
+            lost_vote_at = text.rfind(b"join_state=rejoining")
+            got_vote_at = max(text.rfind(b"join_state=voter"), text.rfind(b"raftlog_rejoined"))
+            return lost_vote_at > got_vote_at
 
-        self._wait(
-            lambda: (
-                self.wait_agreed(self.ids) == self.watch.led_by
-                and not any(map(is_rejoining, self.ids))
-            ),
-            REJOIN_S,
-            "the cluster is not whole",
-        )
+        def is_whole():
+            leader = self.wait_agreed(self.ids)
+            return leader == self.watch.last_leader and not any(map(is_rejoining, self.ids))
+
+        self._wait(is_whole, REJOIN_S, "the cluster is not whole")
 
     def wait_line(self, i, text, since, timeout_s=REJOIN_S):
         """Waits until the node's log has [text] after the byte [since]."""
@@ -347,7 +361,7 @@ class Lab(Cluster):
             log.seek(since)
             return text.encode() in log.read()
 
-    # What is wrong with it
+    # Which nodes can be expected to work
 
     def impair(self, i, what):
         """The node cannot be expected to work because of [what], until relieve()."""
@@ -363,14 +377,11 @@ class Lab(Cluster):
 
     def core(self):
         """The names of a healthy majority whose nodes are all connected, or [] (health.py)."""
-        return [
-            self.names[i]
-            for i in health.core(
-                self.ids,
-                self.is_healthy,
-                lambda a, b: self.net.is_clear(self.names[a], self.names[b]),
-            )
-        ]
+
+        def are_connected(a, b):
+            return self.net.is_clear(self.names[a], self.names[b])
+
+        return [self.names[i] for i in health.core(self.ids, self.is_healthy, are_connected)]
 
     def reaches_clients(self, names):
         """Whether every place of clients is connected with each of these nodes."""
@@ -403,27 +414,28 @@ class Lab(Cluster):
         """Waits until all nodes have applied the same entries. Their states must then be equal.
         Returns problems."""
         try:
-            self._wait(self._are_level, timeout_s, "the nodes do not come to the same index")
+            self._wait(self._have_same_index, timeout_s, "the nodes do not come to the same index")
         except ClusterError as problem:
             return [str(problem).splitlines()[0] + f": {self.watch.states}"]
-        hashes = {state[1] for state in self.watch.states.values()}
+        hashes = {state_hash for _, state_hash in self.watch.states.values()}
         return [] if len(hashes) == 1 else [f"states differ at one index: {self.watch.states}"]
 
-    def _are_level(self):
+    def _have_same_index(self):
         if len(self.alive()) < len(self.ids):
             return False
-        self.watch.ask()
-        time.sleep(0.5)
-        states = self.watch.states
-        return len(states) == len(self.ids) and len({index for index, _ in states.values()}) == 1
+        self.watch.request_states()
+        time.sleep(0.5)  # for the nodes to log their states, and for the watch to read them
+        have_all_reported = len(self.watch.states) == len(self.ids)
+        indexes = {index for index, _ in self.watch.states.values()}
+        return have_all_reported and len(indexes) == 1
 
     def stop(self):
         with self.lock:
-            self.wanted.clear()
+            self.should_run.clear()
         codes = super().stop()
         with self.lock:
             for i in self.processes:
-                self._note_end(i)
+                self._record_exit(i)
         self.watch.stop()
         return codes
 
@@ -432,33 +444,34 @@ class Lab(Cluster):
         of their logs. Returns the names of nodes whose directory could not be decoded."""
         target = self.out / "logdump"
         (target / "earlier").mkdir(parents=True, exist_ok=True)
-        failed = [
-            name
-            for i, name in self.names.items()
-            if not self._decode(self.data(i), target / f"{name}.jsonl")
-        ]
+        failed = []
+        for i, name in self.names.items():
+            is_decoded = self._decode(self.data(i), target / f"{name}.jsonl")
+            if not is_decoded:
+                failed.append(name)
         if not failed:
             self._dump_earlier(target)
         return failed
 
     def _decode(self, data, path):
+        """Dumps the directory [data] into the file [path]. Returns whether that has succeeded."""
         with open(path, "wb") as lines, open(path.with_suffix(".err"), "wb") as errors:
-            return (
-                subprocess.run(
-                    [str(self.programs.logdump), str(data), "--state"],
-                    stdout=lines,
-                    stderr=errors,
-                    check=False,
-                    env={**os.environ, "TMPDIR": str(self.scratch)},
-                ).returncode
-                == 0
+            done = subprocess.run(
+                [str(self.programs.logdump), str(data), "--state"],
+                stdout=lines,
+                stderr=errors,
+                check=False,
+                env={**os.environ, "TMPDIR": str(self.scratch)},
             )
+        return done.returncode == 0
 
     def _dump_earlier(self, target):
         """earlier/1.jsonl leads to the snapshot with which the longest of the nodes' dumps begins,
         2.jsonl to that of 1.jsonl, and so on. Ends when no piece leads on."""
-        begins = [begin_of(target / f"{name}.jsonl") for name in self.names.values()]
-        goal = None if None in begins else min(begins, key=lambda begin: begin["raft_index"])
+        snapshots = [snapshot_of(target / f"{name}.jsonl") for name in self.names.values()]
+        if None in snapshots:
+            return  # one of the dumps begins with the first entry
+        goal = min(snapshots, key=lambda snapshot: snapshot["raft_index"])
         pieces = [
             piece for i in self.ids for piece in archive.pieces(self.data(i), self.disks[i].kept)
         ]
@@ -466,20 +479,23 @@ class Lab(Cluster):
         while goal is not None:
             number += 1
             path = target / "earlier" / f"{number}.jsonl"
-            if not any(
-                self._dump_piece(piece, path, goal)
-                for piece in archive.before(pieces, goal["raft_index"])[:PIECES_TRIED_MAX]
-            ):
+            is_dumped = self._dump_piece(pieces, path, goal)
+            if not is_dumped:
                 path.unlink(missing_ok=True)
                 return
-            goal = begin_of(path)
+            goal = snapshot_of(path)
 
-    def _dump_piece(self, piece, path, goal):
-        """Whether the piece leads to the state that the line [goal] of a snapshot describes."""
+    def _dump_piece(self, pieces, path, goal):
+        """Dumps one of [pieces] that leads to the snapshot [goal] into [path]. Returns whether
+        there is one."""
         copy = self.scratch / "piece"
-        shutil.rmtree(copy, ignore_errors=True)
-        piece.assemble(copy)
-        return self._decode(copy, path) and leads_to(path, goal)
+        for piece in archive.before(pieces, goal["raft_index"])[:PIECES_TRIED_MAX]:
+            shutil.rmtree(copy, ignore_errors=True)
+            piece.assemble(copy)
+            is_decoded = self._decode(copy, path)
+            if is_decoded and leads_to(path, goal):
+                return True
+        return False
 
     def keep_data(self):
         """Copies the nodes' directories to the folder of their logs."""

@@ -12,30 +12,30 @@ from tests.harness.cluster import ClusterError
 
 
 class ManagedLab(Lab):
-    def __init__(self, *arguments, **more):
-        super().__init__(*arguments, **more)
+    def __init__(self, *args, **kwargs):
+        super().__init__(*args, **kwargs)
         # Keeps faults from stopping or starting a node while its disk is being emptied.
-        self.machines = threading.RLock()
+        self.machines_lock = threading.RLock()
         self.restores = 0  # rises after a restore is in the history, before the nodes start
         self.backups = self.out / "backups"
         self.backups.mkdir()
 
     def run(self, i):
-        with self.machines:
+        with self.machines_lock:
             super().run(i)
 
-    def kill(self, *arguments):
-        with self.machines:
-            return super().kill(*arguments)
+    def kill(self, *args):
+        with self.machines_lock:
+            return super().kill(*args)
 
-    def power_off(self, *arguments):
-        with self.machines:
-            return super().power_off(*arguments)
+    def power_off(self, *args):
+        with self.machines_lock:
+            return super().power_off(*args)
 
     def wipe(self, i):
         """Restarts a node with an empty data directory. One that was down stays down."""
-        with self.machines:
-            was_up = i in self.wanted
+        with self.machines_lock:
+            was_up = i in self.should_run
             self.kill(i)
             self.disks[i].remove("data")
             if was_up:
@@ -65,7 +65,8 @@ class ManagedLab(Lab):
         """Returns rosterctl's exit status, and its output or, after a failure, its error."""
         process = self.begin_ctl(*words)
         output, error = process.communicate()
-        return process.returncode, (error if process.returncode else output).strip()
+        text = output if process.returncode == 0 else error
+        return process.returncode, text.strip()
 
     def read_backup(self, path):
         """Verifies a backup. Returns its index, its state hash, and {group: [[topic, partition,
@@ -82,15 +83,12 @@ class ManagedLab(Lab):
         *rows, end = map(json.loads, dump.stdout.splitlines())
         offsets = {}
         for row in rows:
-            if row["row"] == "offsets":
-                offsets.setdefault(row["group"], []).extend(
-                    [
-                        row["body"]["topic_name"],
-                        one["partition"],
-                        one["offset"],
-                        one["leader_epoch"],
-                        one["metadata"],
-                    ]
-                    for one in row["body"]["offsets"]
-                )
+            if row["row"] != "offsets":
+                continue
+            topic = row["body"]["topic_name"]
+            of_group = offsets.setdefault(row["group"], [])
+            for stored in row["body"]["offsets"]:
+                partition, offset = stored["partition"], stored["offset"]
+                leader_epoch, metadata = stored["leader_epoch"], stored["metadata"]
+                of_group.append([topic, partition, offset, leader_epoch, metadata])
         return end["index"], end["hash"], offsets

@@ -27,16 +27,20 @@ DELAY_US_MAX = 40_000  # delay in one direction that an election timeout does no
 def address(name):
     if name == SELF:
         return f"{NETWORK}.254"
-    return f"{NETWORK}.{int(name[1:]) + FIRST_HOSTS[name[0]]}"
+    kind = name[0]
+    number = int(name[1:])
+    return f"{NETWORK}.{FIRST_HOSTS[kind] + number}"
 
 
 def is_harmless(rule):
+    """Whether a cluster must work over a link with this rule."""
     delay_us = rule.get("delay_us", 0) + rule.get("jitter_us", 0)
     others = {key for key, value in rule.items() if value} - {"delay_us", "jitter_us"}
     return others <= HARMLESS and delay_us <= DELAY_US_MAX
 
 
 def ip(*words, name=None, text=None):
+    """Runs `ip` in the namespace [name], with [text] as its input."""
     inside = [] if name is None else ["nsenter", f"--net=/run/netns/{name}"]
     subprocess.run([*inside, "ip", *map(str, words)], check=True, input=text, text=True)
 
@@ -73,6 +77,7 @@ class Net:
         self._write_hosts(pathlib.Path(hosts))
 
     def _connect(self, name):
+        """Moves the switch's device into a new namespace, and gives it its address."""
         inside = None if name == SELF else name
         if inside:
             ip("netns", "add", name)
@@ -134,6 +139,7 @@ class Net:
                         self.rules.setdefault((source, target), {}).update(rule)
 
     def both(self, some, others, **rule):
+        """Like set(), in both directions."""
         self.set(some, others, **rule)
         self.set(others, some, **rule)
 
@@ -146,7 +152,12 @@ class Net:
     def counters(self):
         """Returns {(from, to): {counter: number}}."""
         lines = control.ask(self.socket, "stat * *").splitlines()
-        return {tuple(line.split()[:2]): control.numbers(line) for line in lines if "=" in line}
+        counters = {}
+        for line in lines:
+            if "=" in line:  # without any traffic, the response is only "ok"
+                source, target, *_ = line.split()
+                counters[source, target] = control.numbers(line)
+        return counters
 
     def is_clear(self, a, b):
         """Whether nothing is lost, held or slowed down between two names, in either direction."""

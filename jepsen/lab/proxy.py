@@ -16,8 +16,13 @@ RELOAD_SIGNALS = {proxies.haproxy: signal.SIGUSR2, proxies.nginx: signal.SIGHUP}
 
 
 class Proxy:
+    """One proxy in front of [nodes]. [configure]: proxies.haproxy or proxies.nginx, which writes
+    the configuration into [folder] and returns the command."""
+
     def __init__(self, configure, place, nodes, folder):
-        self.name, self.place, self.process = configure.__name__, place, None
+        self.name = configure.__name__
+        self.place = place
+        self.process = None
         self.reload_signal = RELOAD_SIGNALS[configure]
         self.log = folder / f"{self.name}.log"
         routes = {WORKERS_PORT: [f"{node}:{WORKERS_PORT}" for node in nodes]}
@@ -46,9 +51,10 @@ class Proxy:
 class ProxyLab(Lab):
     packages = ("haproxy", "nginx")
 
-    def __init__(self, *more, settings, **named):
+    def __init__(self, *args, settings, **kwargs):
+        # All workers arrive from the addresses of the two proxies.
         super().__init__(
-            *more, **named, settings={"coordinator.max.percent.per.ip": 100, **settings}
+            *args, **kwargs, settings={"coordinator.max.percent.per.ip": 100, **settings}
         )
         folder = self.out / "proxies"
         folder.mkdir()

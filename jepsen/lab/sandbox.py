@@ -62,27 +62,18 @@ def enter(argv=None):
     sandbox = f"roster-jepsen-{os.getpid()}-{secrets.token_hex(3)}"
     directory = SCRATCH / sandbox
     directory.mkdir(parents=True)
+    # The lock tells clean() that this sandbox is in use.
     lock = open(directory / "lock", "w", encoding="utf-8")
     fcntl.flock(lock, fcntl.LOCK_EX)
     cgroup.create(sandbox)
     machine.raise_open_files()
+    # The sandbox must die with this process, and its first process with unshare.
+    with_parent = ["setpriv", "--pdeathsig", "KILL"]
+    own_mounts = ["--mount", "--propagation", "private"]
+    own_processes = ["--pid", "--fork", "--kill-child", "--mount-proc"]
+    program = [sys.executable, *(argv or sys.orig_argv[1:])]
     inside = subprocess.Popen(
-        [
-            "setpriv",
-            "--pdeathsig",
-            "KILL",
-            "unshare",
-            "--mount",
-            "--propagation",
-            "private",
-            "--net",
-            "--pid",
-            "--fork",
-            "--kill-child",
-            "--mount-proc",
-            sys.executable,
-            *(argv or sys.orig_argv[1:]),
-        ],
+        [*with_parent, "unshare", *own_mounts, "--net", *own_processes, *program],
         env={**os.environ, ENTERED: sandbox},
     )
     for number in (signal.SIGTERM, signal.SIGHUP):
@@ -91,11 +82,13 @@ def enter(argv=None):
         status = inside.wait()
     except KeyboardInterrupt:
         status = _await_end(inside)
-    _sweep(directory)
+    _remove_leftovers(directory)
+    # A negative status is a signal. Report it as a shell does.
     sys.exit(status if status >= 0 else 128 - status)
 
 
 def _await_end(inside):
+    """After Ctrl-C, gives the program time to end. A second Ctrl-C kills it."""
     try:
         return inside.wait(30)
     except (subprocess.TimeoutExpired, KeyboardInterrupt):
@@ -112,7 +105,7 @@ def _set_up():
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
-def _sweep(directory):
+def _remove_leftovers(directory):
     """Removes what the kernel does not remove."""
     cgroup.remove(directory.name)
     shutil.rmtree(directory, ignore_errors=True)
@@ -126,9 +119,9 @@ def clean():
         try:
             with open(directory / "lock", encoding="utf-8") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                _sweep(directory)
+                _remove_leftovers(directory)
         except FileNotFoundError:
-            _sweep(directory)
+            _remove_leftovers(directory)
         except BlockingIOError:
             continue
         removed.append(directory.name)

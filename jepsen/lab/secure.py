@@ -22,14 +22,14 @@ SETTINGS = {
 }
 
 
-def basic(user, password):
+def basic_authorization(user, password):
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
 class SecureLab(Lab):
     packages = ("openssl",)
 
-    def __init__(self, *more, settings, **named):
+    def __init__(self, *args, settings, **kwargs):
         self.keys = sandbox.scratch() / "keys"
         self.authority = certificates.Authority(self.keys)
         self.login = Login(self.authority.context(), "app", PASSWORDS["app"])
@@ -39,8 +39,8 @@ class SecureLab(Lab):
             "".join(f"{user}:{password}\n" for user, password in PASSWORDS.items()),
         )
         super().__init__(
-            *more,
-            **named,
+            *args,
+            **kwargs,
             settings={**SETTINGS, "scram.bootstrap.file": self.keys / "users", **settings},
         )
 
@@ -81,15 +81,16 @@ class SecureLab(Lab):
     def http_connection(self, host, port, timeout_s):
         return http.client.HTTPSConnection(host, port, timeout=timeout_s, context=self.login.tls)
 
-    def http(self, *more, credentials=("admin", PASSWORDS["admin"]), **named):
-        return super().http(*more, **named, Authorization=basic(*credentials))
+    def http(self, *args, credentials=("admin", PASSWORDS["admin"]), **kwargs):
+        return super().http(*args, **kwargs, Authorization=basic_authorization(*credentials))
 
     def start(self, timeout_s=20.0):
         leader = super().start(timeout_s)
         grant = {"user": self.login.user, "allow": ["all"], "groups": ["*"], "topics": ["*"]}
-        self._wait(
-            lambda: self.http("n1", ADMIN_PORT, "POST", "acls", grant)[0] == 200,
-            timeout_s,
-            "the ACLs cannot be created",
-        )
+
+        def try_grant():
+            status, _ = self.http("n1", ADMIN_PORT, "POST", "acls", grant)
+            return status == 200
+
+        self._wait(try_grant, timeout_s, "the ACLs cannot be created")
         return leader

@@ -106,4 +106,4 @@ class Archive(unittest.TestCase):
         snapshot = {"snapshot-1-4-7", "snapshot-1-4-7.meta"}
         for index, segments in ((8, {name(5, 8)}), (9, {name(5, 8), name(9, 12)})):
             (piece,) = archive.before(found, index)
-            self.assertEqual(set(map(archive.original, piece.paths)), snapshot | segments)
+            self.assertEqual(set(map(archive.original_name, piece.paths)), snapshot | segments)

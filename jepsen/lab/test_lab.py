@@ -13,13 +13,14 @@ from jepsen.testing import IN_SANDBOX
 from tests.harness import timing
 
 PROGRAM = """
-import pathlib, subprocess, sys, time
+import pathlib, subprocess, time
 from jepsen.lab import sandbox
 from jepsen.lab.cgroup import Cgroup
+from tests.harness import timing
 sandbox.enter()
-sleeper = subprocess.Popen([*Cgroup(sandbox.name(), "n1").joining(), "sleep", "987654"])
-while not pathlib.Path(f"/proc/{sleeper.pid}/cmdline").read_bytes().startswith(b"sleep"):
-    time.sleep(0.02)
+sleeper = subprocess.Popen([*Cgroup(sandbox.name(), "n1").command_prefix(), "sleep", "987654"])
+command = pathlib.Path(f"/proc/{sleeper.pid}/cmdline")
+timing.wait_until(lambda: command.read_bytes().startswith(b"sleep"), 10, "sleep does not start")
 print(sandbox.name(), flush=True)
 time.sleep(60)
 """
@@ -59,7 +60,8 @@ class Cgroups(unittest.TestCase):
     def setUp(self):
         self.group = cgroup.Cgroup(sandbox.name(), self._testMethodName)
         self.process = subprocess.Popen(
-            [*self.group.joining(), "sh", "-c", "echo; while :; do :; done"], stdout=subprocess.PIPE
+            [*self.group.command_prefix(), "sh", "-c", "echo; while :; do :; done"],
+            stdout=subprocess.PIPE,
         )
         self.enterContext(self.process)
         self.addCleanup(self.process.kill)
@@ -70,15 +72,17 @@ class Cgroups(unittest.TestCase):
 
         def used_s():
             fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().split()
-            return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+            user_ticks, system_ticks = map(int, fields[13:15])
+            return (user_ticks + system_ticks) / os.sysconf("SC_CLK_TCK")
 
-        began_s, before_s = time.monotonic(), used_s()
+        began_s = time.monotonic()
+        before_s = used_s()
         time.sleep(1)
         return (used_s() - before_s) / (time.monotonic() - began_s)
 
     def assert_runs_after_heal(self, least_share):
         self.group.heal()
-        self.assertTrue(any(self.cpu_share() > least_share for _ in range(30)))
+        timing.wait_until(lambda: self.cpu_share() > least_share, 30, "it does not run", factor=1)
 
     def test_a_throttled_process_gets_its_share_at_most(self):
         if not cgroup.can_throttle(sandbox.name()):
@@ -107,11 +111,11 @@ class Sandboxes(unittest.TestCase):
         )
         name = process.stdout.readline().strip()
         self.addCleanup(process.stdout.close)
-        self.assertTrue(self.sleeps())
+        self.assertTrue(self.child_runs())
         return process, name
 
     @staticmethod
-    def sleeps():
+    def child_runs():
         """Whether the program's child runs anywhere."""
         for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
             try:
@@ -121,13 +125,10 @@ class Sandboxes(unittest.TestCase):
                 pass
         return False
 
-    def assert_gone(self, name, has_rests=False):
-        deadline = time.monotonic() + 5 * timing.TIMEOUT_FACTOR
-        while self.sleeps() and time.monotonic() < deadline:
-            time.sleep(0.02)
-        self.assertFalse(self.sleeps())
+    def assert_gone(self, name, has_leftovers=False):
+        timing.wait_until(lambda: not self.child_runs(), 5, "the child outlives its sandbox")
         for path in (sandbox.SCRATCH / name, *cgroup.paths_of(name)):
-            self.assertEqual(path.exists(), has_rests, path)
+            self.assertEqual(path.exists(), has_leftovers, path)
 
     def test_the_orderly_end(self):
         process, name = self.start()
@@ -139,14 +140,14 @@ class Sandboxes(unittest.TestCase):
         process, name = self.start()
         process.kill()
         process.wait(10 * timing.TIMEOUT_FACTOR)
-        self.assert_gone(name, has_rests=True)
+        self.assert_gone(name, has_leftovers=True)
         self.assertIn(name, sandbox.clean())
         self.assert_gone(name)
 
     def test_cleaning_leaves_sandboxes_in_use_alone(self):
         process, name = self.start()
         self.assertNotIn(name, sandbox.clean())
-        self.assertTrue(self.sleeps())
+        self.assertTrue(self.child_runs())
         self.assertTrue((sandbox.SCRATCH / name).exists())
         process.send_signal(signal.SIGTERM)
         process.wait(10 * timing.TIMEOUT_FACTOR)

@@ -23,11 +23,11 @@ class Watch:
     def __init__(self, lab):
         self.lab = lab
         self.positions = {}  # node -> how much of its log was read
-        self.rests = {}  # node -> an unfinished line
+        self.partial_lines = {}  # node -> an unfinished line
         self.ready = set()  # nodes that listen, and so have a handler for SIGUSR1
         self.leading = {}  # node -> term
-        self.led_by = None  # the last node that was seen to lead
-        self.ends = {}  # node -> when it was seen to be down
+        self.last_leader = None  # the last node that was seen to lead
+        self.down_since_s = {}  # node -> when it was seen to be down
         self.states = {}  # node -> (index, hash) as it has last reported
         self.counts = {}  # event -> how often
         self.failure = None  # an error of the watch itself
@@ -43,32 +43,35 @@ class Watch:
         if self.thread.ident is not None:
             self.thread.join()
             for i in self.lab.ids:
-                self._read(i)
+                self._read_log(i)
 
     def begin(self, i):
         """The node has a new process. The lab's lock is held."""
         self.ready.discard(i)
         self.states.pop(i, None)
         self.leading.pop(i, None)
-        self.ends.pop(i, None)
+        self.down_since_s.pop(i, None)
 
     def down_for_s(self, i):
-        return time.monotonic() - self.ends.setdefault(i, time.monotonic())
+        """The seconds since the first call for the node's last process."""
+        down_since_s = self.down_since_s.setdefault(i, time.monotonic())
+        return time.monotonic() - down_since_s
 
     def _run(self):
         try:
             while not self.stopping.wait(PERIOD_S):
                 for i in self.lab.ids:
-                    self._read(i)
+                    self._read_log(i)
                 self.lab.supervise()
                 if time.monotonic() - self.asked_s > ASK_S:
                     self.asked_s = time.monotonic()
-                    self.ask()
+                    self.request_states()
         except Exception as failure:  # the run must end with this error and not hang
             traceback.print_exc()
             self.failure = failure
 
-    def ask(self):
+    def request_states(self):
+        """Has each node log its index and state hash, and records what resources it uses."""
         for i in self.lab.ids:
             with self.lab.lock:
                 if i not in self.ready or not self.lab.is_alive(i):
@@ -77,9 +80,10 @@ class Watch:
                 self.lab.processes[i].send_signal(signal.SIGUSR1)
             used = resources(pid)
             if used is not None:
-                self.lab.observe(self.lab.names[i], "resources", rss_kb=used[0], fds=used[1])
+                rss_kb, fds = used
+                self.lab.observe(self.lab.names[i], "resources", rss_kb=rss_kb, fds=fds)
 
-    def _read(self, i):
+    def _read_log(self, i):
         path = self.lab.log(i)
         if not path.exists():
             return
@@ -87,45 +91,46 @@ class Watch:
             log.seek(self.positions.get(i, 0))
             data = log.read()
         self.positions[i] = self.positions.get(i, 0) + len(data)
-        *lines, self.rests[i] = (self.rests.get(i, b"") + data).split(b"\n")
+        unhandled = self.partial_lines.get(i, b"") + data
+        *lines, partial_line = unhandled.split(b"\n")
+        self.partial_lines[i] = partial_line
         for line in lines:
-            self._take(i, line.decode(errors="replace"))
+            self._handle_line(i, line.decode(errors="replace"))
 
-    def _take(self, i, line):
-        words = line.split(" ", 3)
-        event = words[2] if len(words) > 2 else ""
+    def _handle_line(self, i, line):
+        event = event_of(line)
         self.counts[event] = self.counts.get(event, 0) + 1
         handler = HANDLERS.get(event)
         if handler is not None:
-            handler(self, i, self.lab.names[i], line, fields(line))
+            handler(self, i, self.lab.names[i], line, fields_of(line))
 
     def _on_listening(self, i, name, _line, _fields):
         if i not in self.ready:
             self.ready.add(i)
             self.lab.observe(name, "ready")
 
-    def _on_started(self, _i, name, _line, found):
+    def _on_started(self, _i, name, _line, fields):
         self.lab.observe(
-            name, "loaded", join_state=found.get("join_state"), term=int(found["term"])
+            name, "loaded", join_state=fields.get("join_state"), term=int(fields["term"])
         )
 
-    def _on_leading(self, i, name, _line, found):
-        self.leading[i] = int(found["term"])
-        self.led_by = i
-        self.lab.observe(name, "leader", term=int(found["term"]))
+    def _on_leading(self, i, name, _line, fields):
+        self.leading[i] = int(fields["term"])
+        self.last_leader = i
+        self.lab.observe(name, "leader", term=int(fields["term"]))
 
     def _on_deposed(self, i, name, _line, _fields):
         self.leading.pop(i, None)
         self.lab.observe(name, "deposed")
 
-    def _on_snapshot(self, _i, name, _line, found):
-        what = "snapshot_installed" if found.get("installed") == "1" else "snapshot_loaded"
-        self.lab.observe(name, what, index=int(found["index"]))
+    def _on_snapshot(self, _i, name, _line, fields):
+        what = "snapshot_installed" if fields.get("installed") == "1" else "snapshot_loaded"
+        self.lab.observe(name, what, index=int(fields["index"]))
 
-    def _on_status(self, i, name, _line, found):
-        if "state_hash" in found:
-            self.states[i] = (int(found["index"]), found["state_hash"])
-            self.lab.observe(name, "state", index=int(found["index"]), hash=found["state_hash"])
+    def _on_status(self, i, name, _line, fields):
+        if "state_hash" in fields:
+            self.states[i] = (int(fields["index"]), fields["state_hash"])
+            self.lab.observe(name, "state", index=int(fields["index"]), hash=fields["state_hash"])
 
     def _on_rejection(self, i, name, line, _fields):
         is_damaged = DAMAGED in line
@@ -134,7 +139,7 @@ class Watch:
         self.lab.observe(name, "cannot_start", message=line, is_damaged=is_damaged)
 
     def _on_other(self, _i, name, line, _fields):
-        self.lab.observe(name, line.split(" ", 3)[2], message=line)
+        self.lab.observe(name, event_of(line), message=line)
 
 
 HANDLERS = {
@@ -170,7 +175,13 @@ HANDLERS = {
 }
 
 
-def fields(line):
+def event_of(line):
+    """A line of a log is `TIME LEVEL EVENT KEY=VALUE...`."""
+    words = line.split(" ", 3)
+    return words[2] if len(words) > 2 else ""
+
+
+def fields_of(line):
     return dict(re.findall(r"(\w+)=(\S+)", line))
 
 

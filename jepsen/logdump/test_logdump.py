@@ -30,7 +30,7 @@ def dump(directory, *options, leaks=False):
     return done.returncode, lines, done.stderr
 
 
-def good(directory, *options):
+def dump_lines(directory, *options):
     status, lines, problem = dump(directory, *options)
     assert status == 0, problem
     return lines
@@ -46,23 +46,25 @@ def records(lines):
 
 def commits(lines, group):
     """Returns [(topic, partition, offset, verdict's error)...] in the order of the log."""
-    return [
-        (topic["topic_name"], row["partition"], row["offset"], record["verdict"]["error"])
-        for _, record in records(lines)
-        if record["record"] == "offsets" and record["body"]["group_name"] == group
-        for topic in record["body"]["topics"]
-        for row in topic["offsets"]
-    ]
+    found = []
+    for _, record in records(lines):
+        if record["record"] != "offsets" or record["body"]["group_name"] != group:
+            continue
+        for topic in record["body"]["topics"]:
+            for row in topic["offsets"]:
+                error = record["verdict"]["error"]
+                found.append((topic["topic_name"], row["partition"], row["offset"], error))
+    return found
 
 
 def state_rows(lines, group, at):
     """Returns {(topic, partition): offset} of the state at this index."""
-    return {
-        (line["body"]["topic_name"], row["partition"]): row["offset"]
-        for line in of_kind(lines, "fact")
-        if line["row"] == "offsets" and line["group"] == group and line["at"] == at
-        for row in line["body"]["offsets"]
-    }
+    offsets = {}
+    for line in of_kind(lines, "fact"):
+        if line["row"] == "offsets" and (line["group"], line["at"]) == (group, at):
+            for row in line["body"]["offsets"]:
+                offsets[line["body"]["topic_name"], row["partition"]] = row["offset"]
+    return offsets
 
 
 def digest(directory):
@@ -96,14 +98,14 @@ class Logdump(base.ClusterTest):
             self.assertEqual(client.commit("gone", {("jobs", 3): 3}), {("jobs", 3): 0})
             self.assertEqual(client.delete_groups(["gone"]), {"gone": 0})
             self.assertEqual(client.fetch("g")[0], 0)  # a read's marker
-        stood = self.kill_all(cluster)
+        final_states = self.kill_all(cluster)
         before = {i: digest(self.data(cluster, i)) for i in cluster.ids}
-        dumps = {i: good(self.data(cluster, i), "--state") for i in cluster.ids}
+        dumps = {i: dump_lines(self.data(cluster, i), "--state") for i in cluster.ids}
         self.assertEqual(before, {i: digest(self.data(cluster, i)) for i in cluster.ids})
         for i, lines in dumps.items():
             self.check_lines(i, lines)
             end = lines[-1]
-            self.assertEqual((end["index"], end["hash"]), stood[i])
+            self.assertEqual((end["index"], end["hash"]), final_states[i])
             self.assertEqual(
                 sorted(commits(lines, "g")),
                 sorted(
@@ -119,8 +121,9 @@ class Logdump(base.ClusterTest):
         entries = [of_kind(lines, "entry") for lines in dumps.values()]
         shortest = min(map(len, entries))
         self.assertGreater(shortest, 8)
-        self.assertEqual(*[found[:shortest] for found in entries[:2]])
-        self.assertEqual(*[found[:shortest] for found in entries[1:]])
+        first, second, third = (of_node[:shortest] for of_node in entries)
+        self.assertEqual(first, second)
+        self.assertEqual(second, third)
         both = [
             record
             for _, record in records(dumps[1])
@@ -158,7 +161,7 @@ class Logdump(base.ClusterTest):
         self.assertEqual(member.commit({("jobs", 0): 7}), {("jobs", 0): 0})
         self.assertEqual(member.leave(), (0, [0]))
         self.kill_all(cluster)
-        lines = good(self.data(cluster, 1))
+        lines = dump_lines(self.data(cluster, 1))
         found = {record["record"]: record["body"] for _, record in reversed(records(lines))}
         self.assertEqual(found["generation"]["group_name"], "g")
         self.assertEqual(found["generation"]["members"][0]["instance_id"], "seat-1")
@@ -176,7 +179,7 @@ class Logdump(base.ClusterTest):
         cluster.kill(1)
         [user] = [
             record["body"]
-            for _, record in records(good(cluster.node_dir(1) / "data"))
+            for _, record in records(dump_lines(cluster.node_dir(1) / "data"))
             if record["record"] == "user"
         ]
         self.assertEqual(
@@ -194,12 +197,12 @@ class Logdump(base.ClusterTest):
                 where = "jobs", offset % 4
                 self.assertEqual(client.commit("g", {where: offset}), {where: 0})
         self.wait_log(cluster, 1, "raftlog_snapshot_taken")
-        stood = self.kill_all(cluster)
-        lines = good(self.data(cluster, 1), "--state")
+        final_states = self.kill_all(cluster)
+        lines = dump_lines(self.data(cluster, 1), "--state")
         self.check_lines(1, lines)
         [snapshot] = of_kind(lines, "snapshot")
         end = lines[-1]
-        self.assertEqual((end["index"], end["hash"]), stood[1])
+        self.assertEqual((end["index"], end["hash"]), final_states[1])
         entries = of_kind(lines, "entry")
         covered = [entry for entry in entries if not entry["replayed"]]
         self.assertTrue(covered and covered[-1]["raft_index"] == snapshot["raft_index"])
@@ -278,10 +281,10 @@ class Logdump(base.ClusterTest):
                 client.commit("g", {("jobs", 0): offset})
         self.kill_all(cluster)
         data = self.data(cluster, 1)
-        whole = good(data)
+        whole = dump_lines(data)
         segment = segments.open_segment(data)
         segments.flip_first_entry(segment)
-        lines = good(data)
+        lines = dump_lines(data)
         self.assertEqual((lines[0]["health"], lines[0]["file"]), ("lost-end", segment.name))
         self.assertLess(lines[0]["last"], whole[0]["last"])
         self.assertEqual(

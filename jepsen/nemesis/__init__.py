@@ -54,8 +54,8 @@ def named(words):
     Raises KeyError for a word that names nothing."""
     found = {}
     for word in words:
-        some = FAMILIES.get(word) or [FAULTS[name] for name in fnmatch.filter(FAULTS, word)]
-        if not some:
+        matches = FAMILIES.get(word) or [FAULTS[name] for name in fnmatch.filter(FAULTS, word)]
+        if not matches:
             raise KeyError(word)
-        found.update((fault.name, fault) for fault in some)
+        found.update((fault.name, fault) for fault in matches)
     return list(found.values())

@@ -30,7 +30,9 @@ class Fault:
 
     def __init__(self, lab, rng, running=None):
         """[running]: the workloads, or None."""
-        self.lab, self.rng, self.running = lab, rng, running
+        self.lab = lab
+        self.rng = rng
+        self.running = running
 
     @staticmethod
     def missing():
@@ -51,12 +53,12 @@ class Fault:
     def recover(self):
         pass
 
-    # Whom it hits
+    # Choosing targets
 
     def leader(self):
         """The id of the last node that was seen to lead, or None."""
-        led = self.lab.watch.led_by
-        return led if led is not None and self.lab.is_alive(led) else None
+        leader = self.lab.watch.last_leader
+        return leader if leader is not None and self.lab.is_alive(leader) else None
 
     def victim(self):
         """The leader in half of the cases, and otherwise another node."""
@@ -82,23 +84,24 @@ class Fault:
     def names(self, ids):
         return [self.lab.names[i] for i in ids]
 
-    def between(self, low, high):
+    def random_between(self, low, high):
+        """Rounded, so that it is easy to read in the history."""
         return round(self.rng.uniform(low, high), 3)
 
 
 class Restarting(Fault):
-    """A fault whose targets (ids in self.hit) must respond again at the end. If one rejects its
-    directory, the documented steps are followed."""
+    """A fault whose targets (self.target_ids) must respond again at the end. If one rejects
+    its directory, the documented steps are followed."""
 
     recovery_s = 60.0
 
-    def __init__(self, *more):
-        super().__init__(*more)
-        self.hit = []
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.target_ids = []
 
     def recover(self):
-        for i in self.hit:
+        for i in self.target_ids:
             if i not in self.lab.damaged:
                 self.lab.run(i)
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.wait_back(i, self.recovery_s)

@@ -8,13 +8,15 @@ DELAY_S = 0.2  # about as long as a change takes
 
 
 class InChange:
+    """A mixin that delays a fault until the next change is under way."""
+
     def prepare(self):
-        changes = self.running and self.running.changes
-        if not changes:
+        if self.running is None or self.running.changes is None:
             return False
+        changes = self.running.changes
         changes.begun.clear()
         has_begun = changes.begun.wait(crash.MAX_WAIT_S)
-        time.sleep(self.between(0, DELAY_S))
+        time.sleep(self.random_between(0, DELAY_S))
         return has_begun
 
 

@@ -14,10 +14,14 @@ class ClientFault(Fault):
 
 
 class Churn(ClientFault):
+    """Members keep joining and leaving."""
+
     name = "client-churn"
 
     def begin(self):
-        self.period_s, self.wait_s, self.count = self.between(0.5, 2), 0.0, 0
+        self.period_s = self.random_between(0.5, 2)
+        self.wait_s = 0.0
+        self.count = 0
         return {"targets": [], "period_s": self.period_s}
 
     def tick(self):
@@ -36,7 +40,8 @@ class Kill(ClientFault):
     seconds = (1, 3)
 
     def begin(self):
-        return {"targets": [], "members": [self.running.kill()]}
+        member = self.running.kill()
+        return {"targets": [], "members": [member]}
 
 
 class Pause(ClientFault):

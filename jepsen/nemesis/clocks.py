@@ -19,21 +19,21 @@ class Step(ClockFault):
     name = "clock-step"
 
     def begin(self):
-        hit = self.lab.ids if self.rng.random() < 0.3 else [self.victim()]
+        target_ids = self.lab.ids if self.rng.random() < 0.3 else [self.victim()]
         step_s = self.rng.choice(STEPS_S)
-        for i in hit:
+        for i in target_ids:
             self.lab.clocks[i].set(step_s)
-        return {"targets": self.names(hit), "step_s": step_s}
+        return {"targets": self.names(target_ids), "step_s": step_s}
 
 
 class Offsets(ClockFault):
-    """Each node another time."""
+    """Each node's clock is wrong by a different amount."""
 
     name = "clock-offsets"
 
     def begin(self):
         width_s = self.rng.choice((2, 90, 7200))
-        offsets = {i: self.between(-width_s, width_s) for i in self.lab.ids}
+        offsets = {i: self.random_between(-width_s, width_s) for i in self.lab.ids}
         for i, offset_s in offsets.items():
             self.lab.clocks[i].set(offset_s)
         return {
@@ -48,17 +48,23 @@ class Strobe(ClockFault):
     name = "clock-strobe"
 
     def begin(self):
-        self.hit, self.step_s = [self.victim()], self.rng.choice((0.2, 30, 3600))
-        self.is_off, self.wait_s = False, 0.0
-        self.period_s = self.between(0.1, 0.5)
-        return {"targets": self.names(self.hit), "step_s": self.step_s, "period_s": self.period_s}
+        self.target_ids = [self.victim()]
+        self.step_s = self.rng.choice((0.2, 30, 3600))
+        self.is_shifted, self.wait_s = False, 0.0
+        self.period_s = self.random_between(0.1, 0.5)
+        return {
+            "targets": self.names(self.target_ids),
+            "step_s": self.step_s,
+            "period_s": self.period_s,
+        }
 
     def tick(self):
         self.wait_s -= TICK_S
         if self.wait_s <= 0:
-            self.wait_s, self.is_off = self.period_s, not self.is_off
-            for i in self.hit:
-                self.lab.clocks[i].set(self.step_s if self.is_off else 0)
+            self.wait_s = self.period_s
+            self.is_shifted = not self.is_shifted
+            for i in self.target_ids:
+                self.lab.clocks[i].set(self.step_s if self.is_shifted else 0)
 
 
 FAULTS = [Step, Offsets, Strobe]

@@ -19,8 +19,9 @@ class Reset(Resetting):
     seconds = (2, 4)
 
     def begin(self):
-        self.one = self.lab.names[self.victim()]
-        return {"targets": [self.one], "connections": self.lab.net.reset_connections(self.one)}
+        target = self.lab.names[self.victim()]
+        count = self.lab.net.reset_connections(target)
+        return {"targets": [target], "connections": count}
 
     def end(self):
         pass
@@ -33,16 +34,18 @@ class Storm(Resetting):
     majority = False
 
     def begin(self):
-        self.some = list(self.lab.nodes) if self.rng.random() < 0.5 else self.names([self.victim()])
-        self.period_s = self.between(0.2, 1.5)
+        hits_all = self.rng.random() < 0.5
+        self.targets = list(self.lab.nodes) if hits_all else self.names([self.victim()])
+        self.period_s = self.random_between(0.2, 1.5)
         self.wait_s, self.count = 0.0, 0
-        return {"targets": self.some, "period_s": self.period_s}
+        return {"targets": self.targets, "period_s": self.period_s}
 
     def tick(self):
         self.wait_s -= TICK_S
         if self.wait_s <= 0:
             self.wait_s = self.period_s
-            self.count += sum(self.lab.net.reset_connections(name) for name in self.some)
+            for name in self.targets:
+                self.count += self.lab.net.reset_connections(name)
 
     def end(self):
         return {"connections": self.count}

@@ -22,34 +22,38 @@ class Damage(Restarting):
         raise NotImplementedError
 
     def damage(self, path):
+        """Changes the file. Returns parameters for the history."""
         raise NotImplementedError
 
     def prepare(self):
-        self.one = self.victim()
+        self.node = self.victim()
         return bool(self.files(self.folder()))
 
     def folder(self):
-        return self.lab.data(self.one) / "raft/raft"
+        return self.lab.data(self.node) / "raft/raft"
 
     def begin(self):
-        self.hit = [self.one]
-        self.lab.kill(self.one)
-        more = {"file": None}
+        self.target_ids = [self.node]
+        self.lab.kill(self.node)
+        details = {"file": None}
+        # The node may have removed the files since prepare().
         found = self.files(self.folder())
         if found:
-            more = {"file": found[-1].name, **self.damage(found[-1])}
-            sync_file(found[-1])
-        self.lab.impair(self.one, self.name)
-        self.lab.run(self.one)
+            newest = found[-1]
+            damage = self.damage(newest)
+            sync_file(newest)
+            details = {"file": newest.name, **damage}
+        self.lab.impair(self.node, self.name)
+        self.lab.run(self.node)
         return {
-            "targets": self.names(self.hit),
+            "targets": self.names(self.target_ids),
             "explains": self.explains,
-            "must_reject": self.must_reject and more["file"] is not None,
-            **more,
+            "must_reject": self.must_reject and details["file"] is not None,
+            **details,
         }
 
     def end(self):
-        self.lab.relieve(self.one, self.name)
+        self.lab.relieve(self.node, self.name)
 
 
 def closed_segments(folder):
@@ -57,6 +61,7 @@ def closed_segments(folder):
 
 
 def snapshots(folder):
+    """Their data files, ordered by the term and the index in their names."""
     return sorted(
         (path for path in folder.glob("snapshot-*") if path.suffix != ".meta"),
         key=lambda path: [int(n) for n in re.findall(r"\d+", path.name)],
@@ -70,7 +75,7 @@ def flip(path, rng, size_bytes):
         file.seek(at)
         byte = file.read(1)[0]
         file.seek(at)
-        file.write(bytes([byte ^ 1 << bit]))
+        file.write(bytes([byte ^ (1 << bit)]))
     return {"at": at, "bit": bit, "size": size_bytes}
 
 
@@ -136,7 +141,7 @@ def open_segments(folder):
 
 
 def used_bytes(path):
-    """The content before the zeros with which a segment ends."""
+    """The length of a segment without the zeros at its end."""
     return len(path.read_bytes().rstrip(b"\0"))
 
 
@@ -182,18 +187,19 @@ class LoseDirectory(Restarting):
         return len(self.lab.alive()) == len(self.lab.ids)
 
     def begin(self):
-        self.hit = [self.victim()]
-        self.lab.kill(self.hit[0])
-        self.lab.disks[self.hit[0]].remove("data")
-        self.since = self.lab.log(self.hit[0]).stat().st_size
-        return {"targets": self.names(self.hit)}
+        self.node = self.victim()
+        self.target_ids = [self.node]
+        self.lab.kill(self.node)
+        self.lab.disks[self.node].remove("data")
+        self.log_start = self.lab.log(self.node).stat().st_size
+        return {"targets": self.names(self.target_ids)}
 
     def end(self):
-        self.lab.run(self.hit[0])
+        self.lab.run(self.node)
 
     def recover(self):
         super().recover()
-        self.lab.wait_line(self.hit[0], "raftlog_rejoined", self.since)
+        self.lab.wait_line(self.node, "raftlog_rejoined", self.log_start)
 
 
 FAULTS = [

@@ -5,6 +5,8 @@ from jepsen.nemesis.base import CPU, Fault
 
 
 class Starve(Fault):
+    """Limits its targets to a small share of one CPU."""
+
     claims = frozenset({CPU})
 
     @staticmethod
@@ -13,19 +15,19 @@ class Starve(Fault):
             return None
         return "a writable cgroup hierarchy with the cpu controller"
 
-    def choose(self):
+    def choose_targets(self):
         raise NotImplementedError
 
     def begin(self):
-        self.hit = self.choose()
+        self.target_ids = self.choose_targets()
         share = self.rng.choice((0.05, 0.1, 0.2))
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.impair(i, self.name)
             self.lab.cgroups[i].limit(share)
-        return {"targets": self.names(self.hit), "share": share}
+        return {"targets": self.names(self.target_ids), "share": share}
 
     def end(self):
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.cgroups[i].limit(None)
             self.lab.relieve(i, self.name)
 
@@ -33,14 +35,14 @@ class Starve(Fault):
 class StarveOne(Starve):
     name = "starve-one"
 
-    def choose(self):
+    def choose_targets(self):
         return [self.victim()]
 
 
 class StarveAll(Starve):
     name = "starve-all"
 
-    def choose(self):
+    def choose_targets(self):
         return self.lab.ids[:]
 
 

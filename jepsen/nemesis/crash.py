@@ -5,36 +5,39 @@ synced is gone, too.
 import time
 
 from jepsen.nemesis.base import DISK, NODES, TICK_S, Restarting
+from tests.harness import timing
 
 MAX_WAIT_S = 10
 POLL_S = 0.002
 
 
 class Kill(Restarting):
+    """Kills the nodes whose ids choose_targets() returns, and starts them again at the end."""
+
     claims = frozenset({NODES})
     seconds = (1, 10)
 
-    def choose(self):
+    def choose_targets(self):
         raise NotImplementedError
 
     def begin(self):
-        self.hit = self.choose()
+        self.target_ids = self.choose_targets()
         self.inject()
-        return {"targets": self.names(self.hit)}
+        return {"targets": self.names(self.target_ids)}
 
     def inject(self):
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.kill(i)
 
     def end(self):
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.run(i)
 
 
 class KillOne(Kill):
     name = "kill-one"
 
-    def choose(self):
+    def choose_targets(self):
         return [self.rng.choice(self.lab.ids)]
 
 
@@ -44,21 +47,21 @@ class KillLeader(Kill):
     def prepare(self):
         return self.leader() is not None
 
-    def choose(self):
+    def choose_targets(self):
         return [self.leader() or self.victim()]
 
 
 class KillMajority(Kill):
     name = "kill-majority"
 
-    def choose(self):
+    def choose_targets(self):
         return self.victims(self.majority_size())
 
 
 class KillAll(Kill):
     name = "kill-all"
 
-    def choose(self):
+    def choose_targets(self):
         return self.lab.ids[:]
 
 
@@ -70,31 +73,32 @@ class RestartStorm(Kill):
     majority = False
     seconds = (5, 15)
 
-    def choose(self):
-        self.is_one = self.rng.random() < 0.5
-        self.wait_s, self.count = self.between(0.3, 2), 1
+    def choose_targets(self):
+        self.is_same_node = self.rng.random() < 0.5
+        self.wait_s = self.random_between(0.3, 2)
+        self.count = 1
         return [self.victim()]
 
     def tick(self):
         self.wait_s -= TICK_S
         if self.wait_s > 0:
             return
-        self.wait_s = self.between(0.3, 2)
-        last = self.hit[-1]
+        self.wait_s = self.random_between(0.3, 2)
+        last = self.target_ids[-1]
         self.lab.run(last)
+        # The shorter time hits a node while it is still starting.
         time.sleep(0.02 if self.rng.random() < 0.3 else 0.2)
-        following = last if self.is_one else self.victim()
+        following = last if self.is_same_node else self.victim()
         self.lab.kill(following)
         self.count += 1
-        if following not in self.hit:
-            self.hit.append(following)
-        elif not self.is_one:
-            self.hit.remove(following)
-            self.hit.append(following)
+        # The next tick restarts the last of the targets.
+        if following in self.target_ids:
+            self.target_ids.remove(following)
+        self.target_ids.append(following)
 
     def end(self):
         super().end()
-        return {"kills": self.count, "targets": self.names(self.hit)}
+        return {"kills": self.count, "targets": self.names(self.target_ids)}
 
 
 class KillInSnapshot(Kill):
@@ -103,31 +107,36 @@ class KillInSnapshot(Kill):
     name = "kill-in-snapshot"
 
     def prepare(self):
-        before = {i: self.files(i) for i in self.lab.ids}
-        deadline = time.monotonic() + MAX_WAIT_S
-        while time.monotonic() < deadline:
-            for i in self.lab.ids:
-                if self.files(i) - before[i]:
-                    self.one = i
-                    return True
-            time.sleep(POLL_S)
-        return False
+        before = {i: self.snapshot_files(i) for i in self.lab.ids}
 
-    def files(self, i):
+        def node_with_new_file():
+            for i in self.lab.ids:
+                if self.snapshot_files(i) - before[i]:
+                    return i
+            return None
+
+        try:
+            self.node = timing.wait_until(
+                node_with_new_file,
+                MAX_WAIT_S,
+                "no node takes a snapshot",
+                interval_s=POLL_S,
+                factor=1,
+            )
+        except timing.WaitTimeout:
+            return False
+        return True
+
+    def snapshot_files(self, i):
         """Looks into the backing store, which responds without the disk's delay."""
         folder = self.lab.disks[i].store / "data/data/raft/raft"
-        return (
-            {
-                path.name
-                for path in folder.glob("*")
-                if path.name.startswith(("snapshot", "tmp-snapshot"))
-            }
-            if folder.exists()
-            else set()
-        )
+        if not folder.exists():
+            return set()
+        names = (path.name for path in folder.glob("*"))
+        return {name for name in names if name.startswith(("snapshot", "tmp-snapshot"))}
 
-    def choose(self):
-        return [self.one]
+    def choose_targets(self):
+        return [self.node]
 
 
 class KillInRebalance(Kill):
@@ -139,10 +148,10 @@ class KillInRebalance(Kill):
         if self.running is None or self.leader() is None:
             return False
         self.running.churn()
-        time.sleep(self.between(0, 0.4))
+        time.sleep(self.random_between(0, 0.4))
         return True
 
-    def choose(self):
+    def choose_targets(self):
         return [self.leader() or self.victim()]
 
 
@@ -151,11 +160,12 @@ class PowerLoss(Kill):
 
     def inject(self):
         self.is_torn = self.rng.random() < 0.5
-        self.lost = self.lab.power_off(self.hit, self.rng if self.is_torn else None)
+        self.lost = self.lab.power_off(self.target_ids, self.rng if self.is_torn else None)
 
     def begin(self):
+        parameters = super().begin()
         return {
-            **super().begin(),
+            **parameters,
             "torn": self.is_torn,
             "lost": self.lost,
             "explains": [r"fatal message="],
@@ -165,21 +175,21 @@ class PowerLoss(Kill):
 class PowerOne(PowerLoss):
     name = "power-one"
 
-    def choose(self):
+    def choose_targets(self):
         return [self.victim()]
 
 
 class PowerMajority(PowerLoss):
     name = "power-majority"
 
-    def choose(self):
+    def choose_targets(self):
         return self.victims(self.majority_size())
 
 
 class PowerAll(PowerLoss):
     name = "power-all"
 
-    def choose(self):
+    def choose_targets(self):
         return self.lab.ids[:]
 
 

@@ -33,10 +33,13 @@ class Disaster(Fault):
         raise NotImplementedError
 
     def prepare(self):
-        backups = self.running and self.running.backups
-        paths = self.files(backups.taken) if backups else []
-        self.path = self.rng.choice(paths) if paths else None
-        return bool(paths)
+        if self.running is None or self.running.backups is None:
+            return False
+        paths = self.files(self.running.backups.taken)
+        if not paths:
+            return False
+        self.path = self.rng.choice(paths)
+        return True
 
     def begin(self):
         lost = self.lost()
@@ -44,7 +47,7 @@ class Disaster(Fault):
             self.lab.kill(i)
         for i in lost:
             self.lab.wipe(i)
-        self.lab.watch.ask()  # puts the survivors' indexes into the history
+        self.lab.watch.request_states()  # puts the survivors' indexes into the history
         return {
             "targets": list(self.lab.nodes),
             "lost": self.names(lost),
@@ -53,6 +56,8 @@ class Disaster(Fault):
         }
 
     def end(self):
+        """Restores the cluster. The command prints the new cluster's id, and then waits for empty
+        nodes with that id."""
         process, cluster_id = self.begin_command()
         for i in self.lab.ids:
             self.lab.kill(i)
@@ -61,9 +66,13 @@ class Disaster(Fault):
         self.lab.renew(cluster_id)
         for i in self.lab.ids:
             self.lab.run(i)
-        interrupted = self.interrupt() if self.rng.random() < 0.5 else []
-        error = process.communicate()[1]
-        status, error = self.repeat() if interrupted else (process.returncode, error)
+        interrupted = []
+        if self.rng.random() < 0.5:
+            interrupted = self.interrupt()
+        _, error = process.communicate()
+        status = process.returncode
+        if interrupted:
+            status, error = self.repeat()
         if status != 0:
             raise ClusterError(f"the restore exited with {status}: {' '.join(error.split())}")
         return {"cluster_id": cluster_id, "interrupted": self.names(interrupted)}
@@ -74,15 +83,26 @@ class Disaster(Fault):
     def begin_command(self):
         """Returns the running command and the id that it has printed. A recovery is rejected until
         the survivors have noticed the loss."""
-        deadline, line = time.monotonic() + WAIT_S, ""
-        while time.monotonic() < deadline:
+        last_line = ""
+
+        def attempt():
+            nonlocal last_line
             process = self.lab.begin_ctl(*self.command, self.path, timeout_s=WAIT_S)
             for line in process.stderr:
-                if found := CLUSTER_ID.match(line):
-                    return process, found[1]
+                last_line = line
+                if match := CLUSTER_ID.match(line):
+                    return process, match[1]
             process.communicate()
-            time.sleep(RETRY_S)
-        raise ClusterError(f"{' '.join(self.command)} prints no cluster id: {line}")
+            return None
+
+        return timing.wait_until(
+            attempt,
+            WAIT_S,
+            lambda: f"{' '.join(self.command)} prints no cluster id: {last_line}",
+            interval_s=RETRY_S,
+            factor=1,
+            error=ClusterError,
+        )
 
     def record(self):
         """Tells the checkers the state with which the next cluster begins."""
@@ -98,16 +118,18 @@ class Disaster(Fault):
             self.running.fleet.note_restore(offsets)
 
     def interrupt(self):
-        time.sleep(self.between(0, 1.5))
-        some = self.victims(self.rng.randint(1, len(self.lab.ids)))
-        self.lab.power_off(some, self.rng)
-        for i in some:
+        """Some nodes lose power, and start again. Returns their ids."""
+        time.sleep(self.random_between(0, 1.5))
+        victims = self.victims(self.rng.randint(1, len(self.lab.ids)))
+        self.lab.power_off(victims, self.rng)
+        for i in victims:
             self.lab.run(i)
-        return some
+        return victims
 
     def repeat(self):
+        """Runs the restore again. Returns its exit status and its standard error."""
         process = self.lab.begin_ctl("backup", "restore", self.path, timeout_s=WAIT_S)
-        error = process.communicate()[1]
+        _, error = process.communicate()
         return process.returncode, error
 
 
@@ -136,6 +158,8 @@ class RollBack(Disaster):
 
 
 class LoseMajority(Disaster):
+    """The cluster is recovered from the logs of the remaining minority."""
+
     name = "lose-majority"
     command = ("cluster", "recover")
 

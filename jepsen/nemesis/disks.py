@@ -9,7 +9,7 @@ class DiskFault(Restarting):
     claims = frozenset({DISK, NODES})
     explains = [r"fatal message=", r"cannot_start reason="]
 
-    def choose(self):
+    def choose_targets(self):
         return [self.victim()]
 
     def damage(self, disk):
@@ -17,15 +17,15 @@ class DiskFault(Restarting):
         raise NotImplementedError
 
     def begin(self):
-        self.hit = self.choose()
-        more = {}
-        for i in self.hit:
+        self.target_ids = self.choose_targets()
+        details = {}
+        for i in self.target_ids:
             self.lab.impair(i, self.name)
-            more = self.damage(self.lab.disks[i])
-        return {"targets": self.names(self.hit), "explains": self.explains, **more}
+            details = self.damage(self.lab.disks[i])
+        return {"targets": self.names(self.target_ids), "explains": self.explains, **details}
 
     def end(self):
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.disks[i].heal()
             self.lab.relieve(i, self.name)
 
@@ -40,11 +40,11 @@ class SlowDisk(DiskFault):
 
 
 class SlowDisks(SlowDisk):
-    """All of them."""
+    """The disks of all nodes are slow."""
 
     name = "disk-slow-all"
 
-    def choose(self):
+    def choose_targets(self):
         return self.lab.ids[:]
 
 
@@ -80,12 +80,13 @@ class AtStart(DiskFault):
 
     def damage(self, disk):
         what = self.rng.choice(("full", "read", "write", "sync"))
-        self.lab.kill(self.hit[0])
+        (node,) = self.target_ids
+        self.lab.kill(node)
         if what == "full":
-            disk.limit_space(0, True)
+            disk.limit_space(0, hard=True)
         else:
             disk.fail(what)
-        self.lab.run(self.hit[0])
+        self.lab.run(node)
         return {"what": what}
 
 
@@ -100,10 +101,10 @@ class LyingDisk(DiskFault):
 
     def end(self):
         lost = {}
-        for i in self.hit:
+        for i in self.target_ids:
             lost.update(self.lab.power_off([i]))
         super().end()
-        for i in self.hit:
+        for i in self.target_ids:
             self.lab.run(i)
         return {"lost": lost}
 

@@ -7,12 +7,14 @@ class Flaky(Fault):
     claims = frozenset({NET})
 
     def rule(self):
+        """Returns keys of net/link.h with their values. Chances are in parts per million."""
         raise NotImplementedError
 
     def begin(self):
         rule = self.rule()
         where = self.rng.choice(("peers", "clients", "one", "all"))
-        nodes, places = list(self.lab.nodes), self.lab.client_places
+        nodes = list(self.lab.nodes)
+        places = self.lab.client_places
         targets = nodes
         if where in ("peers", "all"):
             self.lab.net.both(nodes, nodes, **rule)
@@ -39,8 +41,8 @@ class Delay(Flaky):
     name = "flaky-delay"
 
     def rule(self):
-        low = self.rng.choice((5, 20, 50, 200)) * 1000
-        return {"delay_us": low, "jitter_us": low}
+        delay_us = self.rng.choice((5, 20, 50, 200)) * 1000
+        return {"delay_us": delay_us, "jitter_us": delay_us}
 
 
 class Reorder(Flaky):
@@ -88,7 +90,7 @@ class Hold(Flaky):
 
 
 class Mixed(Flaky):
-    """A bit of all."""
+    """Loss, delay, duplication, reordering and corruption together, each of them mild."""
 
     name = "flaky-mixed"
 

@@ -47,6 +47,7 @@ class Partition(BrokerFault):
     claims = frozenset({NET})
 
     def sides(self):
+        """Returns two lists of names, between which all packets are dropped."""
         raise NotImplementedError
 
     def begin(self):

@@ -43,7 +43,8 @@ class Impairment(Restarting):
         leader = self.leader()
         followers = [i for i in self.lab.ids if i != leader]
         self.node = leader if self.role == "leader" else self.rng.choice(followers)
-        self.hit, self.target = [self.node], self.names([self.node])
+        self.target_ids = [self.node]
+        self.target = self.names([self.node])
         self.peers = self.names(i for i in self.lab.ids if i != self.node)
         self.lab.impair(self.node, self.name)
         self.harm()
@@ -190,9 +191,8 @@ class NoDescriptors(Impairment):
         self.process = self.lab.processes[self.node]
         self.limits = resource.prlimit(self.process.pid, resource.RLIMIT_NOFILE)
         standard_streams = 3
-        resource.prlimit(
-            self.process.pid, resource.RLIMIT_NOFILE, (standard_streams, self.limits[1])
-        )
+        _, hard_limit = self.limits
+        resource.prlimit(self.process.pid, resource.RLIMIT_NOFILE, (standard_streams, hard_limit))
         for place in self.lab.client_places:
             self.lab.net.reset_connections(place, peer=self.target[0])
 
@@ -212,8 +212,12 @@ class ClockJump(Impairment):
         self.lab.clocks[self.node].set(24 * 3600)
 
 
+def for_role(impairment, role):
+    """A subclass of [impairment] that hits a node in this role."""
+    attributes = {"name": f"{role}-{impairment.kind}", "role": role}
+    return type(impairment.__name__, (impairment,), attributes)
+
+
 FAULTS = [
-    type(impairment.__name__, (impairment,), {"name": f"{role}-{impairment.kind}", "role": role})
-    for impairment in Impairment.__subclasses__()
-    for role in ROLES
+    for_role(impairment, role) for impairment in Impairment.__subclasses__() for role in ROLES
 ]

@@ -1,4 +1,4 @@
-"""A wrong MTU: the network around one node drops large packets without a word, and delivers small
+"""A wrong MTU: the network around one node silently drops large packets, and delivers small
 ones. Raft's heartbeats are small, so they keep arriving."""
 
 import time
@@ -18,11 +18,11 @@ class MtuOne(Fault):
     majority = False  # until the leader has noticed, which takes longer than an election
     seconds = (HANDOVER_S + 2, HANDOVER_S + 8)
 
-    def whom(self):
+    def choose_target(self):
         return self.victim()
 
     def begin(self):
-        self.node = self.whom()
+        self.node = self.choose_target()
         self.deadline_s = time.monotonic() + HANDOVER_S
         targets = self.names([self.node])
         others = [name for name in self.lab.nodes if name not in targets] + self.lab.client_places
@@ -51,7 +51,7 @@ class MtuLeader(MtuOne):
     def prepare(self):
         return self.leader() is not None
 
-    def whom(self):
+    def choose_target(self):
         return self.leader() or self.victim()
 
 

@@ -16,24 +16,24 @@ class OldCopy(Restarting):
     age_s = 6
 
     def prepare(self):
-        self.one = self.victim()
-        self.copy = self.lab.scratch / f"copy-{self.one}"
-        self.lab.kill(self.one)
-        shutil.copytree(self.lab.data(self.one), self.copy)
-        self.lab.run(self.one)
-        self.lab.wait_back(self.one)
+        self.node = self.victim()
+        self.copy = self.lab.scratch / f"copy-{self.node}"
+        self.lab.kill(self.node)
+        shutil.copytree(self.lab.data(self.node), self.copy)
+        self.lab.run(self.node)
+        self.lab.wait_back(self.node)
         time.sleep(self.age_s)
         return True
 
     def begin(self):
-        self.hit = [self.one]
-        self.lab.kill(self.one)
-        self.lab.disks[self.one].replace("data", self.copy)
+        self.target_ids = [self.node]
+        self.lab.kill(self.node)
+        self.lab.disks[self.node].replace("data", self.copy)
         shutil.rmtree(self.copy)
-        return {"targets": self.names(self.hit), "age_s": self.age_s}
+        return {"targets": self.names(self.target_ids), "age_s": self.age_s}
 
     def end(self):
-        self.lab.run(self.one)
+        self.lab.run(self.node)
 
 
 FAULTS = [OldCopy]

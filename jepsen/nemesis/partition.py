@@ -6,15 +6,16 @@ from jepsen.nemesis.base import NET, Fault
 class Partition(Fault):
     claims = frozenset({NET})
 
-    def cut(self, some, others, **more):
-        self.lab.net.both(self.names(some), self.names(others), drop=1)
-        return {"targets": self.names(some), "others": self.names(others), **more}
+    def cut(self, side, others, **details):
+        """Separates two lists of node ids. Returns the parameters for the history."""
+        self.lab.net.both(self.names(side), self.names(others), drop=1)
+        return {"targets": self.names(side), "others": self.names(others), **details}
 
     def end(self):
         self.lab.net.clear()
 
-    def rest(self, some):
-        return [i for i in self.lab.ids if i not in some]
+    def all_except(self, side):
+        return [i for i in self.lab.ids if i not in side]
 
 
 class Halves(Partition):
@@ -24,8 +25,8 @@ class Halves(Partition):
     name = "partition-halves"
 
     def begin(self):
-        some = self.victims(max(1, self.minority_size()))
-        return self.cut(some, self.rest(some))
+        side = self.victims(max(1, self.minority_size()))
+        return self.cut(side, self.all_except(side))
 
 
 class MajorityRing(Partition):
@@ -39,12 +40,12 @@ class MajorityRing(Partition):
     def begin(self):
         ring = self.lab.ids[:]
         self.rng.shuffle(ring)
-        reach = (len(ring) // 2) // 2
-        for at, i in enumerate(ring):
-            for distance in range(reach + 1, len(ring) // 2 + 1):
-                self.lab.net.both(
-                    self.names([i]), self.names([ring[(at + distance) % len(ring)]]), drop=1
-                )
+        farthest = len(ring) // 2
+        reach = farthest // 2  # a node keeps this many neighbours in each direction
+        for position, node in enumerate(ring):
+            for distance in range(reach + 1, farthest + 1):
+                other = ring[(position + distance) % len(ring)]
+                self.cut([node], [other])
         return {"targets": self.names(ring), "ring": self.names(ring)}
 
 
@@ -53,15 +54,15 @@ class IsolateOne(Partition):
 
     name = "isolate-one"
 
-    def whom(self):
+    def choose_target(self):
         return self.rng.choice(self.lab.ids)
 
     def begin(self):
-        one = self.whom()
+        node = self.choose_target()
         takes_clients = self.rng.random() < 0.5
         if takes_clients:
-            self.lab.net.both(self.names([one]), self.lab.client_places, drop=1)
-        return self.cut([one], self.rest([one]), clients=takes_clients)
+            self.lab.net.both(self.names([node]), self.lab.client_places, drop=1)
+        return self.cut([node], self.all_except([node]), clients=takes_clients)
 
 
 class IsolateLeader(IsolateOne):
@@ -70,7 +71,7 @@ class IsolateLeader(IsolateOne):
     def prepare(self):
         return self.leader() is not None
 
-    def whom(self):
+    def choose_target(self):
         return self.leader() or self.victim()
 
 
@@ -81,11 +82,14 @@ class OneWay(Partition):
     name = "partition-one-way"
 
     def begin(self):
-        one = self.victim()
-        is_mute = self.rng.random() < 0.5
-        some, others = self.names([one]), self.names(self.rest([one]))
-        self.lab.net.set(*((some, others) if is_mute else (others, some)), drop=1)
-        return {"targets": some, "others": others, "lost": "sent" if is_mute else "received"}
+        node = self.victim()
+        loses_sent = self.rng.random() < 0.5
+        side, others = self.names([node]), self.names(self.all_except([node]))
+        if loses_sent:
+            self.lab.net.set(side, others, drop=1)
+        else:
+            self.lab.net.set(others, side, drop=1)
+        return {"targets": side, "others": others, "lost": "sent" if loses_sent else "received"}
 
 
 class Bridge(Partition):
@@ -109,15 +113,15 @@ class WithClients(Partition):
         return self.leader() is not None and len(self.lab.client_places) > 1
 
     def begin(self):
-        some = [self.leader() or self.victim()]
-        rest = self.rest(some)
+        side = [self.leader() or self.victim()]
+        rest = self.all_except(side)
         places = self.lab.client_places[:]
         self.rng.shuffle(places)
         near = places[: len(places) // 2]
         far = places[len(places) // 2 :]
-        self.lab.net.both(self.names(some), far, drop=1)
+        self.lab.net.both(self.names(side), far, drop=1)
         self.lab.net.both(self.names(rest), near, drop=1)
-        return self.cut(some, rest, clients=near)
+        return self.cut(side, rest, clients=near)
 
 
 class Random(Partition):

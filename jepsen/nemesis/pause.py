@@ -7,48 +7,50 @@ import signal
 from jepsen.lab import cgroup, sandbox
 from jepsen.nemesis.base import NODES, Restarting
 
-LENGTHS_S = (1, 2, 4, 7, 10, 15, 20, 30, 60)
+SHORT_LENGTHS_S = (1, 2, 4, 7, 10, 15)
+LENGTHS_S = (*SHORT_LENGTHS_S, 20, 30, 60)
 
 
 class Pause(Restarting):
     claims = frozenset({NODES})
 
-    def __init__(self, *more):
-        super().__init__(*more)
-        length = self.rng.choice(LENGTHS_S[:6] if self.rng.random() < 0.8 else LENGTHS_S)
-        self.seconds = (length, length)
+    def __init__(self, *args):
+        super().__init__(*args)
+        is_short = self.rng.random() < 0.8
+        self.length_s = self.rng.choice(SHORT_LENGTHS_S if is_short else LENGTHS_S)
+        self.seconds = (self.length_s, self.length_s)
 
-    def choose(self):
+    def choose_targets(self):
         raise NotImplementedError
 
     def begin(self):
-        self.hit = self.choose()
-        self.is_frozen = self.rng.random() < 0.3 and cgroup.can_freeze(sandbox.name())
-        for i in self.hit:
+        self.target_ids = self.choose_targets()
+        self.uses_freezer = self.rng.random() < 0.3 and cgroup.can_freeze(sandbox.name())
+        for i in self.target_ids:
             self.lab.impair(i, self.name)
-            self._stand_still(i, True)
+            self._set_paused(i, True)
         return {
-            "targets": self.names(self.hit),
-            "seconds": self.seconds[0],
-            "how": "freezer" if self.is_frozen else "SIGSTOP",
+            "targets": self.names(self.target_ids),
+            "seconds": self.length_s,
+            "how": "freezer" if self.uses_freezer else "SIGSTOP",
         }
 
-    def _stand_still(self, i, is_still):
-        if self.is_frozen:
-            self.lab.cgroups[i].freeze(is_still)
+    def _set_paused(self, i, is_paused):
+        if self.uses_freezer:
+            self.lab.cgroups[i].freeze(is_paused)
         elif self.lab.is_alive(i):
-            self.lab.kill(i, signal.SIGSTOP if is_still else signal.SIGCONT)
+            self.lab.kill(i, signal.SIGSTOP if is_paused else signal.SIGCONT)
 
     def end(self):
-        for i in self.hit:
-            self._stand_still(i, False)
+        for i in self.target_ids:
+            self._set_paused(i, False)
             self.lab.relieve(i, self.name)
 
 
 class PauseOne(Pause):
     name = "pause-one"
 
-    def choose(self):
+    def choose_targets(self):
         return [self.rng.choice(self.lab.alive())]
 
 
@@ -58,21 +60,21 @@ class PauseLeader(Pause):
     def prepare(self):
         return self.leader() is not None
 
-    def choose(self):
+    def choose_targets(self):
         return [self.leader() or self.victim()]
 
 
 class PauseMajority(Pause):
     name = "pause-majority"
 
-    def choose(self):
+    def choose_targets(self):
         return self.victims(self.majority_size())
 
 
 class PauseAll(Pause):
     name = "pause-all"
 
-    def choose(self):
+    def choose_targets(self):
         return self.lab.ids[:]
 
 

@@ -16,13 +16,13 @@ class ProxyFault(Fault):
     def prepare(self):
         if not self.lab.proxies:
             return False
-        self.hit = self.rng.sample(self.lab.proxies, self.rng.choice((1, 1, 2)))
+        self.targets = self.rng.sample(self.lab.proxies, self.rng.choice((1, 1, 2)))
         return True
 
     def begin(self):
-        for proxy in self.hit:
+        for proxy in self.targets:
             self.inject(proxy)
-        return {"targets": [proxy.name for proxy in self.hit]}
+        return {"targets": [proxy.name for proxy in self.targets]}
 
     def inject(self, proxy):
         raise NotImplementedError
@@ -35,7 +35,7 @@ class Kill(ProxyFault):
         proxy.kill()
 
     def end(self):
-        for proxy in self.hit:
+        for proxy in self.targets:
             proxy.start()
 
 
@@ -48,7 +48,7 @@ class Pause(ProxyFault):
         proxy.send_signal(signal.SIGSTOP)
 
     def end(self):
-        for proxy in self.hit:
+        for proxy in self.targets:
             proxy.send_signal(signal.SIGCONT)
 
 
@@ -60,7 +60,7 @@ class Reload(ProxyFault):
 
     def tick(self):
         if self.rng.random() < RELOADS_PER_S * TICK_S:
-            self.rng.choice(self.hit).reload()
+            self.rng.choice(self.targets).reload()
 
     def end(self):
         pass

@@ -24,6 +24,8 @@ class Rolling(Fault):
         return {"targets": self.names(self.order)}
 
     def end(self):
+        """The restarts happen here, so that they lie between the fault's two events in the
+        history."""
         for i in self.order:
             since = self.lab.log(i).stat().st_size
             self.statuses[self.lab.names[i]] = self.lab.kill(i, signal.SIGTERM, STOP_S)

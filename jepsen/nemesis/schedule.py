@@ -5,11 +5,12 @@ The same seed gives the same faults in the same order with the same parameters, 
 do not depend on which node leads. Each fault comes once before any comes twice.
 """
 
+import dataclasses
 import math
 import random
 import time
 
-from jepsen.nemesis.base import TICK_S
+from jepsen.nemesis.base import TICK_S, Fault
 from tests.harness.cluster import ClusterError
 
 STEADY_S = 10
@@ -17,15 +18,36 @@ CALM_S = (5, 10)
 SETTLE_S = 20
 PAIR_CHANCE = 0.25
 OFFSET_S = 3  # between the first and the second fault of a pair
+FAULT_MIN_S = 1  # the end of the phase does not cut a fault shorter than this
+
+
+@dataclasses.dataclass
+class ActiveFault:
+    fault: Fault
+    number: int  # pairs its begin and its end in the history
+    began_s: float
+    planned_end_s: float
+
+    def is_over(self, phase_end_s):
+        cut_off_s = max(phase_end_s, self.began_s + FAULT_MIN_S)
+        return time.monotonic() >= min(self.planned_end_s, cut_off_s)
 
 
 class Schedule:
+    """[faults]: their classes. [writer]: a history.Writer. [running]: the workloads, or None. [say]
+    prints a line of progress."""
+
     def __init__(self, lab, faults, seed, writer, running=None, say=print):
-        self.lab, self.faults, self.writer = lab, list(faults), writer
+        self.lab = lab
+        self.faults = list(faults)
+        self.writer = writer
         self.running, self.say = running, say
         self.rng = random.Random(f"{seed}/schedule")
-        self.seed, self.bag, self.count = seed, [], 0
-        self.active = []  # [fault, id, when it ends]
+        self.seed = seed
+        self.remaining = []  # the classes that have not come yet in this round
+        self.drawn_count = 0  # gives each fault random numbers of its own
+        self.begun_count = 0
+        self.active = []  # ActiveFaults
         self.problems = []  # errors that no checker sees
         self.began_s = time.monotonic()
 
@@ -39,7 +61,7 @@ class Schedule:
         deadline = math.inf if each_once else time.monotonic() + seconds
         while self.faults and time.monotonic() < deadline:
             self.inject(deadline)
-            if each_once and not self.bag:
+            if each_once and not self.remaining:
                 break
             self.wait(self.rng.uniform(*CALM_S))
         if not self.faults:
@@ -53,14 +75,15 @@ class Schedule:
         self.writer.write("nemesis", "info", "phase", {"phase": name})
 
     def heal(self):
-        for entry in self.active[:]:
-            self._end(entry)
+        for active in self.active[:]:
+            self._end(active)
         if self.running is not None:
             self.running.calm()
         self._guarded("heal", self.lab.heal)
         self.phase("heal")
 
     def wait(self, seconds):
+        """Sleeps, but raises at once if the lab's watch fails."""
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             if self.lab.watch.failure is not None:
@@ -71,19 +94,20 @@ class Schedule:
 
     def draw(self, taken=frozenset()):
         """The next fault that shares no claim with [taken] and is possible now, or None."""
+        # If the rest of this round is not possible, the next round gets a try.
         for _ in range(2):
-            if not self.bag:
-                self.bag = self.faults[:]
-                self.rng.shuffle(self.bag)
-            for kind in self.bag[:]:
+            if not self.remaining:
+                self.remaining = self.faults[:]
+                self.rng.shuffle(self.remaining)
+            for kind in self.remaining[:]:
                 if kind.claims & taken:
                     continue
-                self.bag.remove(kind)
-                self.count += 1
-                fault = kind(
-                    self.lab, random.Random(f"{self.seed}/{self.count}/{kind.name}"), self.running
-                )
-                if self._guarded(kind.name, fault.prepare):
+                self.remaining.remove(kind)
+                self.drawn_count += 1
+                rng = random.Random(f"{self.seed}/{self.drawn_count}/{kind.name}")
+                fault = kind(self.lab, rng, self.running)
+                is_possible = self._guarded(kind.name, fault.prepare)
+                if is_possible:
                     return fault
         return None
 
@@ -97,19 +121,19 @@ class Schedule:
         has_partner = any(not kind.claims & first.claims for kind in self.faults)
         if self.rng.random() < PAIR_CHANCE and has_partner:
             second = self.draw(first.claims)
-        ended = [first, second] if second else [first]
+        faults = [first, second] if second else [first]
         self._begin(first)
         if second:
             self.wait(self.rng.uniform(0, OFFSET_S))
             self._begin(second)
         while self.active:
             time.sleep(TICK_S)
-            for entry in self.active[:]:
-                if time.monotonic() >= min(entry[2], max(deadline, entry[3] + 1)):
-                    self._end(entry)
+            for active in self.active[:]:
+                if active.is_over(deadline):
+                    self._end(active)
                 else:
-                    self._guarded(entry[0].name, entry[0].tick)
-        for fault in ended:
+                    self._guarded(active.fault.name, active.fault.tick)
+        for fault in faults:
             self._guarded(f"{fault.name}: recovery", fault.recover)
 
     def _guarded(self, what, action):
@@ -123,39 +147,39 @@ class Schedule:
             self.say(f"PROBLEM {what}: {problem}")
             return None
 
-    def _write(self, fault, number, phase, more):
-        value = {"fault": fault.name, "phase": phase, "id": number, **more}
+    def _write(self, fault, number, phase, details):
+        """Tells the history, the terminal and the workloads that a fault has begun or ended."""
+        value = {"fault": fault.name, "phase": phase, "id": number, **details}
         self.writer.write("nemesis", "info", "nemesis", value)
-        self.say(
-            f"{time.monotonic() - self.began_s:7.1f} s  {phase} "
-            + " ".join(
-                f"{key}={text}" for key, text in value.items() if key not in ("phase", "explains")
-            )
-        )
+        shown = [f"{key}={text}" for key, text in value.items() if key not in ("phase", "explains")]
+        self.say(f"{time.monotonic() - self.began_s:7.1f} s  {phase} {' '.join(shown)}")
         if self.running is not None:
             self.running.fault()
 
     def _begin(self, fault):
-        led_by = fault.leader()
-        more = self._guarded(fault.name, fault.begin) or {"targets": []}
+        last_leader = fault.leader()
+        details = self._guarded(fault.name, fault.begin) or {"targets": []}
         core = self.lab.core()
-        has_majority = fault.majority is not False and bool(core) and self.lab.reaches_clients(core)
+        has_reachable_core = bool(core) and self.lab.reaches_clients(core)
+        has_majority = has_reachable_core and fault.majority is not False
         seconds = self.rng.uniform(*fault.seconds)
+        self.begun_count += 1
         self._write(
             fault,
-            self._number(),
+            self.begun_count,
             "begin",
-            {**more, "leader": self.lab.names.get(led_by), "majority": has_majority, "core": core},
+            {
+                **details,
+                "leader": self.lab.names.get(last_leader),
+                "majority": has_majority,
+                "core": core,
+            },
         )
         began_s = time.monotonic()
-        self.active.append([fault, self.number, began_s + seconds, began_s])
+        self.active.append(ActiveFault(fault, self.begun_count, began_s, began_s + seconds))
 
-    def _number(self):
-        self.number = getattr(self, "number", 0) + 1
-        return self.number
-
-    def _end(self, entry):
-        fault, number = entry[0], entry[1]
-        self.active.remove(entry)
-        more = self._guarded(f"{fault.name}: end", fault.end) or {}
-        self._write(fault, number, "end", {"targets": [], **more})
+    def _end(self, active):
+        fault = active.fault
+        self.active.remove(active)
+        details = self._guarded(f"{fault.name}: end", fault.end) or {}
+        self._write(fault, active.number, "end", {"targets": [], **details})

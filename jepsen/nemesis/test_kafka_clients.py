@@ -83,7 +83,7 @@ class ClientsTest(unittest.TestCase):
         self.wait_commits(START_S)
 
     def leader(self):
-        return self.lab.watch.led_by
+        return self.lab.watch.last_leader
 
     def others(self, node):
         return [i for i in self.lab.ids if i != node]
@@ -95,24 +95,32 @@ class ClientsTest(unittest.TestCase):
         self.cut(node, [self.lab.names[i] for i in self.others(node)])
 
     def wait(self, condition, problem, timeout_s=RESUME_S):
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, f"{problem}\n{self.lab.tails()}")
-            time.sleep(0.05)
+        timing.wait_until(
+            condition, timeout_s, lambda: f"{problem}\n{self.lab.tails()}", interval_s=0.05
+        )
 
     def wait_commits(self, timeout_s):
         """Waits until each worker has committed again. Returns {name: the time of that}."""
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
         first, resumed = {}, {}
-        while waiting := [worker for worker in self.workers if worker.name not in resumed]:
-            names = [worker.name for worker in waiting]
-            self.assertLess(time.monotonic(), deadline, f"no commit: {names}, unlike {resumed}")
+
+        def waiting():
+            return [worker for worker in self.workers if worker.name not in resumed]
+
+        def have_all_committed():
             with examples.connect(self.lab, self.leader()) as client:
-                for worker in waiting:
+                for worker in waiting():
                     progress = worker.progress(client)
-                    if progress is not None and progress > first.setdefault(worker.name, progress):
+                    if progress is None:
+                        continue
+                    first.setdefault(worker.name, progress)
+                    if progress > first[worker.name]:
                         resumed[worker.name] = time.monotonic()
-            time.sleep(0.1)
+            return not waiting()
+
+        def problem():
+            return f"no commit: {[worker.name for worker in waiting()]}, unlike {resumed}"
+
+        timing.wait_until(have_all_committed, timeout_s, problem, interval_s=0.1)
         return resumed
 
     def expect_failover(self, deposed, began, limit_s):
@@ -165,7 +173,8 @@ class WithoutKafka(ClientsTest):
         for _ in self.lab.ids:
             self.wait_whole()
             self.wait_commits(START_S)
-            deposed, began = self.leader(), time.monotonic()
+            deposed = self.leader()
+            began = time.monotonic()
             self.cut_from_peers(deposed)
             self.expect_failover(deposed, began, RESUME_S)
         self.expect_same_members_after_a_session(before)
@@ -215,7 +224,8 @@ class WithoutKafka(ClientsTest):
     def test_the_timeouts_of_the_examples_outlast_a_leader_that_vanishes(self):
         self.start_workers(self.lab.ids, has_timeouts=True)
         before = self.memberships()
-        lost, began = self.leader(), time.monotonic()
+        lost = self.leader()
+        began = time.monotonic()
         self.cut_from_peers(lost)
         self.cut(lost, self.lab.client_places)
         self.expect_failover(lost, began, 30)

@@ -45,15 +45,15 @@ class WrongMtu(unittest.TestCase):
         self.followers = [i for i in self.lab.ids if i != self.leader]
 
     def wait(self, condition, problem, timeout_s=HANDOVER_S):
-        deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, f"{problem}\n{self.lab.tails()}")
-            time.sleep(0.1)
+        timing.wait_until(
+            condition, timeout_s, lambda: f"{problem}\n{self.lab.tails()}", interval_s=0.1
+        )
 
     def names(self, ids):
         return [self.lab.names[i] for i in ids]
 
     def saying(self, event):
+        """The nodes that have logged [event] in this test."""
         return [i for i in self.lab.ids if self.lab.says(i, event, self.log_starts[i])]
 
     def ctl(self, *words):
@@ -63,7 +63,9 @@ class WrongMtu(unittest.TestCase):
     def diagnosed(self):
         """The nodes for which the doctor reports the fault."""
         findings = json.loads(self.ctl("doctor", "-o", "json").stdout)["findings"]
-        return [int(one["name"]) for one in findings if one["code"] == "large_packets_lost"]
+        return [
+            int(finding["name"]) for finding in findings if finding["code"] == "large_packets_lost"
+        ]
 
     def drop_around(self, node):
         others = self.names(i for i in self.lab.ids if i != node) + self.lab.client_places
@@ -71,7 +73,7 @@ class WrongMtu(unittest.TestCase):
 
     def wait_handover(self):
         began = time.monotonic()
-        self.wait(lambda: self.lab.watch.led_by != self.leader, "the leader keeps leading")
+        self.wait(lambda: self.lab.watch.last_leader != self.leader, "the leader keeps leading")
         timing.at_most(self, "hand-over", time.monotonic() - began, HANDOVER_S)
 
     def start_worker(self):

@@ -64,16 +64,19 @@ class Faults(unittest.TestCase):
     def commit(self, count=1, size_bytes=4000):
         """Makes this many commits through the leader. The first one waits until there is a
         leader."""
-        deadline = time.monotonic() + 15 * timing.TIMEOUT_FACTOR
-        while count > 0:
+
+        def commit_the_rest():
+            nonlocal count
             leader = self.lab.wait_leader(10)
             try:
                 with groups.Client(address(self.lab.names[leader]), CLIENT_PORT, 5.0) as client:
-                    while count > 0 and self.is_committed(client, count, size_bytes):
+                    while count > 0 and self.try_commit(client, count, size_bytes):
                         count -= 1
             except OSError:
                 pass
-            self.assertLess(time.monotonic(), deadline)
+            return count == 0
+
+        timing.wait_until(commit_the_rest, 15, "the commits do not succeed")
 
     @contextlib.contextmanager
     def committing(self):
@@ -92,7 +95,7 @@ class Faults(unittest.TestCase):
             writer.join()
 
     @staticmethod
-    def is_committed(client, number, size_bytes):
+    def try_commit(client, number, size_bytes):
         response = client.commit("g", {("t", 0): (number, -1, "x" * size_bytes)})
         return set(response.values()) == {0}
 
@@ -110,7 +113,7 @@ class Faults(unittest.TestCase):
             time.sleep(0.1)
         ended = fault.end() or {}
         fault.recover()
-        json.dumps([begun, ended])
+        json.dumps([begun, ended])  # raises if the history could not hold them
         return begun
 
     def check_effect(self, fault, begun):
@@ -180,7 +183,7 @@ class Faults(unittest.TestCase):
         self.commit(80)
         for kind in nemesis.FAMILIES["corruption"]:
             with self.subTest(fault=kind.name):
-                if kind.name.endswith("e-segment") or kind.name == "flip-segment":
+                if kind.name in ("truncate-segment", "flip-segment"):
                     for i in self.lab.ids:  # what was open is closed
                         self.lab.kill(i)
                         self.lab.run(i)
@@ -216,7 +219,8 @@ class Order(unittest.TestCase):
 
     class Fake:
         claims = frozenset({NET})
-        seconds, majority = (0, 0), None
+        seconds = (0, 0)
+        majority = None
 
         def __init__(self, *_):
             pass

@@ -36,14 +36,14 @@ class Switch(unittest.TestCase):
     def tearDown(self):
         self.net.clear()
 
-    def receive(self, inlet, is_enough):
+    def receive(self, receiver, is_enough):
         """Yields datagrams until is_enough() is true and nothing more comes."""
         deadline = time.monotonic() + timing.RESPONSE_S
-        inlet.settimeout(QUIET_S)
+        receiver.settimeout(QUIET_S)
         while True:
             was_enough = is_enough()
             try:
-                yield int.from_bytes(inlet.recv(100), "big")
+                yield int.from_bytes(receiver.recv(100), "big")
             except socket.timeout:
                 if was_enough:
                     return
@@ -59,7 +59,8 @@ class Switch(unittest.TestCase):
             out = socket.socket(type=socket.SOCK_DGRAM)
         with echo, out:
             echo.bind((address(target), 7))
-            times, over = [], threading.Event()
+            times = []
+            over = threading.Event()
             responder = threading.Thread(target=self.respond, args=(echo, over))
             responder.start()
             sender = threading.Thread(
@@ -86,6 +87,7 @@ class Switch(unittest.TestCase):
             time.sleep(interval_s)
 
     def change(self, key, before, pair=("n1", "n2")):
+        """How much a link's counter [key] has grown since the counters [before]."""
         return self.net.counters()[pair][key] - before.get(pair, {}).get(key, 0)
 
     def send(self, size_bytes, target="n2", source="n1"):
@@ -141,9 +143,9 @@ class Switch(unittest.TestCase):
 
     def test_loss(self):
         self.net.set(["n1"], ["n2"], loss=300_000)
-        received = self.ping(count=300, interval_s=0.002, until=lambda responses: responses > 170)[
-            0
-        ]
+        received, _ = self.ping(
+            count=300, interval_s=0.002, until=lambda responses: responses > 170
+        )
         self.assertTrue(170 < received < 250, received)
 
     def test_delay_and_jitter_keep_the_order(self):
@@ -156,7 +158,8 @@ class Switch(unittest.TestCase):
         self.assertTrue(is_same)
         self.assertGreater(seconds, 0.05)
         self.net.clear()
-        timing.at_most(self, "round trip once healed", self.ping()[1] / 1000, 0.005)
+        _, healed_ms = self.ping()
+        timing.at_most(self, "round trip once healed", healed_ms / 1000, 0.005)
 
     def test_order_and_duplicates(self):
         sent = 120  # with their duplicates, they must fit into the buffer of a socket
@@ -177,16 +180,16 @@ class Switch(unittest.TestCase):
         """The numbers of datagrams in the order in which they arrive in n2. Waits for all of them,
         or until until() is true."""
         with self.net.entered("n2"):
-            inlet = socket.socket(type=socket.SOCK_DGRAM)
+            receiver = socket.socket(type=socket.SOCK_DGRAM)
         with self.net.entered("n1"):
             out = socket.socket(type=socket.SOCK_DGRAM)
-        with inlet, out:
-            inlet.bind((address("n2"), 5001))
+        with receiver, out:
+            receiver.bind((address("n2"), 5001))
             for number in range(count):
                 out.sendto(number.to_bytes(4, "big"), (address("n2"), 5001))
                 time.sleep(pause_s)
             got = []
-            for number in self.receive(inlet, until or (lambda: len(set(got)) == count)):
+            for number in self.receive(receiver, until or (lambda: len(set(got)) == count)):
                 got.append(number)
             return got
 

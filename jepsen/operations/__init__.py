@@ -16,13 +16,15 @@ class Operator:
     rest_s = 0  # the longest pause between two steps
 
     def __init__(self, lab, seed):
-        self.lab, self.rng = lab, random.Random(f"{seed}/{type(self).__name__}")
+        self.lab = lab
+        self.rng = random.Random(f"{seed}/{type(self).__name__}")
         self.is_over = threading.Event()
-        self.life = concurrent.futures.ThreadPoolExecutor(1).submit(self._live)
+        self.future = concurrent.futures.ThreadPoolExecutor(1).submit(self._run)
 
-    def _live(self):
+    def _run(self):
         try:
             while not self.is_over.wait(self.rng.uniform(0, self.rest_s)):
+                # Python waits for this thread at its exit, also after the run has failed.
                 if not threading.main_thread().is_alive():
                     return
                 self.step()
@@ -39,4 +41,4 @@ class Operator:
     def finish(self):
         """Call it when all faults have ended. Raises if the workload itself has failed."""
         self.is_over.set()
-        self.life.result()
+        self.future.result()

@@ -5,6 +5,7 @@ compared with the nodes' at the same index, which covers the rest of the state.
 
 import itertools
 
+from jepsen import kafka_errors
 from jepsen.operations import UNREACHABLE, Operator
 from tests.harness.cluster import ClusterError
 
@@ -20,19 +21,21 @@ class Backups(Operator):
         super().__init__(lab, seed)
 
     def step(self):
-        path, restores = next(self.paths), self.lab.restores
+        path = next(self.paths)
+        restores = self.lab.restores
         for group, reader in self.readers.items():
             reader.invoke("fetch", {"group": group, "parts": None}, path.name)
         status, text = self.lab.ctl("backup", "create", path)
         if status not in (0, UNREACHABLE):
             raise ClusterError(f"backup create exited with {status}: {text}")
-        if status or restores != self.lab.restores:  # in the latter case it is of either cluster
+        may_be_of_either_cluster = restores != self.lab.restores
+        if status != 0 or may_be_of_either_cluster:
             for reader in self.readers.values():
                 reader.complete("fail", {}, path.name, "refused")
             return
         index, state_hash, offsets = self.lab.read_backup(path)
         for group, reader in self.readers.items():
-            parts = [[*part, 0] for part in offsets.get(group, [])]
+            parts = [[*part, kafka_errors.NONE] for part in offsets.get(group, [])]
             reader.complete("ok", {"parts": parts}, path.name)
         self.lab.observe(path.name, "backup", index=index, hash=state_hash)
         self.taken.append((restores, path))

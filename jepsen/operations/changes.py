@@ -23,16 +23,24 @@ class Changes(Operator):
     rest_s = 4
 
     def __init__(self, lab, seed):
-        self.members, self.bag = set(lab.ids), []
+        self.members = set(lab.ids)
+        self.remaining = []  # the changes that have not come yet in this round
         self.begun = threading.Event()  # set whenever a change starts; faults clear it
         super().__init__(lab, seed)
 
     def step(self):
         """Each kind of change comes once before any comes twice."""
-        if not self.bag:
-            self.bag = [self.remove, self.add, self.replace, self.replace_machine, self.transfer]
-            self.rng.shuffle(self.bag)
-        change = self.bag.pop()
+        if not self.remaining:
+            self.remaining = [
+                self.remove,
+                self.add,
+                self.replace,
+                self.replace_machine,
+                self.transfer,
+            ]
+            self.rng.shuffle(self.remaining)
+        change = self.remaining.pop()
+        # Another change may have to make this one possible.
         if change in (self.add, self.replace) and not self.learners():
             self.remove()
         if change == self.remove and len(self.members) == MEMBERS_MIN:
@@ -45,6 +53,7 @@ class Changes(Operator):
         self.wait_voters()
 
     def learners(self):
+        """The ids of the nodes that are no members, in random order."""
         others = sorted(set(self.lab.ids) - self.members)
         return self.rng.sample(others, len(others))
 
@@ -52,7 +61,7 @@ class Changes(Operator):
         """This many members, with the leader in at least half of the cases."""
         order = self.rng.sample(sorted(self.members), len(self.members))
         if self.rng.random() < 0.5:
-            order.sort(key=lambda i: i != self.lab.watch.led_by)
+            order.sort(key=lambda i: i != self.lab.watch.last_leader)  # moves it to the front
         return order[:count]
 
     # The changes
@@ -70,19 +79,22 @@ class Changes(Operator):
     def replace_machine(self):
         """A member keeps its id and loses its data, which only one at a time may do."""
         self.wait_voters()
-        one = self.victims(1)
-        self.lab.wipe(*one)
-        self.command("replace", removed=one, added=one)
+        replaced = self.victims(1)
+        self.lab.wipe(*replaced)
+        self.command("replace", removed=replaced, added=replaced)
 
     def transfer(self):
         """Is not repeated: waiting for a faulty node would keep all changes out of the fault."""
-        follower = self.rng.choice(sorted(self.members - {self.lab.watch.led_by}))
-        if self.lab.ctl("cluster", "transfer", follower)[0] == 0:
+        follower = self.rng.choice(sorted(self.members - {self.lab.watch.last_leader}))
+        status, _ = self.lab.ctl("cluster", "transfer", follower)
+        if status == 0:
             self.lab.observe(self.lab.names[follower], "transferred")
 
     def command(self, verb, removed=(), added=()):
+        """Runs `rosterctl cluster VERB` until it succeeds, and records the change."""
         words = ["cluster", verb, *map(str, (*removed, *added))]
-        began, leader = time.monotonic_ns(), self.lab.watch.led_by
+        began = time.monotonic_ns()
+        leader = self.lab.watch.last_leader
         self.begun.set()
         result, errors = self.repeat(words)
         self.lab.observe(
@@ -103,31 +115,41 @@ class Changes(Operator):
 
     def repeat(self, words):
         """Returns the command's JSON, and the different errors of the attempts that failed."""
-        errors = set()
-        for _ in attempts():
+        errors = []
+
+        def attempt():
             status, text = self.lab.ctl(*words, "-o", "json")
             if status == 0:
-                return json.loads(text), sorted(errors)
+                return json.loads(text), sorted(set(errors))
             if status not in (REJECTED, UNREACHABLE, UNKNOWN):
-                break
-            errors.add(text)
-        raise ClusterError(f"{' '.join(words)} exited with {status}: {text}")
+                raise ClusterError(f"{' '.join(words)} exited with {status}: {text}")
+            errors.append(text)
+            return None
+
+        return timing.wait_until(
+            attempt,
+            WAIT_S,
+            lambda: f"{' '.join(words)} still fails: {errors[-1]}",
+            interval_s=RETRY_S,
+            factor=1,
+            error=ClusterError,
+        )
+
+    def voters(self):
+        """The ids of the nodes that the leader sees vote, or None if it does not respond."""
+        leader = self.lab.names[self.lab.watch.last_leader]
+        status, view = self.lab.http(leader, ADMIN_PORT, "GET", "cluster")
+        if status != 200:
+            return None
+        return {node["id"] for node in view["nodes"] if node["may_vote"]}
 
     def wait_voters(self):
         """Waits until the leader sees exactly the members vote."""
-        for _ in attempts():
-            status, view = self.lab.http(
-                self.lab.names[self.lab.watch.led_by], ADMIN_PORT, "GET", "cluster"
-            )
-            if status == 200 and self.members == {
-                node["id"] for node in view["nodes"] if node["may_vote"]
-            }:
-                return
-        raise ClusterError(f"the voters are not {sorted(self.members)}: {view}")
-
-
-def attempts():
-    deadline = time.monotonic() + WAIT_S
-    while time.monotonic() < deadline:
-        yield
-        time.sleep(RETRY_S)
+        timing.wait_until(
+            lambda: self.voters() == self.members,
+            WAIT_S,
+            lambda: f"the voters are not {sorted(self.members)}: {self.voters()}",
+            interval_s=RETRY_S,
+            factor=1,
+            error=ClusterError,
+        )

@@ -17,26 +17,15 @@ final class Clients {
     try (var file = new FileReader(path)) {
       common.load(file);
     }
-    common.putAll(
-        Map.of(
-            "request.timeout.ms",
-            5000,
-            "socket.connection.setup.timeout.ms",
-            4000,
-            "retry.backoff.ms",
-            250,
-            "reconnect.backoff.ms",
-            250,
-            "reconnect.backoff.max.ms",
-            1000,
-            "metadata.max.age.ms",
-            10_000,
-            "enable.auto.commit",
-            false,
-            "enable.metrics.push",
-            false,
-            "metric.reporters",
-            ""));
+    common.put("request.timeout.ms", 5000);
+    common.put("socket.connection.setup.timeout.ms", 4000);
+    common.put("retry.backoff.ms", 250);
+    common.put("reconnect.backoff.ms", 250);
+    common.put("reconnect.backoff.max.ms", 1000);
+    common.put("metadata.max.age.ms", 10_000);
+    common.put("enable.auto.commit", false);
+    common.put("enable.metrics.push", false);
+    common.put("metric.reporters", "");
   }
 
   KafkaConsumer<String, Long> consumer(Map<String, ?> settings) {

@@ -17,19 +17,8 @@ final class Journal {
   }
 
   synchronized void note(String what, String group, int partition, long offset, long number) {
-    String line =
-        System.nanoTime()
-            + " "
-            + what
-            + " "
-            + group
-            + " "
-            + partition
-            + " "
-            + offset
-            + " "
-            + number
-            + "\n";
+    long now = System.nanoTime();
+    String line = "%s %s %s %s %s %s\n".formatted(now, what, group, partition, offset, number);
     try {
       file.write(line.getBytes());
     } catch (IOException error) {

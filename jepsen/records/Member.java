@@ -55,38 +55,25 @@ final class Member extends Thread implements ConsumerRebalanceListener {
   }
 
   private void open() {
-    var settings =
-        new HashMap<String, Object>(
-            Map.of(
-                "group.id",
-                group.getName(),
-                "client.id",
-                getName(),
-                "group.protocol",
-                group.protocol,
-                "isolation.level",
-                "read_committed",
-                "auto.offset.reset",
-                "none",
-                "max.poll.interval.ms",
-                2 * TIMEOUT_MS,
-                "default.api.timeout.ms",
-                TIMEOUT_MS));
+    var settings = new HashMap<String, Object>();
+    settings.put("group.id", group.getName());
+    settings.put("client.id", getName());
+    settings.put("group.protocol", group.protocol);
+    settings.put("isolation.level", "read_committed");
+    settings.put("auto.offset.reset", "none");
+    settings.put("max.poll.interval.ms", 2 * TIMEOUT_MS);
+    settings.put("default.api.timeout.ms", TIMEOUT_MS);
     if (group.protocol.equals("classic")) {
       settings.put("session.timeout.ms", TIMEOUT_MS);
       settings.put("heartbeat.interval.ms", 1000);
     }
     consumer = group.records.clients.consumer(settings);
     if (group.isTransactional) {
-      producer =
-          group.records.clients.producer(
-              Map.of(
-                  "transactional.id",
-                  getName(),
-                  "transaction.timeout.ms",
-                  2 * TIMEOUT_MS,
-                  "max.block.ms",
-                  TIMEOUT_MS));
+      var producerSettings = new HashMap<String, Object>();
+      producerSettings.put("transactional.id", getName());
+      producerSettings.put("transaction.timeout.ms", 2 * TIMEOUT_MS);
+      producerSettings.put("max.block.ms", TIMEOUT_MS);
+      producer = group.records.clients.producer(producerSettings);
     }
   }
 

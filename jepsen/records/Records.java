@@ -40,8 +40,10 @@ public final class Records {
           error.printStackTrace();
           System.exit(1);
         });
-    new Records(words[0], words[1])
-        .run(new Random(Long.parseLong(words[2])), Arrays.asList(words).subList(3, words.length));
+    var records = new Records(words[0], words[1]);
+    long seed = Long.parseLong(words[2]);
+    List<String> groups = Arrays.asList(words).subList(3, words.length);
+    records.run(new Random(seed), groups);
   }
 
   private void run(Random random, List<String> names) throws InterruptedException {
@@ -92,11 +94,12 @@ public final class Records {
       String topic, Consumer<ConsumerRecord<String, Long>> visit) {
     try (var uncommitted = clients.consumer(Map.of("default.api.timeout.ms", FOREVER_MS));
         var reader = clients.consumer(Map.of("isolation.level", "read_committed"))) {
-      var last =
-          uncommitted.endOffsets(
-              uncommitted.partitionsFor(topic).stream()
-                  .map(info -> new TopicPartition(topic, info.partition()))
-                  .toList());
+      var partitions =
+          uncommitted.partitionsFor(topic).stream()
+              .map(info -> new TopicPartition(topic, info.partition()))
+              .toList();
+      // For the reader, a partition would end at its first open transaction.
+      var last = uncommitted.endOffsets(partitions);
       reader.assign(last.keySet());
       last.keySet().forEach(partition -> reader.seek(partition, 0));
       while (last.keySet().stream().anyMatch(p -> reader.position(p) < last.get(p))) {

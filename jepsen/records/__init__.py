@@ -25,7 +25,7 @@ GROUPS = [
 ]
 WAIT_S = 180 * timing.TIMEOUT_FACTOR
 RETRY_S = 0.5
-STAY_S = (1, 10)
+STAY_S = (1, 10)  # between two moves of a group
 
 
 def prepare():
@@ -33,7 +33,8 @@ def prepare():
     brokers.install()
     sources = list(HERE.glob("*.java"))
     main = CLASSES / "Records.class"
-    if not main.exists() or main.stat().st_mtime < max(path.stat().st_mtime for path in sources):
+    last_change = max(path.stat().st_mtime for path in sources)
+    if not main.exists() or main.stat().st_mtime < last_change:
         subprocess.run(
             [
                 "javac",
@@ -53,7 +54,9 @@ class Records:
     """The constructor returns when every group has committed."""
 
     def __init__(self, lab, seed, out):
-        self.lab, self.seed, self.is_calm = lab, seed, threading.Event()
+        self.lab = lab
+        self.seed = seed
+        self.is_calm = threading.Event()
         folder = out / "records"
         folder.mkdir()
         self.journal, settings = folder / "journal", folder / "client.properties"
@@ -69,13 +72,24 @@ class Records:
                 stdout=log,
                 stderr=log,
             )
-        deadline = time.monotonic() + WAIT_S
-        while not all(f" committed {group} " in self.journal.read_text() for group in GROUPS):
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError(f"not every group commits without faults; see {folder}/log")
-            time.sleep(RETRY_S)
+        self.wait_first_commits(folder / "log")
         pool = concurrent.futures.ThreadPoolExecutor(len(GROUPS))
         self.movers = [pool.submit(self.keep_moving, group) for group in GROUPS]
+
+    def wait_first_commits(self, log_path):
+        problem = f"not every group commits without faults; see {log_path}"
+
+        def have_all_committed():
+            journal = self.journal.read_text()
+            if all(f" committed {group} " in journal for group in GROUPS):
+                return True
+            if self.process.poll() is not None:
+                raise RuntimeError(problem)
+            return False
+
+        timing.wait_until(
+            have_all_committed, WAIT_S, problem, interval_s=RETRY_S, factor=1, error=RuntimeError
+        )
 
     def keep_moving(self, group):
         """Repeats each move until it succeeds, or the clients have exited."""
@@ -93,12 +107,12 @@ class Records:
     def move(self, group, to):
         """Asks the node that was last seen to lead. Returns whether the group has moved."""
         status, _ = self.lab.http(
-            self.lab.names[self.lab.watch.led_by],
+            self.lab.names[self.lab.watch.last_leader],
             ADMIN_PORT,
             "POST",
             f"gateway/groups/{group}/move",
             {"to": to, "dry_run": False},
-            5,
+            timeout_s=5,
         )
         return status == 200
 

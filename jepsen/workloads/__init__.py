@@ -24,7 +24,7 @@ import pathlib
 import threading
 import time
 
-from jepsen import clients, fleet, records
+from jepsen import clients, fleet, kafka_errors, records
 from jepsen.operations import backups, changes
 from tests.harness import timing
 from tests.harness.cluster import ClusterError
@@ -34,6 +34,7 @@ from . import link as links
 from .admin import Admin
 from .world import CONNECT_S, World
 
+# The classes of the workloads that run in the test client. start() starts the others.
 WORKLOADS = {
     "probe": probe.Probe,
     "commits": commits.Commits,
@@ -53,19 +54,19 @@ WORKLOADS = {
     "few_workers": None,  # fewer workers, without named shards
     "steady_workers": None,  # workers with default settings, and without faults of their own
 }
-FAULTS = ("kill", "term", "stop", "remove", "duplicate", "withhold")
+WORKER_FAULTS = ("kill", "term", "stop", "remove", "duplicate", "withhold")
 FLEETS = {  # the kinds of groups, and the faults
-    "workers": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), FAULTS),
-    "operated_workers": (("shards",) * 2 + ("named",) * 2, FAULTS + ("pause", "drain") * 5),
-    "few_workers": (("shards", "shards", "single", "cron"), FAULTS),
+    "workers": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), WORKER_FAULTS),
+    "operated_workers": (("shards",) * 2 + ("named",) * 2, WORKER_FAULTS + ("pause", "drain") * 5),
+    "few_workers": (("shards", "shards", "single", "cron"), WORKER_FAULTS),
     "steady_workers": (("shards",) * 3, ()),
 }
 REAL_CLIENT_TOPICS = {"real_clients": 6}
-TOPIC_S = 30.0
+TOPIC_S = 30.0  # for creating all topics
 QUIET_S = 3.0  # longer than a heartbeat interval, in which a member learns of a rebalance
 STEADY_S = 90.0  # longer than the default request timeouts of all clients
 CALL_S = 60.0 * timing.TIMEOUT_FACTOR
-FAMILY_MAX = 8
+FAMILY_MAX = 8  # members of one workload or kind of client among which a fault chooses
 
 
 class WorkloadError(Exception):
@@ -119,13 +120,17 @@ def start(lab, suite, seed, history, out):
 
 
 class Running:
+    """The workloads [names] while they run. The module's comment shows how to use it."""
+
     def __init__(self, world, names):
-        self.world, self.pool, self.fleet, self.records = world, None, None, None
+        self.world = world
+        # start() sets those that the suite has.
+        self.pool = self.fleet = self.records = None
         self.accounts = self.changes = self.backups = None
         self.workloads = [WORKLOADS[name](world) for name in names if WORKLOADS[name]]
         self.topics = {}
-        for load in self.workloads:
-            self.topics.update(load.topics)
+        for workload in self.workloads:
+            self.topics.update(workload.topics)
         if "real_clients" in names:
             self.topics.update(REAL_CLIENT_TOPICS)
         self.rng = world.rng("hooks")
@@ -145,22 +150,22 @@ class Running:
         self._call(self._begin())
 
     async def _begin(self):
-        await asyncio.wait_for(self._declare(), TOPIC_S)
-        for load in self.workloads:
-            load.start()
+        await asyncio.wait_for(self._create_topics(), TOPIC_S)
+        for workload in self.workloads:
+            workload.start()
 
-    async def _declare(self):
+    async def _create_topics(self):
         place = self.world.place(0)
         for topic, count in self.topics.items():
-            while not await self._create(place, topic, count):
+            while not await self._try_create_topic(place, topic, count):
                 await asyncio.sleep(0.2)
 
-    async def _create(self, place, topic, count):
-        """True: it exists."""
+    async def _try_create_topic(self, place, topic, count):
+        """Returns whether the topic exists now."""
         link = await self.world.coordinator(place)
         try:
             error = await link.call("create_topic", topic, count, timeout_s=CONNECT_S * 5)
-            return error in (0, 36)
+            return error in (kafka_errors.NONE, kafka_errors.TOPIC_ALREADY_EXISTS)
         except links.Lost:
             return False
         finally:
@@ -176,59 +181,64 @@ class Running:
         async def names():
             return sorted(self.world.members)
 
-        found = self._call(names()) + (self.pool.names() if self.pool is not None else [])
+        candidates = self._call(names())
+        if self.pool is not None:
+            candidates += self.pool.names()
         families = {}
-        for name in found:
-            families.setdefault(name.split("-")[0], []).append(name)
-        return [
-            name
-            for family in families.values()
-            for name in self.rng.sample(family, min(FAMILY_MAX, len(family)))
-        ]
+        for name in candidates:
+            prefix, _, _ = name.partition("-")
+            families.setdefault(prefix, []).append(name)
+        chosen = []
+        for family in families.values():
+            chosen += self.rng.sample(family, min(FAMILY_MAX, len(family)))
+        return chosen
 
     def fault(self):
         self.loop.call_soon_threadsafe(self.world.fault)
 
     def pause(self, name=None):
-        return self._to(name, "pause")
+        return self._apply(name, "pause")
 
     def resume(self, name=None):
-        return self._to(name, "resume")
+        return self._apply(name, "resume")
 
     def kill(self, name=None):
         """The workload replaces the member if its group needs one."""
-        return self._to(name, "kill")
+        return self._apply(name, "kill")
 
-    def _to(self, name, what):
+    def _apply(self, name, action):
+        """Pauses, resumes or kills the member [name], or a random one. Returns its name."""
         name = name or self.rng.choice(self.members())
         if self.pool is not None and name in self.pool.names():
-            getattr(self.pool, what)(name)
+            getattr(self.pool, action)(name)
         else:
-            self._call(self._to_member(name, what))
+            self._call(self._apply_to_member(name, action))
         return name
 
-    async def _to_member(self, name, what):
+    async def _apply_to_member(self, name, action):
         member = self.world.members.get(name)
         if member is None:
             return
-        done = getattr(member, what)()
-        if done is not None:
-            await done
-        if what == "kill":
+        if action == "pause":
+            member.pause()
+        elif action == "resume":
+            member.resume()
+        else:
+            await member.kill()
             self._replace(member)
 
     def _replace(self, member):
-        for load in self.workloads:
-            if member in getattr(load, "members", ()):
-                load.replace(member)
+        for workload in self.workloads:
+            if member in getattr(workload, "members", ()):
+                workload.replace(member)
 
     def churn(self):
         """Changes one member in every workload that does this, and one program."""
 
         async def churn():
-            for load in self.workloads:
-                if isinstance(load, (member_workloads.Churn, member_workloads.Static)):
-                    await load.churn()
+            for workload in self.workloads:
+                if isinstance(workload, (member_workloads.Churn, member_workloads.Static)):
+                    await workload.churn()
 
         self._call(churn())
         if self.pool is not None:
@@ -237,14 +247,22 @@ class Running:
     def wait_steady(self):
         """Waits until each real client and each worker has worked for QUIET_S without a change of
         its assignment. Raises ClusterError if that does not happen."""
-        deadline = time.monotonic() + STEADY_S
-        while time.monotonic() < deadline:
+        unsteady = []
+
+        def stays_steady():
+            nonlocal unsteady
             since_ns = time.monotonic_ns()
             time.sleep(QUIET_S)
             unsteady = self.pool.unsteady(since_ns) + self.fleet.unsteady(since_ns)
-            if not unsteady:
-                return
-        raise ClusterError(f"no steady work after {STEADY_S:.0f} s: {', '.join(unsteady)}")
+            return not unsteady
+
+        timing.wait_until(
+            stays_steady,
+            STEADY_S,
+            lambda: f"no steady work: {', '.join(unsteady)}",
+            factor=1,
+            error=ClusterError,
+        )
 
     def spread_workers(self):
         for group in self.fleet.groups:
@@ -265,7 +283,7 @@ class Running:
 
     def groups(self):
         """The names of the test client's groups."""
-        return sorted({group for load in self.workloads for group in load.groups()})
+        return sorted({group for workload in self.workloads for group in workload.groups()})
 
     def final_reads(self):
         """Reads in every place: each group's offsets from the coordinator, and from each node
@@ -278,13 +296,18 @@ class Running:
             self.accounts.final_reads()
 
     async def _read_all(self, groups):
+        await self._read_from_coordinator(groups)
+        await self._read_from_each_node(groups)
+
+    async def _read_from_coordinator(self, groups):
         for place in self.world.places:
             admin = Admin(self.world, place)
             for group in groups:
-                for operation, args in ((ops.fetch, (group, None)), (ops.describe, (group,))):
-                    while (await admin.ask(operation, *args)).type == "info":
-                        pass
+                await admin.ask_until_known(ops.fetch, group, None)
+                await admin.ask_until_known(ops.describe, group)
             admin.close()
+
+    async def _read_from_each_node(self, groups):
         process = self.world.recorder.process()
         for node, address in sorted(self.world.nodes.items()):
             try:
@@ -318,4 +341,5 @@ class Running:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
         for member in list(self.world.members.values()):
-            member.link and member.link.drop()
+            if member.link is not None:
+                member.link.drop()

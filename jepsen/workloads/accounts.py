@@ -7,12 +7,14 @@ checkers/access.py describes the journal.
 """
 
 import concurrent.futures
+import functools
 import itertools
 import json
 import random
 import threading
 import time
 
+from jepsen import kafka_errors
 from jepsen.lab.lab import ADMIN_PORT, WORKERS_PORT
 from tests.harness import acls, logins, timing
 
@@ -22,26 +24,35 @@ CHANGES_MAX = 12  # per account
 ADMINS = 2
 CONNECTIONS = 3  # that stay open to each node
 TIMEOUT_S = 3.0
-FINAL_S = 10 * timing.TIMEOUT_FACTOR
+FINAL_S = 10  # for each of the final reads
+RETRY_S = 0.1
 MECHANISMS = (logins.SHA_256, logins.SHA_512, logins.PLAIN)
-AUTHENTICATION_FAILED = 58
-KAFKA_OUTCOMES = {0: True, 29: False, 30: False}
+# Whether a response means that access was allowed. All other responses leave that unknown.
+KAFKA_OUTCOMES = {
+    kafka_errors.NONE: True,
+    kafka_errors.TOPIC_AUTHORIZATION_FAILED: False,
+    kafka_errors.GROUP_AUTHORIZATION_FAILED: False,
+}
 # Authorization precedes the check that a group exists.
 HTTP_OUTCOMES = {200: True, 204: True, 404: True, 403: False}
 
 
 class Account:
     def __init__(self, name):
-        self.name, self.password, self.is_granted = name, None, False
-        self.passwords = ["never-set"]
-        self.writes = itertools.count()
+        self.name = name
+        self.password = None  # None while the user does not exist
+        self.is_granted = False  # whether it has its ACLs
+        self.passwords = ["never-set"]  # a wrong one, and then all that it has had
+        self.writes = itertools.count()  # the partition for each write
 
 
 class Admin:
     """Changes one account after the other, with the admin API or Kafka's protocol."""
 
     def __init__(self, workload, name):
-        self.workload, self.lab, self.name = workload, workload.lab, name
+        self.workload = workload
+        self.lab = workload.lab
+        self.name = name
         self.rng = random.Random(f"{workload.seed}/{name}")
 
     def run(self):
@@ -49,9 +60,11 @@ class Admin:
             account = Account(f"{self.name}-{number}")
             self.workload.accounts.append(account)
             for _ in range(self.rng.randint(1, CHANGES_MAX)):
-                if not self.workload.sleep(self.rng.uniform(0.2, 1.5)):
+                continues = self.workload.sleep(self.rng.uniform(0.2, 1.5))
+                if not continues:
                     return
-                if not self.change(account):
+                is_acknowledged = self.change(account)
+                if not is_acknowledged:
                     break
 
     def change(self, account):
@@ -60,12 +73,16 @@ class Admin:
         kind = self.rng.choice(kinds) if account.password else self.set_password
         request, kafka_call = kind(account)
         begin = time.monotonic_ns()
-        is_done = self.by_http(request) if self.rng.random() < 0.5 else self.by_kafka(kafka_call)
+        if self.rng.random() < 0.5:
+            is_done = self.by_http(request)
+        else:
+            is_done = self.by_kafka(kafka_call)
+        outcome = True if is_done else None  # a failed change may still take effect
         self.workload.note(
             "change",
             account,
             begin,
-            is_done or None,
+            outcome,
             password=account.password,
             granted=account.is_granted,
         )
@@ -73,12 +90,14 @@ class Admin:
 
     def by_http(self, request):
         node = self.rng.choice(list(self.lab.nodes))
-        return self.lab.http(node, ADMIN_PORT, *request, timeout_s=TIMEOUT_S)[0] in (200, 201, 204)
+        status, _ = self.lab.http(node, ADMIN_PORT, *request, timeout_s=TIMEOUT_S)
+        return status in (200, 201, 204)
 
     def by_kafka(self, call):
         try:
-            with self.lab.connect(self.lab.watch.led_by, TIMEOUT_S) as client:
-                return not any(call(client))
+            with self.lab.connect(self.lab.watch.last_leader, TIMEOUT_S) as client:
+                errors = call(client)
+                return not any(errors)
         except OSError:
             return False
 
@@ -86,12 +105,12 @@ class Admin:
 
     @staticmethod
     def set_password(account):
-        name, password = account.name, f"password-{len(account.passwords)}"
-        request = (
-            ("PUT", f"users/{name}/password", {"password": password})
-            if account.password
-            else ("POST", "users", {"user": name, "password": password})
-        )
+        name = account.name
+        password = f"password-{len(account.passwords)}"
+        if account.password:
+            request = ("PUT", f"users/{name}/password", {"password": password})
+        else:
+            request = ("POST", "users", {"user": name, "password": password})
         account.password = password
         account.passwords.append(password)
         keys = (logins.upsertion(name, password, mechanism) for mechanism in logins.HASHES)
@@ -108,7 +127,8 @@ class Admin:
 
     @staticmethod
     def toggle_acls(account):
-        name, account.is_granted = account.name, not account.is_granted
+        account.is_granted = not account.is_granted
+        name = account.name
         body = {"user": name, "allow": ["read"], "groups": [name], "topics": ["accounts-*"]}
         rules = [
             acls.allow(name, acls.READ, acls.GROUP, name),
@@ -126,46 +146,69 @@ class Client:
     """Tries accounts on one node. It keeps a few connections, which outlive changes."""
 
     def __init__(self, workload, i):
-        self.workload, self.lab, self.i = workload, workload.lab, i
+        self.workload = workload
+        self.lab = workload.lab
+        self.i = i
         self.node = self.lab.names[i]
         self.rng = random.Random(f"{workload.seed}/accounts/{i}")
         self.connections = {}  # by account, the oldest first
 
-    def note(self, *more, **named):
-        self.workload.note(*more, **named, node=self.node)
+    def note(self, *args, **kwargs):
+        self.workload.note(*args, **kwargs, node=self.node)
 
     def run(self):
         accounts = self.workload.accounts
         while self.workload.sleep(0.08):
-            account = self.rng.choice(accounts[-self.rng.choice((ADMINS, 2 * ADMINS, 20)) :])
-            password = self.rng.choice(account.passwords[-self.rng.choice((1, 1, 3)) :])
-            self.rng.choice((self.try_sasl, self.try_http))(account, password)
+            # Recent accounts and passwords are preferred, because these race with changes.
+            account_count = self.rng.choice((ADMINS, 2 * ADMINS, 20))
+            account = self.rng.choice(accounts[-account_count:])
+            password_count = self.rng.choice((1, 1, 3))
+            password = self.rng.choice(account.passwords[-password_count:])
+            try_login = self.rng.choice((self.try_sasl, self.try_http))
+            try_login(account, password)
             for connected in list(self.connections):
                 self.try_connection(connected)
 
     def final_read(self, account):
         """Tries the last two passwords until the node decides on them."""
         for password in account.passwords[-2:]:
-            repeat(lambda password=password: self.http_read(account, password))
+            timing.wait_until(
+                functools.partial(self.http_read, account, password),
+                FINAL_S,
+                f"{self.node} does not decide on {account.name}",
+                interval_s=RETRY_S,
+                error=TimeoutError,
+            )
 
     def try_sasl(self, account, password):
-        begin, mechanism = time.monotonic_ns(), self.rng.choice(MECHANISMS)
+        begin = time.monotonic_ns()
+        mechanism = self.rng.choice(MECHANISMS)
         try:
             client = self.lab.connect(self.i, TIMEOUT_S, (account.name, password, mechanism))
         except logins.Rejected as rejection:
-            if rejection.error != AUTHENTICATION_FAILED:
+            if rejection.error != kafka_errors.SASL_AUTHENTICATION_FAILED:
                 raise
             client = None
         except OSError:
             return
         self.note("login", account, begin, client is not None, via=mechanism, password=password)
-        if client is not None and self.connections.setdefault(account, client) is not client:
+        if client is not None:
+            self.keep_connection(account, client)
+
+    def keep_connection(self, account, client):
+        """Keeps one connection for each account, and CONNECTIONS in all."""
+        if account in self.connections:
             client.socket.close()
+            return
+        self.connections[account] = client
         if len(self.connections) > CONNECTIONS:
-            self.connections.pop(next(iter(self.connections))).socket.close()
+            oldest = next(iter(self.connections))
+            self.connections.pop(oldest).socket.close()
 
     def try_connection(self, account):
-        client, begin = self.connections[account], time.monotonic_ns()
+        """Reads and writes on a connection that has logged in earlier."""
+        client = self.connections[account]
+        begin = time.monotonic_ns()
 
         def commit(partition):
             (error,) = client.commit(account.name, {(WRITE_TOPIC, partition): 1}).values()
@@ -212,27 +255,29 @@ class Client:
             self.note("login", account, begin, status != 401, via="HTTP", password=password)
         return status
 
-    def write(self, account, via, commit, **more):
-        begin, partition, outcome = time.monotonic_ns(), next(account.writes), None
-        if partition < WRITES_MAX:
-            try:
-                outcome = commit(partition)
-            finally:
-                self.note("write", account, begin, outcome, via=via, partition=partition, **more)
-
-
-def repeat(attempt):
-    deadline = time.monotonic() + FINAL_S
-    while not attempt():
-        if time.monotonic() > deadline:
-            raise TimeoutError
-        time.sleep(0.1)
+    def write(self, account, via, commit, **fields):
+        """Calls commit(partition) for an unused partition, and records the outcome that it
+        returns."""
+        begin = time.monotonic_ns()
+        partition = next(account.writes)
+        if partition >= WRITES_MAX:
+            return
+        outcome = None  # stays unknown if the call raises
+        try:
+            outcome = commit(partition)
+        finally:
+            self.note("write", account, begin, outcome, via=via, partition=partition, **fields)
 
 
 class Accounts:
+    """The workload. It runs ADMINS Admins and a Client for each node, each on its own thread."""
+
     def __init__(self, lab, seed, out):
-        self.lab, self.seed, self.journal = lab, seed, out / "access.jsonl"
-        self.accounts, self.is_calm = [Account("accounts-nobody")], threading.Event()
+        self.lab = lab
+        self.seed = seed
+        self.journal = out / "access.jsonl"
+        self.accounts = [Account("accounts-nobody")]
+        self.is_calm = threading.Event()
         lab.create_topic(READ_TOPIC, 1)
         lab.create_topic(WRITE_TOPIC, WRITES_MAX)
         self.clients = [Client(self, i) for i in lab.ids]
@@ -240,14 +285,15 @@ class Accounts:
         self.pool = concurrent.futures.ThreadPoolExecutor(len(actors))
         self.futures = [self.pool.submit(actor.run) for actor in actors]
 
-    def note(self, what, account, begin, outcome, **more):
+    def note(self, what, account, begin, outcome, **fields):
+        """Appends an operation that ends now to the journal."""
         line = {
             "what": what,
             "user": account.name,
             "begin": begin,
             "end": time.monotonic_ns(),
             "outcome": outcome,
-            **more,
+            **fields,
         }
         with open(self.journal, "a", encoding="ascii") as file:
             file.write(json.dumps(line) + "\n")
@@ -265,16 +311,23 @@ class Accounts:
         def read(account):
             for client in self.clients:
                 client.final_read(account)
-            repeat(lambda: self.read_stored(account))
+            timing.wait_until(
+                lambda: self.read_stored(account),
+                FINAL_S,
+                f"the offsets of {account.name} cannot be read",
+                interval_s=RETRY_S,
+                error=TimeoutError,
+            )
 
         for future in self.futures:
             future.result()
-        list(self.pool.map(read, self.accounts))
+        list(self.pool.map(read, self.accounts))  # waits for all, and raises their errors
 
     def read_stored(self, account):
+        """Records which of the account's writes are stored. Returns whether it could read them."""
         begin = time.monotonic_ns()
         try:
-            with self.lab.connect(self.lab.watch.led_by) as client:
+            with self.lab.connect(self.lab.watch.last_leader) as client:
                 error, offsets = client.fetch(account.name)
         except OSError:
             return False

@@ -7,12 +7,16 @@ import threading
 from tests.harness import groups, wire
 from tests.harness.wire import array, int16, int32, string
 
+# In a script: no response, a closed connection, and a response that cannot be decoded.
 SILENCE, HANG_UP, NOISE = object(), object(), object()
 
 
 def joined(error, generation=-1, leader="", member="", members=()):
     """The body of a response to JoinGroup v5. [members]: ids, for the leader."""
-    rows = [string(who) + string(None) + groups.data(groups.subscription(["t"])) for who in members]
+    rows = [
+        string(member_id) + string(None) + groups.data(groups.subscription(["t"]))
+        for member_id in members
+    ]
     return (
         int32(0)
         + int16(error)
@@ -25,6 +29,7 @@ def joined(error, generation=-1, leader="", member="", members=()):
 
 
 def synced(error, pairs=()):
+    """The body of a response to SyncGroup. [pairs]: the assigned (topic, partition)."""
     return int32(0) + int16(error) + groups.data(groups.assignment(pairs))
 
 
@@ -33,11 +38,12 @@ def heartbeat_ack(error):
 
 
 def left(error):
+    """The body of a response to LeaveGroup."""
     return int32(0) + int16(0) + array([string("m") + string(None) + int16(error)])
 
 
 def committed(errors):
-    """[errors]: {(topic, partition): error}"""
+    """The body of a response to OffsetCommit. [errors]: {(topic, partition): error}"""
     rows = [
         string(topic) + array([int32(index) + int16(error)])
         for (topic, index), error in errors.items()
@@ -63,10 +69,12 @@ class Node:
     async def _serve(self, reader, writer):
         try:
             while True:
-                length = struct.unpack(">i", await reader.readexactly(4))[0]
+                (length,) = struct.unpack(">i", await reader.readexactly(4))
                 request = wire.Reader(await reader.readexactly(length))
-                key, _, correlation = request.int16(), request.int16(), request.int32()
-                request.string()
+                key = request.int16()
+                request.int16()  # the version
+                correlation = request.int32()
+                request.string()  # the client id
                 response = self._response(key, request.data[request.at :])
                 if response is HANG_UP:
                     break
@@ -85,7 +93,9 @@ class Node:
             return int32(0) + int16(0) + string(None) + int32(1) + string(host) + int32(port)
         self.seen.append((key, body))
         responses = self.script[key]
-        return responses.pop(0) if len(responses) > 1 else responses[0]
+        if len(responses) > 1:
+            return responses.pop(0)
+        return responses[0]
 
     def keys(self):
         return [key for key, _ in self.seen]
@@ -98,36 +108,42 @@ class FakeHistory:
     """A history.Writer that keeps its events."""
 
     def __init__(self):
-        self.events, self.lock = [], threading.Lock()
+        self.events = []
+        self.lock = threading.Lock()
 
     def write(self, process, type_, f, value, **more):
         with self.lock:
             self.events.append({"process": process, "type": type_, "f": f, "value": value, **more})
 
-    def outcomes(self, *fs):
-        """Returns (type, f, error) of all completions, or of those of [fs]."""
-        return [
-            (e["type"], e["f"], e.get("error"))
-            for e in self.events
-            if isinstance(e["process"], int) and e["type"] != "invoke" and (not fs or e["f"] in fs)
-        ]
+    def outcomes(self, *functions):
+        """Returns (type, f, error) of all completions, or of those of [functions]."""
+        outcomes = []
+        for event in self.events:
+            is_completion = isinstance(event["process"], int) and event["type"] != "invoke"
+            is_wanted = not functions or event["f"] in functions
+            if is_completion and is_wanted:
+                outcomes.append((event["type"], event["f"], event.get("error")))
+        return outcomes
 
 
 def unpaired(events):
     """Returns what is wrong with the pairs of a history. Each invoke must have one completion. A
     process must have one request at a time, and none after an unknown outcome."""
-    wrong, open_, retired = [], {}, set()
+    wrong = []
+    open_ = {}
+    retired = set()
     for event in events:
-        who = event["process"]
-        if not isinstance(who, int):
+        process = event["process"]
+        if not isinstance(process, int):
             continue
         if event["type"] == "invoke":
-            if who in open_ or who in retired:
+            if process in open_ or process in retired:
                 wrong.append(("may not ask", event))
-            open_[who] = event["f"]
+            open_[process] = event["f"]
         else:
-            if open_.pop(who, None) != event["f"]:
+            invoked = open_.pop(process, None)
+            if invoked != event["f"]:
                 wrong.append(("completes nothing", event))
             if event["type"] == "info":
-                retired.add(who)
+                retired.add(process)
     return wrong + [("has no completion", item) for item in open_.items()]

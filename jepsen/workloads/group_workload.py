@@ -1,8 +1,8 @@
 """Groups of members, which most workloads need, and what an owner of partitions does."""
 
-from .member import Member, Shape
+from .member import GroupSpec, Member
 
-READBACK = 3  # every so many commits
+READBACK = 3  # an owner reads its offsets back after this many commits
 
 
 def owner_work(world, rng, pace_s):
@@ -16,12 +16,15 @@ def owner_work(world, rng, pace_s):
             if not owned:
                 await member.rest(1.0)
                 continue
-            some = sorted(rng.sample(owned, rng.randint(1, len(owned))))
-            found = await member.commit(member.rows(some, "c", rng))
+            partitions = sorted(rng.sample(owned, rng.randint(1, len(owned))))
+            outcome = await member.commit(member.rows(partitions, "c", rng))
             count += 1
-            if found.type == "ok" and count % READBACK == 0 and member.is_settled:
-                await member.fetch(some)
-            await member.rest(pace_s * rng.uniform(0.5, 1.5) if found.type == "ok" else 0.1)
+            if outcome.type != "ok":
+                await member.rest(0.1)
+                continue
+            if count % READBACK == 0 and member.is_settled:
+                await member.fetch(partitions)
+            await member.rest(pace_s * rng.uniform(0.5, 1.5))
 
     return work
 
@@ -30,43 +33,54 @@ class GroupWorkload:
     """A workload with members that are started, replaced and stopped. `members` are those that
     should be there."""
 
-    name, topics = "", {}
+    name = ""
+    topics = {}
 
     def __init__(self, world):
-        self.world, self.rng = world, world.rng(self.name)
-        self.members, self.shapes = [], []
+        self.world = world
+        self.rng = world.rng(self.name)
+        self.members, self.specs = [], []
 
-    def shape(self, group, **more):
-        shape = Shape(
+    def add_group(self, group, **more):
+        """Returns the GroupSpec of a new group, which has no members yet."""
+        spec = GroupSpec(
             group,
             self.topics,
             session_ms=self.world.settings.session_ms,
             rebalance_ms=self.world.settings.session_ms,
             **more,
         )
-        self.shapes.append(shape)
-        return shape
+        self.specs.append(spec)
+        return spec
 
     def groups(self):
-        return {shape.group: shape.partitions() for shape in self.shapes}
+        """Returns {group: [(topic, partition)...]}."""
+        return {spec.group: spec.partitions() for spec in self.specs}
 
-    def join(self, shape, place=None, instance=None, pace_s=None):
-        name = self.world.name(shape.group)
-        work = pace_s and owner_work(self.world, self.world.rng(name), pace_s)
-        place = self.world.place(self.rng.randrange(8) if place is None else place)
-        member = Member(self.world, name, shape, place, instance, work)
+    def join(self, spec, place=None, instance=None, pace_s=None):
+        """Starts a member. [place]: the index of its place, by default a random one. [instance]:
+        its id as a static member. [pace_s]: the time between its commits; None: it makes none."""
+        name = self.world.name(spec.group)
+        work = owner_work(self.world, self.world.rng(name), pace_s) if pace_s else None
+        if place is None:
+            place = self.rng.randrange(8)
+        member = Member(self.world, name, spec, self.world.place(place), instance, work)
         member.pace_s = pace_s
-        self.members.append(member.start())
+        member.start()
+        self.members.append(member)
         return member
 
-    def of(self, shape):
-        return [member for member in self.members if member.shape is shape]
+    def members_of(self, spec):
+        return [member for member in self.members if member.spec is spec]
 
     async def depart(self, member, gracefully):
         self.members.remove(member)
-        await (member.leave() if gracefully else member.kill())
+        if gracefully:
+            await member.leave()
+        else:
+            await member.kill()
 
     def replace(self, member):
         """A fault has killed [member], and another one takes its slot."""
         self.members.remove(member)
-        self.join(member.shape, instance=member.instance, pace_s=member.pace_s)
+        self.join(member.spec, instance=member.instance, pace_s=member.pace_s)

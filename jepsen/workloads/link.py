@@ -36,27 +36,27 @@ class Place:
 
     def __init__(self, name=None, login=None):
         self.name, self.login = name, login
-        self._home = self._there = None
+        self._own_namespace = self._namespace = None
         if name is not None:
-            self._home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-            self._there = os.open(f"/var/run/netns/{name}", os.O_RDONLY)
+            self._own_namespace = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+            self._namespace = os.open(f"/var/run/netns/{name}", os.O_RDONLY)
 
     def socket(self):
         """A TCP socket in this place. Changing the namespace affects only this thread."""
         if self.name is None:
             return socket.socket()
-        self._enter(self._there)
+        self._enter(self._namespace)
         try:
             return socket.socket()
         finally:
-            self._enter(self._home)
+            self._enter(self._own_namespace)
 
     def _enter(self, namespace):
         if _libc.setns(namespace, CLONE_NEWNET) != 0:
             raise OSError(ctypes.get_errno(), f"setns to {self.name}")
 
     def close(self):
-        for namespace in (self._home, self._there):
+        for namespace in (self._own_namespace, self._namespace):
             if namespace is not None:
                 os.close(namespace)
 
@@ -65,7 +65,8 @@ class Codec(groups.Client):
     """groups.Client without a socket: send() keeps the frame, and receive() reads [response]."""
 
     def __init__(self, client_id):  # the parent's constructor would open a socket
-        self.client_id, self.correlation_id = client_id, 0
+        self.client_id = client_id
+        self.correlation_id = 0
         self.awaited = collections.deque()
         self.request = self.response = None
 
@@ -86,6 +87,8 @@ class Codec(groups.Client):
 
 
 class Link(asyncio.Protocol):
+    """A connection to [node], on which several calls may wait at once."""
+
     def __init__(self, node, client_id):
         self.node = node  # "n2"
         self.codec = Codec(client_id)
@@ -101,8 +104,9 @@ class Link(asyncio.Protocol):
     def data_received(self, data):
         self._received += data
         while len(self._received) >= 4:
-            length = struct.unpack_from(">i", self._received)[0]
-            if not 0 <= length <= FRAME_BYTES_MAX or not self._waiting:
+            (length,) = struct.unpack_from(">i", self._received)
+            is_valid_length = 0 <= length <= FRAME_BYTES_MAX
+            if not is_valid_length or not self._waiting:
                 self.drop("garbled")
                 return
             if len(self._received) < 4 + length:
@@ -156,6 +160,7 @@ class Link(asyncio.Protocol):
         finally:
             timer.cancel()
         try:
+            # Other calls have used the codec meanwhile, so tell it which response this is.
             self.codec.response = frame
             self.codec.awaited = collections.deque([correlation])
             return getattr(self.codec, f"{name}_end")()
@@ -174,18 +179,16 @@ class Link(asyncio.Protocol):
             self.drop()
             raise
 
-    def throw(self, data):
+    def send_raw(self, data):
         """Sends bytes that may be no request."""
         self.transport.write(data)
 
 
 async def connect(place, node, address, timeout_s, client_id="test-client"):
     """Returns a Link. Raises Lost."""
-    tls = (
-        {"ssl": place.login.tls, "server_hostname": node, "ssl_handshake_timeout": timeout_s}
-        if place.login
-        else {}
-    )
+    tls = {}
+    if place.login:
+        tls = {"ssl": place.login.tls, "server_hostname": node, "ssl_handshake_timeout": timeout_s}
     loop = asyncio.get_running_loop()
     sock = place.socket()
     try:

@@ -12,16 +12,19 @@ coordinator, it looks for it and continues as before, since its group may not ha
 
 import enum
 
-from tests.harness.groups import (
+from jepsen.kafka_errors import (
+    COORDINATOR_LOAD_IN_PROGRESS,
+    COORDINATOR_NOT_AVAILABLE,
     FENCED_INSTANCE_ID,
     ILLEGAL_GENERATION,
     MEMBER_ID_REQUIRED,
     NONE,
+    NOT_COORDINATOR,
     REBALANCE_IN_PROGRESS,
+    REQUEST_TIMED_OUT,
     UNKNOWN_MEMBER_ID,
 )
 
-LOADING, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, REQUEST_TIMED_OUT = 14, 15, 16, 7
 NO_GENERATION = -1
 
 
@@ -40,7 +43,7 @@ ACTIONS = {
     ILLEGAL_GENERATION: Next.JOIN,
     UNKNOWN_MEMBER_ID: Next.JOIN,
     FENCED_INSTANCE_ID: Next.STOP,
-    LOADING: Next.RETRY,
+    COORDINATOR_LOAD_IN_PROGRESS: Next.RETRY,
     REQUEST_TIMED_OUT: Next.RETRY,
     COORDINATOR_NOT_AVAILABLE: Next.FIND,
     NOT_COORDINATOR: Next.FIND,
@@ -56,7 +59,8 @@ class MemberState:
 
     def __init__(self, instance=None):
         self.instance = instance
-        self.id, self.generation = "", NO_GENERATION
+        self.id = ""
+        self.generation = NO_GENERATION
         self.is_settled = False  # the member has its assignment, and received nothing else since
         self.owned = frozenset()
 
@@ -67,16 +71,18 @@ class MemberState:
         self.generation, self.id = generation, member
 
     def synced(self, owned):
-        self.owned, self.is_settled = frozenset(owned), True
+        self.owned = frozenset(owned)
+        self.is_settled = True
 
     def on_response(self, error):
-        """Handles the response to any request except JoinGroup and SyncGroup. Returns what to do
-        next."""
+        """Handles the error of any response, or 0. Returns what to do next."""
         action = ACTIONS.get(error, Next.STOP)
         if action in (Next.JOIN, Next.STOP):
             self.is_settled = False
         if error in (UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID):
-            self.id, self.generation, self.owned = "", NO_GENERATION, frozenset()
+            self.id = ""
+            self.generation = NO_GENERATION
+            self.owned = frozenset()
         return action
 
     def named(self, member):

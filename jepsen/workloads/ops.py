@@ -17,23 +17,31 @@ class Options(dict):
     """The keyword arguments of a call, given as its last argument."""
 
 
+# [type] and [error] are those of the completion in the history.
 Outcome = collections.namedtuple("Outcome", "type error value")
+# One partition of a commit. [metadata] is its op id.
+CommitRow = collections.namedtuple("CommitRow", "topic partition offset leader_epoch metadata")
+
+NO_LEADER_EPOCH = -1
+NO_MEMBER = (-1, "", None)  # the generation, member id and instance id of a simple consumer
 
 
-def outcome(error, value, alive=()):
-    """[error] is Kafka's. [alive]: errors that reject this request, although they are not definite
-    in general."""
+def classify(error, value, also_definite=()):
+    """[error] is Kafka's. [also_definite]: errors that reject this request, although they are not
+    definite in general."""
     if error == 0:
         return Outcome("ok", None, value)
-    kind = "fail" if error in DEFINITE or error in alive else "info"
+    kind = "fail" if error in DEFINITE or error in also_definite else "info"
     return Outcome(kind, error, value)
 
 
 async def perform(process, link, f, value, call, evaluate, timeout_s):
-    """[call]: (name, arguments..., Options) of Link.call. [evaluate] turns its result into an
-    Outcome."""
+    """Sends one request, and records it as the operation [f] with [value]. [call]: (name,
+    arguments..., Options) of Link.call. [evaluate] turns its result into an Outcome."""
     name, *args = call
-    options = args.pop() if args and isinstance(args[-1], Options) else {}
+    options = {}
+    if args and isinstance(args[-1], Options):
+        options = args.pop()
     try:
         result = await link.call(
             name,
@@ -42,17 +50,17 @@ async def perform(process, link, f, value, call, evaluate, timeout_s):
             timeout_s=timeout_s,
             before_send=lambda: process.invoke(f, value, link.node),
         )
-        found = evaluate(result)
+        outcome = evaluate(result)
     except Lost as lost:
         if process.open is None:
             return Outcome("unsent", lost.reason, {})
-        found = Outcome("info", lost.reason, {})
+        outcome = Outcome("info", lost.reason, {})
     except asyncio.CancelledError:
         if process.open is not None:
             process.complete("info", {}, link.node, "closed")
         raise
-    process.complete(found.type, found.value, link.node, found.error)
-    return found
+    process.complete(outcome.type, outcome.value, link.node, outcome.error)
+    return outcome
 
 
 # Offsets
@@ -61,18 +69,19 @@ async def perform(process, link, f, value, call, evaluate, timeout_s):
 def classify_parts(errors):
     """[errors]: [(topic, partition, error)...] of a write whose partitions belong together."""
     value = {"parts": [list(row) for row in errors]}
-    codes = [row[2] for row in errors]
+    codes = [code for _, _, code in errors]
+    if not codes:
+        return Outcome("info", "garbled", value)
     if 0 in codes:
         return Outcome("ok", None, value)
-    open_ones = [code for code in codes if code not in DEFINITE]
-    if not codes or open_ones:
-        return Outcome("info", open_ones[0] if open_ones else "garbled", value)
+    indefinite = [code for code in codes if code not in DEFINITE]
+    if indefinite:
+        return Outcome("info", indefinite[0], value)
     return Outcome("fail", codes[0], value)
 
 
 async def commit(process, link, group, identity, rows, timeout_s):
-    """[identity]: (generation, member id, instance id). [rows]: (topic, partition, offset, leader
-    epoch, op id)."""
+    """[identity]: (generation, member id, instance id). [rows]: CommitRows."""
     generation, member, instance = identity
     value = {
         "group": group,
@@ -84,35 +93,31 @@ async def commit(process, link, group, identity, rows, timeout_s):
     offsets = {
         (topic, partition): (offset, epoch, op) for topic, partition, offset, epoch, op in rows
     }
-    call = "commit", group, offsets, generation, member, instance
-    return await perform(
-        process,
-        link,
-        "commit",
-        value,
-        call,
-        lambda errors: classify_parts(
-            [(topic, partition, error) for (topic, partition), error in errors.items()]
-        ),
-        timeout_s,
-    )
+
+    def evaluate(errors):
+        rows = [(topic, partition, error) for (topic, partition), error in errors.items()]
+        return classify_parts(rows)
+
+    call = ("commit", group, offsets, generation, member, instance)
+    return await perform(process, link, "commit", value, call, evaluate, timeout_s)
 
 
 async def fetch(process, link, group, partitions, timeout_s):
     """[partitions]: pairs, or None for all."""
-    value = {"group": group, "parts": partitions and [list(pair) for pair in partitions]}
+    wanted = None if partitions is None else [list(pair) for pair in partitions]
+    value = {"group": group, "parts": wanted}
 
     def evaluate(result):
         error, rows = result
         parts = {"parts": [list(row) for row in rows]}
-        codes = [row[5] for row in rows]
-        if error == 0 and codes and 0 not in codes:
+        codes = [code for *_, code in rows]
+        have_all_failed = bool(codes) and 0 not in codes
+        if error == 0 and have_all_failed:
             error = codes[0]
-        return outcome(error, parts if error == 0 else {})
+        return classify(error, parts if error == 0 else {})
 
-    return await perform(
-        process, link, "fetch", value, ("fetch", group, partitions), evaluate, timeout_s
-    )
+    call = ("fetch", group, partitions)
+    return await perform(process, link, "fetch", value, call, evaluate, timeout_s)
 
 
 async def delete_offsets(process, link, group, partitions, timeout_s):
@@ -120,32 +125,18 @@ async def delete_offsets(process, link, group, partitions, timeout_s):
 
     def evaluate(result):
         error, rows = result
-        return outcome(error, {}) if error else classify_parts(rows)
+        return classify(error, {}) if error else classify_parts(rows)
 
-    return await perform(
-        process,
-        link,
-        "delete_offsets",
-        value,
-        ("delete_offsets", group, partitions),
-        evaluate,
-        timeout_s,
-    )
+    call = ("delete_offsets", group, partitions)
+    return await perform(process, link, "delete_offsets", value, call, evaluate, timeout_s)
 
 
 async def delete_group(process, link, group, timeout_s):
     def evaluate(errors):
-        return outcome(errors.get(group, "garbled"), {})
+        return classify(errors.get(group, "garbled"), {})
 
-    return await perform(
-        process,
-        link,
-        "delete_group",
-        {"group": group},
-        ("delete_groups", [group]),
-        evaluate,
-        timeout_s,
-    )
+    call = ("delete_groups", [group])
+    return await perform(process, link, "delete_group", {"group": group}, call, evaluate, timeout_s)
 
 
 # Membership
@@ -174,20 +165,21 @@ async def join(
     }
 
     def evaluate(joined):
-        if joined.error == 0:
-            return Outcome(
-                "ok",
-                None,
-                {
-                    "gen": joined.generation,
-                    "protocol": joined.protocol,
-                    "leader": joined.leader,
-                    "member": joined.member,
-                    "members": [[who, place] for who, (place, _) in joined.members.items()],
-                },
-            )
-        named = joined.error == groups.MEMBER_ID_REQUIRED
-        return outcome(joined.error, {"member": joined.member} if named else {})
+        if joined.error == groups.MEMBER_ID_REQUIRED:
+            return classify(joined.error, {"member": joined.member})
+        if joined.error != 0:
+            return classify(joined.error, {})
+        members = []
+        for member_id, (instance_id, _subscription) in joined.members.items():
+            members.append([member_id, instance_id])
+        response = {
+            "gen": joined.generation,
+            "protocol": joined.protocol,
+            "leader": joined.leader,
+            "member": joined.member,
+            "members": members,
+        }
+        return Outcome("ok", None, response)
 
     options = Options(
         instance=instance,
@@ -195,17 +187,16 @@ async def join(
         rebalance_ms=rebalance_ms,
         protocols=[(protocol, groups.subscription(topics))],
     )
-    return await perform(
-        process, link, "join", value, ("join", group, member, options), evaluate, timeout_s
-    )
+    call = ("join", group, member, options)
+    return await perform(process, link, "join", value, call, evaluate, timeout_s)
 
 
-def plan_rows(pairs):
+def group_by_topic(pairs):
     """Turns (topic, partition) pairs into [[topic, [p...]]...]."""
     by_topic = collections.defaultdict(list)
     for topic, partition in sorted(pairs):
         by_topic[topic].append(partition)
-    return [[topic, found] for topic, found in by_topic.items()]
+    return [[topic, partitions] for topic, partitions in by_topic.items()]
 
 
 async def sync(process, link, group, identity, assignments, timeout_s):
@@ -217,70 +208,57 @@ async def sync(process, link, group, identity, assignments, timeout_s):
         "gen": generation,
         "member": member,
         "instance": instance,
-        "assignments": {who: plan_rows(pairs) for who, pairs in assignments.items()},
+        "assignments": {
+            member_id: group_by_topic(pairs) for member_id, pairs in assignments.items()
+        },
     }
-    encoded = {who: groups.assignment(pairs) for who, pairs in assignments.items()}
+    encoded = {member_id: groups.assignment(pairs) for member_id, pairs in assignments.items()}
     owned = set()
 
     def evaluate(result):
         error, content = result
-        if error == 0:
-            owned.update(groups.assigned(content))
-        return outcome(error, {"assignment": plan_rows(owned)} if error == 0 else {})
+        if error != 0:
+            return classify(error, {})
+        owned.update(groups.assigned(content))
+        return classify(error, {"assignment": group_by_topic(owned)})
 
-    found = await perform(
-        process,
-        link,
-        "sync",
-        value,
-        ("sync", group, generation, member, encoded, instance),
-        evaluate,
-        timeout_s,
-    )
-    return found._replace(value=owned)
+    call = ("sync", group, generation, member, encoded, instance)
+    outcome = await perform(process, link, "sync", value, call, evaluate, timeout_s)
+    return outcome._replace(value=owned)
 
 
 async def heartbeat(process, link, group, identity, timeout_s):
     generation, member, instance = identity
     value = {"group": group, "gen": generation, "member": member, "instance": instance}
-    return await perform(
-        process,
-        link,
-        "heartbeat",
-        value,
-        ("heartbeat", group, generation, member, instance),
-        lambda error: outcome(error, {}, alive=(groups.REBALANCE_IN_PROGRESS,)),
-        timeout_s,
-    )
+
+    def evaluate(error):
+        return classify(error, {}, also_definite=(groups.REBALANCE_IN_PROGRESS,))
+
+    call = ("heartbeat", group, generation, member, instance)
+    return await perform(process, link, "heartbeat", value, call, evaluate, timeout_s)
 
 
 async def leave(process, link, group, member, instance, timeout_s):
     def evaluate(result):
-        error, errors = result
-        return outcome(error or next((code for code in errors if code), 0), {})
+        request_error, member_errors = result
+        member_error = next((code for code in member_errors if code), 0)
+        return classify(request_error or member_error, {})
 
-    return await perform(
-        process,
-        link,
-        "leave",
-        {"group": group, "member": member, "instance": instance},
-        ("leave", group, [(member, instance)]),
-        evaluate,
-        timeout_s,
-    )
+    value = {"group": group, "member": member, "instance": instance}
+    call = ("leave", group, [(member, instance)])
+    return await perform(process, link, "leave", value, call, evaluate, timeout_s)
 
 
 async def describe(process, link, group, timeout_s):
     def evaluate(result):
         error, state, protocol, members = result
-        rows = [
-            [m["member_id"], m["instance_id"], plan_rows(groups.assigned(m["assignment"]))]
-            for m in members
-        ]
-        return outcome(
-            error, {"state": state, "protocol": protocol, "members": rows} if error == 0 else {}
-        )
+        if error != 0:
+            return classify(error, {})
+        rows = []
+        for member in members:
+            assignment = group_by_topic(groups.assigned(member["assignment"]))
+            rows.append([member["member_id"], member["instance_id"], assignment])
+        return classify(error, {"state": state, "protocol": protocol, "members": rows})
 
-    return await perform(
-        process, link, "describe", {"group": group}, ("describe_group", group), evaluate, timeout_s
-    )
+    call = ("describe_group", group)
+    return await perform(process, link, "describe", {"group": group}, call, evaluate, timeout_s)

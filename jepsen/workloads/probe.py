@@ -27,27 +27,35 @@ class Probe:
         places = len(self.world.places)
         for i in range(places):
             for node in sorted(self.world.nodes):
-                asked = Asked(self.world, self.world.place(i), f"probe-{i}", node)
-                self.world.spawn(asked.read(EVERY_S * i / places))
-                self.world.spawn(asked.commit())
+                probe = NodeProbe(self.world, self.world.place(i), f"probe-{i}", node)
+                self.world.spawn(probe.read(EVERY_S * i / places))
+                self.world.spawn(probe.commit())
 
 
-class Asked:
+class NodeProbe:
     """Probes one node from one place, forever."""
 
     def __init__(self, world, place, group, node):
-        self.world, self.place, self.group, self.node = world, place, group, node
+        self.world = world
+        self.place = place
+        self.group = group
+        self.node = node
         self.is_serving = asyncio.Event()  # set while the node serves reads
 
-    async def read(self, offset_s):
-        """If the probe is late, it leaves out a round."""
-        process, link, loop = self.world.recorder.process(), None, asyncio.get_running_loop()
-        await asyncio.sleep(offset_s)
+    async def read(self, delay_s):
+        """Reads every EVERY_S, beginning after [delay_s]. If it is late, it leaves out a round."""
+        process = self.world.recorder.process()
+        loop = asyncio.get_running_loop()
+        link = None
+        await asyncio.sleep(delay_s)
         due = loop.time()
         while True:
             link = await self._link(link)
-            found = link and await ops.fetch(process, link, self.group, [("probe", 0)], MAX_WAIT_S)
-            if found and found.type == "ok":
+            has_read = False
+            if link is not None:
+                outcome = await ops.fetch(process, link, self.group, [("probe", 0)], MAX_WAIT_S)
+                has_read = outcome.type == "ok"
+            if has_read:
                 self.is_serving.set()
             else:
                 self.is_serving.clear()
@@ -55,19 +63,14 @@ class Asked:
             await asyncio.sleep(due - loop.time())
 
     async def commit(self):
-        process, link = self.world.recorder.process(), None
+        process = self.world.recorder.process()
+        link = None
         while True:
             await self.is_serving.wait()
             link = await self._link(link)
             if link is not None:
-                row = (
-                    "probe",
-                    0,
-                    self.world.offset(self.group, "probe", 0),
-                    -1,
-                    self.world.recorder.op_id("p"),
-                )
-                await ops.commit(process, link, self.group, (-1, "", None), [row], MAX_WAIT_S)
+                row = self.world.next_commit(self.group, "probe", 0, "p")
+                await ops.commit(process, link, self.group, ops.NO_MEMBER, [row], MAX_WAIT_S)
             await asyncio.sleep(EVERY_S)
 
     async def _link(self, link):

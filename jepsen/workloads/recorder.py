@@ -12,7 +12,9 @@ from jepsen.history import PROCESS_STEP
 
 class Process:
     def __init__(self, recorder, number, client):
-        self.recorder, self.number, self.client = recorder, number, client
+        self.recorder = recorder
+        self.number = number
+        self.client = client
         self.open = None  # the f of the request that has no completion yet
 
     def invoke(self, f, value, node, **more):
@@ -22,7 +24,8 @@ class Process:
 
     def complete(self, type_, value, node, error=None, **more):
         assert self.open is not None, f"{self.number}: a completion without an invoke"
-        f, self.open = self.open, None
+        f = self.open
+        self.open = None
         if error is not None:
             more["error"] = error
         self.recorder.write(self.number, type_, f, value, node=node, client=self.client, **more)
@@ -41,13 +44,17 @@ class Recorder:
 
     def __init__(self, writer):
         self.write = writer.write
-        self.free, self.lock = [], threading.Lock()
+        self.free = []
+        self.lock = threading.Lock()
         self._numbers = itertools.count()
         self._ops = itertools.count()
 
     def process(self, client="test-client"):
         with self.lock:
-            number = self.free.pop() if self.free else next(self._numbers)
+            if self.free:
+                number = self.free.pop()
+            else:
+                number = next(self._numbers)
         assert number % PROCESS_STEP < PROCESS_STEP - 1, "more processes at a time than numbers"
         return Process(self, number, client)
 
@@ -56,4 +63,5 @@ class Recorder:
         return f"{kind}-{next(self._ops):07d}"
 
     def life(self, client, what, members, **more):
+        """Records that a client starts, pauses, resumes or ends."""
         self.write(client, "ok", "life", {"what": what, "members": members, **more}, client=client)

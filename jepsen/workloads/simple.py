@@ -5,7 +5,7 @@ offsets and whole groups.
 import asyncio
 
 from . import ops
-from .admin import Admin, read_for_ever
+from .admin import Admin, read_forever
 
 GROUPS, PARTITIONS, WRITERS = 4, 4, 2
 PACE_S = 0.06
@@ -24,13 +24,11 @@ class Simple:
     def start(self):
         for number, group in enumerate(sorted(self.groups())):
             for i in range(WRITERS):
-                self.world.spawn(
-                    self._consume(group, number + i, self.world.rng(f"simple/{group}/{i}"))
-                )
+                rng = self.world.rng(f"simple/{group}/{i}")
+                self.world.spawn(self._consume(group, number + i, rng))
+        rng = self.world.rng("simple/reader")
         self.world.spawn(
-            read_for_ever(
-                self.world, self.world.place(1), self.groups(), self.world.rng("simple/reader"), 0.1
-            )
+            read_forever(self.world, self.world.place(1), self.groups(), rng, every_s=0.1)
         )
 
     async def _consume(self, group, place, rng):
@@ -38,28 +36,20 @@ class Simple:
         pairs = self.groups()[group]
         try:
             while True:
-                some = sorted(rng.sample(pairs, rng.randint(1, 2)))
+                partitions = sorted(rng.sample(pairs, rng.randint(1, 2)))
                 draw = rng.random()
                 if draw < 0.03 and not self.world.is_calm:
                     await admin.ask(ops.delete_group, group)
                 elif draw < 0.10 and not self.world.is_calm:
-                    await admin.ask(ops.delete_offsets, group, some)
+                    await admin.ask(ops.delete_offsets, group, partitions)
                 elif draw < 0.40:
-                    await admin.fetch(group, some)
+                    await admin.fetch(group, partitions)
                 else:
-                    await admin.commit(
-                        group,
-                        [
-                            (
-                                topic,
-                                index,
-                                self.world.offset(group, topic, index),
-                                -1,
-                                self.world.recorder.op_id("s"),
-                            )
-                            for topic, index in some
-                        ],
-                    )
+                    rows = [
+                        self.world.next_commit(group, topic, index, "s")
+                        for topic, index in partitions
+                    ]
+                    await admin.commit(group, rows)
                 await asyncio.sleep(PACE_S * rng.uniform(0.5, 1.5))
         finally:
             admin.close()

@@ -6,7 +6,7 @@ import asyncio
 import time
 import unittest
 
-from jepsen import workloads
+from jepsen import kafka_errors, workloads
 from jepsen.history import DEFINITE, PROCESS_STEP
 from jepsen.workloads import link as links
 from jepsen.workloads import ops
@@ -24,7 +24,7 @@ from jepsen.workloads.fake import (
     unpaired,
 )
 from jepsen.workloads.group_workload import GroupWorkload
-from jepsen.workloads.member import Member, Shape, assign_evenly
+from jepsen.workloads.member import GroupSpec, Member, assign_evenly
 from jepsen.workloads.member_state import ACTIONS, MemberState, Next
 from jepsen.workloads.probe import EVERY_S, Probe
 from jepsen.workloads.recorder import Recorder
@@ -54,19 +54,19 @@ class MemberStateTest(unittest.TestCase):
     def test_what_each_response_leads_to(self):
         for error, (action, is_settled, member) in {
             0: (Next.GO_ON, True, "m"),
-            27: (Next.JOIN, False, "m"),
-            22: (Next.JOIN, False, "m"),
-            25: (Next.JOIN, False, ""),
-            82: (Next.STOP, False, ""),
-            14: (Next.RETRY, True, "m"),
-            7: (Next.RETRY, True, "m"),
-            15: (Next.FIND, True, "m"),
-            16: (Next.FIND, True, "m"),
+            kafka_errors.REBALANCE_IN_PROGRESS: (Next.JOIN, False, "m"),
+            kafka_errors.ILLEGAL_GENERATION: (Next.JOIN, False, "m"),
+            kafka_errors.UNKNOWN_MEMBER_ID: (Next.JOIN, False, ""),
+            kafka_errors.FENCED_INSTANCE_ID: (Next.STOP, False, ""),
+            kafka_errors.COORDINATOR_LOAD_IN_PROGRESS: (Next.RETRY, True, "m"),
+            kafka_errors.REQUEST_TIMED_OUT: (Next.RETRY, True, "m"),
+            kafka_errors.COORDINATOR_NOT_AVAILABLE: (Next.FIND, True, "m"),
+            kafka_errors.NOT_COORDINATOR: (Next.FIND, True, "m"),
             "timeout": (Next.FIND, True, "m"),
             "closed": (Next.FIND, True, "m"),
             "refused": (Next.FIND, True, "m"),
             "garbled": (Next.FIND, True, "m"),
-            26: (Next.STOP, False, "m"),
+            kafka_errors.INVALID_SESSION_TIMEOUT: (Next.STOP, False, "m"),
         }.items():
             with self.subTest(error=error):
                 member_state = self.settled()
@@ -75,19 +75,19 @@ class MemberStateTest(unittest.TestCase):
 
     def test_unknown_member_forgets_generation_and_partitions(self):
         member_state = self.settled()
-        member_state.on_response(25)
+        member_state.on_response(kafka_errors.UNKNOWN_MEMBER_ID)
         self.assertEqual(member_state.identity(), (-1, "", None))
         self.assertEqual(member_state.owned, frozenset())
 
     def test_keeps_its_instance(self):
         member_state = MemberState("i")
         member_state.joined(4, "m")
-        member_state.on_response(25)
+        member_state.on_response(kafka_errors.UNKNOWN_MEMBER_ID)
         self.assertEqual(member_state.identity(), (-1, "", "i"))
 
     def test_given_id(self):
         member_state = MemberState()
-        self.assertEqual(member_state.on_response(79), Next.JOIN)
+        self.assertEqual(member_state.on_response(kafka_errors.MEMBER_ID_REQUIRED), Next.JOIN)
         member_state.named("m")
         self.assertEqual(member_state.identity(), (-1, "m", None))
 
@@ -154,17 +154,17 @@ class PartsTest(unittest.TestCase):
 
     def test_all_definite_is_fail(self):
         for code in DEFINITE:
-            found = ops.classify_parts([("t", 0, code), ("t", 1, 3)])
-            self.assertEqual((found.type, found.error), ("fail", code))
+            outcome = ops.classify_parts([("t", 0, code), ("t", 1, 3)])
+            self.assertEqual((outcome.type, outcome.error), ("fail", code))
 
     def test_one_open_part_leaves_all_open(self):
-        found = ops.classify_parts([("t", 0, 3), ("t", 1, 16)])
-        self.assertEqual((found.type, found.error), ("info", 16))
+        outcome = ops.classify_parts([("t", 0, 3), ("t", 1, kafka_errors.NOT_COORDINATOR)])
+        self.assertEqual((outcome.type, outcome.error), ("info", kafka_errors.NOT_COORDINATOR))
 
     def test_no_parts_is_no_response(self):
         self.assertEqual(ops.classify_parts([]).type, "info")
 
-    def test_deal(self):
+    def test_partitions_are_assigned_evenly(self):
         pairs = [("t", index) for index in range(5)]
         assignments = assign_evenly(["b", "a"], pairs)
         self.assertEqual(sorted(sum(assignments.values(), [])), pairs)
@@ -182,7 +182,8 @@ class Scripted(unittest.IsolatedAsyncioTestCase):
 
         def clock():
             nonlocal now, seen
-            before, seen = seen, time.monotonic()
+            before = seen
+            seen = time.monotonic()
             now += min(seen - before, 2 * TICK_S)
             return now
 
@@ -208,8 +209,8 @@ class LinkTest(Scripted):
 
     async def test_commit_that_succeeds(self):
         await self.begin({COMMIT: [committed({("t", 0): 0})]})
-        found = await self.commit()
-        self.assertEqual(found.type, "ok")
+        outcome = await self.commit()
+        self.assertEqual(outcome.type, "ok")
         invoke, ok = self.history.events
         self.assertEqual(
             invoke["value"],
@@ -225,16 +226,22 @@ class LinkTest(Scripted):
 
     async def test_how_a_commit_ends(self):
         for response, wanted in (
-            (committed({("t", 0): 22}), ("fail", 22)),
-            (committed({("t", 0): 16}), ("info", 16)),
+            (
+                committed({("t", 0): kafka_errors.ILLEGAL_GENERATION}),
+                ("fail", kafka_errors.ILLEGAL_GENERATION),
+            ),
+            (
+                committed({("t", 0): kafka_errors.NOT_COORDINATOR}),
+                ("info", kafka_errors.NOT_COORDINATOR),
+            ),
             (SILENCE, ("info", "timeout")),
             (HANG_UP, ("info", "closed")),
             (NOISE, ("info", "garbled")),
         ):
             with self.subTest(wanted=wanted):
                 await self.begin({COMMIT: [response]})
-                found = await self.commit()
-                self.assertEqual((found.type, found.error), wanted)
+                outcome = await self.commit()
+                self.assertEqual((outcome.type, outcome.error), wanted)
                 self.assertEqual(self.history.outcomes(), [(wanted[0], "commit", wanted[1])])
                 self.assertEqual(unpaired(self.history.events), [])
 
@@ -261,7 +268,14 @@ class LinkTest(Scripted):
 
     async def test_responses_find_their_requests(self):
         """Two requests are on one link, and the caller gives up the first."""
-        await self.begin({COMMIT: [committed({("t", 0): 22}), committed({("t", 0): 0})]})
+        await self.begin(
+            {
+                COMMIT: [
+                    committed({("t", 0): kafka_errors.ILLEGAL_GENERATION}),
+                    committed({("t", 0): 0}),
+                ]
+            }
+        )
         other = self.world.recorder.process()
         first = asyncio.create_task(self.commit())
         second = asyncio.create_task(ops.commit(other, self.link, "g", IDENTITY, [ROW], 0.3))
@@ -271,30 +285,30 @@ class LinkTest(Scripted):
         self.assertEqual(unpaired(self.history.events), [])
 
     async def test_pipelined(self):
-        codes = [0, 22, 0, 25, 0]
+        codes = [0, kafka_errors.ILLEGAL_GENERATION, 0, kafka_errors.UNKNOWN_MEMBER_ID, 0]
         await self.begin({COMMIT: [committed({("t", 0): code}) for code in codes]})
         processes = [self.world.recorder.process() for _ in codes]
-        found = await asyncio.gather(
+        outcome = await asyncio.gather(
             *(ops.commit(process, self.link, "g", IDENTITY, [ROW], 0.3) for process in processes)
         )
-        self.assertEqual([f.error or 0 for f in found], codes)
+        self.assertEqual([f.error or 0 for f in outcome], codes)
 
 
 class MemberTest(Scripted):
-    async def live(self, script, instance=None, until=None, work=None, **shape):
+    async def run_member(self, script, instance=None, until=None, work=None, **spec):
         """A member uses this node until [until] is true, and then leaves."""
         script.setdefault(LEAVE, [left(0)])
         await self.begin(script)
-        shape = Shape(
+        spec = GroupSpec(
             "g",
             {"t": 2},
             session_ms=400,
             rebalance_ms=400,
             heartbeat_s=0.02,
             request_s=0.3,
-            **shape,
+            **spec,
         )
-        self.member = Member(self.world, "w", shape, self.world.place(0), instance, work).start()
+        self.member = Member(self.world, "w", spec, self.world.place(0), instance, work).start()
         for _ in range(200):
             await asyncio.sleep(0.01)
             if until():
@@ -311,17 +325,19 @@ class MemberTest(Scripted):
         for key, body in self.node.seen:
             if key == JOIN:
                 reader = groups.Reader(body)
-                reader.string(), reader.int32(), reader.int32()
+                reader.string()  # the group
+                reader.int32()  # the session timeout
+                reader.int32()  # the rebalance timeout
                 ids.append(reader.string())
         return ids
 
     ENTER = {
-        JOIN: [joined(79, member="m"), joined(0, 1, "m", "m", ["m"])],
+        JOIN: [joined(kafka_errors.MEMBER_ID_REQUIRED, member="m"), joined(0, 1, "m", "m", ["m"])],
         SYNC: [synced(0, [("t", 0)])],
     }
 
     async def test_enters_heartbeats_and_leaves(self):
-        await self.live(
+        await self.run_member(
             {**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
             until=lambda: self.node.keys().count(HEARTBEAT) > 2,
         )
@@ -329,15 +345,20 @@ class MemberTest(Scripted):
         self.assertEqual(self.joins(), ["", "m"])
         self.assertEqual(self.node.keys()[-1], LEAVE)
         self.assertEqual(
-            self.history.outcomes("join"), [("fail", "join", 79), ("ok", "join", None)]
+            self.history.outcomes("join"),
+            [("fail", "join", kafka_errors.MEMBER_ID_REQUIRED), ("ok", "join", None)],
         )
-        syncs = [e for e in self.history.events if e["f"] == "sync" and e["type"] == "invoke"]
+        syncs = [
+            event
+            for event in self.history.events
+            if event["f"] == "sync" and event["type"] == "invoke"
+        ]
         self.assertEqual(syncs[0]["value"]["assignments"], {"m": [["t", [0, 1]]]})
 
     async def test_joins_again_under_its_id(self):
-        for error in (27, 22):
+        for error in (kafka_errors.REBALANCE_IN_PROGRESS, kafka_errors.ILLEGAL_GENERATION):
             with self.subTest(error=error):
-                await self.live(
+                await self.run_member(
                     {
                         **self.ENTER,
                         HEARTBEAT: [heartbeat_ack(0), heartbeat_ack(error), heartbeat_ack(0)],
@@ -348,28 +369,36 @@ class MemberTest(Scripted):
                 self.assertIn(("fail", "heartbeat", error), self.history.outcomes())
 
     async def test_begins_again_when_unknown(self):
-        await self.live(
-            {**self.ENTER, HEARTBEAT: [heartbeat_ack(25), heartbeat_ack(0)]},
+        await self.run_member(
+            {
+                **self.ENTER,
+                HEARTBEAT: [heartbeat_ack(kafka_errors.UNKNOWN_MEMBER_ID), heartbeat_ack(0)],
+            },
             until=lambda: len(self.joins()) > 2,
         )
         self.assertEqual(self.joins()[2], "")
 
     async def test_continues_after_another_coordinator(self):
         """The member finds the coordinator again, and its group has noticed nothing."""
-        for response in (heartbeat_ack(16), heartbeat_ack(15), HANG_UP, SILENCE):
+        for response in (
+            heartbeat_ack(kafka_errors.NOT_COORDINATOR),
+            heartbeat_ack(kafka_errors.COORDINATOR_NOT_AVAILABLE),
+            HANG_UP,
+            SILENCE,
+        ):
             with self.subTest(response=response):
-                await self.live(
+                await self.run_member(
                     {**self.ENTER, HEARTBEAT: [response, heartbeat_ack(0)]},
                     until=lambda: self.node.keys().count(HEARTBEAT) > 3,
                 )
                 self.assertEqual(len(self.joins()), 2)
 
     async def test_stops_when_fenced(self):
-        await self.live(
+        await self.run_member(
             {
                 JOIN: [joined(0, 1, "m", "m", ["m"])],
                 SYNC: [synced(0)],
-                HEARTBEAT: [heartbeat_ack(82)],
+                HEARTBEAT: [heartbeat_ack(kafka_errors.FENCED_INSTANCE_ID)],
             },
             instance="i",
             until=lambda: self.member.task.done(),
@@ -382,12 +411,12 @@ class MemberTest(Scripted):
             while member.is_settled:
                 await member.commit([ROW])
 
-        await self.live(
+        await self.run_member(
             {
                 JOIN: [joined(0, 1, "m", "m", ["m"])],
                 SYNC: [synced(0)],
                 HEARTBEAT: [heartbeat_ack(0)],
-                COMMIT: [committed({("t", 0): 82})],
+                COMMIT: [committed({("t", 0): kafka_errors.FENCED_INSTANCE_ID})],
             },
             instance="i",
             work=work,
@@ -405,15 +434,18 @@ class MemberTest(Scripted):
             await asyncio.sleep(0.1)
             order.append(len(self.joins()))
 
-        await self.live(
-            {**self.ENTER, HEARTBEAT: [heartbeat_ack(27), heartbeat_ack(0)]},
+        await self.run_member(
+            {
+                **self.ENTER,
+                HEARTBEAT: [heartbeat_ack(kafka_errors.REBALANCE_IN_PROGRESS), heartbeat_ack(0)],
+            },
             work=work,
             until=lambda: len(self.joins()) > 2,
         )
         self.assertEqual(order[0], 2)
 
     async def test_static_members_send_no_leave(self):
-        await self.live(
+        await self.run_member(
             {
                 JOIN: [joined(0, 1, "m", "m", ["m"])],
                 SYNC: [synced(0)],
@@ -425,14 +457,14 @@ class MemberTest(Scripted):
         self.assertNotIn(LEAVE, self.node.keys())
 
     async def test_paused_it_asks_nothing(self):
-        await self.live(
+        await self.run_member(
             {**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
             until=lambda: self.node.keys().count(HEARTBEAT) > 1,
         )
-        lives = [e["value"]["what"] for e in self.history.events if e["f"] == "life"]
+        lives = [event["value"]["what"] for event in self.history.events if event["f"] == "life"]
         self.assertEqual(lives, ["start", "close"])
         await self.begin({**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]})
-        member = Member(self.world, "w", self.member.shape, self.world.place(0)).start()
+        member = Member(self.world, "w", self.member.spec, self.world.place(0)).start()
         await asyncio.sleep(0.2)
         member.pause()
         await asyncio.sleep(0.1)
@@ -448,7 +480,7 @@ class MemberTest(Scripted):
 
     async def test_killed_in_a_join(self):
         await self.begin({JOIN: [SILENCE]})
-        member = Member(self.world, "w", Shape("g", {"t": 1}), self.world.place(0)).start()
+        member = Member(self.world, "w", GroupSpec("g", {"t": 1}), self.world.place(0)).start()
         async with asyncio.timeout(60):
             while JOIN not in self.node.keys():
                 await asyncio.sleep(0.01)

@@ -10,6 +10,7 @@ import random
 import socket
 
 from . import link as links
+from . import ops
 from .recorder import Recorder
 
 CONNECT_S = 1.0
@@ -61,7 +62,14 @@ class World:
         self.feeds[group, topic, partition] += 1
         return self.feeds[group, topic, partition]
 
+    def next_commit(self, group, topic, partition, prefix):
+        """An ops.CommitRow with the next offset, and a new op id that begins with [prefix]."""
+        offset = self.offset(group, topic, partition)
+        metadata = self.recorder.op_id(prefix)
+        return ops.CommitRow(topic, partition, offset, ops.NO_LEADER_EPOCH, metadata)
+
     def name(self, kind):
+        """A new name: KIND-1, KIND-2 and so on."""
         self._names[kind] += 1
         return f"{kind}-{self._names[kind]}"
 
@@ -70,7 +78,7 @@ class World:
         self.faults.set()
         self.faults = asyncio.Event()
 
-    async def fault_or(self, seconds):
+    async def wait_for_fault(self, seconds):
         """Waits. Returns True if a fault has come before the time was up."""
         try:
             await asyncio.wait_for(self.faults.wait(), seconds)
@@ -110,25 +118,27 @@ class Lookup:
     async def find(self):
         """Returns the node's name. Raises Lost if no node names one."""
         loop = asyncio.get_running_loop()
-        if self.task is None or self.task.done() and loop.time() - self.began > LOOKUP_AGE_S:
+        is_old = loop.time() - self.began > LOOKUP_AGE_S
+        if self.task is None or (self.task.done() and is_old):
             self.began = loop.time()
             self.task = loop.create_task(self._ask_all())
-        found = await asyncio.shield(self.task)
-        if found is None:
+        # A caller that is cancelled must not cancel the request for the others.
+        coordinator = await asyncio.shield(self.task)
+        if coordinator is None:
             raise links.Lost("refused")
-        return found
+        return coordinator
 
     async def _ask_all(self):
         nodes = list(self.world.nodes)
         self.rng.shuffle(nodes)
         for node in nodes:
-            found = await ask(self.world, self.place, node, LOOKUP_S)
-            if found is not None:
-                return found
+            coordinator = await find_coordinator(self.world, self.place, node, LOOKUP_S)
+            if coordinator is not None:
+                return coordinator
         return None
 
 
-async def ask(world, place, node, timeout_s):
+async def find_coordinator(world, place, node, timeout_s):
     """The coordinator's name as [node] tells it, or None."""
     try:
         link = await links.connect(place, node, world.nodes[node], timeout_s)
@@ -136,8 +146,8 @@ async def ask(world, place, node, timeout_s):
         return None
     try:
         error, number, _, _ = await link.call("find_coordinator", "g", timeout_s=timeout_s)
-        found = f"n{number}"
-        return found if error == 0 and found in world.nodes else None
+        coordinator = f"n{number}"
+        return coordinator if error == 0 and coordinator in world.nodes else None
     except links.Lost:
         return None
     finally:
