@@ -1,5 +1,6 @@
 """Corrupts files while their node is down."""
 
+import contextlib
 import re
 
 from jepsen.lab.disk import sync_file
@@ -136,7 +137,12 @@ class TruncateSnapshot(TruncateSegment):
 
 def open_segments(folder):
     """The files that have something in them, ordered by their counters."""
-    found = [path for path in folder.glob("open-*") if used_bytes(path) > HEADER_BYTES]
+    found = []
+    for path in folder.glob("open-*"):
+        # During prepare() the node still runs, and renames a segment when it closes it.
+        with contextlib.suppress(FileNotFoundError):
+            if used_bytes(path) > HEADER_BYTES:
+                found.append(path)
     return sorted(found, key=lambda path: int(path.name.split("-")[1]))
 
 
