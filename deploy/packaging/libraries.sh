@@ -45,8 +45,8 @@ make_libraries() {
     git -C "$root/rpc/clients" ls-files -z |
         env --chdir="$root/rpc/clients" xargs -0 cp --parents --target-directory="$copy"
     if [ -n "$repository" ]; then
-        write_registry_readme "$copy/python" python example.py
-        write_registry_readme "$copy/node" javascript example.mjs
+        write_registry_readme "$copy/python" py example.py
+        write_registry_readme "$copy/node" js example.mjs
     fi
 
     package_python "$copy/python"

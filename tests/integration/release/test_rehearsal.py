@@ -255,7 +255,7 @@ def test_a_python_worker(published, machine):
     machine.install("python3-venv")
     shutil.copy("rpc/clients/python/example.py", machine.home)
     machine.run(f"""
-        python3 -m venv venv
+        /usr/bin/python3 -m venv venv
         PIP_INDEX_URL={published.python_url}/simple venv/bin/{from_notes(published, "Python")}
     """)
     check_worker(machine, "venv/bin/python example.py")
