@@ -96,7 +96,7 @@ def _rebalances(history):
 
 def _installs(history, logs):
     """The number of snapshots that nodes have installed."""
-    total = len(history.observations("snapshot_installed"))
+    total = 0
     for lines in logs.values():
         previous = 0
         for line in lines:
@@ -108,7 +108,8 @@ def _installs(history, logs):
                 total += previous
             previous = counter
         total += previous
-    return total
+    # The events and the counters describe the same installations, and each may miss some.
+    return max(total, len(history.observations("snapshot_installed")))
 
 
 def _calm_spans(history):
