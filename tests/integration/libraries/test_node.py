@@ -124,3 +124,23 @@ def test_plugin_for_fastify(project):
     for name in "fastify.mjs", "helpers.mjs":
         shutil.copy(ROOT / "rpc/clients/node/tests" / name, project)
     run("node fastify.mjs >&2", project)
+
+
+def test_the_watchdog_starts_under_yarn(tmp_path):
+    """By default Yarn keeps a package in a zip file, from which Node cannot start a script."""
+    library = ROOT / "rpc/clients/node"
+    (tmp_path / "package.json").write_text("{}")
+    (tmp_path / "once.cjs").write_text("""
+        const { Client, Worker } = require('roster-client');
+        const client = new Client({ nodes: [process.argv[2]] });
+        async function work(shard) {
+          console.log(shard.name);
+          worker.stop();
+        }
+        const worker = new Worker({ client, group: 'crew', topics: ['bots'], work });
+        client.createShards('bots', ['alice']).then(() => worker.run());
+    """)
+    yarn = "npx --yes --package @yarnpkg/cli-dist@4.19.0 yarn"
+    run(f"{yarn} add roster-client@file:./$(npm pack {library})", tmp_path)
+    with Throwaway(ROSTERD) as node:
+        assert "alice" in run(f"{yarn} node once.cjs {node.workers}", tmp_path)

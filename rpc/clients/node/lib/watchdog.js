@@ -16,7 +16,8 @@ class Watchdog {
   #token; // the last one that was sent
 
   async start(leavePath, credentials) {
-    if (!__filename.endsWith('watchdog.js')) {
+    // A bundle that is an ES module has no __filename.
+    if (typeof __filename === 'undefined' || !__filename.endsWith('watchdog.js')) {
       throw new Error('the watchdog needs its own file: leave roster-client out of the bundle');
     }
     // The path has the member's secret, and every local user can read a command line.
