@@ -242,15 +242,14 @@ def phase(what, playing, workers, limit_s):
     return [group for group in playing if not group.failure]
 
 
-def wait_empty(group):
+def wait_empty(group, deadline):
     def is_empty_or_failed():
         group.sample()
         return not group.owned or group.failure
 
     try:
-        wait_until(
-            is_empty_or_failed, EVICTED_S, "it is still a member despite SIGTERM", interval_s=0.05
-        )
+        left_s = deadline - time.monotonic()
+        wait_until(is_empty_or_failed, left_s, "it is still a member despite SIGTERM", factor=1)
     except WaitTimeout as timeout:
         group.failure = str(timeout)
 
@@ -267,7 +266,7 @@ def end_in_order(playing):
         if status not in (0, JAVA_ON_SIGTERM):
             group.failure = f"on SIGTERM it exited with {status}"
         if group.owned and not group.failure:
-            wait_empty(group)
+            wait_empty(group, deadline=began + EVICTED_S * timing.TIMEOUT_FACTOR)
     print(f"all groups were empty after {time.monotonic() - began:.0f} s")
 
 
