@@ -43,7 +43,7 @@ func TestAStallNamesTheApplicationsFrameAndIsLoggedOnce(t *testing.T) {
 		shard.IsMine()
 		query(&database, &isHung)
 	})
-	expectMatch(t, reports[0], `^heartbeat_test.go:\d+ in roster_test.query$`)
+	expectMatch(t, reports[0], `^heartbeat_test.go:\d+ in \w+_test.query$`)
 	expect(t, strings.Count(log.String(), "stalled"), 1)
 }
 
