@@ -2,6 +2,7 @@
 them. Each also serves the files of its directory, from which users download."""
 
 import base64
+import contextlib
 import email
 import http.server
 import io
@@ -46,8 +47,10 @@ class Handler(http.server.SimpleHTTPRequestHandler):
             content = json.dumps(content).encode()
             self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(content)))
-        self.end_headers()
-        self.wfile.write(content)
+        # gh looks for a release in two ways at once, and abandons the slower request.
+        with contextlib.suppress(OSError):
+            self.end_headers()
+            self.wfile.write(content)
 
     def log_message(self, *_):
         pass

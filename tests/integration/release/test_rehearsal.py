@@ -149,6 +149,9 @@ def test_the_jars_meet_the_requirements_of_central(published):
 def test_the_chart_names_an_image_that_runs(published, tmp_path):
     login = f"--username {USER} --password {PASSWORD}"
     render = f"helm template roster oci://{REGISTRY}/charts/roster --version {VERSION} {login}"
+    # Without a cluster, the chart generates no secrets.
+    render += " --set peerSecret.existingSecret=peer,security.tlsSecret=tls"
+    render += " --set security.usersSecret=users,security.tokenSecret=token"
     [image] = set(re.findall(r'image: "?([^"\s]+)', run(published.as_publisher(render))))
     assert image == f"{REGISTRY}/roster:{VERSION}"
     platforms = [each["platform"] for each in manifest(published, "roster")["manifests"]]
@@ -239,6 +242,14 @@ def machine(published):
     machine = new_machine(published)
     install_tarball(machine)
     return machine
+
+
+def test_the_tarball_and_the_packages_do_not_hide_each_other_silently(published):
+    machine = new_machine(published)
+    install_tarball(machine)
+    install_packages(machine)
+    assert "hides this package" in machine.run("dpkg-reconfigure roster-server 2>&1")
+    assert "would hide it" in machine.run("! roster-*/install 2>&1")
 
 
 def from_notes(stand_ins, language):
