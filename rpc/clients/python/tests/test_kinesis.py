@@ -79,5 +79,5 @@ def test_a_coroutine_does_not_count_as_processed():
 
 def test_the_error_without_boto3_names_the_extra(monkeypatch):
     monkeypatch.setitem(sys.modules, "boto3", None)
-    with pytest.raises(ImportError, match=r"roster-client\[kinesis\]"):
+    with pytest.raises(ImportError, match="pip install boto3"):
         kinesis.Reader("s")
