@@ -130,6 +130,10 @@ class StreamMachine(Machine):
         return [{"name": name, "parents": self.parents[name]} for name in reversed(names)]
 
     def send_listing(self, names):
+        if not names:  # pass_retention_time() has dropped even the open shards
+            response = self.node.sync(NAMED, stream_shards=[])
+            assert response.status == 400, response
+            return
         self.model.sync(NAMED, {name: self.parents[name] for name in names})
         response = self.node.sync(NAMED, stream_shards=self.items(names))
         assert response.status == 200, response

@@ -414,3 +414,11 @@ class StreamSequences(node.Case):
         state.import_offsets(source="g", group="h", skips_retired=False)
         state.finish(work=("h", "bots/s0"))
         state.seek_oldest(work=("h", "bots/s0"), discards_cursor=False)
+
+    def test_an_empty_listing_changes_nothing(self):
+        state = self.install()
+        state.reshard(change=(("s0",), 1), syncs=True)
+        state.sync_only(name="s0")
+        state.pass_retention_time()
+        state.drop(name="s0")
+        self.assertEqual(state.listed(), [])
