@@ -116,7 +116,9 @@ class Frozen(LifecycleTest):
                 structs = definitions.structs()
             else:
                 self.skipTest("without git's history, it is unknown which sources were released")
-            hint = f"Run {fixtures.RELEASES}/freeze. If {folder.name} is released, fetch its tag."
+            hint = (
+                f"If {folder.name} is released, fetch its tag. Else run {fixtures.RELEASES}/freeze"
+            )
             self.assertEqual(fixtures.gaps(folder, structs), [], hint)
 
     def test_the_next_release_will_have_all_records_and_rows(self):
