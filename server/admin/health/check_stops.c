@@ -15,6 +15,7 @@
 #include "server/admin/cron_status.h"
 #include "server/admin/health/check.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_shards.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -170,7 +171,12 @@ static bool blocks_children(const struct check *check,
     if (reason == STOP_PAUSED || !lineage_is_consumed(group, topic, sample->partition)) {
         return true;
     }
-    /* Its children need nothing more of it, but still wait for an ancestor that was reopened. */
+    /* Its children need nothing more of it. They wait for its ancestors only if it does so itself,
+     * as after one of those was reopened. */
+    bool is_granted = group_shards_is_granted(group, topic->id, sample->partition);
+    if (is_granted || lineage_are_parents_retired(topic, lineage_shard(topic, sample->partition))) {
+        return false;
+    }
     return has_blocking_parent(topic, sample);
 }
 

@@ -63,8 +63,16 @@ static bool is_paused_parent(const struct group *group,
                              int32_t partition)
 {
     const struct shard *shard = lineage_shard(topic, partition);
-    bool is_parent = shard->state == SHARD_SEALED && shard->children_count > 0;
-    return is_parent && group_policy_pause(group, topic->id, partition) != NULL;
+    const struct policy_rule *pause = group_policy_pause(group, topic->id, partition);
+    if (pause == NULL || shard->children_count == 0) {
+        return false;
+    }
+    /* Even a retired parent holds back the child of a merge, until the other parent is retired too.
+     * A pause of the topic or the group already shows on that other parent. */
+    if (shard->state == SHARD_RETIRED) {
+        return pause->partition == partition;
+    }
+    return shard->state == SHARD_SEALED;
 }
 
 /* Whether a child that is not granted waits for an ancestor, and not just for a subscriber. */

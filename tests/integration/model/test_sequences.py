@@ -23,6 +23,25 @@ class Sequences(node.Case):
         state.pause(group="g", scope="jobs/2")
         state.ask_doctor()
 
+    def test_the_child_of_a_merge_waits_for_a_paused_parent_that_is_retired(self):
+        state = self.install(is_scanning=True)
+        state.start_worker(group="g", topics=("jobs",), start="earliest")
+        state.start_worker(group="h", topics=("jobs",), start="earliest")
+        state.merge(shards=("jobs/0", "jobs/1"), ends=(0, 4))
+        state.pause(group="h", scope="jobs/0")
+        state.save_end(work=("h", "jobs/1"))
+        state.ask_doctor()
+
+    def test_a_pause_does_not_reach_past_a_child_that_has_started(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=("jobs",), start="earliest")
+        state.split(shard="jobs/0", end=4)
+        state.save_end(work=("g", "jobs/0"))
+        state.merge(shards=("jobs/2", "jobs/3"), ends=(4, 4))
+        state.save_end(work=("g", "jobs/2"))
+        state.pause(group="g", scope="jobs/0")
+        state.ask_doctor()
+
     def test_a_start_at_latest_does_not_follow_the_end(self):
         state = self.install(is_scanning=False)
         state.report_end(shard="bots/a", end=4)
