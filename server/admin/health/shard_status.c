@@ -57,24 +57,6 @@ static bool gets_grants(const struct health *health, const struct group *group, 
     return track == NULL || track->was_subscribed;
 }
 
-/* A pause of a consumed parent keeps its children waiting, so it must stay visible. */
-static bool is_paused_parent(const struct group *group,
-                             const struct topic *topic,
-                             int32_t partition)
-{
-    const struct shard *shard = lineage_shard(topic, partition);
-    const struct policy_rule *pause = group_policy_pause(group, topic->id, partition);
-    if (pause == NULL || shard->children_count == 0) {
-        return false;
-    }
-    /* Even a retired parent holds back the child of a merge, until the other parent is retired too.
-     * A pause of the topic or the group already shows on that other parent. */
-    if (shard->state == SHARD_RETIRED) {
-        return pause->partition == partition;
-    }
-    return shard->state == SHARD_SEALED;
-}
-
 /* Whether a child that is not granted waits for an ancestor, and not just for a subscriber. */
 static bool waits_for_ancestor(const struct health *health,
                                const struct group *group,
@@ -84,7 +66,8 @@ static bool waits_for_ancestor(const struct health *health,
     const struct shard *child = lineage_shard(topic, partition);
     for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
         int32_t parent = child->parents[i];
-        if (!lineage_is_consumed(group, topic, parent) || is_paused_parent(group, topic, parent)) {
+        bool is_consumed = lineage_is_consumed(group, topic, parent);
+        if (!is_consumed || lineage_is_paused_parent(group, topic, parent)) {
             return true;
         }
     }
@@ -109,7 +92,8 @@ enum shard_status shard_status_of(const struct health *health,
             return SHARD_STATUS_INACTIVE;
         }
         if (lineage_is_consumed(group, topic, partition)) {
-            bool is_paused = is_paused_parent(group, topic, partition);
+            /* A pause of a consumed parent keeps its children waiting, so it must stay visible. */
+            bool is_paused = lineage_is_paused_parent(group, topic, partition);
             return is_paused ? SHARD_STATUS_PAUSED : SHARD_STATUS_FINISHED;
         }
         if (waits_for_ancestor(health, group, topic, partition)) {

@@ -74,7 +74,7 @@ def will_be_granted(group, shard):
 
 
 def will_be_finished(group, parent):
-    if group.is_paused(parent):
+    if group.is_paused_parent(parent):
         return False
     if group.has_consumed(parent):
         return will_be_granted(group, parent)

@@ -195,6 +195,9 @@ class Group:
     def is_paused(self, shard):
         return not self.pauses.isdisjoint([ALL, *shard.scopes()])
 
+    def is_paused_parent(self, parent):
+        return self.is_paused(parent) and parent.state != RETIRED
+
     def has_consumed(self, shard):
         if self.bookmark(shard).is_finished:
             return True
@@ -208,7 +211,7 @@ class Group:
 
     def has_finished(self, parent):
         """Whether the parent lets its children start."""
-        if self.is_paused(parent) or self.waits_for_parents(parent):
+        if self.is_paused_parent(parent) or self.waits_for_parents(parent):
             return False
         return self.has_consumed(parent)
 

@@ -23,7 +23,7 @@ class Sequences(node.Case):
         state.pause(group="g", scope="jobs/2")
         state.ask_doctor()
 
-    def test_the_child_of_a_merge_waits_for_a_paused_parent_that_is_retired(self):
+    def test_the_child_of_a_merge_ignores_the_pause_of_a_retired_parent(self):
         state = self.install(is_scanning=True)
         state.start_worker(group="g", topics=("jobs",), start="earliest")
         state.start_worker(group="h", topics=("jobs",), start="earliest")

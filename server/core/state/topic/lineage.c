@@ -172,6 +172,17 @@ static bool waits(const struct group *group, const struct topic *topic, int32_t 
            !is_granted(group, topic, partition);
 }
 
+bool lineage_is_paused_parent(const struct group *group,
+                              const struct topic *topic,
+                              int32_t partition)
+{
+    const struct shard *shard = lineage_shard(topic, partition);
+    if (shard->children_count == 0 || shard->state == SHARD_RETIRED) {
+        return false;
+    }
+    return group_policy_pause(group, topic->id, partition) != NULL;
+}
+
 bool lineage_is_ready(const struct group *group,
                       const struct topic *topic,
                       int32_t partition,
@@ -189,7 +200,7 @@ bool lineage_is_ready(const struct group *group,
             return false;
         }
         /* The operator has stopped the work on the parent's keys, which the children continue. */
-        if (group_policy_pause(group, topic->id, parent) != NULL) {
+        if (lineage_is_paused_parent(group, topic, parent)) {
             return false;
         }
     }

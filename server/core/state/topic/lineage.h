@@ -138,6 +138,12 @@ static inline bool lineage_has(const uint64_t *bits, int32_t partition)
     return (bits[partition / 64] >> partition % 64 & 1) != 0;
 }
 
+/* Whether a pause of the shard keeps its children from being granted. That of a retired shard does
+ * not, since retirement is final. */
+bool lineage_is_paused_parent(const struct group *group,
+                              const struct topic *topic,
+                              int32_t partition);
+
 /* Whether the shard is a child that can be granted now and has not been yet. Each parent must be
  * consumed, neither held nor paused, and itself granted or ready, so that no member overtakes one
  * that still reads an ancestor. [ready] holds the results for the parents. */
