@@ -5,14 +5,15 @@ import random
 import signal
 import subprocess
 
-from tests.harness import base
+from tests.harness import base, http_api, worker_api
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.programs import rosterctl
+from tests.harness.timing import wait_until
 
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 
 
-class UpgradeTest(LifecycleTest):
+class UpgradeTest(LifecycleTest, worker_api.Case):
     def run_as(self, binary, *nodes):
         self.cluster.binary = binary
         for i in nodes:
@@ -54,7 +55,25 @@ class UpgradeTest(LifecycleTest):
         self.assertEqual(
             {what for _, what, _ in self.second.history[len(history) :]} - {"numbers"}, set()
         )
+        for node in self.cluster.ids:
+            self.save_as_worker(node)
         self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
+
+    def save_as_worker(self, node):
+        """Saves an offset under the worker's first owner epoch. A follower forwards the heartbeat
+        to the leader, whose build may be the other one."""
+        offset = 10 * self.step + node
+        report = {"owner_epoch": self.worker.shards["jobs/0"]["owner_epoch"], "offset": offset}
+        body = self.worker.body(wait_ms=0, offsets={"jobs/0": report})
+        port = self.cluster.workers_ports[node]
+        response = wait_until(
+            lambda: http_api.send(port, "PUT", self.worker.path, body),
+            10,
+            f"node {node} serves no worker",
+            accept=lambda response: response.status != 503,
+        )
+        self.assertEqual(response.status, 200, response)
+        self.assertEqual(self.stored("third")["jobs", 0], offset)
 
     def highest_level(self, binary):
         self.make(1)
@@ -77,6 +96,8 @@ class UpgradeTest(LifecycleTest):
         cluster.create_topic("jobs", 2)
         self.step, self.random = 0, random.Random(1)
         self.first, self.second = self.classic("first"), self.assigned("second", 2)
+        self.worker = worker_api.Member(cluster, "third")
+        self.settle([self.worker], [2])
         self.work()
 
         # An old leader, and a new follower.
