@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 
@@ -32,6 +33,18 @@ declare global {
   const handle: (record: unknown) => Promise<void>;
   type Shard = roster.Shard;
 }
+"""
+
+# Prints the name of its shard, and ends. Its argument is the address of a node.
+WORKER_OF_ONE_SHARD = """
+const { Client, Worker } = require('roster-client');
+const client = new Client({ nodes: [process.argv[2]] });
+async function work(shard) {
+  console.log(shard.name);
+  worker.stop();
+}
+const worker = new Worker({ client, group: 'crew', topics: ['bots'], work });
+client.createShards('bots', ['alice']).then(() => worker.run());
 """
 
 
@@ -130,17 +143,28 @@ def test_the_watchdog_starts_under_yarn(tmp_path):
     """By default Yarn keeps a package in a zip file, from which Node cannot start a script."""
     library = ROOT / "rpc/clients/node"
     (tmp_path / "package.json").write_text("{}")
-    (tmp_path / "once.cjs").write_text("""
-        const { Client, Worker } = require('roster-client');
-        const client = new Client({ nodes: [process.argv[2]] });
-        async function work(shard) {
-          console.log(shard.name);
-          worker.stop();
-        }
-        const worker = new Worker({ client, group: 'crew', topics: ['bots'], work });
-        client.createShards('bots', ['alice']).then(() => worker.run());
-    """)
+    (tmp_path / "once.cjs").write_text(WORKER_OF_ONE_SHARD)
     yarn = "npx --yes --package @yarnpkg/cli-dist@4.19.0 yarn"
     run(f"{yarn} add roster-client@file:./$(npm pack {library})", tmp_path)
     with Throwaway(ROSTERD) as node:
         assert "alice" in run(f"{yarn} node once.cjs {node.workers}", tmp_path)
+
+
+@pytest.mark.parametrize("bundle_format, file", [("cjs", "bundle.cjs"), ("esm", "bundle.mjs")])
+def test_a_worker_in_a_bundle_says_why_it_cannot_start(tmp_path, bundle_format, file):
+    (tmp_path / "package.json").write_text("{}")
+    (tmp_path / "once.cjs").write_text(WORKER_OF_ONE_SHARD)
+    run(f"npm install esbuild@0.25.10 ./$(npm pack {ROOT}/rpc/clients/node)", tmp_path)
+
+    options = ["--bundle", "--platform=node", f"--format={bundle_format}", f"--outfile={file}"]
+    if bundle_format == "esm":
+        # Such a bundle needs this for any CommonJS package that uses Node's own modules.
+        options.append(
+            "--banner:js=import { createRequire } from 'node:module';"
+            " const require = createRequire(import.meta.url);"
+        )
+    bundle = shlex.join(["npx", "esbuild", "once.cjs", *options])
+    with Throwaway(ROSTERD) as node:
+        start = f"node {file} {node.workers} 2>&1"
+        assert "leave roster-client out of the bundle" in run(f"{bundle}; ! {start}", tmp_path)
+        assert "alice" in run(f"{bundle} --external:roster-client; {start}", tmp_path)
