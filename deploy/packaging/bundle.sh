@@ -62,7 +62,7 @@ make_tarball() {
     local name=roster-$version-linux-$architecture
     bundle
     cp -al "$work/bundle" "$work/$name"
-    cp -R "$root/deploy/system" "$root/deploy/tarball/install" "$work/$name"
+    cp -R "$root/deploy/system" "$root"/deploy/tarball/{README,install} "$work/$name"
     write_sbom "$name.tar.gz" "$work/$name$prefix/share/doc/roster" <"$work/components"
     archive "$work" "$name" | gzip -n >"$made/$name.tar.gz"
 }
