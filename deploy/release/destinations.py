@@ -74,8 +74,12 @@ def publish_node(release):
     package = release.file("roster-client-{version}.tgz")
     # If the version exists with another content, the registry rejects this one.
     published = query("npm", "view", f"roster-client@{release.version}", "dist.shasum")
-    if published.stdout.strip() != hashlib.sha1(package.read_bytes()).hexdigest():
-        run("npm", "publish", "--loglevel=warn", "--access=public", package)
+    if published.stdout.strip() == hashlib.sha1(package.read_bytes()).hexdigest():
+        return
+
+    # `npm install` takes the version with the tag "latest", even if there is a higher one.
+    tag = "latest" if release.is_latest() else "backport"
+    run("npm", "publish", "--loglevel=warn", "--access=public", f"--tag={tag}", package)
 
 
 def publish_java(release):

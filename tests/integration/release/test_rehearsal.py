@@ -19,6 +19,7 @@ import pytest
 from tests.harness.programs import BUILD, ROOT, need
 from tests.integration.deploy import kube
 from tests.integration.deploy.commands import conda, rejected, run
+from tests.integration.release.apt_sources import AptSources
 from tests.integration.release.bare_machine import BareMachine
 from tests.integration.release.clone import (
     COMMIT,
@@ -38,6 +39,7 @@ pytestmark = pytest.mark.slow
 
 FILES = pathlib.Path(f".build/roster-{VERSION}")
 DOWNLOADS = f"{REPOSITORY}/releases/download/v{VERSION}"
+PACKAGE = "CCACHE_BASEDIR=$PWD deploy/package --release"
 PUBLISH = "deploy/release/publish --rehearsal"
 ARCHITECTURE = "$(dpkg --print-architecture)"
 TARBALL = f"roster-{VERSION}-linux-{ARCHITECTURE}.tar.gz"
@@ -52,8 +54,8 @@ AWAIT_OFFSET = """timeout 300 bash -c '
 
 
 def build_release():
-    # This machine need not be up to date. test_scripts.py tests that check.
-    run("CCACHE_BASEDIR=$PWD deploy/package --release --allow-outdated")
+    # This machine need not be up to date.
+    run(f"{PACKAGE} --allow-outdated")
 
 
 def publish_through_failures(stand_ins):
@@ -126,6 +128,39 @@ def test_publishing_again_changes_nothing(published):
     run(published.as_publisher(PUBLISH))
     assert contents() == before
     assert sorted(published.github.uploads) == sorted([*os.listdir(FILES), "SHA256SUMS.asc"])
+
+
+def test_a_fix_of_an_older_release_does_not_become_the_latest(published, tmp_path):
+    def latest_on_npm():
+        return run(published.as_publisher("npm view roster-client dist-tags.latest"))
+
+    assert latest_on_npm() == VERSION
+    assert published.github.release["make_latest"] == "true"
+
+    # Take back these parts of the release, and let a higher version come first.
+    higher = "1.22.333"
+    (tmp_path / "package.json").write_text(json.dumps({"name": "roster-client", "version": higher}))
+    run(published.as_publisher(f"npm publish {tmp_path}; npm unpublish roster-client@{VERSION}"))
+    published.github.release["draft"] = True
+    site = run("git ls-remote origin gh-pages")
+    run(f"git push origin HEAD:refs/tags/v{higher}")
+    try:
+        run(published.as_publisher(f"{PUBLISH} --skip image --skip chart --skip java"))
+    finally:
+        run(f"git push --delete origin v{higher}")
+
+    assert latest_on_npm() == higher
+    assert published.github.release["make_latest"] == "false"
+    assert run("git ls-remote origin gh-pages") == site
+
+
+def test_no_release_is_made_with_an_outdated_library(published, tmp_path):
+    sources = AptSources(tmp_path, run("dpkg --print-architecture"))
+    sources.add_archive("Debian-Security", libssl_version="99")
+    sources.add_those_of_this_machine()
+    command = f"APT_CONFIG={sources.config} {PACKAGE} --out {tmp_path}/files"
+    rejected(command, "but Debian has 99.")
+    assert os.listdir(tmp_path / "files") == []
 
 
 def test_the_files_of_two_builds_are_not_mixed(published):
@@ -248,8 +283,11 @@ def test_the_tarball_and_the_packages_do_not_hide_each_other_silently(published)
     machine = new_machine(published)
     install_tarball(machine)
     install_packages(machine)
-    assert "hides this package" in machine.run("dpkg-reconfigure roster-server 2>&1")
-    assert "would hide it" in machine.run("! roster-*/install 2>&1")
+    for package in ("roster-server", "roster-tools"):
+        assert "hides this package" in machine.run(f"dpkg-reconfigure {package} 2>&1")
+        assert "would hide it" in machine.run("! roster-*/install 2>&1")
+        machine.run(f"dpkg --remove {package}")
+    machine.run("roster-*/install")
 
 
 def from_notes(stand_ins, language):

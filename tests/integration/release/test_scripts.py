@@ -8,6 +8,7 @@ import pytest
 
 from tests.harness.programs import ROOT
 from tests.integration.deploy.commands import attempt, rejected, run
+from tests.integration.release.apt_sources import AptSources
 from tests.integration.release.clone import (
     COMMIT,
     GO_MODULE,
@@ -131,22 +132,12 @@ class TestRejections:
 class TestUpdates:
     """deploy/packaging/check-updates, with the real apt and archives of one package each."""
 
-    @pytest.fixture(autouse=True)
-    def apt(self, tmp_path, monkeypatch):
+    @pytest.fixture
+    def sources(self, tmp_path, monkeypatch):
+        sources = AptSources(tmp_path, "arm64")
         monkeypatch.chdir(tmp_path)
-        settings = tmp_path / "apt.conf"
-        settings.write_text(f'Dir::Etc "{tmp_path}";')
-        monkeypatch.setenv("APT_CONFIG", str(settings))
-
-    def add_archive(self, label, version):
-        run(f"""
-            mkdir {label}
-            echo "deb [trusted=yes] file:$PWD/{label} ./" >>sources.list
-            cd {label}
-            printf 'Package: libssl3\\nVersion: {version}\\nArchitecture: arm64\\n' >Packages
-            printf 'Label: {label}\\nSHA256:\\n %.64s %s Packages\\n' \\
-                "$(sha256sum Packages)" "$(stat --format=%s Packages)" >Release
-        """)
+        monkeypatch.setenv("APT_CONFIG", str(sources.config))
+        return sources
 
     def check(self, version):
         """Returns the command that checks a bundle with this version."""
@@ -159,14 +150,14 @@ class TestUpdates:
         return f"'{ROOT}/deploy/packaging/check-updates' arm64 sbom.json"
 
     @pytest.mark.parametrize("stable, security", [("3.0.9", "3.0.10"), ("3.0.10", "3.0.9")])
-    def test_an_update_in_either_archive_counts(self, stable, security):
-        self.add_archive("Debian", stable)
-        self.add_archive("Debian-Security", security)
+    def test_an_update_in_either_archive_counts(self, sources, stable, security):
+        sources.add_archive("Debian", stable)
+        sources.add_archive("Debian-Security", security)
         pin = "Package: libssl3\nPin: version 3.0.9\nPin-Priority: 1001\n"
         pathlib.Path("preferences").write_text(pin)
         rejected(self.check("3.0.9"), "but Debian has 3.0.10")
         run(self.check("3.0.10"))
 
-    def test_without_the_security_archive_nothing_is_known(self):
-        self.add_archive("Debian", "3.0.9")
+    def test_without_the_security_archive_nothing_is_known(self, sources):
+        sources.add_archive("Debian", "3.0.9")
         rejected(self.check("3.0.9"), "Debian-Security is not among")
