@@ -32,6 +32,15 @@ class Sequences(node.Case):
         state.save_end(work=("h", "jobs/1"))
         state.ask_doctor()
 
+    def test_the_doctor_sees_the_pause_of_an_unlisted_parent(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=("bots",), start="earliest")
+        state.pause(group="g", scope="bots/a")
+        state.split(shard="bots/a", end=0)
+        state.sync_names(names=("b",), has_invalid=False)
+        state.create_shard(shard="bots/c")
+        state.ask_doctor()
+
     def test_a_pause_does_not_reach_past_a_child_that_has_started(self):
         state = self.install(is_scanning=False)
         state.start_worker(group="g", topics=("jobs",), start="earliest")

@@ -312,6 +312,19 @@ class Ends(Case):
         expected = {"paused": ["s/a"], "ancestor_stopped": ["s/b", "s/c"]}
         self.wait(lambda: self.reasons() == expected, 10, "the children seem about to start")
 
+    def test_a_child_resumes_when_the_deletion_of_its_parent_is_over(self):
+        self.watch()
+        self.declare(a=[], b=["a"])
+        member, slow = self.reader(1), self.reader(1, group="slow")
+        self.change(delete=["a"], force=True)
+        self.settle([member], [0])
+        # The child's reason may lag behind its parent's by one check.
+        self.pass_a_threshold()
+        self.assertEqual(self.reasons(), {"deleting": ["s/a"], "waiting": ["s/b"]})
+
+        slow.leave()
+        self.settle([member], [1])
+
     def test_a_child_is_work_for_an_empty_group(self):
         self.watch()
         self.declare(a=[])

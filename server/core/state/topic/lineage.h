@@ -145,8 +145,8 @@ bool lineage_is_paused_parent(const struct group *group,
                               int32_t partition);
 
 /* Whether the shard is a child that can be granted now and has not been yet. Each parent must be
- * consumed, neither held nor paused, and itself granted or ready, so that no member overtakes one
- * that still reads an ancestor. [ready] holds the results for the parents. */
+ * consumed, released, and itself granted or ready, so that no member overtakes one that still reads
+ * an ancestor. None may be a paused parent. [ready] holds the results for the parents. */
 bool lineage_is_ready(const struct group *group,
                       const struct topic *topic,
                       int32_t partition,
