@@ -675,6 +675,9 @@ class Model:
 
     def _grant_children(self, group, topic):
         for shard in topic.shards:
+            # A deleted shard keeps no grant, so its children depend on its parents again.
+            if shard.is_deleted:
+                group.granted.discard(shard)
             if all(group.has_finished(parent) for parent in shard.parents):
                 group.granted.add(shard)
 

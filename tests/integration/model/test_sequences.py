@@ -41,6 +41,15 @@ class Sequences(node.Case):
         state.create_shard(shard="bots/c")
         state.ask_doctor()
 
+    def test_a_pause_reaches_past_a_child_that_is_deleted(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=("bots",), start="earliest")
+        state.split(shard="bots/a", end=0)
+        state.split(shard="bots/c", end=4)
+        state.pause(group="g", scope="bots/a")
+        state.delete_shard(shard="bots/c")
+        state.ask_doctor()
+
     def test_a_pause_does_not_reach_past_a_child_that_has_started(self):
         state = self.install(is_scanning=False)
         state.start_worker(group="g", topics=("jobs",), start="earliest")
