@@ -167,14 +167,17 @@ static bool blocks_children(const struct check *check,
     if (reason == STOP_NONE || stop_kinds[reason].outlook == OUTLOOK_RESUMES) {
         return false;
     }
-    /* A deletion ends by itself. It leaves the shard empty, without a pause or a grant. */
-    if (reason == STOP_DELETING) {
+    /* A deletion ends by itself, and leaves the shard empty, without a pause or a grant. */
+    if (reason == STOP_DELETING && sample->topic->is_subscribed) {
         return has_blocking_parent(topic, sample);
     }
-    /* [reason] does not show the pause of a shard that is also unlisted. */
     const struct group *group = check->slot->committed;
+    if (!lineage_is_consumed(group, topic, sample->partition)) {
+        return true;
+    }
+    /* [reason] does not show the pause of a shard that is also unlisted. */
     bool is_paused = lineage_is_paused_parent(group, topic, sample->partition);
-    if (is_paused || !lineage_is_consumed(group, topic, sample->partition)) {
+    if (is_paused && reason_of_paused(check, sample) == STOP_PAUSED) {
         return true;
     }
     /* Its children need nothing more of it. They wait for its ancestors only if it does so itself,

@@ -318,12 +318,14 @@ class Ends(Case):
         member, slow = self.reader(1), self.reader(1, group="slow")
         self.change(delete=["a"], force=True)
         self.settle([member], [0])
-        # The child's reason may lag behind its parent's by one check.
+        # Wait for a check that has seen the release.
         self.pass_a_threshold()
         self.assertEqual(self.reasons(), {"deleting": ["s/a"], "waiting": ["s/b"]})
 
+        member.leave()
+        self.wait(lambda: "waiting" not in self.reasons(), 10, "it resumes without a member")
         slow.leave()
-        self.settle([member], [1])
+        self.assertEqual(list(self.reader(1).shards), ["s/b"])
 
     def test_a_child_is_work_for_an_empty_group(self):
         self.watch()
