@@ -24,8 +24,9 @@ from tests.harness.cluster import Cluster, ClusterError
 from tests.harness.programs import CRASH_REPORT, ROSTERD
 from tests.harness.timing import wait_until
 
-# Blocks of a hundred ports, one for each running test class. The benchmarks use 24000 to 24999.
-PORTS = (*range(25000, 26000, 100), *range(23000, 24000, 100))
+# Blocks of ports, one for each running test class. The benchmarks use 24000 to 24999.
+BLOCK_SIZE = 100
+PORTS = (*range(25000, 26000, BLOCK_SIZE), *range(23000, 24000, BLOCK_SIZE))
 
 # Short timeouts, so that a test takes seconds.
 QUICK = {
@@ -77,6 +78,11 @@ class ClusterTest(unittest.TestCase):
         cluster = Cluster(n, ROSTERD, base, settings=settings, keep=True, **options)
         cluster.expected_exits = {0, -9}  # exit status of the nodes that ended during the test
         self.clusters.append(cluster)
+
+        # Otherwise it would be the test with the next block that fails, and only sometimes.
+        for ports in (cluster.peer_ports, cluster.admin_ports, cluster.workers_ports):
+            for port in ports.values():
+                assert port < self.ports.base + BLOCK_SIZE, f"{port} is beyond this test's ports"
         return cluster
 
     def start(self, n, settings=None, **options):

@@ -8,12 +8,11 @@ import subprocess
 from tests.harness import base, http_api, worker_api
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.programs import rosterctl
-from tests.harness.timing import wait_until
 
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 
 
-class UpgradeTest(LifecycleTest, worker_api.Case):
+class UpgradeTest(LifecycleTest):
     def run_as(self, binary, *nodes):
         self.cluster.binary = binary
         for i in nodes:
@@ -66,7 +65,7 @@ class UpgradeTest(LifecycleTest, worker_api.Case):
         report = {"owner_epoch": self.worker.shards["jobs/0"]["owner_epoch"], "offset": offset}
         body = self.worker.body(wait_ms=0, offsets={"jobs/0": report})
         port = self.cluster.workers_ports[node]
-        response = wait_until(
+        response = self.wait(
             lambda: http_api.send(port, "PUT", self.worker.path, body),
             10,
             f"node {node} serves no worker",
@@ -90,14 +89,14 @@ class UpgradeTest(LifecycleTest, worker_api.Case):
         self.assertLessEqual(old_level, new_level, "the previous release is the newer one")
         has_new_level = new_level > old_level
 
-        cluster = self.make(3, SMALL_LOG)
+        cluster = self.make(3, SMALL_LOG, workers_base=self.ports.base + worker_api.WORKERS_PORTS)
         cluster.binary = old
         cluster.start()
         cluster.create_topic("jobs", 2)
         self.step, self.random = 0, random.Random(1)
         self.first, self.second = self.classic("first"), self.assigned("second", 2)
         self.worker = worker_api.Member(cluster, "third")
-        self.settle([self.worker], [2])
+        self.wait(lambda: self.worker.send_heartbeat().get("shards"), 10, "the worker has no shard")
         self.work()
 
         # An old leader, and a new follower.
