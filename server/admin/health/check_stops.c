@@ -180,8 +180,8 @@ static bool blocks_children(const struct check *check,
     if (is_paused && reason_of_paused(check, sample) == STOP_PAUSED) {
         return true;
     }
-    /* Its children need nothing more of it. They wait for its ancestors only if it does so itself,
-     * as after one of those was reopened. */
+    /* The shard is consumed, so only its ancestors can still block its children. They can do so
+     * only while the shard itself waits for a grant, as after an ancestor was reopened. */
     bool is_granted = group_shards_is_granted(group, topic->id, sample->partition);
     if (is_granted || lineage_are_parents_retired(topic, lineage_shard(topic, sample->partition))) {
         return false;
