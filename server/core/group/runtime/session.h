@@ -64,6 +64,8 @@ struct consumer_session {
     bool had_shards;             /* at heard_ms */
     bool is_revoke_extended;     /* the rebalance limiter extends revoke_due only once */
     bool awaits_first_response;  /* this member id has had no response, so it holds no lease */
+    bool needs_report;           /* it was revoking when this leader took it over, and has not yet
+                                  * sent a heartbeat with its current epoch */
     int32_t uncertain_epoch;     /* the member epoch, if the client may never have received the
                                   * partitions that it must revoke in it; else 0 */
 };
