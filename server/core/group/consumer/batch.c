@@ -446,7 +446,6 @@ static void bind_to_incarnation(struct coordinator *c,
     /* It has been sent no assignment, so it has acknowledged none, and owes no SyncGroup. */
     session->consumer->progress.acknowledged = 0;
     session->consumer->uncertain_epoch = 0;
-    session->consumer->needs_report = false;
     session->has_synced = true;
 }
 

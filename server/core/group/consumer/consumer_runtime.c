@@ -81,7 +81,6 @@ void consumer_runtime_arm_member(struct coordinator *c,
     session->has_synced = true;
     consumer_session_arm(c, session, member);
     session->consumer->is_inherited = true;
-    session->consumer->needs_report = member->consumer->state == CONSUMER_UNREVOKED;
 }
 
 void consumer_runtime_begin(struct coordinator *c, struct group_runtime *runtime)

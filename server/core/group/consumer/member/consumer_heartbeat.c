@@ -223,25 +223,15 @@ static void respond_superseded(struct coordinator *c,
     consumer_response(c, req, session->runtime->slot->committed, member, /*has_assignment=*/true);
 }
 
-/* Only the previous leader knew whether the client ever received the partitions that it revokes. If
- * it did not, its list is unchanged, so it sends none, and the revocation would never end. An error
- * makes it send all fields: R13 (lost responses). Returns true if the request was rejected. */
-static bool asks_for_report(struct coordinator *c,
-                            struct member_session *session,
-                            const struct member *member,
-                            struct request *req)
+/* KIP-848 has no way to ask for the client's partitions, but after an error a client sends all
+ * fields. After COORDINATOR_LOAD_IN_PROGRESS, librdkafka would only repeat its request. */
+static void ask_for_report(struct coordinator *c,
+                           struct member_session *session,
+                           const struct member *member,
+                           struct request *req)
 {
-    const struct consumer_group_heartbeat_request *request = req->body;
-    bool is_missing = session->consumer->needs_report && request->topic_partitions_count < 0;
-    session->consumer->needs_report = false;
-    if (!is_missing) {
-        return false;
-    }
-
     consumer_session_touch(c, session, member);
-    /* After COORDINATOR_LOAD_IN_PROGRESS, librdkafka would send the same request again. */
     consumer_respond_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
-    return true;
 }
 
 /* Runs again after each of the request's records is applied; req->done has the completed steps. The
@@ -292,12 +282,11 @@ static void handle_regular(struct coordinator *c,
         consumer_session_touch(c, session, member);
         /* Repeat the last response (R13). */
         consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
-        return;
+    } else if (is_undecided && consumer_report_is_overdue(c, session, member, req)) {
+        ask_for_report(c, session, member, req);
+    } else {
+        consumer_advance(c, runtime, session, member, req);
     }
-    if (asks_for_report(c, session, member, req)) {
-        return;
-    }
-    consumer_advance(c, runtime, session, member, req);
 }
 
 static void handle_member(struct coordinator *c, struct group_slot *slot, struct request *req)

@@ -4,6 +4,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/read_barrier.h"
+#include "server/core/state/group/group_policy.h"
 
 /* ---- Reported partitions ---- */
 
@@ -173,4 +174,50 @@ bool consumer_report_needs_resend(struct coordinator *c,
         progress->unacknowledged_heartbeats = heartbeats;
     }
     return is_due;
+}
+
+/* ---- Missing reports ---- */
+
+/* Whether the client has shown this leader that it has one of the partitions that it must revoke.
+ * Its list then changes when it gives them up. */
+static bool has_received_revoking(const struct client_progress *progress,
+                                  const struct member *member)
+{
+    struct assigned_ranges revoking = consumer_revoking(member);
+    for (int32_t i = 0; i < revoking.count; i++) {
+        if (revoking.at[i].owner_epoch <= progress->acknowledged) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool consumer_report_is_overdue(const struct coordinator *c,
+                                struct member_session *session,
+                                const struct member *member,
+                                const struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    struct client_progress *progress = &session->consumer->progress;
+    bool is_silent =
+        member->consumer->state == CONSUMER_UNREVOKED && request->topic_partitions_count < 0;
+    if (!is_silent || has_received_revoking(progress, member)) {
+        progress->report_due_ms = 0;
+        return false;
+    }
+
+    int64_t interval_ms =
+        group_policy_setting(session->runtime->slot->committed, GROUP_SETTING_HEARTBEAT_INTERVAL_MS,
+                             c->limits.consumer_heartbeat_interval_ms);
+    /* A client that is still installing the partitions lists them soon by itself. */
+    if (progress->report_due_ms == 0) {
+        progress->report_due_ms = c->now_ms + interval_ms / 2 + 1;
+    }
+    if (c->now_ms < progress->report_due_ms) {
+        return false;
+    }
+    /* The error may be lost, so it is repeated. But franz-go lists nothing while its revocation
+     * callback runs, and ends its session after several errors in a row. */
+    progress->report_due_ms = c->now_ms + 2 * interval_ms;
+    return true;
 }
