@@ -201,6 +201,12 @@ uint64_t metadata_sync_request_refresh(struct metadata_sync *sync)
 
 bool metadata_sync_is_refresh_pending(const struct metadata_sync *sync, uint64_t number)
 {
+    /* A recreated topic is added only after a probe has confirmed that the old one is gone. One
+     * refresh may overlap that probe. If a broker does not confirm it, nobody waits any longer. */
+    enum { REPLACEMENT_REFRESHES = 2 };
+    if (sync->status.is_replacing) {
+        number += REPLACEMENT_REFRESHES;
+    }
     return expects_refresh(sync) && count_ended_refreshes(sync) < number;
 }
 

@@ -38,7 +38,8 @@ void metadata_sync_withdraw(struct metadata_sync *sync);
 /* Asks for an early refresh, and returns the number of the first that begins after this call.
  * Returns 0 if it is not worth waiting for: this node does not lead, or its last refresh failed. */
 uint64_t metadata_sync_request_refresh(struct metadata_sync *sync);
-/* False once that refresh has ended, any refresh has failed, or this node has stopped leading. */
+/* False once that refresh has ended, any refresh has failed, or this node has stopped leading. If
+ * it finds a recreated topic, up to two more refreshes are awaited. */
 bool metadata_sync_is_refresh_pending(const struct metadata_sync *sync, uint64_t number);
 
 /* ---- Status ---- */
@@ -66,6 +67,7 @@ struct metadata_sync_status {
     enum upstream_error error;
     int64_t refreshed_ms;        /* wall time of the last success in this term; -1: none */
     struct hidden_topics hidden; /* as of that refresh */
+    bool is_replacing;           /* that refresh found a recreated topic, and did not add it */
     struct metadata_sync_counters counters;
 };
 /* Valid until the next loop iteration. */

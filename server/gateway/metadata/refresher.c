@@ -47,6 +47,7 @@ static void end_refresh(struct refresher *refresher, enum metadata_sync_problem 
         hidden_topics_close(&status->hidden);
         status->hidden = refresher->diff.hidden;
         refresher->diff.hidden = (struct hidden_topics){0};
+        status->is_replacing = refresher->diff.is_recreated;
         status->refreshed_ms = clock_wall_ms();
     } else {
         status->counters.refreshes_failed++;

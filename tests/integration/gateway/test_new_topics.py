@@ -3,6 +3,7 @@
 import socket
 import struct
 import threading
+import time
 import unittest
 
 from tests.harness import apis
@@ -70,6 +71,22 @@ class NewTopics(Case):
         response = apis.call(
             self.connection, "OffsetCommit", 10, group_id=self.group, topics=topics
         )
+        self.assertEqual(first_partition(response)["error_code"], 0)
+
+    def test_a_commit_by_id_to_a_recreated_topic(self):
+        self.kafka.create_topic("recreated", 1)
+        self.send_commit("recreated")
+        self.assertEqual(self.receive_error(), 0)
+
+        def respond_slowly(call):
+            time.sleep(0.1)  # So the new topic is learned well after the first refresh has ended.
+            return self.kafka.respond(call)
+
+        self.kafka.hooks["Metadata"] = respond_slowly
+        topic = self.kafka.create_topic("recreated", 1)
+        topics = [{"topic_id": topic.id, "partitions": [{"committed_offset": 7}]}]
+        connection = self.client().connection  # The first one has just waited.
+        response = apis.call(connection, "OffsetCommit", 10, group_id=self.group, topics=topics)
         self.assertEqual(first_partition(response)["error_code"], 0)
 
     def test_a_fetch_by_id(self):
