@@ -86,7 +86,9 @@ def make_table(group, owners, offsets):
     for member in group["members"]:
         for topic in member["assignment"]:
             for partition in topic["partitions"]:
-                owner_names[partition] = member["instance_id"] or member["client_id"]
+                owner_names[partition] = (
+                    member["name"] or member["instance_id"] or member["client_id"]
+                )
     owner_epochs = {entry["partition"]: entry["owner_epoch"] for entry in owners["owners"]}
 
     table = {}

@@ -120,7 +120,7 @@ class Operator:
     def member_of(self, worker):
         """Its member id, or None. A fenced member has no name."""
         for member in self.read("")["members"]:
-            if member["address"] == worker and member["instance_id"]:
+            if member["address"] == worker and member["name"]:
                 return member["member_id"]
         return None
 

@@ -68,7 +68,7 @@ static void write_target(struct buf *out, const struct target *target)
     json_writer_set_string(out, "host", target->at.host);
     json_writer_set_number(out, "port", target->at.port);
     json_writer_set_string(out, "error", is_ok ? NULL : upstream_error_name(target->error));
-    json_writer_set_string(out, "remedy", is_ok ? NULL : upstream_error_remedy(target->error));
+    json_writer_set_string(out, "advice", is_ok ? NULL : upstream_error_advice(target->error));
     json_writer_end_object(out);
 }
 
@@ -116,7 +116,7 @@ static void respond(const struct check *check)
 {
     const struct server *server = check->exchange->server;
     struct buf *out = respond_begin_json(check->exchange);
-    json_writer_set_unsigned(out, "node", server->driver.node_id);
+    json_writer_set_unsigned(out, "node_id", server->driver.node_id);
     json_writer_set_string(out, "user", denial_user(server->config));
     json_writer_set_bool(out, "has_sasl", server->config->listener[CONFIG_LISTENER_KAFKA].has_sasl);
     json_writer_set_array(out, "listeners");

@@ -50,10 +50,10 @@ bool gateway_status_is_unserved(const struct server *server, const struct broker
     return false;
 }
 
-const char *gateway_status_remedy(const struct metadata_sync_status *status)
+const char *gateway_status_advice(const struct metadata_sync_status *status)
 {
     if (status->problem == METADATA_SYNC_NO_RESPONSE && status->error != UPSTREAM_ERROR_NONE) {
-        return upstream_error_remedy(status->error);
+        return upstream_error_advice(status->error);
     }
     return metadata_sync_problem_remedy(status->problem);
 }
@@ -75,8 +75,8 @@ static void write_endpoints(struct buf *out,
             json_writer_set_text(out, "host", endpoint->host);
             json_writer_set_number(out, "port", endpoint->port);
             bool is_shared = config_listener_has_shared_host(&server->config->listener[i]);
-            json_writer_set_optional(out, "node", is_shared ? -1 : (int64_t)endpoint->node_id);
-            json_writer_set_bool(out, "is_served", endpoint->is_served);
+            json_writer_set_optional(out, "node_id", is_shared ? -1 : (int64_t)endpoint->node_id);
+            json_writer_set_bool(out, "served", endpoint->is_served);
             json_writer_end_object(out);
         }
     }
@@ -92,7 +92,7 @@ static void write_broker(struct buf *out,
     json_writer_set_text(out, "host", broker->host);
     json_writer_set_number(out, "port", broker->port);
     json_writer_set_text(out, "rack", broker->rack);
-    json_writer_set_bool(out, "is_listed", broker->is_listed);
+    json_writer_set_bool(out, "listed", broker->is_listed);
     json_writer_set_optional(out, "slot", broker->slot);
     write_endpoints(out, "endpoints", exchange->server, broker->id);
     json_writer_set_array(out, "unserved_by");
@@ -127,16 +127,16 @@ static void write_refresh(struct buf *out,
 {
     bool is_fine = status->problem == METADATA_SYNC_OK;
     json_writer_set_object(out, name);
-    json_writer_set_time(out, "at", status->refreshed_ms);
-    json_writer_set_string(out, "problem",
+    json_writer_set_time(out, "succeeded_at", status->refreshed_ms);
+    json_writer_set_string(out, "error",
                            is_fine ? NULL : metadata_sync_problem_name(status->problem));
-    json_writer_set_string(out, "remedy", is_fine ? NULL : gateway_status_remedy(status));
-    json_writer_set_number(out, "hidden_topics", status->hidden.count);
+    json_writer_set_string(out, "advice", is_fine ? NULL : gateway_status_advice(status));
+    json_writer_set_number(out, "hidden_topic_count", status->hidden.count);
     json_writer_end_object(out);
 }
 
 struct stages {
-    uint64_t taken, copied;
+    uint64_t imported, copied;
 };
 
 static struct stages count_stages(struct exchange *exchange)
@@ -146,7 +146,7 @@ static struct stages count_stages(struct exchange *exchange)
     const struct group_slot *slot;
     while ((slot = state_next_group(exchange_state(exchange), &at)) != NULL) {
         if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN) {
-            stages.taken++;
+            stages.imported++;
         }
         if (group_cutover_of(slot->committed)->stage == CUTOVER_COPIED) {
             stages.copied++;
@@ -156,20 +156,23 @@ static struct stages count_stages(struct exchange *exchange)
     return stages;
 }
 
-static void write_groups(struct buf *out,
-                         const char *name,
-                         const struct server *server,
-                         struct stages stages)
+static bool knows_mirror(const struct server *server)
+{
+    return server->to_kafka != NULL && offset_sync_is_loaded(server->to_kafka->offset_sync);
+}
+
+static void write_group_counts(struct buf *out,
+                               const char *name,
+                               const struct server *server,
+                               struct stages stages)
 {
     const struct offset_sync_counters *moves = gateway_status_sync_counters(server);
-    bool is_known =
-        server->to_kafka != NULL && offset_sync_is_loaded(server->to_kafka->offset_sync);
+    bool is_known = knows_mirror(server);
     json_writer_set_object(out, name);
-    json_writer_set_unsigned(out, "taken", stages.taken);
+    json_writer_set_unsigned(out, "imported", stages.imported);
     json_writer_set_unsigned(out, "copied", stages.copied);
     json_writer_set_optional(out, "behind", is_known ? (int64_t)moves->groups_behind : -1);
     json_writer_set_optional(out, "bypassing", is_known ? (int64_t)moves->groups_bypassing : -1);
-    json_writer_set_optional(out, "mirror_lag_ms", is_known ? (int64_t)moves->lag_ms : -1);
     json_writer_end_object(out);
 }
 
@@ -183,15 +186,18 @@ void gateway_status_respond(struct exchange *exchange, const void *response)
     bool refreshes = server->to_kafka != NULL && driver_is_leading(&server->driver);
 
     struct buf *out = respond_begin_json(exchange);
-    json_writer_set_bool(out, "is_on", server->config->gateway.is_on);
+    json_writer_set_bool(out, "gateway_enabled", server->config->gateway.is_on);
     json_writer_set_text(out, "cluster_id", known == NULL ? SPAN_NULL : known->record.cluster_id);
-    json_writer_set_unsigned(out, "topics", state_totals(exchange_state(exchange))->kafka_topics);
+    json_writer_set_unsigned(out, "topic_count",
+                             state_totals(exchange_state(exchange))->kafka_topics);
     if (refreshes) {
         write_refresh(out, "refresh", gateway_status_refresh(server));
     } else {
         json_writer_set_null(out, "refresh");
     }
-    write_groups(out, "groups", server, stages);
+    write_group_counts(out, "group_counts", server, stages);
+    int64_t mirror_lag_ms = (int64_t)gateway_status_sync_counters(server)->lag_ms;
+    json_writer_set_optional(out, "mirror_lag_ms", knows_mirror(server) ? mirror_lag_ms : -1);
 
     /* The brokers may change during a yield, so each one is looked up by its id. */
     json_writer_set_array(out, "brokers");

@@ -12,7 +12,7 @@ const struct offset_sync_counters *gateway_status_sync_counters(const struct ser
 const struct frontend *gateway_status_frontend(const struct server *server);
 
 /* What to do about a failed refresh. */
-const char *gateway_status_remedy(const struct metadata_sync_status *status);
+const char *gateway_status_advice(const struct metadata_sync_status *status);
 
 /* Whether some listener has no node to which it can send the broker's clients. */
 bool gateway_status_is_unserved(const struct server *server,

@@ -15,6 +15,7 @@ add_executable(rosterctl
     cli/completion.c
     cli/help.c
     cli/input.c
+    cli/instant.c
     cli/interrupt.c
     cli/line.c
     cli/list.c

@@ -237,7 +237,10 @@ void ctl_print_json(const json_t *json);
  * true}. */
 void ctl_print_done(const struct ctl *ctl, const char *what, const char *name, const char *done);
 
-/* Formats a member with Unix milliseconds as 2026-12-01T04:30:00Z, valid until the next call. */
+/* Returns a member that is an instant (RFC 3339) or a record's timestamp (a number), in
+ * milliseconds since 1970. It is -1 if the member is null or missing. */
+int64_t ctl_time_ms(const json_t *object, const char *name);
+/* Formats such a member as 2026-12-01T04:30:00Z, valid until the next call. */
 const char *ctl_time(const json_t *object, const char *name);
 
 /* Returns a member of a JSON object as text, and "-" if it is null or missing. Numbers are written

@@ -158,8 +158,8 @@ static const char *set(struct query *query, struct span name, struct span value)
     if (span_equal(name, SPAN_LITERAL("total"))) {
         return set_flag(&query->wants_total, value);
     }
-    if (span_equal(name, SPAN_LITERAL("at"))) {
-        return set_number(&query->at_ms, value, "must be a time in milliseconds since 1970");
+    if (span_equal(name, SPAN_LITERAL("timestamp_ms"))) {
+        return set_number(&query->timestamp_ms, value, "must be a time in milliseconds since 1970");
     }
     if (span_equal(name, SPAN_LITERAL("version"))) {
         return set_number(&query->version, value, "must be the \"version\" of an earlier response");
@@ -213,7 +213,7 @@ bool query_parse(struct query *query,
                  struct span *name)
 {
     *query = (struct query){
-        .limit = HTTP_PAGE_ITEMS, .at_ms = -1, .version = -1, .wait_ms = -1, .back_ms = -1};
+        .limit = HTTP_PAGE_ITEMS, .timestamp_ms = -1, .version = -1, .wait_ms = -1, .back_ms = -1};
     while (text.len > 0) {
         struct span item = span_take_until(&text, '&');
         *name = span_take_until(&item, '=');

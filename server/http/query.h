@@ -29,8 +29,8 @@ struct query {
     struct span cluster;
     bool is_stale; /* the node that is asked responds from its own state */
     bool is_forced;
-    bool wants_total; /* the number of items on all pages */
-    int64_t at_ms;    /* since 1970; -1: not given, like those below */
+    bool wants_total;     /* the number of items on all pages */
+    int64_t timestamp_ms; /* since 1970; -1: not given, like those below */
     int64_t version;
     int32_t wait_ms;
     int32_t back_ms;

@@ -627,12 +627,12 @@ class GatewayCluster(Cluster):
 
     def leader(self):
         for i in self.alive():
-            if self._query_admin(i).get("leader") == i:
+            if self._query_admin(i).get("leader_id") == i:
                 return i
         return None
 
     def _leader_named_by(self, i, nodes):
-        return self._query_admin(i).get("leader")
+        return self._query_admin(i).get("leader_id")
 
     def _serves(self, i):
         return bool(self._query_admin(i))

@@ -86,7 +86,7 @@ class DynamicCluster(Cluster):
 
         def knows_leader(i):
             view = self.view(i)
-            return view and view.get("leader")
+            return view and view.get("leader_id")
 
         self._wait(lambda: all(map(knows_leader, ids)), timeout_s, "a node knows no leader")
 
@@ -94,10 +94,10 @@ class DynamicCluster(Cluster):
         """Waits until each of these nodes knows a leader, and sees exactly them vote."""
 
         def agrees(view):
-            if not view or not view["leader"]:
+            if not view or not view["leader_id"]:
                 return False
             has_these_nodes = [node["id"] for node in view["nodes"]] == sorted(ids)
-            all_vote = all(node["is_up"] and node["may_vote"] for node in view["nodes"])
+            all_vote = all(node["up"] and node["may_vote"] for node in view["nodes"])
             return has_these_nodes and all_vote
 
         self._wait(

@@ -46,7 +46,7 @@ def body_for(method, path, topic="jobs"):
     if path.endswith("/move"):
         return {"to": "kafka"}
     if path.endswith("/start"):
-        return {"at": "latest"}
+        return {"start_from": "latest"}
     if path.startswith("/v1/users") and method == "POST":
         return {"password": "p", "user": topic}
     if path.startswith("/v1/users") and method == "PUT":
@@ -56,9 +56,9 @@ def body_for(method, path, topic="jobs"):
     if path.endswith("/owner-epoch") and method == "PUT":
         return {"owner_epoch": 1 if topic == "new" else 2**53}
     if path.endswith("/feature-level"):
-        return {"level": 1 if topic == "new" else 2}
+        return {"feature_level": 1 if topic == "new" else 2}
     if path.endswith("/partitions"):
-        return {"partitions": 9}
+        return {"partition_count": 9}
     if path.endswith("/shards") and method == "PUT":
         return {"if_version": 0, "names": ["a"]}
     if path.endswith("{name}") and method == "PUT":
@@ -66,11 +66,11 @@ def body_for(method, path, topic="jobs"):
     if method != "POST":
         return None
     if path.startswith("/v1/cluster/"):
-        return {"remove": [1, 2, 3]} if path.endswith("/nodes") else {"node": 9}
+        return {"remove": [1, 2, 3]} if path.endswith("/nodes") else {"node_id": 9}
     if path.endswith("/offsets"):
         return {"offsets": [{"topic": topic, "partition": 0, "offset": 5}]}
     if path.endswith("/topics"):
-        return {"topic": topic, "partitions": 2}
+        return {"topic": topic, "partition_count": 2}
     if path.endswith("/shards"):
         return {"delete": ["a"]}
     if path.endswith("/quotas"):

@@ -651,7 +651,7 @@ for api, *what in (
 
 def change_leader(e):
     old = e.cluster.wait_leader()
-    ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
+    ask_admin(e, "POST", "/v1/cluster/leader", [{"node_id": old % len(e.cluster.ids) + 1}])
     e.cluster.wait_leader(other_than=old)
 
 
@@ -1562,7 +1562,7 @@ def _(e, measured):
                 ],
             )
             split_all(e, name, parents)
-        ask_admin(e, "PUT", f"/v1/groups/{group}/start", [{"at": "latest"}])
+        ask_admin(e, "PUT", f"/v1/groups/{group}/start", [{"start_from": "latest"}])
         with measured():
             await_assignment(
                 e, group, names, lambda has: has and not any(p in sealed for _, p in has)
@@ -1791,11 +1791,11 @@ ROUTES = (
     ("GET", "/node/gateway/check", "", "", None),
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
     ("PUT", "/node/backup", "", "", None),
-    ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 1}),
+    ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"feature_level": 1}),
     ("GET", "/v1/cluster/owner-epoch", "", "", None),
     ("PUT", "/v1/cluster/owner-epoch", "", "", lambda e, i: {"owner_epoch": 1}),
     ("POST", "/v1/cluster/nodes", "", "", lambda e, i: {"remove": [*range(100, 163)]}),
-    ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
+    ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node_id": e.cluster.wait_leader()}),
     *(
         ("GET", "/v1/gateway" + path, "", "?limit=500", None)
         for path in ("", "/hidden", "/groups", "/mirror")
@@ -1842,7 +1842,7 @@ ROUTES = (
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/health", "crowd", "", None),
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),
-    ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
+    ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"start_from": "earliest"}),
     ("GET", "/v1/groups/{group}/policy", "rich", "", None),
     ("PUT", "/v1/groups/{group}/settings", "rich", "", lambda e, i: {"max_shards": None}),
     *(
@@ -1870,11 +1870,17 @@ ROUTES = (
     ("DELETE", "/v1/groups/{group}/offsets/{topic}", None, "", None),
     ("DELETE", "/v1/groups/{group}", None, "", None),
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
-    ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partitions": 100}),
+    ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partition_count": 100}),
     ("GET", "/v1/topics/{topic}", "", "?limit=500", None),
-    ("PUT", "/v1/topics/{topic}/partitions", "", "", lambda e, i: {"partitions": e.part(95_000)}),
+    (
+        "PUT",
+        "/v1/topics/{topic}/partitions",
+        "",
+        "",
+        lambda e, i: {"partition_count": e.part(95_000)},
+    ),
     ("DELETE", "/v1/topics/{topic}", "", "", None),
-    ("GET", "/v1/topics/{topic}/offsets", "", "?limit=500&at=0", None),
+    ("GET", "/v1/topics/{topic}/offsets", "", "?limit=500&timestamp_ms=0", None),
     ("GET", "/v1/topics/{topic}/shards", "", "?limit=500", None),
     ("GET", "/v1/topics/{topic}/shards/{partition}/holders", "", "?limit=500", None),
     ("POST", "/v1/topics/{topic}/shards/split", "", "", shards(1)),
@@ -2042,7 +2048,7 @@ def _(e, measured):
         2,
         [commit(group, [(e.wide[0], offsets(200, "\1" * e.part(4096)))])],
     )
-    read_pages(e, measured, f"/v1/groups/{group}/offsets?limit=500&at=1")
+    read_pages(e, measured, f"/v1/groups/{group}/offsets?limit=500&timestamp_ms=1")
 
 
 @attack("admin", "GET the largest groups by topic", is_sliced=True)

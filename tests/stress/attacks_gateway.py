@@ -118,7 +118,7 @@ class KafkaState(LargeState):
         urllib.request.urlopen(
             urllib.request.Request(
                 f"http://127.0.0.1:{self.cluster.admin_ports[1]}/v1/topics",
-                json.dumps({"topic": "own", "partitions": 1}).encode(),
+                json.dumps({"topic": "own", "partition_count": 1}).encode(),
                 {"Content-Type": "application/json"},
             )
         ).close()

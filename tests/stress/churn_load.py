@@ -246,7 +246,7 @@ class Workload:
     def offsets(self, name, n):
         """The metadata fills the log, so that a run has several snapshots."""
         self.garbage[name].append(("DELETE", f"/v1/topics/{name}"))
-        self.admin("POST", "/v1/topics", {"topic": name, "partitions": 2})
+        self.admin("POST", "/v1/topics", {"topic": name, "partition_count": 2})
         yield
         rows = {("jobs", p): (n, -1, secrets.token_urlsafe(3000)) for p in range(16)}
         with self.connect(name) as client:
@@ -285,7 +285,7 @@ class Workload:
 
     def consumer_group(self, name, n):
         self.garbage[name] += [("DELETE", f"/v1/groups/{name}"), ("DELETE", f"/v1/topics/{name}")]
-        self.admin("POST", "/v1/topics", {"topic": name, "partitions": 4})
+        self.admin("POST", "/v1/topics", {"topic": name, "partition_count": 4})
         yield from self.consume(name, name, name, n)
 
     def classic_group(self, name, n):

@@ -264,7 +264,7 @@ def discard(harness):
 @scenario
 def finish(harness):
     """A shard was split. Its children come when the worker has finished it."""
-    harness.call("POST", "/v1/topics", {"topic": "logs", "partitions": 1}, "admin")
+    harness.call("POST", "/v1/topics", {"topic": "logs", "partition_count": 1}, "admin")
     split = {"shards": [{"partition": 0, "end": 1000000}]}
     harness.call("POST", "/v1/topics/logs/shards/split", split, "admin")
     harness.worker().start("finish", topic="logs").await_shards(2, "finish")
@@ -325,7 +325,7 @@ def timed(harness):
     shard = f"{TOPIC}/alice"
     a = harness.worker().start("stream").await_shards(4)
     for time_ms in 1700000000123, 0:
-        seek(harness, shard, "assignment", start_time_ms=time_ms)
+        seek(harness, shard, "assignment", start_timestamp_ms=time_ms)
         check_start(harness, shard, f"time {time_ms}")
     a.stop()
     last = cursor_at(harness.checker.latest[shard].offset)

@@ -340,7 +340,8 @@ static void list_members(struct check *check)
     size_t bytes = (size_t)list->count * sizeof *list->at;
     list->at = arena_alloc_raw(&check->health->arena, bytes);
     for (int32_t i = 0; i < list->count; i++) {
-        list->at[i] = (struct member_health){.id = group->members[i]->id, .lag = -1, .lag_ms = -1};
+        list->at[i] =
+            (struct member_health){.id = group->members[i]->id, .lag = -1, .time_lag_ms = -1};
     }
     member_health_sort(list);
     check_step(check, bytes);

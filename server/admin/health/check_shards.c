@@ -302,7 +302,7 @@ static void add_to_owner(struct check *check, const struct sample *sample)
     if (owner != NULL) {
         owner->shards_count++;
         owner->lag = lag_sum(owner->lag, sample->raw.offsets);
-        owner->lag_ms = lag_max_ms(owner->lag_ms, &sample->raw);
+        owner->time_lag_ms = lag_max_ms(owner->time_lag_ms, &sample->raw);
         check_lagging_track(check, sample, owner);
     }
 }
@@ -310,7 +310,7 @@ static void add_to_owner(struct check *check, const struct sample *sample)
 static void add_to_lags(struct group_health *result, const struct sample *sample)
 {
     result->lag = lag_sum(result->lag, sample->raw.offsets);
-    result->lag_ms = lag_max_ms(result->lag_ms, &sample->raw);
+    result->time_lag_ms = lag_max_ms(result->time_lag_ms, &sample->raw);
     if (sample->row == NULL) {
         result->uncommitted_lag_ms = lag_max_ms(result->uncommitted_lag_ms, &sample->raw);
     }

@@ -289,7 +289,7 @@ const struct group_health *health_of_group(const struct health *health, const st
         .severity = SEVERITY_UNKNOWN,
         .stalled_ms = -1,
         .lag = -1,
-        .lag_ms = -1,
+        .time_lag_ms = -1,
         .uncommitted_lag_ms = -1,
     };
 
@@ -469,7 +469,7 @@ static void run_check(struct health *health,
         .wall_ms = time.wall_ms,
         .id = slot->committed->id,
         .slot = slot,
-        .result = {.lag = -1, .lag_ms = -1, .uncommitted_lag_ms = -1},
+        .result = {.lag = -1, .time_lag_ms = -1, .uncommitted_lag_ms = -1},
         .other_failures = soft_ensure_failures(),
         .progress = -1,
         .track = sorted_array_find(&health->groups, slot->committed->id),

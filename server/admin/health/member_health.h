@@ -18,7 +18,7 @@ struct member_shards {
 struct member_health {
     uint64_t id;          /* member.id */
     int64_t lag;          /* the sum over its shards; -1: unknown */
-    int64_t lag_ms;       /* the maximum over its shards; -1: unknown */
+    int64_t time_lag_ms;  /* the maximum over its shards; -1: unknown */
     int32_t shards_count; /* that it owns */
     int32_t restarts;     /* see check_restarts.c */
     uint64_t named_by;    /* a bit for each finding_code; see check_marks.c */

@@ -450,7 +450,7 @@ void health_report_set(struct exchange *exchange, const struct group *group)
     bool shows_lag =
         health != NULL && may_describe && health_report_may_show_lag(exchange, group->id);
     json_writer_set_optional(out, "lag", shows_lag ? health->lag : -1);
-    json_writer_set_optional(out, "lag_ms", shows_lag ? health->lag_ms : -1);
+    json_writer_set_optional(out, "time_lag_ms", shows_lag ? health->time_lag_ms : -1);
 
     json_writer_set_array(out, "disabled_findings");
     for (enum finding_code code = 0; code < FINDING_CODES; code++) {

@@ -301,7 +301,7 @@ static void check_gateway(struct subject gateway)
     }
     if (refresh->problem != METADATA_SYNC_OK) {
         bool is_unreachable = refresh->problem == METADATA_SYNC_NO_RESPONSE;
-        gateway.advice = gateway_status_remedy(refresh);
+        gateway.advice = gateway_status_advice(refresh);
         add(&gateway, is_unreachable ? CLUSTER_KAFKA_UNREACHABLE : CLUSTER_KAFKA_REFRESH_FAILED,
             "The leader cannot refresh Kafka's metadata");
         return; /* the rest would be symptoms */

@@ -116,8 +116,8 @@ static void write_rejection(struct buf *out, uint64_t node_id, const struct reje
 {
     char address[IP_TEXT_BYTES];
     json_writer_begin_object(out);
-    json_writer_set_unsigned(out, "node", node_id);
-    json_writer_set_bool(out, "is_authenticated", rejection->kind != REJECTION_LOGIN);
+    json_writer_set_unsigned(out, "node_id", node_id);
+    json_writer_set_bool(out, "authenticated", rejection->kind != REJECTION_LOGIN);
     json_writer_set_text(out, "user", rejection->user.len > 0 ? rejection->user : SPAN_NULL);
     json_writer_set_string(out, "address", ip_text(address, rejection->address));
     json_writer_set_text(out, "listener", rejection->listener);

@@ -52,10 +52,10 @@ static void write_warning(struct buf *out, uint64_t node_id, const struct warnin
     struct span line = warning->line;
     struct span hint = take_hint(&line);
     json_writer_begin_object(out);
-    json_writer_set_unsigned(out, "node", node_id);
+    json_writer_set_unsigned(out, "node_id", node_id);
     json_writer_set_text(out, "event", warnings_event(line));
     json_writer_set_text(out, "line", line);
-    json_writer_set_text(out, "hint", hint);
+    json_writer_set_text(out, "advice", hint);
     json_writer_set_unsigned(out, "count", warning->count);
     json_writer_set_number(out, "age_ms", clock_monotonic_ms() - warning->last_ms);
     json_writer_end_object(out);

@@ -88,8 +88,7 @@ static bool read_grant(struct exchange *exchange, enum grant_use use, struct gra
 static void begin_list(struct exchange *exchange)
 {
     struct buf *out = respond_begin_json(exchange);
-    json_writer_set_bool(out, "is_enforced",
-                         access_is_on(driver_access(&exchange->server->driver)));
+    json_writer_set_bool(out, "enforced", access_is_on(driver_access(&exchange->server->driver)));
     json_writer_set_array(out, "acls");
 }
 

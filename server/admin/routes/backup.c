@@ -91,7 +91,7 @@ static void write_nodes(struct buf *out, const struct driver *driver)
     size_t count = raftlog_nodes(driver->log, nodes);
     size_t members = 0;
     size_t voters = 0;
-    json_writer_set_unsigned(out, "node", driver->node_id);
+    json_writer_set_unsigned(out, "node_id", driver->node_id);
     json_writer_set_array(out, "hears");
     for (size_t i = 0; i < count; i++) {
         uint64_t id = nodes[i].id;
@@ -124,7 +124,7 @@ void backup_log_respond(struct exchange *exchange, const void *response)
     uint64_t leader = reachable_leader(&server->driver);
     bool has_log = find_end(server, &term, &index);
     json_writer_set_string(out, "cluster_id", server->config->cluster_id);
-    json_writer_set_optional(out, "leader", leader == 0 ? -1 : (int64_t)leader);
+    json_writer_set_optional(out, "leader_id", leader == 0 ? -1 : (int64_t)leader);
     json_writer_set_optional(out, "last_term", has_log ? (int64_t)term : -1);
     json_writer_set_optional(out, "last_index", has_log ? (int64_t)index : -1);
     write_nodes(out, &server->driver);

@@ -57,8 +57,8 @@ static void write_node(struct buf *out, const struct driver *driver, const struc
     json_writer_begin_object(out);
     json_writer_set_unsigned(out, "id", node->id);
     json_writer_set_text(out, "rack", node->rack);
-    json_writer_set_bool(out, "is_leader", node->id == driver->leader_id);
-    json_writer_set_bool(out, "is_up", collector_is_up(driver, node->id));
+    json_writer_set_bool(out, "leading", node->id == driver->leader_id);
+    json_writer_set_bool(out, "up", collector_is_up(driver, node->id));
     json_writer_set_optional(out, "silent_ms", is_known ? (int64_t)progress.silent_ms : -1);
     json_writer_set_bool(out, "may_vote", progress.may_vote);
     json_writer_set_optional(out, "index", is_known ? (int64_t)progress.applied_index : -1);
@@ -120,7 +120,7 @@ static void write_certificates(struct buf *out,
             json_writer_begin_object(out);
             json_writer_set_string(out, "listener", listener->config->name);
             json_writer_set_text(out, "subject", span_from_cstr(listener->info.subject));
-            json_writer_set_number(out, "expires_ms", listener->info.chain_expires_s * 1000);
+            json_writer_set_time(out, "expires_at", listener->info.chain_expires_s * 1000);
             json_writer_end_object(out);
         }
     }
@@ -135,10 +135,10 @@ static void write_own(struct buf *out,
 {
     json_writer_set_object(out, name);
     json_writer_set_string(out, "version", ROSTER_VERSION);
-    json_writer_set_number(out, "clock_ms", clock_wall_ms());
+    json_writer_set_time(out, "reported_at", clock_wall_ms());
     json_writer_set_optional(out, "disk_free_bytes", stats->free_bytes);
     write_certificates(out, "certificates", &server->tls);
-    json_writer_set_bool(out, "is_gateway", server->config->gateway.is_on);
+    json_writer_set_bool(out, "gateway_enabled", server->config->gateway.is_on);
     json_writer_end_object(out);
 }
 
@@ -148,13 +148,13 @@ static void write_totals(struct buf *out,
                          const struct config *config)
 {
     json_writer_set_object(out, name);
-    json_writer_set_unsigned(out, "groups", totals->groups);
-    json_writer_set_unsigned(out, "members", totals->members);
-    json_writer_set_unsigned(out, "offsets", totals->offsets);
-    json_writer_set_unsigned(out, "topics", totals->topics);
-    json_writer_set_unsigned(out, "partitions", totals->partitions);
+    json_writer_set_unsigned(out, "group_count", totals->groups);
+    json_writer_set_unsigned(out, "member_count", totals->members);
+    json_writer_set_unsigned(out, "offset_count", totals->offsets);
+    json_writer_set_unsigned(out, "topic_count", totals->topics);
+    json_writer_set_unsigned(out, "partition_count", totals->partitions);
     json_writer_set_unsigned(out, "state_bytes", state_size_total(totals));
-    json_writer_set_number(out, "state_bytes_max", config->state_bytes_max);
+    json_writer_set_number(out, "state_max_bytes", config->state_bytes_max);
     json_writer_end_object(out);
 }
 
@@ -196,8 +196,8 @@ void cluster_respond(struct exchange *exchange, const void *response)
 
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "cluster_id", server->config->cluster_id);
-    json_writer_set_unsigned(out, "node", server->driver.node_id);
-    json_writer_set_optional(out, "leader", leader == 0 ? -1 : (int64_t)leader);
+    json_writer_set_unsigned(out, "node_id", server->driver.node_id);
+    json_writer_set_optional(out, "leader_id", leader == 0 ? -1 : (int64_t)leader);
     json_writer_set_unsigned(out, "config_epoch", stats.config_epoch);
     json_writer_set_unsigned(out, "term", term);
     json_writer_set_unsigned(out, "index", totals->index);

@@ -49,7 +49,7 @@ static void respond(struct exchange *exchange, enum raftlog_outcome outcome, con
         return;
     }
     struct buf *out = respond_begin_json(exchange);
-    json_writer_set_bool(out, "is_done", outcome == RAFTLOG_DONE);
+    json_writer_set_bool(out, "done", outcome == RAFTLOG_DONE);
     json_writer_set_string(out, "message", message);
     write_members(out, "cluster_nodes", exchange->server->driver.log);
     respond_end_json(exchange, outcome == RAFTLOG_DONE ? 200 : 202);
@@ -134,10 +134,10 @@ void cluster_change_nodes_respond(struct exchange *exchange, const void *respons
 void cluster_change_leader_begin(struct exchange *exchange)
 {
     int64_t *id = arena_alloc(&exchange->arena, sizeof *id);
-    if (!body_has_only(exchange, exchange->json, "node")) {
+    if (!body_has_only(exchange, exchange->json, "node_id")) {
         return;
     }
-    if (!body_number(exchange, exchange->json, "node", 1, INT32_MAX, NULL, id)) {
+    if (!body_number(exchange, exchange->json, "node_id", 1, INT32_MAX, NULL, id)) {
         return;
     }
     exchange_call(exchange, REQUEST_READ, 0, id);

@@ -35,15 +35,15 @@ static void write_job(struct buf *out,
     int64_t next_ms = is_scheduled ? job.next_ms : -1;
     bool is_overdue = is_scheduled && cron_status_is_overdue(&job, clock_wall_ms());
 
-    const char *state;
+    const char *status;
     if (is_running) {
-        state = is_overdue ? "overrunning" : "running";
+        status = is_overdue ? "overrunning" : "running";
     } else if (is_scheduled) {
-        state = is_overdue ? "overdue" : "scheduled";
+        status = is_overdue ? "overdue" : "scheduled";
     } else if (shard_names_phase(topic, row->partition) == SHARD_UNLISTED) {
-        state = "unlisted";
+        status = "unlisted";
     } else {
-        state = is_paused ? "paused" : "unowned";
+        status = is_paused ? "paused" : "unowned";
     }
 
     const char *result = job.result;
@@ -57,10 +57,10 @@ static void write_job(struct buf *out,
     }
 
     json_writer_set_text(out, "schedule", job.schedule);
-    json_writer_set_string(out, "state", state);
-    json_writer_set_time(out, "last_run", is_new ? -1 : job.last_ms);
+    json_writer_set_string(out, "status", status);
+    json_writer_set_time(out, "last_run_at", is_new ? -1 : job.last_ms);
     json_writer_set_text(out, "result", *result == '\0' ? SPAN_NULL : span_from_cstr(result));
-    json_writer_set_time(out, "next_run", next_ms);
+    json_writer_set_time(out, "next_run_at", next_ms);
 }
 
 void cron_list_set_job(struct buf *out,

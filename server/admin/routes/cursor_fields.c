@@ -20,10 +20,10 @@ static void set(struct buf *out,
 
 void cursor_fields_set(struct buf *out, struct position position)
 {
-    set(out, position, "cursor", "start_time_ms");
+    set(out, position, "cursor", "start_timestamp_ms");
 }
 
 void cursor_fields_set_previous(struct buf *out, struct position position)
 {
-    set(out, position, "previous_cursor", "previous_start_time_ms");
+    set(out, position, "previous_cursor", "previous_start_timestamp_ms");
 }

@@ -5,9 +5,10 @@
 #include "rpc/base/buf.h"
 #include "server/core/state/group/position.h"
 
-/* Adds "cursor" or "start_time_ms" to the open object, or nothing if the position is an offset. */
+/* Adds "cursor" or "start_timestamp_ms" to the open object, or nothing if the position is an
+ * offset. */
 void cursor_fields_set(struct buf *out, struct position position);
-/* The same with "previous_cursor" and "previous_start_time_ms". */
+/* The same with "previous_cursor" and "previous_start_timestamp_ms". */
 void cursor_fields_set_previous(struct buf *out, struct position position);
 
 #endif

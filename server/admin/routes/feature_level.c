@@ -1,4 +1,5 @@
-/* PUT /v1/cluster/feature-level, with the body {"level": 1}: ends an upgrade (upgrading.md).
+/* PUT /v1/cluster/feature-level, with the body {"feature_level": 1}: ends an upgrade
+ * (upgrading.md).
  */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
@@ -15,10 +16,10 @@ void feature_level_begin(struct exchange *exchange)
     const struct server *server = exchange->server;
     struct raise_level_request *request = arena_alloc(&exchange->arena, sizeof *request);
     int64_t level;
-    if (!body_has_only(exchange, exchange->json, "level")) {
+    if (!body_has_only(exchange, exchange->json, "feature_level")) {
         return;
     }
-    if (!body_number(exchange, exchange->json, "level", 0, INT32_MAX, NULL, &level)) {
+    if (!body_number(exchange, exchange->json, "feature_level", 0, INT32_MAX, NULL, &level)) {
         return;
     }
 

@@ -17,7 +17,7 @@ static void write_hidden(struct buf *out, const struct hidden_topic *topic)
     json_writer_begin_object(out);
     json_writer_set_text(out, "topic", topic->name);
     json_writer_set_string(out, "reason", hidden_topics_reason_name(topic->reason));
-    json_writer_set_string(out, "remedy", hidden_topics_remedy(topic->reason));
+    json_writer_set_string(out, "advice", hidden_topics_advice(topic->reason));
     json_writer_end_object(out);
 }
 
@@ -42,7 +42,7 @@ void gateway_lists_hidden(struct exchange *exchange, const void *response)
 
 static void write_group(struct buf *out, const struct state *state, struct span name)
 {
-    static const char *const stages[] = {"none", "copied", "taken"};
+    static const char *const stages[] = {"none", "copied", "imported"};
     static const struct group_cutover none;
     const struct group_slot *slot = state_group(state, name);
     const struct group_cutover *cutover = slot == NULL ? &none : group_cutover_of(slot->committed);
@@ -53,11 +53,11 @@ static void write_group(struct buf *out, const struct state *state, struct span 
                            group_routes_is_upstream(state, name) ? "kafka" : "roster");
     json_writer_set_string(out, "route", group_routes_kind_name(group_routes_kind(state, name)));
     json_writer_set_string(out, "stage", stages[cutover->stage]);
-    json_writer_set_bool(out, "transacts", cutover->transacts);
+    json_writer_set_bool(out, "has_transactions", cutover->transacts);
     if (cutover->stage == CUTOVER_TAKEN) {
-        json_writer_set_bool(out, "is_mirrored", group_cutover_is_mirrored(cutover));
+        json_writer_set_bool(out, "mirrored", group_cutover_is_mirrored(cutover));
     } else {
-        json_writer_set_null(out, "is_mirrored");
+        json_writer_set_null(out, "mirrored");
     }
     json_writer_set_time(out, "mirrored_at", cutover->mirrored_ms > 0 ? cutover->mirrored_ms : -1);
     json_writer_end_object(out);
@@ -136,9 +136,9 @@ static void write_behind(struct buf *out, const struct offset_sync_group *group)
 {
     json_writer_begin_object(out);
     json_writer_set_text(out, "group", group->name);
-    json_writer_set_optional(out, "lag_ms", group->lag_ms);
+    json_writer_set_optional(out, "mirror_lag_ms", group->lag_ms);
     json_writer_set_string(out, "error", group->error);
-    json_writer_set_number(out, "direct_members", group->direct_members);
+    json_writer_set_number(out, "direct_member_count", group->direct_members);
     json_writer_set_text(out, "direct_client_id",
                          group->direct_members > 0 ? group->client_id : SPAN_NULL);
     json_writer_set_text(out, "direct_host",

@@ -1,4 +1,4 @@
-/* POST /v1/gateway/groups/{group}/move {"to": "roster" or "kafka", "dry_run": true, "start":
+/* POST /v1/gateway/groups/{group}/move {"to": "roster" or "kafka", "dry_run": true, "start_from":
  * "earliest" or "latest"}. The client repeats the request while the status is 202. */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
@@ -15,11 +15,11 @@
 static bool read_start(struct exchange *exchange, enum group_start *start)
 {
     *start = GROUP_START_UNSET;
-    if (yyjson_obj_get(exchange->json, "start") == NULL) {
+    if (yyjson_obj_get(exchange->json, "start_from") == NULL) {
         return true;
     }
     struct span name;
-    if (!body_text(exchange, exchange->json, "start", &name)) {
+    if (!body_text(exchange, exchange->json, "start_from", &name)) {
         return false;
     }
     for (enum group_start known = GROUP_START_EARLIEST; known < GROUP_STARTS; known++) {
@@ -29,7 +29,7 @@ static bool read_start(struct exchange *exchange, enum group_start *start)
         }
     }
     respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                  "The field \"start\" must be earliest or latest.");
+                  "The field \"start_from\" must be earliest or latest.");
     return false;
 }
 
@@ -37,7 +37,7 @@ void gateway_move_begin(struct exchange *exchange)
 {
     yyjson_val *dry_run = yyjson_obj_get(exchange->json, "dry_run");
     struct span to;
-    if (!body_has_only(exchange, exchange->json, "to dry_run start")) {
+    if (!body_has_only(exchange, exchange->json, "to dry_run start_from")) {
         return;
     }
     if (!body_text(exchange, exchange->json, "to", &to)) {

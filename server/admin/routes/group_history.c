@@ -57,13 +57,13 @@ static void write_times(struct buf *out, const struct rebalance *entry, int64_t 
         at_ms += phases[i].took_ms;
     }
     json_writer_set_time(out, "began_at", began_ms);
-    json_writer_set_number(out, "took_ms", at_ms - began_ms);
+    json_writer_set_number(out, "duration_ms", at_ms - began_ms);
     json_writer_set_array(out, "phases");
     for (size_t i = 0; i < count; i++) {
         if (phases[i].end_ms >= 0) {
             json_writer_begin_object(out);
             json_writer_set_string(out, "phase", phases[i].name);
-            json_writer_set_number(out, "took_ms", phases[i].took_ms);
+            json_writer_set_number(out, "duration_ms", phases[i].took_ms);
             json_writer_end_object(out);
         }
     }
@@ -78,7 +78,8 @@ static void write_member(struct buf *out, const char *name, const struct rebalan
     }
     json_writer_set_object(out, name);
     json_writer_set_text(out, "member_id", entry->member_id);
-    json_writer_set_text(out, "instance_id", entry->instance_id);
+    /* The history does not record whether this is a worker's name or a consumer's instance id. */
+    json_writer_set_text(out, "name", entry->instance_id);
     json_writer_set_text(out, "client_id", entry->client_id);
     json_writer_set_text(out, "host", client_host_address(entry->client_host));
     json_writer_set_optional(out, "session_timeout_ms", entry->session_timeout_ms);
@@ -142,10 +143,10 @@ static void add_rebalance(struct exchange *exchange, const struct rebalance *ent
     write_member(out, "member", entry);
     json_writer_set_text(out, "reason", entry->reason);
     write_awaited(out, "waited_for", exchange, entry);
-    json_writer_set_number(out, "members_before", entry->members_before);
-    json_writer_set_number(out, "members_after", entry->members);
+    json_writer_set_number(out, "member_count_before", entry->members_before);
+    json_writer_set_number(out, "member_count_after", entry->members);
     write_times(out, entry, now_ms);
-    json_writer_set_optional(out, "moved", entry->is_opaque ? -1 : (int64_t)entry->moved);
+    json_writer_set_optional(out, "move_count", entry->is_opaque ? -1 : (int64_t)entry->moved);
     json_writer_set_bool(out, "has_more_moves", entry->has_more);
     json_writer_set_array(out, "moves");
     for (int32_t i = 0; i < entry->moves_count; i++) {

@@ -47,7 +47,7 @@ static int64_t permitted_since_ms(struct exchange *exchange, uint64_t group)
 static void write_sample(struct buf *out, const struct lag_sample *sample, int64_t wall_ms)
 {
     json_writer_begin_object(out);
-    json_writer_set_time(out, "at", wall_ms);
+    json_writer_set_time(out, "ended_at", wall_ms);
     json_writer_set_number(out, "duration_ms", sample->duration_ms);
     json_writer_set_optional(out, "lag", sample->lag);
     if (sample->rate < 0) {
@@ -67,7 +67,7 @@ static void write_samples(struct exchange *exchange, uint64_t group)
     struct buf *out = &exchange->text;
     int64_t to_wall_ms = clock_wall_ms() - driver_now_ms(&exchange->server->driver);
     int64_t begin_ms = history.end_ms - history.duration_ms;
-    json_writer_set_bool(out, "is_restricted", history.count > 0 && begin_ms < since_ms);
+    json_writer_set_bool(out, "restricted", history.count > 0 && begin_ms < since_ms);
     json_writer_set_array(out, "samples");
     for (int32_t i = 0; i < history.count; i++) {
         int64_t end_ms = begin_ms + history.samples[i].duration_ms;
@@ -97,8 +97,8 @@ static void write_rebalance(struct buf *out, const struct rebalance *entry)
     json_writer_set_time(out, "began_at", entry->began_ms);
     json_writer_set_string(out, "cause", rebalance_cause_name((enum rebalance_cause)entry->cause));
     json_writer_set_text(out, "member", member_name(entry));
-    json_writer_set_number(out, "members_before", entry->members_before);
-    json_writer_set_number(out, "members_after", entry->members);
+    json_writer_set_number(out, "member_count_before", entry->members_before);
+    json_writer_set_number(out, "member_count_after", entry->members);
     json_writer_end_object(out);
 }
 
@@ -135,7 +135,7 @@ void group_lag_history_respond(struct exchange *exchange, const void *response)
     uint64_t group = slot->committed->id;
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_text(out, "group", slot->committed->name);
-    json_writer_set_time(out, "now", clock_wall_ms());
+    json_writer_set_time(out, "reported_at", clock_wall_ms());
     write_rebalances(exchange, slot->committed);
     write_samples(exchange, group);
     respond_end_json(exchange, 200);

@@ -128,7 +128,7 @@ static void find_history(struct exchange *exchange, uint64_t group, struct page 
         coordinator_offset_history(exchange->server->driver.coordinator);
     const struct offset_history_entry *old;
     uint32_t at = 0;
-    while ((old = offset_history_next(past, group, exchange->query.at_ms, &at)) != NULL) {
+    while ((old = offset_history_next(past, group, exchange->query.timestamp_ms, &at)) != NULL) {
         struct item *item = bsearch(old, page->items, (size_t)page->count, sizeof *item, compare);
         /* Offsets replaced before the shard was created belong to an earlier shard. */
         if (item != NULL && old->until_ms >= item->label.from_ms) {
@@ -138,7 +138,7 @@ static void find_history(struct exchange *exchange, uint64_t group, struct page 
     }
 }
 
-static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
+static void write_item(struct buf *out, const struct item *item, int64_t timestamp_ms)
 {
     const struct lag *lag = &item->lag;
     json_writer_begin_object(out);
@@ -148,14 +148,14 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
         json_writer_set_text(out, "name", item->label.name);
     }
     if (item->is_upstream) {
-        json_writer_set_bool(out, "is_upstream", true);
+        json_writer_set_bool(out, "upstream", true);
         json_writer_set_optional(out, "start", lag->start);
     }
     if (item->is_started) {
-        json_writer_set_bool(out, "is_started", true);
+        json_writer_set_bool(out, "started", true);
     }
     if (item->topic_start_time_ms >= 0) {
-        json_writer_set_number(out, "topic_start_time_ms", item->topic_start_time_ms);
+        json_writer_set_number(out, "topic_start_timestamp_ms", item->topic_start_time_ms);
     }
     json_writer_set_optional(out, "committed", lag->committed);
     if (item->is_finished) {
@@ -164,7 +164,7 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
     cursor_fields_set(out, item->position);
     json_writer_set_optional(out, "end", lag->end);
     json_writer_set_optional(out, "lag", lag->offsets);
-    json_writer_set_optional(out, "lag_ms", lag->time_ms);
+    json_writer_set_optional(out, "time_lag_ms", lag->time_ms);
     json_writer_set_optional(out, "leader_epoch", item->leader_epoch);
     json_writer_set_text(out, "metadata", item->metadata);
     if (item->metadata.len > 0) {
@@ -172,8 +172,8 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
     }
     json_writer_set_time(out, "committed_at", item->commit_ms);
     json_writer_set_optional(out, "commit_age_ms", lag->commit_age_ms);
-    if (at_ms >= 0) {
-        bool is_unchanged = item->commit_ms >= 0 && item->commit_ms <= at_ms;
+    if (timestamp_ms >= 0) {
+        bool is_unchanged = item->commit_ms >= 0 && item->commit_ms <= timestamp_ms;
         json_writer_set_optional(out, "committed_then", is_unchanged ? lag->committed : item->then);
     }
     json_writer_end_object(out);
@@ -201,7 +201,7 @@ void group_offsets_respond(struct exchange *exchange, const void *response)
     }
 
     copy_page(&topics, slot, &page);
-    if (exchange->query.at_ms >= 0) {
+    if (exchange->query.timestamp_ms >= 0) {
         find_history(exchange, topics.group, &page);
     }
 
@@ -209,7 +209,7 @@ void group_offsets_respond(struct exchange *exchange, const void *response)
     json_writer_set_text(out, "group", exchange->parts[0]);
     json_writer_set_array(out, "offsets");
     for (int32_t i = 0; i < page.count; i++) {
-        write_item(out, &page.items[i], exchange->query.at_ms);
+        write_item(out, &page.items[i], exchange->query.timestamp_ms);
         page_yield(exchange);
     }
     page_respond(exchange, page.next.topic != 0, page.next.topic, (uint64_t)page.next.partition);

@@ -36,7 +36,7 @@ struct cell {
     int32_t count;
     enum shard_status status;
     struct finding_mark mark;
-    int64_t lag, lag_ms; /* the maximums; -1: unknown */
+    int64_t lag, time_lag_ms; /* the maximums; -1: unknown */
     struct shard_key most_urgent, most_lagging;
 };
 
@@ -190,7 +190,7 @@ static struct cell *cell_for(struct overview *view, struct block *block, struct 
         return block->last;
     }
     struct cell *cell = arena_alloc(&view->exchange->arena, sizeof *cell);
-    *cell = (struct cell){.lag = -1, .lag_ms = -1, .most_urgent = key, .most_lagging = key};
+    *cell = (struct cell){.lag = -1, .time_lag_ms = -1, .most_urgent = key, .most_lagging = key};
     if (block->last == NULL) {
         block->first = cell;
     } else {
@@ -230,12 +230,12 @@ static size_t add_shard(struct overview *view, int32_t index, int32_t partition)
         cell->mark = mark;
         cell->most_urgent = key;
     }
-    bool is_later = cell->lag < 0 && lag.time_ms > cell->lag_ms;
+    bool is_later = cell->lag < 0 && lag.time_ms > cell->time_lag_ms;
     if (lag.offsets > cell->lag || is_later) {
         cell->lag = lag.offsets;
         cell->most_lagging = key;
     }
-    cell->lag_ms = max(cell->lag_ms, lag.time_ms);
+    cell->time_lag_ms = max(cell->time_lag_ms, lag.time_ms);
     return row == NULL ? 0 : offset_row_metadata(row).len;
 }
 
@@ -262,7 +262,7 @@ static void write_block(struct buf *out, const struct overview *view, const stru
         json_writer_set_string(out, "status", shard_status_name(cell->status));
         health_report_set_mark(out, cell->mark);
         json_writer_set_optional(out, "lag", cell->lag);
-        json_writer_set_optional(out, "lag_ms", cell->lag_ms);
+        json_writer_set_optional(out, "time_lag_ms", cell->time_lag_ms);
         if (cell->count > 1) {
             json_writer_set_number(out, "count", cell->count);
             json_writer_set_text(out, "most_lagging", name_of(view, cell->most_lagging));
@@ -282,7 +282,7 @@ static void write_overview(const struct overview *view)
     for (size_t i = 0; i < view->members_count; i++) {
         const struct block *block = &view->members[i];
         json_writer_begin_object(out);
-        json_writer_set_text(out, "name", block->name);
+        json_writer_set_text(out, "display_name", block->name);
         json_writer_set_text(out, "member_id", block->member_id);
         json_writer_set_text(out, "client_id", block->client_id);
         json_writer_set_text(out, "host", block->host);

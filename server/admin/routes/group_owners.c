@@ -29,17 +29,19 @@ static void write_owner(struct buf *out,
     json_writer_set_text(out, "topic", topic->name);
     topic_page_set_partition(out, topic, cursor->partition);
     json_writer_set_text(out, "member_id", member->member_id);
-    json_writer_set_text(out, "instance_id", member->instance_id);
+    bool is_worker = consumer_is_worker(member);
+    json_writer_set_text(out, "member_name", is_worker ? member->instance_id : SPAN_NULL);
+    json_writer_set_text(out, "instance_id", is_worker ? SPAN_NULL : member->instance_id);
     json_writer_set_unsigned(out, "owner_epoch", range->owner_epoch);
     json_writer_set_number(out, "member_epoch", range->epoch);
-    json_writer_set_bool(out, "is_revoking", is_revoking);
+    json_writer_set_bool(out, "revoking", is_revoking);
     if (!span_is_null(consumer_worker_of(member)->process)) {
         json_writer_set_text(out, "process", consumer_worker_of(member)->process);
     }
 
     struct failure_view failure = shard_view_failure(slot, cursor->topic, cursor->partition);
     if (failure.is_failing) {
-        json_writer_set_number(out, "failures", failure.count);
+        json_writer_set_number(out, "failure_count", failure.count);
         json_writer_set_text(out, "last_error", failure.error);
     }
     json_writer_end_object(out);

@@ -32,8 +32,8 @@ static void write_member(struct buf *out, const struct planned_member *member)
     json_writer_set_text(out, "member_id", member->member_id);
     json_writer_set_text(out, "name", member->instance_id);
     json_writer_set_number(out, "capacity", member->capacity);
-    json_writer_set_number(out, "shards_before", member->shards_before);
-    json_writer_set_number(out, "shards_after", member->shards_after);
+    json_writer_set_number(out, "shard_count_before", member->shard_count_before);
+    json_writer_set_number(out, "shard_count_after", member->shard_count_after);
     json_writer_set_real(out, "load_before", member->load_before);
     json_writer_set_real(out, "load_after", member->load_after);
     json_writer_end_object(out);
@@ -45,8 +45,8 @@ static void write_move(struct buf *out, const struct planned_move *move)
     json_writer_set_text(out, "topic", move->topic);
     json_writer_set_text(out, "name", move->shard);
     json_writer_set_real(out, "load", move->load);
-    json_writer_set_text(out, "from", group_plan_member_id(move->from));
-    json_writer_set_text(out, "to", group_plan_member_id(move->to));
+    json_writer_set_text(out, "from_member_id", group_plan_member_id(move->from));
+    json_writer_set_text(out, "to_member_id", group_plan_member_id(move->to));
     json_writer_end_object(out);
 }
 

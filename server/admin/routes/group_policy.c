@@ -60,7 +60,7 @@ static void add_rule(struct exchange *exchange,
         json_writer_set_text(out, "shard", shard);
         json_writer_set_text(out, "reason", rule->text);
         json_writer_set_text(out, "user", rule->user);
-        json_writer_set_number(out, "since_ms", rule->value);
+        json_writer_set_time(out, "paused_at", rule->value);
     } else if (rule->kind == POLICY_PIN) {
         json_writer_set_text(out, "shard", shard);
         json_writer_set_text(out, "member", rule->text);
@@ -69,7 +69,7 @@ static void add_rule(struct exchange *exchange,
         json_writer_set_text(
             out, "member",
             span_is_null(member->instance_id) ? member->member_id : member->instance_id);
-        json_writer_set_number(out, "deadline_ms", rule->value);
+        json_writer_set_time(out, "spare_wait_expires_at", rule->value);
     }
     json_writer_end_object(out);
     page_yield(exchange);

@@ -292,7 +292,7 @@ static void respond_progress(struct exchange *exchange,
         if (is_pause) {
             json_writer_set_text(out, "shard", result->members[i].shard);
         } else {
-            json_writer_set_number(out, "shards", result->members[i].shards);
+            json_writer_set_number(out, "shard_count", result->members[i].shards);
         }
         json_writer_end_object(out);
     }

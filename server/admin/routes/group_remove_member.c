@@ -68,7 +68,7 @@ void group_remove_member_respond(struct exchange *exchange, const void *response
         bool is_done = member == NULL || !consumer_is_fenced(member);
         struct buf *out = respond_begin_json(exchange);
         json_writer_set_text(out, "member_id", left->members->member_id);
-        json_writer_set_bool(out, "is_done", is_done);
+        json_writer_set_bool(out, "done", is_done);
         respond_end_json(exchange, is_done ? 200 : 202);
     }
 }

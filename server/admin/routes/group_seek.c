@@ -40,7 +40,8 @@ static bool read_cursor(struct exchange *exchange, yyjson_val *json, struct span
 static bool read_start_time(struct exchange *exchange, yyjson_val *json, struct span *metadata)
 {
     int64_t time_ms;
-    if (!body_number(exchange, json, "start_time_ms", 0, LIMIT_START_TIME_MS, NULL, &time_ms)) {
+    if (!body_number(exchange, json, "start_timestamp_ms", 0, LIMIT_START_TIME_MS, NULL,
+                     &time_ms)) {
         return false;
     }
     *metadata = offset_metadata_encode(&exchange->arena, time_ms, SPAN_EMPTY);
@@ -105,16 +106,17 @@ static bool read_position(struct exchange *exchange,
                           struct group_seek_request_offset *item)
 {
     bool has_cursor = body_has_field(json, "cursor");
-    bool has_time = body_has_field(json, "start_time_ms");
+    bool has_time = body_has_field(json, "start_timestamp_ms");
     if (!has_cursor && !has_time) {
         return read_stored(exchange, json, item);
     }
     bool has_stored = body_has_field(json, "offset") || body_has_field(json, "metadata") ||
                       body_has_field(json, "kind");
     if (has_stored || (has_cursor && has_time)) {
-        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "Specify only one of \"cursor\", \"start_time_ms\", and \"offset\" with its "
-                      "\"metadata\".");
+        respond_error(
+            exchange, 400, KAFKA_INVALID_REQUEST,
+            "Specify only one of \"cursor\", \"start_timestamp_ms\", and \"offset\" with its "
+            "\"metadata\".");
         return false;
     }
 
@@ -144,7 +146,7 @@ static bool read_offset(struct exchange *exchange,
 {
     if (!body_has_only(exchange, json,
                        "topic partition name offset metadata finished "
-                       "kind cursor start_time_ms discard_cursor if_offset")) {
+                       "kind cursor start_timestamp_ms discard_cursor if_offset")) {
         return false;
     }
     if (!body_text(exchange, json, "topic", &item->topic)) {
@@ -403,13 +405,13 @@ void group_seek_respond(struct exchange *exchange, const void *response)
     struct buf *out = respond_begin_json(exchange);
     if (request->validate_only) {
         group_summary_set_coordinator(exchange, exchange->parts[0]);
-        json_writer_set_bool(out, "is_new", seek->is_new);
+        json_writer_set_bool(out, "creates_group", seek->is_new);
         json_writer_set_bool(out, "has_members", seek->has_members);
     } else {
         json_writer_set_text(out, "id", seek->id);
         json_writer_set_string(out, "status", group_seek_status_name(seek->status));
-        json_writer_set_number(out, "began_ms", seek->began_ms);
-        json_writer_set_number(out, "deadline_ms", seek->deadline_ms);
+        json_writer_set_time(out, "began_at", seek->began_ms);
+        json_writer_set_time(out, "expires_at", seek->deadline_ms);
     }
 
     json_writer_set_array(out, "offsets");

@@ -18,6 +18,7 @@
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/member.h"
 #include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/offsets/offset_metadata.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/view/shard_view.h"
 #include "server/http/auth/authz.h"
@@ -71,7 +72,7 @@ struct listing {
 
     /* Of the shards that match all filters but the status. */
     int64_t counts[SHARD_STATUSES];
-    int64_t lag, lag_ms; /* the sum and the maximum; -1: unknown for all */
+    int64_t lag, time_lag_ms; /* the sum and the maximum; -1: unknown for all */
     int64_t offsets;
     uint64_t committed;
 };
@@ -258,7 +259,7 @@ static void offer(struct listing *list, const struct entry *entry, size_t id_len
 static void add_to_totals(struct listing *list, const struct row *row)
 {
     list->counts[row->status]++;
-    list->lag_ms = lag_max_ms(list->lag_ms, &row->lag);
+    list->time_lag_ms = lag_max_ms(list->time_lag_ms, &row->lag);
     if (row->lag.committed >= 0) {
         list->offsets++;
         list->committed += (uint64_t)row->lag.committed;
@@ -343,7 +344,7 @@ static void write_owner(struct buf *out, const char *name, const struct row *row
     }
 
     json_writer_set_object(out, name);
-    json_writer_set_text(out, "name", rebalance_history_name(row->owner));
+    json_writer_set_text(out, "display_name", rebalance_history_name(row->owner));
     json_writer_set_text(out, "member_id", row->owner->member_id);
     json_writer_set_text(out, "host", client_host_address(row->owner->client_host));
     if (consumer_is_worker(row->owner)) {
@@ -376,17 +377,20 @@ static void write_row(struct buf *out,
     if (offset_row_is_finished(row->offset)) {
         json_writer_set_bool(out, "finished", true);
     }
-    cursor_fields_set(out, position_of(row->slot->committed, row->topic, entry->partition, arena));
+    struct position position =
+        position_of(row->slot->committed, row->topic, entry->partition, arena);
+    cursor_fields_set(out, position);
     json_writer_set_optional(out, "end", row->lag.end);
     json_writer_set_optional(out, "lag", row->lag.offsets);
-    json_writer_set_optional(out, "lag_ms", row->lag.time_ms);
+    json_writer_set_optional(out, "time_lag_ms", row->lag.time_ms);
     json_writer_set_optional(out, "commit_age_ms", row->lag.commit_age_ms);
-    json_writer_set_text(out, "metadata",
-                         row->offset == NULL ? SPAN_NULL : offset_row_metadata(row->offset));
+    struct offset_metadata decoded = offset_metadata_decode(position.metadata);
+    json_writer_set_text(out, "text", decoded.text.len > 0 ? decoded.text : SPAN_NULL);
+    json_writer_set_optional(out, "timestamp_ms", decoded.time_ms);
     json_writer_set_bool(out, "may_change", may_change);
     struct failure_view failure = shard_view_failure(row->slot, row->topic->id, entry->partition);
     if (failure.is_failing) {
-        json_writer_set_number(out, "failures", failure.count);
+        json_writer_set_number(out, "failure_count", failure.count);
         json_writer_set_text(out, "last_error", failure.error);
     }
     if (row->stall.is_stalled) {
@@ -396,7 +400,7 @@ static void write_row(struct buf *out,
                              row->stall.location.len > 0 ? row->stall.location : SPAN_NULL);
         json_writer_end_object(out);
     }
-    json_writer_set_number(out, "strikes",
+    json_writer_set_number(out, "strike_count",
                            shard_view_strikes(row->slot, row->topic->id, entry->partition).count);
     cron_list_set_job(out, row->slot->committed, row->topic, row->offset);
     json_writer_end_object(out);
@@ -411,7 +415,7 @@ static void write_page(const struct listing *list)
     json_writer_set_text(out, "group", exchange->parts[0]);
     json_writer_set_bool(out, "may_change", may_change);
     json_writer_set_bool(out, "may_drain", may_drain);
-    json_writer_set_object(out, "counts");
+    json_writer_set_object(out, "status_counts");
     for (enum shard_status status = 0; status < SHARD_STATUSES; status++) {
         json_writer_set_number(out, shard_status_name(status), list->counts[status]);
     }
@@ -419,9 +423,9 @@ static void write_page(const struct listing *list)
 
     json_writer_set_object(out, "totals");
     json_writer_set_optional(out, "lag", list->lag);
-    json_writer_set_optional(out, "lag_ms", list->lag_ms);
+    json_writer_set_optional(out, "time_lag_ms", list->time_lag_ms);
     json_writer_set_unsigned(out, "committed", list->committed & INT64_MAX);
-    json_writer_set_number(out, "offsets", list->offsets);
+    json_writer_set_number(out, "offset_count", list->offsets);
     json_writer_end_object(out);
 
     /* The scan has yielded, so each row is read again. The cursor also passes one that is gone. */
@@ -449,7 +453,7 @@ void group_shard_list_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     struct listing list = {
-        .exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1, .lag_ms = -1};
+        .exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1, .time_lag_ms = -1};
     const struct group_slot *slot = group_summary_find(exchange);
     if (slot == NULL) {
         return;

@@ -423,9 +423,9 @@ static void write_health(struct exchange *exchange, const struct member_copy *me
         health_of_member(health_of(exchange), member->group, member->id);
     bool shows_lag = health != NULL && health_report_may_show_lag(exchange, member->group);
     json_writer_set_optional(out, "lag", shows_lag ? health->lag : -1);
-    json_writer_set_optional(out, "lag_ms", shows_lag ? health->lag_ms : -1);
-    json_writer_set_optional(out, "failures", member->failures);
-    json_writer_set_optional(out, "restarts", health == NULL ? -1 : health->restarts);
+    json_writer_set_optional(out, "time_lag_ms", shows_lag ? health->time_lag_ms : -1);
+    json_writer_set_optional(out, "failure_count", member->failures);
+    json_writer_set_optional(out, "restart_count", health == NULL ? -1 : health->restarts);
     health_report_set_mark(out, health == NULL ? FINDING_NO_MARK : health->mark);
 }
 
@@ -434,13 +434,14 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     struct buf *out = &exchange->text;
     json_writer_begin_object(out);
     json_writer_set_text(out, "member_id", member->member_id);
-    json_writer_set_text(out, "instance_id", member->instance_id);
+    json_writer_set_text(out, "name", member->is_worker ? member->instance_id : SPAN_NULL);
+    json_writer_set_text(out, "instance_id", member->is_worker ? SPAN_NULL : member->instance_id);
     json_writer_set_text(out, "client_id", member->client_id);
     json_writer_set_text(out, "host", member->host);
     json_writer_set_text(out, "address", member->address);
     json_writer_set_number(out, "session_timeout_ms", member->session_timeout_ms);
     json_writer_set_optional(out, "rebalance_timeout_ms", member->rebalance_timeout_ms);
-    json_writer_set_bool(out, "is_leader", member->is_leader);
+    json_writer_set_bool(out, "group_leader", member->is_leader);
     json_writer_set_string(out, "protocol", protocol_of(member));
     if (member->is_worker) {
         json_writer_set_number(out, "capacity", member->capacity);

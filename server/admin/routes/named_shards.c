@@ -244,13 +244,13 @@ void named_shards_respond(struct exchange *exchange, const void *response)
     const struct shard_names_response *done = response;
     if (!reject_if_failed(exchange, done)) {
         struct buf *out = respond_begin_json(exchange);
-        json_writer_set_number(out, "created", done->created);
-        json_writer_set_number(out, "deleted", done->deleted);
+        json_writer_set_number(out, "created_count", done->created);
+        json_writer_set_number(out, "deleted_count", done->deleted);
         if (body_has_field(exchange->json, "unlist")) {
-            json_writer_set_number(out, "unlisted", done->unlisted);
+            json_writer_set_number(out, "unlisted_count", done->unlisted);
         }
         if (done->relisted > 0) {
-            json_writer_set_number(out, "relisted", done->relisted);
+            json_writer_set_number(out, "relisted_count", done->relisted);
         }
         if (done->version != 0) {
             json_writer_set_number(out, "version", done->version);

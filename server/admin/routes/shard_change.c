@@ -17,7 +17,7 @@
 static const char *allowed_fields(bool is_named, bool may_retire)
 {
     if (may_retire) {
-        return is_named ? "name end is_retired" : "partition end is_retired";
+        return is_named ? "name end retired" : "partition end retired";
     }
     return is_named ? "name end" : "partition end";
 }
@@ -52,7 +52,7 @@ static bool read_shard(struct exchange *exchange,
     if (!body_number(exchange, json, "end", 0, INT64_MAX, default_end, &shard->end_offset)) {
         return false;
     }
-    return body_flag(exchange, json, "is_retired", &shard->is_retired);
+    return body_flag(exchange, json, "retired", &shard->is_retired);
 }
 
 static void begin_change(struct exchange *exchange, int16_t key)

@@ -43,7 +43,7 @@ static void write_label(struct buf *out,
     static const char *const phases[SHARD_PHASES] = {
         [SHARD_VACANT] = "vacant",
         [SHARD_LIVE] = "live",
-        [SHARD_ENDING] = "ending",
+        [SHARD_ENDING] = "deleting",
         [SHARD_UNLISTED] = "unlisted",
     };
     json_writer_set_string(out, "phase", phases[label->phase]);

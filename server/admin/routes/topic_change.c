@@ -18,13 +18,14 @@ void topic_create_begin(struct exchange *exchange)
     struct create_topics_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct create_topics_request_topic *topic = arena_alloc(&exchange->arena, sizeof *topic);
     int64_t partitions;
-    if (!body_has_only(exchange, exchange->json, "topic partitions")) {
+    if (!body_has_only(exchange, exchange->json, "topic partition_count")) {
         return;
     }
     if (!body_text(exchange, exchange->json, "topic", &topic->name)) {
         return;
     }
-    if (!body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, &absent, &partitions)) {
+    if (!body_number(exchange, exchange->json, "partition_count", 1, INT32_MAX, &absent,
+                     &partitions)) {
         return;
     }
 
@@ -58,10 +59,11 @@ void topic_grow_begin(struct exchange *exchange)
     struct create_partitions_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct create_partitions_request_topic *topic = arena_alloc(&exchange->arena, sizeof *topic);
     int64_t partitions;
-    if (!body_has_only(exchange, exchange->json, "partitions")) {
+    if (!body_has_only(exchange, exchange->json, "partition_count")) {
         return;
     }
-    if (!body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, NULL, &partitions)) {
+    if (!body_number(exchange, exchange->json, "partition_count", 1, INT32_MAX, NULL,
+                     &partitions)) {
         return;
     }
     topic->name = exchange->parts[0];

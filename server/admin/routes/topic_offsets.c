@@ -45,7 +45,7 @@ void topic_offsets_begin(struct exchange *exchange)
     struct offset_query *query =
         offset_query_new(server, server->to_kafka->kafka, 1, exchange->query.limit);
     offset_query_add(query, topic, (int32_t)exchange->query.after[0], topic->partitions_count);
-    kafka_offsets_begin(exchange, query, exchange->query.at_ms, on_offsets);
+    kafka_offsets_begin(exchange, query, exchange->query.timestamp_ms, on_offsets);
 }
 
 /* NULL: Kafka was not asked for it. */
@@ -96,7 +96,7 @@ static void write_partition(struct buf *out,
     topic_page_set_partition(out, topic, partition);
     json_writer_set_optional(out, "start", start);
     json_writer_set_optional(out, "end", end);
-    if (exchange->query.at_ms >= 0) {
+    if (exchange->query.timestamp_ms >= 0) {
         json_writer_set_optional(out, "offset_then", at);
     }
     json_writer_set_string(out, "error", error == KAFKA_NONE ? NULL : kafka_error_name(error));

@@ -18,7 +18,7 @@ void topic_page_write_head(struct exchange *exchange, const struct topic *topic)
     json_writer_set_uuid(out, "id", topic->uuid);
     json_writer_set_number(out, "partition_count", topic->partitions_count);
     if (topic->is_upstream) {
-        json_writer_set_bool(out, "is_upstream", true);
+        json_writer_set_bool(out, "upstream", true);
     }
 }
 

@@ -109,7 +109,7 @@ function beginSeek(path, { shard }, to) {
 
 function waitingMessage(state) {
   const owner = labelOf(state.offsets[0]?.owner) ?? 'the group';
-  const deadline = new Date(state.deadline_ms).toLocaleTimeString();
+  const deadline = new Date(state.expires_at).toLocaleTimeString();
   return `Waiting for ${owner} to release the shard, until ${deadline} at the latest…`;
 }
 
@@ -186,7 +186,7 @@ function offerUndo(path, shard, result) {
   const hadOffset = previous !== null;
   const text = [
     hadOffset ? `The previous offset was ${number(previous)}.` : 'It had no offset before.',
-    metadata && hadOffset && ` The saved text was "${metadata}".`,
+    metadata && hadOffset && ` The metadata was "${metadata}".`,
     metadata && !hadOffset && " It no longer begins at the group's start time.",
     result.exceeded_end !== undefined &&
       ` The new offset is beyond the reported end, ${number(result.exceeded_end)}.` +
@@ -222,7 +222,7 @@ function entryOf({ committed, cursor, time, discard }) {
   if (timeMs > Date.now()) {
     throw new Error('The start time is in the future.');
   }
-  return { start_time_ms: timeMs };
+  return { start_timestamp_ms: timeMs };
 }
 
 function optionsOf({ remove, outOfRange }) {
@@ -251,7 +251,7 @@ function seekFields(shard) {
   }
   if (shard.owner) {
     const label =
-      `Remove the owner, ${labelOf(shard.owner.name)}: ` +
+      `Remove the owner, ${labelOf(shard.owner.display_name)}: ` +
       'it loses all its shards, and a hung worker is killed';
     fields.push(field(label, 'remove', { type: 'checkbox' }));
   }

@@ -58,8 +58,8 @@ export function post(path, body) {
 // Only the leader knows a group's health, so a follower forwards reads while it has a leader.
 // Otherwise the node reads its own state, which needs no read barrier.
 let stale = true;
-export function chooseSource({ leader, node }) {
-  stale = leader === null || leader === node;
+export function chooseSource({ leader_id, node_id }) {
+  stale = leader_id === null || leader_id === node_id;
 }
 
 export const read = (path, query = {}) => call(`v1/${path}?${parameters({ stale, ...query })}`);

@@ -31,7 +31,7 @@ let timer;
 
 function showTabs(view) {
   const tabs = { groups: 'Groups', topics: 'Topics', cron: 'Cron', nodes: 'Nodes' };
-  if (cluster?.own.is_gateway) {
+  if (cluster?.own.gateway_enabled) {
     tabs.kafka = 'Kafka';
   }
   const current = TABS[view] ?? view;
@@ -54,7 +54,7 @@ function clusterBadge(problem) {
 
 function updateHeader(view, problem) {
   const brand = h('a.brand', { href: '#' }, h('img', { src: 'web/icon.svg', alt: '' }), 'Roster');
-  const source = h('span.faint.wide', cluster && `${cluster.cluster_id} · node ${cluster.node}`);
+  const source = h('span.faint.wide', cluster && `${cluster.cluster_id} · node ${cluster.node_id}`);
   update(header, brand, showTabs(view), source, clusterBadge(problem));
 }
 
@@ -65,7 +65,7 @@ function updateBanner(problem) {
   }
   const known = cluster?.nodes ?? [];
   const links = known
-    .filter((node) => node.id !== cluster.node && node.admin)
+    .filter((node) => node.id !== cluster.node_id && node.admin)
     .map((node) => h('a.button', { href: pageOf(node) }, `Open node ${node.id}`));
   update(banner, h('p', `${problem} The data may be stale. Retrying. `, links));
 }
@@ -81,7 +81,7 @@ function updateMain(view, content) {
 
 // Prefers the leader's findings, because only the leader knows the state of the gateway.
 async function readDiagnosis(node) {
-  const isFollower = node.leader !== null && node.leader !== node.node;
+  const isFollower = node.leader_id !== null && node.leader_id !== node.node_id;
   if (!isFollower) {
     return node;
   }
@@ -98,6 +98,7 @@ async function readCluster() {
   const { findings, warnings, rejections, rejected_groups } = await readDiagnosis(node);
   cluster = {
     ...node,
+    nowMs: Date.parse(node.own.reported_at),
     findings: findings.filter(({ severity }) => severity !== 'info'),
     notices: findings.filter(({ severity }) => severity === 'info'),
     warnings,
@@ -106,7 +107,7 @@ async function readCluster() {
   };
   chooseSource(cluster);
 
-  if (cluster.leader === null) {
+  if (cluster.leader_id === null) {
     return 'This node has no leader.';
   }
   if (!ready.ok) {

@@ -63,15 +63,15 @@ export function moment(at, nowMs) {
   return h('time', { datetime: date.toISOString(), title: date.toLocaleString() }, relative);
 }
 
-export function lagOf({ lag, lag_ms }) {
-  if (lag === null && lag_ms !== null) {
-    return duration(lag_ms);
+export function lagOf({ lag, time_lag_ms }) {
+  if (lag === null && time_lag_ms !== null) {
+    return duration(time_lag_ms);
   }
   let value = number(lag);
   if (lag >= LONG_LAG) {
     value = [h('span.wide', value), h('span.narrow', compact(lag))];
   }
-  return [value, lag_ms > 0 && h('small', `${duration(lag_ms)} behind`)];
+  return [value, time_lag_ms > 0 && h('small', `${duration(time_lag_ms)} behind`)];
 }
 
 // ---- Parts of a page ----
@@ -244,7 +244,7 @@ const ID_SUFFIX_LENGTH = 6;
 let colours = new Map(); // by member name
 
 export const nameOf = (member) =>
-  member.name || member.instance_id || member.process || member.member_id;
+  member.display_name || member.name || member.instance_id || member.process || member.member_id;
 export const colourOf = (name) => (colours.has(name) ? `colour${colours.get(name)}` : '');
 
 // Forgets the members that are not in [names], and gives each new one the least used colour.
@@ -312,7 +312,7 @@ export const memberLink = (name, member = name) =>
 export const clientOf = (member) => [member.client_id, member.host].filter(Boolean).join(' at ');
 
 // The cursor of a shard, or the start time that takes its place. Undefined if it has neither.
-export function cursorOf({ cursor, start_time_ms: timeMs }) {
+export function cursorOf({ cursor, start_timestamp_ms: timeMs }) {
   return timeMs === undefined ? cursor : new Date(Number(timeMs)).toLocaleString();
 }
 

@@ -4,7 +4,7 @@ import { after, badge, moment, pager, search, table } from './components.js';
 import { h } from './dom.js';
 
 const ROWS = 25;
-const STATES = {
+const STATUSES = {
   scheduled: ['idle', 'Scheduled'],
   running: ['good', 'Running'],
   overrunning: ['bad', 'Overrunning'],
@@ -14,15 +14,15 @@ const STATES = {
   unowned: ['bad', 'Unowned'],
 };
 
-export const jobBadge = (job) => badge(...STATES[job.state]);
-export const nextRun = (job, nowMs) => (job?.next_run ? moment(job.next_run, nowMs) : '–');
+export const jobBadge = (job) => badge(...STATUSES[job.status]);
+export const nextRun = (job, nowMs) => (job?.next_run_at ? moment(job.next_run_at, nowMs) : '–');
 
 export function lastRun(job, nowMs) {
-  if (!job?.last_run) {
+  if (!job?.last_run_at) {
     return 'never';
   }
   const hasSucceeded = job.result === 'status=0';
-  return [moment(job.last_run, nowMs), h(hasSucceeded ? 'small' : 'small.error', job.result)];
+  return [moment(job.last_run_at, nowMs), h(hasSucceeded ? 'small' : 'small.error', job.result)];
 }
 
 function nameCell(job) {
@@ -33,7 +33,7 @@ function nameCell(job) {
 function jobTable(jobs, nowMs, isFiltered) {
   const columns = {
     Job: nameCell,
-    State: jobBadge,
+    Status: jobBadge,
     'Schedule.wide': (job) => h('kbd', job.schedule),
     'Last run.number': (job) => lastRun(job, nowMs),
     'Next run.number.wide': (job) => nextRun(job, nowMs),
@@ -52,7 +52,7 @@ export async function cron(cluster, route) {
     'Schedules are in UTC unless they name a zone. ' +
     'The result is that of the last run that has ended.';
   const tools = h('div.tools', search('search', 'Search groups…'));
-  const jobs = jobTable(page.jobs, cluster.own.clock_ms, Boolean(route.search));
+  const jobs = jobTable(page.jobs, cluster.nowMs, Boolean(route.search));
   return [
     h('h1', 'Cron jobs'),
     h('p.lead', lead),

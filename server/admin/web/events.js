@@ -15,12 +15,12 @@ function showEvents(title, events, show) {
 }
 
 const occurrences = (event) =>
-  h('small', `${count(event.count, 'time')} on node ${event.node}, last ${ago(event.age_ms)}`);
+  h('small', `${count(event.count, 'time')} on node ${event.node_id}, last ${ago(event.age_ms)}`);
 
 function showRejection(rejection) {
   const { user, address, group, error, reason } = rejection;
   const who = h('b', `${user ?? 'A client'} at ${address}`, group && `, group ${group}`);
-  const kind = badge('idle', rejection.is_authenticated ? 'Request' : 'Login');
+  const kind = badge('idle', rejection.authenticated ? 'Request' : 'Login');
   return h('div.finding', kind, h('div', who, `: ${error}: ${reason}`, occurrences(rejection)));
 }
 
@@ -28,7 +28,7 @@ function showWarning(warning) {
   const details = h(
     'div',
     warning.line,
-    warning.hint && h('small', warning.hint),
+    warning.advice && h('small', warning.advice),
     occurrences(warning),
   );
   return h('div.finding', badge('idle', 'Log'), details);

@@ -47,20 +47,20 @@ function summary(head, settings) {
 
 // The members and the shards have separate pages, so an owner need not be among [members].
 function namesOnScreen(members, shards) {
-  const owners = shards.flatMap((shard) => shard.owner?.name ?? []);
+  const owners = shards.flatMap((shard) => shard.owner?.display_name ?? []);
   return [...new Set([...members.map(nameOf), ...owners])];
 }
 
 function showStats(path, { head, page, lagHistory }, { owner, search }) {
   const isFiltered = search || owner;
   const shardsLabel = isFiltered ? 'Matching shards' : 'Shards';
-  let note = `${number(page.counts.running)} running`;
+  let note = `${number(page.status_counts.running)} running`;
   if (isFiltered && page.totals.lag !== null) {
     note += ` · lag ${compact(page.totals.lag)}`;
   }
   const sizes = {
     Members: number(head.member_count),
-    [shardsLabel]: [number(total(page.counts)), h('small', note)],
+    [shardsLabel]: [number(total(page.status_counts)), h('small', note)],
   };
 
   if (areCronJobs(page.shards)) {
@@ -70,7 +70,7 @@ function showStats(path, { head, page, lagHistory }, { owner, search }) {
   if (lagHistory.samples.length === 0) {
     return stats({ ...sizes, ...sparklines([path, owner, search], page.totals) });
   }
-  return stats({ ...sizes, ...historyCharts(lagHistory, head.lag_ms) });
+  return stats({ ...sizes, ...historyCharts(lagHistory, head.time_lag_ms) });
 }
 
 // The URL's fragment holds the view's state, so these cannot be links to anchors.
@@ -84,7 +84,7 @@ function showShortcuts() {
 
 export async function group(cluster, { owner, search }) {
   const path = groupPath();
-  const nowMs = cluster.own.clock_ms;
+  const nowMs = cluster.nowMs;
   const [head, page, history, policy, lagHistory, overview] = await Promise.all([
     readMembers(path),
     readShards(path, owner?.trim()),

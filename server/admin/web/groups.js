@@ -82,8 +82,8 @@ function readPage({ search: text, health, state, type }) {
 
 function showSummary({ totals, nodes }) {
   const sizes =
-    totals && `${count(totals.groups, 'group')} · ${count(totals.members, 'member')} · `;
-  const up = nodes.filter((node) => node.is_up).length;
+    totals && `${count(totals.group_count, 'group')} · ${count(totals.member_count, 'member')} · `;
+  const up = nodes.filter((node) => node.up).length;
   const selector = up < nodes.length ? 'a.badge.bad' : 'a';
   const nodesUp = h(
     selector,
@@ -98,7 +98,7 @@ function whyEmpty(totals) {
   if (!totals) {
     return 'No group that you may describe matches.';
   }
-  if (totals.groups > 0) {
+  if (totals.group_count > 0) {
     return 'No group matches.';
   }
   return 'No groups yet. Start a worker, and its group appears here.';

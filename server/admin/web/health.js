@@ -93,7 +93,7 @@ export function showFindings({ findings }, title = 'Findings') {
 
 function showPause(path, pause, mayChange, nowMs) {
   // [nowMs] was read before the pause, and perhaps from another node's clock.
-  const sinceMs = Math.min(pause.since_ms, nowMs);
+  const sinceMs = Math.min(Date.parse(pause.paused_at), nowMs);
   const origin = h('small', moment(sinceMs, nowMs), pause.user && ` by ${pause.user}`);
   const details = h('div', h('b', scopeName(pause)), pause.reason && `: ${pause.reason}`, origin);
   return h('div.finding', badge('busy', 'Paused'), details, mayChange && resumeButton(path, pause));

@@ -7,21 +7,21 @@ import { badge, duration, stats, number, table } from './components.js';
 
 const BROKERS_MAX = 1000;
 
-function brokerBadge({ is_listed, endpoints }) {
-  if (!is_listed) {
+function brokerBadge({ listed, endpoints }) {
+  if (!listed) {
     return badge('idle', 'Not listed by Kafka');
   }
   if (endpoints.length === 0) {
     return badge('bad', 'No port');
   }
-  if (endpoints.some((endpoint) => !endpoint.is_served)) {
+  if (endpoints.some((endpoint) => !endpoint.served)) {
     return badge('bad', 'Not served');
   }
   return badge('good', 'Served');
 }
 
 function describeEndpoint(endpoint) {
-  const node = endpoint.node === null ? 'any node' : `node ${endpoint.node}`;
+  const node = endpoint.node_id === null ? 'any node' : `node ${endpoint.node_id}`;
   return `${address(endpoint)} (${node})`;
 }
 
@@ -37,13 +37,13 @@ function brokerTable(brokers) {
   return table(brokers, columns, 'No leader has reached Kafka yet.');
 }
 
-function showStats({ topics, refresh, groups }) {
-  const entries = { Topics: number(topics), 'Groups imported': number(groups.taken) };
+function showStats({ topic_count, refresh, group_counts, mirror_lag_ms }) {
+  const entries = { Topics: number(topic_count), 'Groups imported': number(group_counts.imported) };
   // Only the leader knows the rest.
   if (refresh) {
-    entries['Hidden topics'] = number(refresh.hidden_topics);
-    entries['Mirror lag'] = groups.mirror_lag_ms === null ? '–' : duration(groups.mirror_lag_ms);
-    entries['Groups with members in Kafka'] = number(groups.bypassing);
+    entries['Hidden topics'] = number(refresh.hidden_topic_count);
+    entries['Mirror lag'] = mirror_lag_ms === null ? '–' : duration(mirror_lag_ms);
+    entries['Groups with members in Kafka'] = number(group_counts.bypassing);
   }
   return stats(entries);
 }

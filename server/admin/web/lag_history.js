@@ -10,7 +10,7 @@ const SMOOTHING_MS = 30e3;
 
 function pointsOf(samples, field) {
   return samples.map((sample) => {
-    const endMs = Date.parse(sample.at);
+    const endMs = Date.parse(sample.ended_at);
     const value = sample[field] === null ? null : Number(sample[field]);
     return { beginMs: endMs - sample.duration_ms, endMs, value };
   });
@@ -51,7 +51,7 @@ function smooth(points) {
 }
 
 function eventOf(rebalance) {
-  const member = rebalance.member && { name: rebalance.member };
+  const member = rebalance.member && { display_name: rebalance.member };
   const text = h('span', headline({ ...rebalance, member })).textContent;
   return { ms: Date.parse(rebalance.began_at), text };
 }
@@ -72,7 +72,7 @@ export function historyCharts(history, lagMs) {
   const rates = smooth(pointsOf(history.samples, 'rate'));
   const events = history.rebalances.map(eventOf);
   const firstMs = lags[0].beginMs;
-  const nowMs = Date.parse(history.now);
+  const nowMs = Date.parse(history.reported_at);
   const axis = timeAxis(firstMs, nowMs);
   const hasMarks = events.some(({ ms }) => ms >= axis.beginMs);
 
@@ -81,7 +81,7 @@ export function historyCharts(history, lagMs) {
       return ['–', h('small', unknown)];
     }
     const { value } = points.at(-1);
-    const period = showPeriod(firstMs, nowMs, history.is_restricted);
+    const period = showPeriod(firstMs, nowMs, history.restricted);
     return [
       h('div.latest', value === null ? '–' : format(value), h('small', note)),
       h('small.key', hasMarks && h('span.rebalance', 'Rebalance'), period),

@@ -91,8 +91,8 @@ export function showMembers(page) {
     Member: nameCell,
     'Shards.number': (member) => number(shardCount(member)),
     'Lag.number': (member) => (member.lag === null ? lagOf(member) : number(member.lag)),
-    [`Failures.${classesOf('failures')}`]: (member) => number(member.failures),
-    [`Restarts.${classesOf('restarts')}`]: (member) => number(member.restarts),
+    [`Failures.${classesOf('failure_count')}`]: (member) => number(member.failure_count),
+    [`Restarts.${classesOf('restart_count')}`]: (member) => number(member.restart_count),
   };
   const none = route().name ? 'No member matches.' : 'This group has no members.';
   return h(
@@ -113,7 +113,7 @@ function drainAction(path, member, permissions) {
 
 function showStats(path, name, page, filter) {
   const shardsLabel = filter ? 'Matching shards' : 'Shards';
-  const entries = { [shardsLabel]: number(total(page.counts)) };
+  const entries = { [shardsLabel]: number(total(page.status_counts)) };
   if (!areCronJobs(page.shards)) {
     Object.assign(entries, sparklines([path, name, filter], page.totals));
   }
@@ -154,6 +154,6 @@ export async function member(cluster, { member: name = '', search: filter }) {
     heading(labelOf(nameOf(found)), badges(found), drainAction(path, found, page)),
     h('p.lead', PROTOCOLS[found.protocol]),
     showStats(path, name, page, filter),
-    h('div.columns', showShards(page, cluster.own.clock_ms), h('section', showProperties(found))),
+    h('div.columns', showShards(page, cluster.nowMs), h('section', showProperties(found))),
   ];
 }

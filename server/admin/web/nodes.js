@@ -27,13 +27,13 @@ const mebibytes = (bytes) => `${number(Math.ceil(bytes / 2 ** 20))} MiB`;
 export const pageOf = (node) => `${location.protocol}//${address(node.admin)}/${location.hash}`;
 
 function roleOf(cluster, node) {
-  if (!node.is_up) {
+  if (!node.up) {
     return 'down';
   }
   if (cluster.learners.includes(node)) {
     return 'learner';
   }
-  return node.is_leader ? 'leader' : 'follower';
+  return node.leading ? 'leader' : 'follower';
 }
 
 const roleBadge = (role) => badge(BADGE_CLASSES[role], ROLES[role]);
@@ -48,7 +48,7 @@ function matches(cluster, node, { text = '', role }) {
 
 function nameCell(cluster, node) {
   const name = h('a.name', { href: node.admin && pageOf(node) }, `Node ${node.id}`);
-  return [name, node.id === cluster.node && h('small', 'serves this page')];
+  return [name, node.id === cluster.node_id && h('small', 'serves this page')];
 }
 
 function nodeTable(cluster, filters) {
@@ -65,14 +65,14 @@ function nodeTable(cluster, filters) {
   return table(rows, columns, 'No node matches.');
 }
 
-function showStats({ leader, nodes, totals, own }) {
-  const up = nodes.filter((node) => node.is_up);
+function showStats({ leader_id, nodes, totals, own }) {
+  const up = nodes.filter((node) => node.up);
   const entries = {
-    Leader: leader === null ? 'None' : `Node ${leader}`,
+    Leader: leader_id === null ? 'None' : `Node ${leader_id}`,
     'Nodes up': `${up.length} of ${nodes.length}`,
   };
   if (totals) {
-    entries[`State, of ${mebibytes(totals.state_bytes_max)}`] = mebibytes(totals.state_bytes);
+    entries[`State, of ${mebibytes(totals.state_max_bytes)}`] = mebibytes(totals.state_bytes);
   }
   entries.Version = own.version;
   return stats(entries);

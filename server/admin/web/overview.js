@@ -73,17 +73,20 @@ function byOffsetLag(cells) {
 function byTimeLag(cells) {
   const legend = TIME_LAG_BOUNDS_MS.map((bound, i) => [`lag${i}`, `≤ ${duration(bound)}`]);
   legend.push([`lag${legend.length}`, 'More']);
-  if (cells.some((cell) => cell.lag_ms === null)) {
+  if (cells.some((cell) => cell.time_lag_ms === null)) {
     legend.push(['lag-unknown', 'Unknown']);
   }
   const stepOf = (lagMs) => TIME_LAG_BOUNDS_MS.filter((bound) => lagMs > bound).length;
   function highestOf(some) {
-    const known = some.filter((cell) => cell.lag_ms !== null).map((cell) => Number(cell.lag_ms));
+    const known = some
+      .filter((cell) => cell.time_lag_ms !== null)
+      .map((cell) => Number(cell.time_lag_ms));
     return known.length === 0 ? '–' : duration(Math.max(...known));
   }
   return {
     legend,
-    classOf: ({ lag_ms }) => (lag_ms === null ? 'lag-unknown' : `lag${stepOf(lag_ms)}`),
+    classOf: ({ time_lag_ms }) =>
+      time_lag_ms === null ? 'lag-unknown' : `lag${stepOf(time_lag_ms)}`,
     shardOf: (cell) => cell.most_lagging ?? cell.shard,
     summaryOf: (cell) => `Time lag ${highestOf([cell])}, the highest of ${cell.count} shards`,
     totalOf: (block) => highestOf(block.cells),
@@ -92,11 +95,11 @@ function byTimeLag(cells) {
 
 // ---- The picture ----
 
-function withLag(text, { lag, lag_ms = null }) {
+function withLag(text, { lag, time_lag_ms = null }) {
   if (lag !== null) {
     return `${text} · lag ${number(lag)}`;
   }
-  return lag_ms === null ? text : `${text} · time lag ${duration(lag_ms)}`;
+  return time_lag_ms === null ? text : `${text} · time lag ${duration(time_lag_ms)}`;
 }
 
 function showCell(cell, block, colouring) {
@@ -129,7 +132,7 @@ function showBlock(block, colouring, meanCells) {
 const rankOf = ({ finding }) => Object.keys(SEVERITIES).indexOf(finding?.severity ?? 'info');
 
 function blocksOf({ members, other_members, unowned }) {
-  const named = members.map((member) => ({ ...member, label: labelOf(member.name) }));
+  const named = members.map((member) => ({ ...member, label: labelOf(member.display_name) }));
   named.sort((a, b) => rankOf(a) - rankOf(b) || naturalOrder.compare(a.label, b.label));
   const rest = [
     { ...other_members, label: 'Other members' },
@@ -164,7 +167,7 @@ export function showOverview(overview) {
     return null; // the table says it all
   }
   const hasOffsetLag = cells.some((cell) => cell.lag !== null);
-  const hasLag = hasOffsetLag || cells.some((cell) => cell.lag_ms !== null);
+  const hasLag = hasOffsetLag || cells.some((cell) => cell.time_lag_ms !== null);
   const byLag = hasOffsetLag ? byOffsetLag : byTimeLag;
   const showsLag = hasLag && route().colour === 'lag';
   const colouring = showsLag ? byLag(cells) : byStatus(cells);

@@ -1,4 +1,4 @@
-// One shard of a group: its status, last error, offset, saved text and recent owners.
+// One shard of a group: its status, last error, offset, text and recent owners.
 import { pauseButton, pausesOf, readShard, resumeButton, seekButton } from './actions.js';
 import { groupPath, read } from './api.js';
 import {
@@ -49,7 +49,7 @@ function findMoves(row, rebalances) {
     for (const move of found.reverse()) {
       moves.push({ ...move, rebalance });
     }
-    const isIncomplete = rebalance.has_more_moves || rebalance.moved === null;
+    const isIncomplete = rebalance.has_more_moves || rebalance.move_count === null;
     if (isIncomplete && found.length === 0) {
       hasGaps = true;
     }
@@ -104,27 +104,30 @@ function showStats(path, row, totals, nowMs) {
   });
 }
 
-function showLastError({ last_error, failures }) {
-  return [h('pre.error', last_error), h('small', `${count(failures, 'failure')} in a row`)];
+function showLastError({ last_error, failure_count }) {
+  return [h('pre.error', last_error), h('small', `${count(failure_count, 'failure')} in a row`)];
 }
 
 function showStall({ location, silent_ms }) {
   return [location && h('pre.error', location), `silent for ${duration(silent_ms)}`];
 }
 
-function showSavedText({ metadata }) {
-  return metadata ? h('pre', metadata) : h('span.faint', 'none');
+function showText({ text }) {
+  return text ? h('pre', text) : h('span.faint', 'none');
 }
 
 function showProperties(row, policy) {
   const pin = policy.pins.find(({ shard }) => shard === row.shard);
+  // A start time is the timestamp of a position without a text, and has its own row.
+  const hasTimestamp = row.timestamp_ms !== null && row.start_timestamp_ms === undefined;
   return properties({
-    'Last error': row.failures > 0 && showLastError(row),
+    'Last error': row.failure_count > 0 && showLastError(row),
     Stalled: row.stalled && showStall(row.stalled),
-    Strikes: [number(row.strikes), h('small', 'recent crashes of its owners')],
+    Strikes: [number(row.strike_count), h('small', 'recent crashes of its owners')],
     Cursor: row.cursor && h('pre', row.cursor),
     'Start time': !row.cursor && cursorOf(row),
-    'Saved text': !cursorOf(row) && showSavedText(row),
+    Text: !cursorOf(row) && showText(row),
+    Timestamp: hasTimestamp && new Date(Number(row.timestamp_ms)).toLocaleString(),
     'End offset': row.end !== null && number(row.end),
     'Pinned to': pin && labelOf(pin.member),
     'Owner epoch': row.owner?.owner_epoch,
@@ -135,7 +138,7 @@ function showProperties(row, policy) {
 
 export async function shard(cluster, route) {
   const path = groupPath();
-  const nowMs = cluster.own.clock_ms;
+  const nowMs = cluster.nowMs;
   const [page, policy, { rebalances }] = await Promise.all([
     readShard(path, route.shard ?? ''),
     read(`${path}/policy`),

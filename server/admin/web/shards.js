@@ -52,15 +52,15 @@ export function statusBadges(shard) {
 }
 
 export const ownerLink = ({ owner }) =>
-  owner ? memberLink(owner.name, owner.member_id) : who(null);
+  owner ? memberLink(owner.display_name, owner.member_id) : who(null);
 export const lastCommit = (shard) =>
   shard.commit_age_ms === null ? 'never' : ago(shard.commit_age_ms);
 export const total = (counts) => Object.values(counts).reduce((sum, n) => sum + n, 0);
 
-// A job's schedule is in its saved text, so a shard without one may be a job that has not begun.
+// A job's schedule is in its text, so a shard without one may be a job that has not begun.
 export function areCronJobs(shards) {
   const hasJob = shards.some((shard) => shard.cron);
-  const hasOtherWork = shards.some((shard) => !shard.cron && shard.metadata);
+  const hasOtherWork = shards.some((shard) => !shard.cron && shard.text);
   return hasJob && !hasOtherWork;
 }
 
@@ -131,7 +131,7 @@ function nameCell({ shard, topic, last_error }) {
   ];
 }
 
-const offsetCell = (shard) => h('span', { title: shard.metadata }, number(shard.committed));
+const offsetCell = (shard) => h('span', { title: shard.text }, number(shard.committed));
 
 function cursorCell(shard) {
   const cursor = cursorOf(shard) ?? '';
@@ -156,7 +156,7 @@ function columnsFor({ shards, totals }, nowMs, showsOwner) {
   }
   if (totals.lag !== null) {
     columns['Lag.number'] = lagOf;
-  } else if (totals.lag_ms !== null) {
+  } else if (totals.time_lag_ms !== null) {
     columns['Time lag.number'] = lagOf;
   }
   columns['Last commit.number.wide.faint'] = lastCommit;
@@ -176,11 +176,11 @@ export function showShards(page, nowMs, owners) {
   const showsOwner = owners !== undefined;
   const filters = [search('search', 'Search shards…'), showsOwner && ownerFilter(owners)];
   const { status } = route();
-  const listed = status ? page.counts[status] : total(page.counts);
+  const listed = status ? page.status_counts[status] : total(page.status_counts);
   return h(
     'section.shards',
     h('div.tools', h('h2', 'Shards'), filters),
-    statusFilters(page.counts),
+    statusFilters(page.status_counts),
     shardTable(page.shards, columnsFor(page, nowMs, showsOwner)),
     pager('pages', { next: page.next, total: listed }, ROWS),
   );

@@ -16,7 +16,7 @@ export function resetSparklines() {
 // Offsets per second up to the sample [latest], or null if no earlier one can be compared with it.
 function progressRate(earlier, latest) {
   // The sums of different sets of shards cannot be compared.
-  const lastOfOtherSet = earlier.findLastIndex((old) => old.offsets !== latest.offsets);
+  const lastOfOtherSet = earlier.findLastIndex((old) => old.offset_count !== latest.offset_count);
   const comparable = earlier.slice(lastOfOtherSet + 1);
   if (comparable.length === 0) {
     return null;
@@ -26,11 +26,11 @@ function progressRate(earlier, latest) {
   return (Math.max(0, progress) * 1000) / (latest.at - base.at);
 }
 
-function addSample(key, { lag, committed, offsets }) {
+function addSample(key, { lag, committed, offset_count }) {
   if (series.key !== key) {
     series = { key, samples: [] };
   }
-  const latest = { at: performance.now(), lag, committed, offsets };
+  const latest = { at: performance.now(), lag, committed, offset_count };
   const earlier = series.samples.filter((old) => latest.at - old.at < WINDOW_MS);
   latest.rate = progressRate(earlier, latest);
   series.samples = [...earlier, latest];
@@ -75,8 +75,8 @@ function chart(name, format, unknown) {
 export function sparklines(key, totals) {
   addSample(JSON.stringify(key), totals);
   const entries = { Lag: chart('lag', number, 'no end offset') };
-  if (totals.lag_ms !== null) {
-    entries['Time lag'] = duration(totals.lag_ms);
+  if (totals.time_lag_ms !== null) {
+    entries['Time lag'] = duration(totals.time_lag_ms);
   }
   entries.Progress = chart('rate', perSecond, 'measuring…');
   return entries;

@@ -41,8 +41,8 @@ const PHASES = {
   sync: 'the group leader assigns',
 };
 
-function whatMemberDid({ cause, member, members_before, members_after }) {
-  if (cause === 'leave' && members_after === members_before) {
+function whatMemberDid({ cause, member, member_count_before, member_count_after }) {
+  if (cause === 'leave' && member_count_after === member_count_before) {
     return 'began to leave';
   }
   if (cause === 'session' && member?.session_timeout_ms) {
@@ -92,14 +92,15 @@ function showHandover({ from, to, shards }) {
   return h('div.way', owners, names);
 }
 
-function showMoves({ moves, moved, has_more_moves, outcome }, isOpen) {
-  if (moved === null) {
+function showMoves({ moves, move_count, has_more_moves, outcome }, isOpen) {
+  if (move_count === null) {
     return h('p.faint', 'Roster cannot tell which shards moved.');
   }
-  if (moves.length === 0 && moved === 0) {
+  if (moves.length === 0 && move_count === 0) {
     return outcome === 'done' && h('p.faint', 'No shard moved.');
   }
-  const summary = moved > 0 ? `${count(moved, 'move')} to a new owner` : 'Shards were released';
+  const summary =
+    move_count > 0 ? `${count(move_count, 'move')} to a new owner` : 'Shards were released';
   return h(
     'details',
     { open: isOpen },
@@ -116,29 +117,31 @@ function showTitle(rebalance, nowMs) {
   return h('div.title', h('h3', headline(rebalance)), time);
 }
 
-function showSubtitle({ began_at, member, members_before, members_after }) {
+function showSubtitle({ began_at, member, member_count_before, member_count_after }) {
   const parts = [
     clock(began_at),
     member && clientOf(member),
-    `${members_before} → ${count(members_after, 'member')}`,
+    `${member_count_before} → ${count(member_count_after, 'member')}`,
   ];
   return h('small', parts.filter(Boolean).join(' · '));
 }
 
-function showDuration({ outcome, took_ms }, phases) {
-  const segments = phases.map(({ phase, took_ms }) => h(`i.${phase}`, { 'data-grow': took_ms }));
+function showDuration({ outcome, duration_ms }, phases) {
+  const segments = phases.map(({ phase, duration_ms }) =>
+    h(`i.${phase}`, { 'data-grow': duration_ms }),
+  );
   return h(
     'div.took',
     h('div.bar', segments),
-    h('b', duration(took_ms)),
+    h('b', duration(duration_ms)),
     outcome === 'running' && badge('busy', 'Under way'),
     outcome === 'overtaken' && badge('idle', 'Overtaken'),
   );
 }
 
 function showLegend(phases) {
-  const entries = phases.map(({ phase, took_ms }) =>
-    h(`span.${phase}`, `${PHASES[phase]} ${duration(took_ms)}`),
+  const entries = phases.map(({ phase, duration_ms }) =>
+    h(`span.${phase}`, `${PHASES[phase]} ${duration(duration_ms)}`),
   );
   return h('div.legend', entries);
 }
@@ -150,7 +153,7 @@ function showAwaited({ member, shard }, outcome) {
 
 function showRebalance(rebalance, nowMs, isOpen) {
   const { epoch, outcome, reason, waited_for } = rebalance;
-  const phases = rebalance.phases.filter((phase) => phase.took_ms > 0);
+  const phases = rebalance.phases.filter((phase) => phase.duration_ms > 0);
   return h(
     `li.${outcome}`,
     { 'data-key': epoch },

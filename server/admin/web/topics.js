@@ -6,7 +6,7 @@ import { groupTable } from './groups.js';
 
 const ROWS = 25;
 
-const sourceOf = (topic) => (topic.is_upstream ? 'Kafka' : 'Roster');
+const sourceOf = (topic) => (topic.upstream ? 'Kafka' : 'Roster');
 export const topicLink = (topic) =>
   h('a.name', { href: `#${parameters({ view: 'topic', topic })}` }, topic);
 

@@ -52,12 +52,12 @@ const char *group_routes_kind_name(enum group_route_kind kind)
 {
     static const char *const names[GROUP_ROUTE_KINDS] = {
         [GROUP_ROUTE_NONE] = "default",
-        [GROUP_ROUTE_ROSTER] = "moved-in",
-        [GROUP_ROUTE_MOVING_IN] = "moving-in",
-        [GROUP_ROUTE_KAFKA] = "moved-out",
-        [GROUP_ROUTE_MARKED] = "share-or-streams",
-        [GROUP_ROUTE_LEAVING_KAFKA] = "leaving-kafka",
-        [GROUP_ROUTE_LEAVING_ROSTER] = "leaving-roster",
+        [GROUP_ROUTE_ROSTER] = "moved_in",
+        [GROUP_ROUTE_MOVING_IN] = "moving_in",
+        [GROUP_ROUTE_KAFKA] = "moved_out",
+        [GROUP_ROUTE_MARKED] = "share_or_streams",
+        [GROUP_ROUTE_LEAVING_KAFKA] = "leaving_kafka",
+        [GROUP_ROUTE_LEAVING_ROSTER] = "leaving_roster",
     };
     return names[kind];
 }

@@ -94,7 +94,7 @@ static struct request_error check_shard(struct request *req,
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
             "A group has worked on partition %" PRId32
-            ", so it cannot be retired at once. Omit \"is_retired\", which is for imports.",
+            ", so it cannot be retired at once. Omit \"retired\", which is for imports.",
             partition);
     }
     *out = (struct record_shard_end){

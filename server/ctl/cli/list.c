@@ -76,12 +76,11 @@ static void duration_cell(struct ctl_table *table, const json_t *ms)
     table_cell(table, text);
 }
 
-static void relative_time_cell(struct ctl_table *table, const char *utc)
+static void relative_time_cell(struct ctl_table *table, int64_t at_ms)
 {
     char text[32] = "-";
-    struct tm at = {0};
-    if (strptime(utc, "%FT%T", &at) != NULL) {
-        double ahead_ms = difftime(timegm(&at), time(NULL)) * 1000;
+    if (at_ms >= 0) {
+        double ahead_ms = difftime(at_ms / 1000, time(NULL)) * 1000;
         double value = ahead_ms < 0 ? -ahead_ms : ahead_ms;
         char unit = scale(&value);
         snprintf(text, sizeof text, ahead_ms > 0 ? "in %.0f%c" : "%.0f%c ago", value, unit);
@@ -94,7 +93,7 @@ void list_cell(struct ctl_table *table, const json_t *item, const char *member)
     if (*member == '%') {
         duration_cell(table, json_object_get(item, member + 1));
     } else if (*member == '@') {
-        relative_time_cell(table, ctl_text(item, member + 1));
+        relative_time_cell(table, ctl_time_ms(item, member + 1));
     } else {
         table_cell(table, ctl_text(item, member));
     }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "rpc/base/buf.h"
+#include "server/ctl/cli/instant.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/ctl.h"
 
@@ -152,10 +153,19 @@ bool ctl_is_true(const json_t *object, const char *name)
     return json_is_true(json_object_get(object, name));
 }
 
+int64_t ctl_time_ms(const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    if (json_is_integer(value)) {
+        return json_integer_value(value);
+    }
+    return instant_parse(ctl_text(object, name));
+}
+
 const char *ctl_time(const json_t *object, const char *name)
 {
     static char text[64];
-    time_t seconds = ctl_integer(object, name) / 1000;
+    time_t seconds = ctl_time_ms(object, name) / 1000;
     struct tm utc = {0};
     gmtime_r(&seconds, &utc);
     strftime(text, sizeof text, "%FT%TZ", &utc);

@@ -110,7 +110,7 @@ static const json_t *find_shard(const json_t *shards, const char *name)
         const json_t *shard = json_array_get(shards, i);
         const char *listed = json_string_value(json_object_get(shard, "name"));
         if (listed != NULL && strcmp(listed, name) == 0) {
-            return ctl_text_is(shard, "phase", "ending") ? NULL : shard;
+            return ctl_text_is(shard, "phase", "deleting") ? NULL : shard;
         }
     }
     return NULL;

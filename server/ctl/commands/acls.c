@@ -74,7 +74,7 @@ static enum ctl_status change(struct ctl *ctl,
 
 void acls_warn_if_off(const json_t *response)
 {
-    if (json_is_false(json_object_get(response, "is_enforced"))) {
+    if (json_is_false(json_object_get(response, "enforced"))) {
         ctl_error(
             "ACLs are not enforced: set authorizer.class.name=StandardAuthorizer on all nodes");
     }

@@ -27,15 +27,41 @@ static enum ctl_status check(const char *name, struct span bytes, struct backup_
     return CTL_OK;
 }
 
+static void print_json(const struct ctl *ctl, const struct backup_file *file)
+{
+    /* The names in a file's header belong to the storage format, and not to the API. */
+    static const struct {
+        const char *printed, *stored;
+    } fields[] = {
+        {"cluster_id", "cluster_id"},
+        {"cluster_identity", "cluster_identity"},
+        {"created_at", "made"},
+        {"version", "version"},
+        {"feature_level", "feature_level"},
+        {"index", "index"},
+        {"state_hash", "state_hash"},
+        {"topic_count", "topics"},
+        {"group_count", "groups"},
+        {"offset_count", "offsets"},
+    };
+    json_t *json = json_object();
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        json_object_set(json, fields[i].printed, json_object_get(file->about, fields[i].stored));
+    }
+
+    char next[CLUSTER_ID_BYTES_MAX + 1];
+    restore_suggest(ctl->client, file, next);
+    json_object_set_new(json, "id", json_string(file->id));
+    json_object_set_new(json, "restore_as", json_string(next));
+    ctl_print_json(json);
+    json_decref(json);
+}
+
 static void describe(const struct ctl *ctl, const struct backup_file *file, FILE *out)
 {
-    json_t *about = file->about;
-    char next[CLUSTER_ID_BYTES_MAX + 1];
+    const json_t *about = file->about;
     if (ctl->is_json && out == stdout) {
-        restore_suggest(ctl->client, file, next);
-        json_object_set_new(about, "id", json_string(file->id));
-        json_object_set_new(about, "restore_as", json_string(next));
-        ctl_print_json(about);
+        print_json(ctl, file);
         return;
     }
     terminal_print_to(

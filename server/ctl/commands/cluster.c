@@ -31,7 +31,7 @@ static void print_certificate(struct ctl_table *table, const json_t *own)
     json_int_t left_ms = INT64_MAX;
     for (size_t i = 0; i < json_array_size(all); i++) {
         json_int_t ms =
-            ctl_integer(json_array_get(all, i), "expires_ms") - ctl_integer(own, "clock_ms");
+            ctl_time_ms(json_array_get(all, i), "expires_at") - ctl_time_ms(own, "reported_at");
         left_ms = min(left_ms, ms);
     }
     if (left_ms == INT64_MAX) {
@@ -63,8 +63,8 @@ static void print_node(struct ctl_table *table, const json_t *node, const char *
     const json_t *admin = json_object_get(node, "admin");
     char text[320];
     table_cell(table, ctl_text(node, "id"));
-    table_cell(table, ctl_is_true(node, "is_leader") ? "leader" : role);
-    table_cell(table, ctl_text(node, "is_up"));
+    table_cell(table, ctl_is_true(node, "leading") ? "leader" : role);
+    table_cell(table, ctl_text(node, "up"));
     table_cell(table, ctl_text(node, "may_vote"));
     table_cell(table, ctl_text(node, "index"));
     endpoint(listener, text, sizeof text);
@@ -78,17 +78,17 @@ static void print_node(struct ctl_table *table, const json_t *node, const char *
 static void print(const json_t *cluster)
 {
     const json_t *totals = json_object_get(cluster, "totals");
-    const char *others = json_is_null(json_object_get(cluster, "leader")) ? "-" : "follower";
+    const char *others = json_is_null(json_object_get(cluster, "leader_id")) ? "-" : "follower";
     struct ctl_table table;
     terminal_print("CLUSTER %s  LEADER %s  TERM %s  INDEX %s\n", ctl_text(cluster, "cluster_id"),
-                   ctl_text(cluster, "leader"), ctl_text(cluster, "term"),
+                   ctl_text(cluster, "leader_id"), ctl_text(cluster, "term"),
                    ctl_text(cluster, "index"));
     terminal_print("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s\n",
-                   ctl_text(totals, "groups"), ctl_text(totals, "members"),
-                   ctl_text(totals, "offsets"), ctl_text(totals, "topics"),
-                   ctl_text(totals, "partitions"));
+                   ctl_text(totals, "group_count"), ctl_text(totals, "member_count"),
+                   ctl_text(totals, "offset_count"), ctl_text(totals, "topic_count"),
+                   ctl_text(totals, "partition_count"));
     terminal_print("BYTES %s of %s  FEATURE-LEVEL %s\n\n", ctl_text(totals, "state_bytes"),
-                   ctl_text(totals, "state_bytes_max"), ctl_text(cluster, "feature_level"));
+                   ctl_text(totals, "state_max_bytes"), ctl_text(cluster, "feature_level"));
     table_open(&table,
                "NODE ROLE UP VOTES INDEX +CLIENTS >ADMIN +RACK +CONFIG-EPOCH DISK-FREE CLOCK "
                "+PEER-TLS CERTIFICATE +VERSION");
@@ -147,7 +147,7 @@ static json_t *fetch_own_view(struct client *client, const json_t *node)
     }
     json_t *view = client_get_from(client, ctl_text(admin, "host"), port, "/node");
     /* The address may lead to another node, as that of a load balancer does. */
-    if (!json_equal(json_object_get(view, "node"), json_object_get(node, "id"))) {
+    if (!json_equal(json_object_get(view, "node_id"), json_object_get(node, "id"))) {
         json_decref(view);
         return NULL;
     }
@@ -160,7 +160,7 @@ static void fetch_node_status(void *client, json_t *node)
     json_t *view = fetch_own_view(client, node);
     json_t *own = json_object_get(view, "own");
     if (own != NULL) {
-        json_int_t ahead_ms = ctl_integer(own, "clock_ms") - clock_wall_ms();
+        json_int_t ahead_ms = ctl_time_ms(own, "reported_at") - clock_wall_ms();
         json_object_set_new(own, "clock_ahead_ms", json_integer(ahead_ms));
         json_object_set(own, "config_epoch", json_object_get(view, "config_epoch"));
         each_node(view, take_progress, node);
@@ -204,7 +204,7 @@ static bool is_fresh(const json_t *view, int64_t age_ms)
     const json_t *nodes = json_object_get(view, "nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        if (ctl_is_true(node, "is_up") && ctl_integer(node, "silent_ms") > age_ms) {
+        if (ctl_is_true(node, "up") && ctl_integer(node, "silent_ms") > age_ms) {
             return false;
         }
     }
@@ -272,7 +272,7 @@ static enum ctl_status fetch(struct client *client, enum freshness wanted, json_
 static void mark_partitioned(json_t *finding, const json_t *view)
 {
     json_t *message = json_sprintf("The node is running, but node %s cannot reach its peer port",
-                                   ctl_text(view, "node"));
+                                   ctl_text(view, "node_id"));
     const char *advice =
         "Repair the network between them, or what raftlog_peer_rejected reports in their logs.";
     json_object_update_new(finding, json_pack("{ss so ss}", "code", "node_partitioned", "message",
@@ -286,7 +286,7 @@ static bool find_partition(struct client *client, json_t *view, bool seeks_leade
     const json_t *nodes = json_object_get(view, "nodes");
     /* A node that is behind may lack the leader although it reaches every node. */
     bool queries_all =
-        seeks_leader && find_finding(view, "node_behind", ctl_text(view, "node")) != NULL;
+        seeks_leader && find_finding(view, "node_behind", ctl_text(view, "node_id")) != NULL;
     bool has_moved = false;
     for (size_t i = 0; i < json_array_size(nodes) && !has_moved; i++) {
         const json_t *node = json_array_get(nodes, i);
@@ -299,7 +299,7 @@ static bool find_partition(struct client *client, json_t *view, bool seeks_leade
             if (finding != NULL) {
                 mark_partitioned(finding, view);
             }
-            has_moved = seeks_leader && json_is_integer(json_object_get(own, "leader"));
+            has_moved = seeks_leader && json_is_integer(json_object_get(own, "leader_id"));
         }
         json_decref(own);
     }
@@ -335,7 +335,7 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("%s; see rosterctl doctor",
                   ctl_text(find_finding(cluster, "no_leader", NULL), "message"));
         ctl_error("no leader responded; showing the view of node %s, which may be stale",
-                  ctl_text(cluster, "node"));
+                  ctl_text(cluster, "node_id"));
     }
     each_node(cluster, fetch_node_status, ctl->client);
 

@@ -75,7 +75,8 @@ enum ctl_status cluster_change_transfer(struct ctl *ctl, int argc, char **argv)
     if (!read_id(argv[0], &id)) {
         return CTL_USAGE;
     }
-    return post_until_done(ctl, "/v1/cluster/leader", json_pack("{s:I}", "node", (json_int_t)id));
+    return post_until_done(ctl, "/v1/cluster/leader",
+                           json_pack("{s:I}", "node_id", (json_int_t)id));
 }
 
 enum ctl_status cluster_change_owner_epoch(struct ctl *ctl, int argc, char **argv)

@@ -45,19 +45,19 @@ static const char *refusal_of(const json_t *row)
     if (job == NULL) {
         return "it is not a cron job, or has no past run";
     }
-    if (ctl_text_is(job, "state", "running") || ctl_text_is(job, "state", "overrunning")) {
+    if (ctl_text_is(job, "status", "running") || ctl_text_is(job, "status", "overrunning")) {
         return "it is running";
     }
-    if (ctl_text_is(job, "state", "paused")) {
+    if (ctl_text_is(job, "status", "paused")) {
         return "it is paused; see rosterctl group resume";
     }
-    bool is_scheduled = json_is_string(json_object_get(job, "next_run"));
+    bool is_scheduled = json_is_string(json_object_get(job, "next_run_at"));
     bool is_owner_away = ctl_text_is(row, "status", "unowned");
     if (!is_scheduled || is_owner_away) {
         return "it is unowned; a worker must have it first";
     }
 
-    if (json_is_null(json_object_get(job, "last_run"))) {
+    if (json_is_null(json_object_get(job, "last_run_at"))) {
         return "it has no past run";
     }
     /* The stored time is then that of the decision to skip, and the last run's is lost. */
@@ -79,7 +79,7 @@ static const char *refusal_of(const json_t *row)
 /* While a job runs, its result is that of the run before, which is no longer the last. */
 static bool is_unsuccessful(const json_t *job)
 {
-    if (ctl_text_is(job, "state", "running")) {
+    if (ctl_text_is(job, "status", "running")) {
         return false;
     }
     const char *result = ctl_text(job, "result");
@@ -123,7 +123,7 @@ static json_t *plan_of(const json_t *rows)
         json_t *entry = seek_plan_add(plan, row, offset + CRON_STAGE_REQUESTED - CRON_STAGE_OVER);
         json_object_set_new(entry, "if_offset", json_integer(offset));
         json_object_set_new(entry, "kind", json_string("cron"));
-        json_object_set(entry, "metadata", json_object_get(row, "metadata"));
+        json_object_set(entry, "metadata", json_object_get(row, "text"));
     }
     return plan;
 }
@@ -139,8 +139,8 @@ static void print_requested(const struct ctl *ctl,
         const json_t *row = json_array_get(rows, i);
         const char *shard = ctl_text(row, "shard");
         if (ctl->is_json) {
-            const char *time = ctl_text(json_object_get(row, "cron"), "last_run");
-            json_array_append_new(runs, json_pack("{ss ss}", "shard", shard, "time", time));
+            const char *time = ctl_text(json_object_get(row, "cron"), "last_run_at");
+            json_array_append_new(runs, json_pack("{ss ss}", "shard", shard, "scheduled_at", time));
         } else {
             const char *time = ctl_time(row, "committed"); /* the offset is in milliseconds */
             terminal_print("%s: the run of %s will be repeated\n", shard, time);

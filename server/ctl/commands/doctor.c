@@ -319,7 +319,7 @@ static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, co
                                    diagnosis->unhealthy, "unknown", diagnosis->unknown);
         json_t *report =
             json_pack("{ss sO? so sO}", "health", verdict, "findings", diagnosis->findings,
-                      "groups", totals, "disabled_findings", disabled);
+                      "group_counts", totals, "disabled_findings", disabled);
         json_object_set(report, "rejections", json_object_get(diagnosis->view, "rejections"));
         json_object_set(report, "warnings", json_object_get(diagnosis->view, "warnings"));
         json_object_set(report, "not_running", stopped_of(diagnosis));

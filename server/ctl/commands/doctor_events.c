@@ -72,7 +72,7 @@ static bool are_similar_rejections(const json_t *a, const json_t *b)
 /* They differ only in their group. */
 static bool are_similar_warnings(const json_t *a, const json_t *b)
 {
-    return have_same(a, b, "event") && have_same(a, b, "node");
+    return have_same(a, b, "event") && have_same(a, b, "node_id");
 }
 
 struct event_list {
@@ -101,7 +101,7 @@ static void print_occurrences(const json_t *event)
 {
     json_int_t count = ctl_integer(event, "count");
     terminal_print(": %lld %s on node %lld, last %llds ago\n", count, count == 1 ? "time" : "times",
-                   ctl_integer(event, "node"), ctl_integer(event, "age_ms") / 1000);
+                   ctl_integer(event, "node_id"), ctl_integer(event, "age_ms") / 1000);
 }
 
 static void print_rejection(const json_t *rejection)
@@ -115,7 +115,7 @@ static void print_rejection(const json_t *rejection)
         terminal_print(", topic %s", ctl_text(rejection, "topic"));
     }
     print_occurrences(rejection);
-    bool is_authenticated = ctl_is_true(rejection, "is_authenticated");
+    bool is_authenticated = ctl_is_true(rejection, "authenticated");
     terminal_print_wrapped(WRAP_INDENT, "    %s on the listener %s: %s",
                            is_authenticated ? ctl_text(rejection, "error") : "Failed login",
                            ctl_text(rejection, "listener"), ctl_text(rejection, "reason"));
@@ -126,8 +126,8 @@ static void print_warning(const json_t *warning)
     terminal_print("  %s", ctl_text(warning, "event"));
     print_occurrences(warning);
     terminal_print_wrapped(WRAP_INDENT, "    %s", ctl_text(warning, "line"));
-    if (has_string(warning, "hint")) {
-        terminal_print_wrapped(WRAP_INDENT, "    Hint: %s", ctl_text(warning, "hint"));
+    if (has_string(warning, "advice")) {
+        terminal_print_wrapped(WRAP_INDENT, "    Advice: %s", ctl_text(warning, "advice"));
     }
 }
 

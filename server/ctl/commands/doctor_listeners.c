@@ -34,7 +34,7 @@ static void survey_init(struct survey *survey, const json_t *nodes)
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         const json_t *listeners = json_object_get(node, "listeners");
-        if (!ctl_is_true(node, "is_up")) {
+        if (!ctl_is_true(node, "up")) {
             continue; /* node_down */
         }
         for (size_t k = 0; k < json_array_size(listeners); k++) {
@@ -71,7 +71,7 @@ static const char *severity_of(const struct survey *survey, size_t failed)
         }
     }
 
-    bool is_leader = ctl_is_true(survey->nodes[failed], "is_leader");
+    bool is_leader = ctl_is_true(survey->nodes[failed], "leading");
     if (2 * open > others) {
         return is_leader ? "error" : "warning";
     }
@@ -96,7 +96,7 @@ static void add_finding(json_t *findings,
     }
     const char *effect = "Kafka clients that have the same fault cannot commit if the node leads";
     const char *action = "Do not transfer leadership to it.";
-    if (ctl_is_true(survey->nodes[at], "is_leader")) {
+    if (ctl_is_true(survey->nodes[at], "leading")) {
         effect = "The node leads, so Kafka clients that have the same fault cannot commit";
         action = "Transfer leadership.";
     }
@@ -142,7 +142,7 @@ static const json_t *find_successor(const json_t *findings, const struct survey 
     for (size_t i = 0; i < survey->count; i++) {
         const json_t *node = survey->nodes[i];
         bool is_open = survey->probes[i].result == PORT_PROBE_OPEN;
-        if (is_open && !ctl_is_true(node, "is_leader") && !is_unhealthy(findings, node)) {
+        if (is_open && !ctl_is_true(node, "leading") && !is_unhealthy(findings, node)) {
             return node;
         }
     }

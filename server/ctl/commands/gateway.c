@@ -27,13 +27,13 @@ static void ids_cell(struct ctl_table *table, const json_t *ids)
 
 static const char *state_of(const json_t *broker, const json_t *endpoint)
 {
-    if (!ctl_is_true(broker, "is_listed")) {
+    if (!ctl_is_true(broker, "listed")) {
         return "unlisted";
     }
     if (endpoint == NULL) {
         return "no-port";
     }
-    return ctl_is_true(endpoint, "is_served") ? "served" : "unserved";
+    return ctl_is_true(endpoint, "served") ? "served" : "unserved";
 }
 
 /* A broker has a row for each listener, and one row if it has none. */
@@ -52,7 +52,7 @@ static void print_brokers(const json_t *brokers)
             table_cell(&table, state_of(broker, endpoint));
             table_cell(&table, ctl_text(endpoint, "listener"));
             address_cell(&table, endpoint);
-            table_cell(&table, ctl_text(endpoint, "node"));
+            table_cell(&table, ctl_text(endpoint, "node_id"));
             ids_cell(&table, json_object_get(broker, "unserved_by"));
         }
     }
@@ -63,9 +63,9 @@ static void print_brokers(const json_t *brokers)
 static void print(const json_t *gateway)
 {
     const json_t *refresh = json_object_get(gateway, "refresh");
-    const json_t *groups = json_object_get(gateway, "groups");
+    const json_t *groups = json_object_get(gateway, "group_counts");
     bool is_known = json_is_string(json_object_get(gateway, "cluster_id"));
-    if (!ctl_is_true(gateway, "is_on")) {
+    if (!ctl_is_true(gateway, "gateway_enabled")) {
         terminal_print(
             "The gateway is disabled on the leader: gateway.bootstrap.servers is not set.%s\n",
             is_known ? " rosterctl gateway forget deletes the remaining Kafka metadata." : "");
@@ -74,17 +74,18 @@ static void print(const json_t *gateway)
         return;
     }
     terminal_print("KAFKA %s  TOPICS %s  HIDDEN %s  REFRESHED %s\n",
-                   ctl_text(gateway, "cluster_id"), ctl_text(gateway, "topics"),
-                   ctl_text(refresh, "hidden_topics"), ctl_text(refresh, "at"));
+                   ctl_text(gateway, "cluster_id"), ctl_text(gateway, "topic_count"),
+                   ctl_text(refresh, "hidden_topic_count"), ctl_text(refresh, "succeeded_at"));
     terminal_print("GROUPS-IMPORTED %s  BEHIND %s  MIRROR-LAG-MS %s  WITH-MEMBERS-AT-KAFKA %s\n\n",
-                   ctl_text(groups, "taken"), ctl_text(groups, "behind"),
-                   ctl_text(groups, "mirror_lag_ms"), ctl_text(groups, "bypassing"));
+                   ctl_text(groups, "imported"), ctl_text(groups, "behind"),
+                   ctl_text(gateway, "mirror_lag_ms"), ctl_text(groups, "bypassing"));
     print_brokers(json_object_get(gateway, "brokers"));
-    list_print_section(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON *REMEDY",
-                       "topic reason remedy");
-    list_print_section(json_object_get(gateway, "mirror"),
-                       "GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA +CLIENT-ID ~HOST",
-                       "group lag_ms error direct_members direct_client_id direct_host");
+    list_print_section(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON *ADVICE",
+                       "topic reason advice");
+    list_print_section(
+        json_object_get(gateway, "mirror"),
+        "GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA +CLIENT-ID ~HOST",
+        "group mirror_lag_ms error direct_member_count direct_client_id direct_host");
 }
 
 /* Adds the [items] of a further list to [gateway], as [name]. */
@@ -105,11 +106,12 @@ static enum ctl_status add_list(struct ctl *ctl,
 static enum ctl_status check_metadata_sync(const json_t *gateway)
 {
     const json_t *refresh = json_object_get(gateway, "refresh");
-    if (!ctl_is_true(gateway, "is_on") || !json_is_string(json_object_get(refresh, "problem"))) {
+    if (!ctl_is_true(gateway, "gateway_enabled") ||
+        !json_is_string(json_object_get(refresh, "error"))) {
         return CTL_OK;
     }
     ctl_error("the leader's last refresh of Kafka's metadata failed (%s)\nRemedy: %s",
-              ctl_text(refresh, "problem"), ctl_text(refresh, "remedy"));
+              ctl_text(refresh, "error"), ctl_text(refresh, "advice"));
     return CTL_REJECTED;
 }
 
@@ -142,8 +144,8 @@ enum ctl_status gateway_groups(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     (void)argv;
     return list_run(ctl, "/v1/gateway/groups", "groups",
-                    "GROUP COORDINATOR ROUTE STAGE TRANSACTS MIRRORED +MIRRORED-AT",
-                    "group coordinator route stage transacts is_mirrored mirrored_at");
+                    "GROUP COORDINATOR ROUTE STAGE TRANSACTIONS MIRRORED +MIRRORED-AT",
+                    "group coordinator route stage has_transactions mirrored mirrored_at");
 }
 
 static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
@@ -166,7 +168,8 @@ static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
         terminal_print(
             "Roster would forget %s topic%s of Kafka, and all offsets that groups have there. "
             "Kafka is not modified.\n",
-            ctl_text(gateway, "topics"), terminal_plural((size_t)ctl_integer(gateway, "topics")));
+            ctl_text(gateway, "topic_count"),
+            terminal_plural((size_t)ctl_integer(gateway, "topic_count")));
     }
     preview_warn();
     json_decref(gateway);

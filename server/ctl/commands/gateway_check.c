@@ -88,7 +88,7 @@ static bool has_all(const json_t *tested, const json_t *known)
 {
     for (size_t i = 0; i < json_array_size(known); i++) {
         const json_t *broker = json_array_get(known, i);
-        bool is_listed = !json_is_false(json_object_get(broker, "is_listed"));
+        bool is_listed = !json_is_false(json_object_get(broker, "listed"));
         if (is_listed && !has_broker(tested, broker)) {
             return false;
         }
@@ -105,7 +105,7 @@ static void add_broker(struct report *report, const char *node, const json_t *br
         add(report, node, "ok", check, json_string(tested));
     } else {
         add(report, node, "failed", check,
-            json_sprintf("%s: %s", ctl_text(broker, "error"), ctl_text(broker, "remedy")));
+            json_sprintf("%s: %s", ctl_text(broker, "error"), ctl_text(broker, "advice")));
     }
 }
 
@@ -227,7 +227,7 @@ static void add_endpoint(struct report *report, const json_t *broker)
     } else if (json_array_size(json_object_get(broker, "unserved_by")) > 0) {
         problem = "a node does not serve it; see rosterctl gateway status";
     }
-    if (problem != NULL && ctl_is_true(broker, "is_listed")) {
+    if (problem != NULL && ctl_is_true(broker, "listed")) {
         add(report, "-", "failed", json_sprintf("endpoint of broker %s", ctl_text(broker, "id")),
             json_string(problem));
     }
@@ -238,15 +238,15 @@ static void add_status(struct report *report, const json_t *gateway)
 {
     const json_t *refresh = json_object_get(gateway, "refresh");
     const json_t *brokers = json_object_get(gateway, "brokers");
-    if (json_is_null(json_object_get(refresh, "problem"))) {
+    if (json_is_null(json_object_get(refresh, "error"))) {
         add(report, "-", "ok", json_string("metadata"),
-            json_sprintf("topics visible: %s", ctl_text(gateway, "topics")));
+            json_sprintf("topics visible: %s", ctl_text(gateway, "topic_count")));
     } else {
-        bool is_pending = !json_is_object(refresh) || ctl_text_is(refresh, "problem", "not_yet");
+        bool is_pending = !json_is_object(refresh) || ctl_text_is(refresh, "error", "not_yet");
         add(report, "-", is_pending ? "untested" : "failed", json_string("metadata"),
-            json_incref(json_object_get(refresh, "remedy")));
+            json_incref(json_object_get(refresh, "advice")));
     }
-    if (ctl_integer(refresh, "hidden_topics") > 0) {
+    if (ctl_integer(refresh, "hidden_topic_count") > 0) {
         add(report, "-", "failed", json_string("hidden topics"),
             json_string("groups cannot use them; see rosterctl gateway status"));
     }
@@ -259,7 +259,7 @@ static void add_status(struct report *report, const json_t *gateway)
 static void keep(struct report *report, json_t *response)
 {
     if (response != NULL) {
-        json_object_set_new(report->responses, ctl_text(response, "node"), response);
+        json_object_set_new(report->responses, ctl_text(response, "node_id"), response);
     }
 }
 

@@ -31,7 +31,7 @@ static enum ctl_status request_move(const struct ctl *ctl,
                                     json_t **response)
 {
     json_t *body = json_pack("{ss sb ss*}", "to", ctl->gateway_move.to, "dry_run", !ctl->executes,
-                             "start", ctl->gateway_move.start);
+                             "start_from", ctl->gateway_move.start);
     char *path = client_path("/v1/gateway/groups/", group, "/move");
     client_set_timeout(client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
     enum ctl_status status = client_post_until_done(client, path, body, LIMIT_IMPORT_MS, response);
@@ -45,6 +45,9 @@ static enum ctl_status move_one(struct ctl *ctl, const char *group)
     json_t *response;
     enum ctl_status status = request_move(ctl, ctl->client, group, &response);
     if (status == CTL_OK && ctl->is_json) {
+        /* Each command with --execute says "executed". */
+        json_object_del(response, "dry_run");
+        json_object_set_new(response, "executed", json_boolean(ctl->executes));
         ctl_print_json(response);
     } else if (status == CTL_OK) {
         const char *side = is_to_kafka(ctl) ? "Kafka" : "Roster";
@@ -74,12 +77,12 @@ static bool has_arrived(const struct ctl *ctl, const json_t *row)
 {
     /* A move that is in progress has to be awaited, or cancelled. */
     bool is_leaving =
-        ctl_text_is(row, "route", "leaving-kafka") || ctl_text_is(row, "route", "leaving-roster");
+        ctl_text_is(row, "route", "leaving_kafka") || ctl_text_is(row, "route", "leaving_roster");
     if (is_leaving || !ctl_text_is(row, "coordinator", ctl->gateway_move.to)) {
         return false;
     }
     /* gateway.groups makes Roster the coordinator before it has imported the offsets. */
-    return is_to_kafka(ctl) || ctl_text_is(row, "stage", "taken");
+    return is_to_kafka(ctl) || ctl_text_is(row, "stage", "imported");
 }
 
 static void select_listed(const struct ctl *ctl,
@@ -92,7 +95,7 @@ static void select_listed(const struct ctl *ctl,
         const json_t *row = json_array_get(rows, i);
         const char *name = ctl_text(row, "group");
         bool has_prefix = strncmp(name, prefix, strlen(prefix)) == 0;
-        if (!has_prefix || ctl_text_is(row, "route", "share-or-streams")) {
+        if (!has_prefix || ctl_text_is(row, "route", "share_or_streams")) {
             continue;
         }
         /* The part before a NUL may be the name of another group. */
@@ -144,7 +147,7 @@ static enum ctl_status select_named(int count, char **names, json_t *selection)
 
 enum result { MOVED, CANCELLED, CAN_MOVE, UNCHANGED, REJECTED, UNKNOWN, NOT_STARTED, RESULTS };
 static const char *const RESULT_NAMES[RESULTS] = {
-    "moved", "cancelled", "can-move", "unchanged", "rejected", "unknown", "not-started"};
+    "moved", "cancelled", "can_move", "unchanged", "rejected", "unknown", "not_started"};
 
 struct move {
     const char *group;
@@ -275,8 +278,8 @@ static void print_json(const struct batch *batch)
                               json_pack("{ss ss sO?}", "group", move->group, "result",
                                         RESULT_NAMES[move->result], "message", move->message));
     }
-    json_t *json = json_pack("{ss sb so}", "to", batch->ctl->gateway_move.to, "dry_run",
-                             !batch->ctl->executes, "groups", rows);
+    json_t *json = json_pack("{ss sb so}", "to", batch->ctl->gateway_move.to, "executed",
+                             batch->ctl->executes, "groups", rows);
     ctl_print_json(json);
     json_decref(json);
 }

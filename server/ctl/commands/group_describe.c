@@ -115,7 +115,7 @@ static json_t *shard_of(const json_t *item)
                         ctl_text(item, has_name ? "name" : "partition"));
 }
 
-/* The state of a shard that has no status. */
+/* What to show for a shard that is not in "statuses". */
 static const char *ownership_of(const struct group_row *row)
 {
     if (row->is_revoking && !ctl_text_is(row->member, "state", "fenced")) {
@@ -127,7 +127,7 @@ static const char *ownership_of(const struct group_row *row)
     return is_rebalancing ? "stable" : state;
 }
 
-static const char *state_of(const json_t *statuses, const struct group_row *row)
+static const char *status_of(const json_t *statuses, const struct group_row *row)
 {
     if (row->topic == NULL) {
         return group_members_state(row->member); /* the row of a member without shards */
@@ -162,13 +162,13 @@ static void print_row(struct ctl_table *table,
     }
     table_cell(table, ctl_text(row->offset, "end"));
     table_cell(table, ctl_text(row->offset, "lag"));
-    list_cell(table, row->offset, "%lag_ms");
+    list_cell(table, row->offset, "%time_lag_ms");
     table_cell(table, group_members_name(row->member));
     table_cell(table, ctl_text(row->member, "host"));
     table_cell(table, ctl_text(row->member, "client_id"));
     table_cell(table, ctl_text(row->owner, "owner_epoch"));
     list_cell(table, row->offset, "%commit_age_ms");
-    table_cell(table, state_of(json_object_get(group, "statuses"), row));
+    table_cell(table, status_of(json_object_get(group, "statuses"), row));
     table_cell(table, ctl_text(row->member, "address"));
     table_cell(table, ctl_text(row->member, "member_id"));
 }
@@ -199,7 +199,7 @@ static void print(const json_t *group, const struct group_rows *rows)
     bool has_time_lag = false; /* there is room for only one of the two times */
     for (size_t i = 0; i < rows->count; i++) {
         has_cursors |= seek_plan_cursor(rows->rows[i].offset) != NULL;
-        has_time_lag |= json_is_integer(json_object_get(rows->rows[i].offset, "lag_ms"));
+        has_time_lag |= json_is_integer(json_object_get(rows->rows[i].offset, "time_lag_ms"));
     }
     const char *unit = has_only_workers(members) ? "SHARD" : "PARTITION";
     const char *time_lag = has_time_lag ? "TIME-LAG" : "+TIME-LAG";
@@ -208,7 +208,7 @@ static void print(const json_t *group, const struct group_rows *rows)
     char head[192];
     snprintf(head, sizeof head,
              "+GROUP TOPIC %s %s +END LAG %s ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH "
-             "%s STATE +ADDRESS +MEMBER-ID",
+             "%s STATUS +ADDRESS +MEMBER-ID",
              unit, position, time_lag, commit_age);
     table_open(&table, head);
     for (size_t i = 0; i < rows->count; i++) {
@@ -226,7 +226,7 @@ static void print_failures(const json_t *owners)
     for (size_t i = 0; i < json_array_size(owners); i++) {
         const json_t *owner = json_array_get(owners, i);
         const char *error = ctl_text(owner, "last_error");
-        if (json_object_get(owner, "failures") == NULL) {
+        if (json_object_get(owner, "failure_count") == NULL) {
             continue;
         }
         json_t *count = json_object_get(counts, error);
@@ -291,10 +291,10 @@ static void print_pauses(const json_t *policy)
     const json_t *pauses = json_object_get(policy, "pauses");
     for (size_t i = 0; i < json_array_size(pauses); i++) {
         json_t *pause = json_array_get(pauses, i);
-        json_object_set_new(pause, "since", json_string(ctl_time(pause, "since_ms")));
+        json_object_set_new(pause, "paused_at", json_string(ctl_time(pause, "paused_at")));
         json_object_set_new(pause, "scope", json_string(scope_of(pause)));
     }
-    list_print_section(pauses, "PAUSED SINCE ~BY *REASON", "scope since user reason");
+    list_print_section(pauses, "PAUSED SINCE ~BY *REASON", "scope paused_at user reason");
 }
 
 static void print_pins(const json_t *policy, const json_t *members)

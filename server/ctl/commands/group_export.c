@@ -43,7 +43,7 @@ static json_t *export_of(const struct group_export *exported)
         json_object_set(json, "started", exported->started);
     }
     if (json_object_size(exported->start_times) > 0) {
-        json_object_set(json, "start_times_ms", exported->start_times);
+        json_object_set(json, "start_timestamp_ms", exported->start_times);
     }
     return json;
 }
@@ -84,8 +84,8 @@ static void print(const struct ctl *ctl, const struct group_export *exported)
  * topics an import has its own rule (direct-reads.md). */
 static void add_if_started(struct group_export *exported, const json_t *row)
 {
-    bool is_started = ctl_is_true(row, "is_started");
-    bool is_own = !ctl_is_true(row, "is_upstream");
+    bool is_started = ctl_is_true(row, "started");
+    bool is_own = !ctl_is_true(row, "upstream");
     if (!is_started || !is_own) {
         return;
     }
@@ -95,7 +95,7 @@ static void add_if_started(struct group_export *exported, const json_t *row)
     if (!is_listed) {
         json_array_append(started, topic);
     }
-    json_t *start_time = json_object_get(row, "topic_start_time_ms");
+    json_t *start_time = json_object_get(row, "topic_start_timestamp_ms");
     if (start_time != NULL) {
         json_object_set(exported->start_times, json_string_value(topic), start_time);
     }

@@ -39,7 +39,7 @@ static void add_rebalance(struct ctl_table *table, json_t *names, const json_t *
     {
         size_t len = strlen(phases);
         snprintf(phases + len, sizeof phases - len, "%s%s=%lld", i == 0 ? "" : ",",
-                 ctl_text(phase, "phase"), ctl_integer(phase, "took_ms"));
+                 ctl_text(phase, "phase"), ctl_integer(phase, "duration_ms"));
     }
     table_cell(table, ctl_text(rebalance, "began_at"));
     table_cell(table, ctl_text(rebalance, "epoch"));
@@ -47,11 +47,11 @@ static void add_rebalance(struct ctl_table *table, json_t *names, const json_t *
     member_cell(table, names, ctl_text(member, "member_id"));
     table_cell(table, ctl_text(member, "client_id"));
     table_cell(table, ctl_text(member, "host"));
-    cell(table, "%lld->%lld", ctl_integer(rebalance, "members_before"),
-         ctl_integer(rebalance, "members_after"));
-    table_cell(table, ctl_text(rebalance, "moved"));
+    cell(table, "%lld->%lld", ctl_integer(rebalance, "member_count_before"),
+         ctl_integer(rebalance, "member_count_after"));
+    table_cell(table, ctl_text(rebalance, "move_count"));
     table_cell(table, ctl_text(rebalance, "outcome"));
-    table_cell(table, ctl_text(rebalance, "took_ms"));
+    table_cell(table, ctl_text(rebalance, "duration_ms"));
     table_cell(table, phases);
 }
 

@@ -110,12 +110,12 @@ static bool read_json(FILE *file, const char *name, json_t *plan, json_t *starte
     }
     json_array_extend(plan, json_object_get(json, "offsets"));
     const json_t *topics = json_object_get(json, "started");
-    const json_t *times = json_object_get(json, "start_times_ms");
+    const json_t *times = json_object_get(json, "start_timestamp_ms");
     for (size_t i = 0; i < json_array_size(topics); i++) {
         json_t *topic = json_array_get(topics, i);
         json_t *time = json_object_get(times, json_string_value(topic));
-        json_array_append_new(started, json_pack("{ss sO sO*}", "at", "earliest", "topic", topic,
-                                                 "start_time_ms", time));
+        json_array_append_new(started, json_pack("{ss sO sO*}", "start_from", "earliest", "topic",
+                                                 topic, "start_timestamp_ms", time));
     }
     json_decref(json);
     return true;
@@ -220,13 +220,13 @@ static void drop_started(const json_t *present, json_t *topics)
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         size_t index = find_topic(topics, row);
-        if (!ctl_is_true(row, "is_started") || index == json_array_size(topics)) {
+        if (!ctl_is_true(row, "started") || index == json_array_size(topics)) {
             continue;
         }
 
         /* A start time can only become earlier, so that no record is skipped. None counts as 0. */
-        json_int_t present_ms = ctl_integer(row, "topic_start_time_ms");
-        json_int_t imported_ms = ctl_integer(json_array_get(topics, index), "start_time_ms");
+        json_int_t present_ms = ctl_integer(row, "topic_start_timestamp_ms");
+        json_int_t imported_ms = ctl_integer(json_array_get(topics, index), "start_timestamp_ms");
         if (present_ms < imported_ms) {
             ctl_error(
                 "the group has started %s earlier than the exported one, and keeps that start",
@@ -297,7 +297,8 @@ static enum ctl_status find_earlier_starts(struct ctl *ctl,
         if (start == NULL || is_found_already) {
             continue;
         }
-        if (ctl_integer(start, "start_time_ms") < ctl_integer(row, "topic_start_time_ms")) {
+        if (ctl_integer(start, "start_timestamp_ms") <
+            ctl_integer(row, "topic_start_timestamp_ms")) {
             json_array_append(earlier, start);
         }
     }

@@ -22,13 +22,23 @@ enum ctl_status group_members_fetch(struct client *client, const char *name, jso
     return status;
 }
 
+json_t *group_members_static_name(const json_t *member)
+{
+    json_t *name = json_object_get(member, "name");
+    json_t *instance_id = json_object_get(member, "instance_id");
+    if (json_is_string(name)) {
+        return name;
+    }
+    return json_is_string(instance_id) ? instance_id : NULL;
+}
+
 /* The name that the member has given itself, or NULL. */
 static json_t *own_name(const json_t *member)
 {
-    json_t *instance = json_object_get(member, "instance_id");
+    json_t *name = group_members_static_name(member);
     json_t *process = json_object_get(member, "process");
-    if (json_is_string(instance)) {
-        return instance;
+    if (name != NULL) {
+        return name;
     }
     return json_is_string(process) ? process : NULL;
 }
@@ -59,7 +69,7 @@ void group_members_add_names(const json_t *members)
     for (size_t i = 0; i < json_array_size(members); i++) {
         json_t *member = json_array_get(members, i);
         json_t *id = json_object_get(member, "member_id");
-        json_object_set_new(member, "name", name_of(member));
+        json_object_set_new(member, "display_name", name_of(member));
         const char *name = group_members_name(member);
         const json_t *other = json_object_get(ids, name);
         bool is_unique = other == NULL || json_equal(other, id);
@@ -71,7 +81,8 @@ void group_members_add_names(const json_t *members)
         json_t *member = json_array_get(members, i);
         const char *name = group_members_name(member);
         if (own_name(member) == NULL && json_is_null(json_object_get(ids, name))) {
-            json_object_set_new(member, "name", json_sprintf("%s#%s", name, end_of_id(member)));
+            json_object_set_new(member, "display_name",
+                                json_sprintf("%s#%s", name, end_of_id(member)));
         }
     }
     json_decref(ids);
@@ -79,7 +90,7 @@ void group_members_add_names(const json_t *members)
 
 const char *group_members_name(const json_t *member)
 {
-    return ctl_text(member, "name");
+    return ctl_text(member, "display_name");
 }
 
 json_t *group_members_index(const json_t *members)
@@ -87,7 +98,8 @@ json_t *group_members_index(const json_t *members)
     json_t *index = json_object();
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        json_object_set(index, ctl_text(member, "member_id"), json_object_get(member, "name"));
+        json_object_set(index, ctl_text(member, "member_id"),
+                        json_object_get(member, "display_name"));
     }
     return index;
 }
@@ -269,9 +281,9 @@ enum ctl_status group_members_select(struct client *client,
         if (ctl_text_is(member, "member_id", given)) {
             matches++;
         } else if (has_name(member, given)) {
-            bool by_instance = json_is_string(json_object_get(member, "instance_id"));
-            json_object_set(body, field,
-                            json_object_get(member, by_instance ? "instance_id" : "member_id"));
+            json_t *name = group_members_static_name(member);
+            json_t *id = json_object_get(member, "member_id");
+            json_object_set(body, field, name != NULL ? name : id);
             matches++;
         }
     }
@@ -299,14 +311,14 @@ enum ctl_status group_members_run(struct ctl *ctl, int argc, char **argv)
         for (size_t i = 0; i < json_array_size(members); i++) {
             json_t *member = json_array_get(members, i);
             json_object_set_new(member, "state", json_string(state_of(member)));
-            json_object_set_new(member, "held",
+            json_object_set_new(member, "shard_count",
                                 json_integer((json_int_t)group_members_held(member)));
         }
         list_print(members,
                    "~MEMBER ROLE STATE SHARDS LAG +TIME-LAG FAILURES RESTARTS +ADDRESS HOST RACK "
                    "+CLIENT-ID +MEMBER-ID",
-                   "name role state held lag %lag_ms failures restarts address host rack client_id "
-                   "member_id");
+                   "display_name role state shard_count lag %time_lag_ms failure_count "
+                   "restart_count address host rack client_id member_id");
     }
     json_decref(group);
     return status;

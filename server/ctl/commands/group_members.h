@@ -7,7 +7,10 @@
 /* Gets the group with all its "members" and their names. The caller frees [*group]. */
 enum ctl_status group_members_fetch(struct client *client, const char *name, json_t **group);
 
-/* Adds a "name" to each of [members]: its name or instance id, a worker's HOST:PID, a Kafka
+/* A worker's name, or a static Kafka consumer's instance id. NULL if the member has neither. */
+json_t *group_members_static_name(const json_t *member);
+
+/* Adds a "display_name" to each of [members]: its name or instance id, a worker's HOST:PID, a Kafka
  * client's CLIENT-ID@HOST, or else its id. Kafka clients that would have the same name also get
  * the end of their ids. A member may be listed repeatedly. */
 void group_members_add_names(const json_t *members);
@@ -40,7 +43,7 @@ const char *group_members_state(const json_t *member);
 size_t group_members_held(const json_t *member);
 
 /* Sets [field] of a request's [body] to the member that the user has [given]. That may be any name
- * that rosterctl shows, even abbreviated. The server knows only member ids and instance ids. */
+ * that rosterctl shows, even abbreviated. The server knows only member ids and static names. */
 enum ctl_status group_members_select(struct client *client,
                                      const char *group,
                                      const char *given,

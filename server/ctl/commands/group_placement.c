@@ -38,7 +38,7 @@ static bool is_listed(const json_t *drained, const json_t *member)
 {
     for (size_t i = 0; i < json_array_size(drained); i++) {
         const json_t *name = json_object_get(json_array_get(drained, i), "member");
-        if (json_equal(name, json_object_get(member, "instance_id")) ||
+        if (json_equal(name, group_members_static_name(member)) ||
             json_equal(name, json_object_get(member, "member_id"))) {
             return true;
         }

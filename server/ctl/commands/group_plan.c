@@ -22,9 +22,9 @@ static void print_members(const json_t *members, json_t *names)
         const json_t *member = json_array_get(members, i);
         table_cell(&table, group_members_lookup(names, ctl_text(member, "member_id")));
         table_cell(&table, ctl_text(member, "capacity"));
-        table_cell(&table, ctl_text(member, "shards_before"));
+        table_cell(&table, ctl_text(member, "shard_count_before"));
         load_cell(&table, member, "load_before");
-        table_cell(&table, ctl_text(member, "shards_after"));
+        table_cell(&table, ctl_text(member, "shard_count_after"));
         load_cell(&table, member, "load_after");
     }
     table_print(&table);
@@ -40,8 +40,8 @@ static void print_moves(const json_t *moves, json_t *names)
         table_cell(&table, ctl_text(move, "topic"));
         table_cell(&table, ctl_text(move, "name"));
         load_cell(&table, move, "load");
-        table_cell(&table, group_members_lookup(names, ctl_text(move, "from")));
-        table_cell(&table, group_members_lookup(names, ctl_text(move, "to")));
+        table_cell(&table, group_members_lookup(names, ctl_text(move, "from_member_id")));
+        table_cell(&table, group_members_lookup(names, ctl_text(move, "to_member_id")));
     }
     terminal_print("\n");
     table_print(&table);

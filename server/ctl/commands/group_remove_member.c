@@ -71,7 +71,7 @@ enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
     json_t *names = group_members_index(json_object_get(group, "members"));
     const char *id = ctl_text(response, "member_id");
     const char *name = group_members_lookup(names, id);
-    if (status == CTL_OK && !ctl_is_true(response, "is_done")) {
+    if (status == CTL_OK && !ctl_is_true(response, "done")) {
         status = wait_for_lease(ctl, argv[0], id, name);
     }
     if (status == CTL_OK) {

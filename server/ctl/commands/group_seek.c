@@ -2,9 +2,9 @@
  * the group's topics. If the wanted offset of one is not known, nothing is changed. */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "rpc/base/shell.h"
+#include "server/ctl/cli/instant.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
 #include "server/system/clock.h"
@@ -19,58 +19,11 @@ struct seek {
     json_t *streams;  /* by topic, an object whose keys are the names of its stream shards */
 };
 
-/* Reads the seconds and milliseconds behind a minute, as far as they are there. Returns the rest of
- * [text], or NULL. */
-static const char *parse_seconds(const char *text, json_int_t *ms)
-{
-    static const char digits[] = "0123456789";
-    if (text[0] != ':') {
-        return text;
-    }
-    if (strspn(text + 1, digits) != 2 || text[1] > '5') {
-        return NULL;
-    }
-    *ms = 1000 * strtol(text + 1, NULL, 10);
-    if (text[3] != '.') {
-        return text + 3;
-    }
-    if (strspn(text + 4, digits) != 3) { /* Kafka's tool takes .5 for 5 ms, and a reader for 500 */
-        return NULL;
-    }
-    *ms += strtol(text + 4, NULL, 10);
-    return text + 7;
-}
-
-/* Reads 2026-12-01T04:30Z or 2026-12-01T05:30:15.250+01:00. Returns -1 if [text] is no such time.
- */
-static json_int_t parse_time(const char *text)
-{
-    struct tm fields = {0};
-    json_int_t ms = 0;
-    const char *rest = strptime(text, "%Y-%m-%dT%H:%M", &fields);
-    if (rest == NULL) {
-        return -1;
-    }
-    rest = parse_seconds(rest, &ms);
-    if (rest == NULL) {
-        return -1;
-    }
-    rest = strptime(rest, "%z", &fields);
-    if (rest == NULL || *rest != '\0') {
-        return -1;
-    }
-
-    /* timegm() turns February 30 into a day in March, which reveals that the date is invalid. */
-    struct tm normal = fields;
-    json_int_t seconds = timegm(&normal) - fields.tm_gmtoff;
-    return normal.tm_mday == fields.tm_mday ? seconds * 1000 + ms : -1;
-}
-
 static bool parse_to(struct seek *seek, const char *text)
 {
     if (strchr(text, 'T') != NULL) {
         seek->to = TO_TIME;
-        seek->number = parse_time(text);
+        seek->number = instant_parse(text);
     } else if (strcmp(text, "end") == 0 || strcmp(text, "latest") == 0) {
         seek->to = TO_END;
         seek->number = clock_wall_ms(); /* the end of a stream */
@@ -87,7 +40,7 @@ static char *offsets_path(const struct seek *seek, const char *collection, const
 {
     char after[48] = "/offsets";
     if (seek->to == TO_TIME) {
-        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
+        snprintf(after, sizeof after, "/offsets?timestamp_ms=%lld", (long long)seek->number);
     }
     return client_path(collection, name, after);
 }
@@ -134,7 +87,7 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
 
 static bool is_upstream(const json_t *row)
 {
-    return ctl_is_true(row, "is_upstream");
+    return ctl_is_true(row, "upstream");
 }
 
 /* Gets the entry of [seek->streams] for the topic of [row], or NULL if it makes no difference. */
@@ -219,7 +172,7 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
         return status;
     }
     if (seek->to == TO_START_TIME || ctl_is_true(stream_shards, seek_plan_shard(row))) {
-        add_without_offset(seek, row, "start_time_ms", json_integer(seek->number));
+        add_without_offset(seek, row, "start_timestamp_ms", json_integer(seek->number));
         return CTL_OK;
     }
 
@@ -270,7 +223,7 @@ static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *top
     for (size_t i = 0; i < json_array_size(*rows); i++) {
         json_t *row = json_array_get(*rows, i);
         json_object_set(row, "topic", json_object_get(response, "topic"));
-        json_object_set(row, "is_upstream", json_object_get(response, "is_upstream"));
+        json_object_set(row, "upstream", json_object_get(response, "upstream"));
     }
     json_decref(response);
     free(path);
@@ -383,7 +336,7 @@ static bool read_target(struct seek *seek, const char *text)
 {
     if (seek->ctl->group_seek.start_time != NULL) {
         seek->to = TO_START_TIME;
-        seek->number = parse_time(text);
+        seek->number = instant_parse(text);
         if (seek->number < 0) {
             ctl_error("cannot start at %s: expected a time such as 2026-12-01T04:30Z", text);
             return false;

@@ -13,7 +13,7 @@ enum ctl_status groups_run(struct ctl *ctl, int argc, char **argv)
     (void)argv;
     return list_run(ctl, "/v1/groups", "groups",
                     "GROUP TYPE STATE +EPOCH MEMBERS +OFFSETS LAG TIME-LAG HEALTH",
-                    "group type state epoch member_count offset_count lag %lag_ms health");
+                    "group type state epoch member_count offset_count lag %time_lag_ms health");
 }
 
 enum ctl_status groups_cron_run(struct ctl *ctl, int argc, char **argv)
@@ -22,8 +22,8 @@ enum ctl_status groups_cron_run(struct ctl *ctl, int argc, char **argv)
     (void)argv;
     return list_run(
         ctl, "/v1/cron", "jobs",
-        "GROUP SHARD STATE LAST-RUN +LAST-RUN-AT RESULT NEXT-RUN +NEXT-RUN-AT *SCHEDULE",
-        "group shard state @last_run last_run result @next_run next_run schedule");
+        "GROUP SHARD STATUS LAST-RUN +LAST-RUN-AT RESULT NEXT-RUN +NEXT-RUN-AT *SCHEDULE",
+        "group shard status @last_run_at last_run_at result @next_run_at next_run_at schedule");
 }
 
 enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
@@ -57,7 +57,7 @@ static void warn_if_started(struct ctl *ctl, const char *group)
     const json_t *rows = json_object_get(page, "offsets");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (ctl_is_true(row, "is_started")) {
+        if (ctl_is_true(row, "started")) {
             fflush(stdout); /* the remark comes last */
             ctl_error(
                 "this does not affect topics that the group has already started, such as "
@@ -75,7 +75,7 @@ static void print_start(const struct ctl *ctl, const char *group, const char *at
     if (ctl->is_json) {
         json_t *json = json_object();
         json_object_set_new(json, "group", json_string(group));
-        json_object_set_new(json, "at", json_string(at));
+        json_object_set_new(json, "start_from", json_string(at));
         ctl_print_json(json);
         json_decref(json);
     } else if (strcmp(at, "default") == 0) {
@@ -100,7 +100,7 @@ enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
     }
 
     json_t *body = json_object();
-    json_object_set_new(body, "at", json_string(argv[1]));
+    json_object_set_new(body, "start_from", json_string(argv[1]));
     char *path = client_path("/v1/groups/", name, "/start");
     enum ctl_status status = client_request(ctl->client, "PUT", path, body, &response);
     free(path);

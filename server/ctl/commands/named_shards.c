@@ -54,7 +54,7 @@ static enum ctl_status send_batches(struct ctl *ctl,
         json_t *response = NULL;
         json_object_set_new(body, verb, named_shards_next_batch(names, &at));
         status = client_request(ctl->client, "POST", path, body, &response);
-        *count += ctl_integer(response, "created") + ctl_integer(response, "deleted");
+        *count += ctl_integer(response, "created_count") + ctl_integer(response, "deleted_count");
         json_decref(response);
     }
     json_decref(body);
@@ -92,8 +92,8 @@ static void print(const struct ctl *ctl,
                   int named)
 {
     if (ctl->is_json) {
-        /* "s+" joins two strings, so the key is "created" or "deleted". */
-        json_t *json = json_pack("{ss s+I}", "topic", topic, verb, "d", (json_int_t)count);
+        /* "s+" joins two strings, so the key is "created_count" or "deleted_count". */
+        json_t *json = json_pack("{ss s+I}", "topic", topic, verb, "d_count", (json_int_t)count);
         ctl_print_json(json);
         json_decref(json);
         return;

@@ -9,7 +9,7 @@ enum { NAMED_SHARDS_NO_WEIGHT = -1 };
 /* Whether an item of a topic's list of shards is deleted, or is being deleted. */
 static inline bool named_shards_is_deleted(const json_t *shard)
 {
-    return ctl_text_is(shard, "phase", "ending") || ctl_text_is(shard, "phase", "vacant");
+    return ctl_text_is(shard, "phase", "deleting") || ctl_text_is(shard, "phase", "vacant");
 }
 
 /* Returns a new array of the names in [text], which are separated by commas. */

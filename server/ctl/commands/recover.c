@@ -28,9 +28,9 @@ static bool check_node_log(const char *address, const json_t *log, const json_t 
     terminal_print_to(stderr,
                       "%s has a log up to term %lld, index %s, in configuration epoch %lld\n",
                       address, term & UINT32_MAX, ctl_text(log, "last_index"), term >> 32);
-    if (ctl_integer(log, "leader") != 0) {
+    if (ctl_integer(log, "leader_id") != 0) {
         ctl_error("node %s is the leader, so the cluster has a quorum and needs no recovery",
-                  ctl_text(log, "leader"));
+                  ctl_text(log, "leader_id"));
         return false;
     }
     if (best != NULL && !ctl_text_is(log, "cluster_id", ctl_text(best, "cluster_id"))) {
@@ -43,7 +43,7 @@ static bool check_node_log(const char *address, const json_t *log, const json_t 
 static bool has_node(const json_t *logs, json_int_t id)
 {
     for (size_t i = 0; i < json_array_size(logs); i++) {
-        if (ctl_integer(json_array_get(logs, i), "node") == id) {
+        if (ctl_integer(json_array_get(logs, i), "node_id") == id) {
             return true;
         }
     }
@@ -60,7 +60,7 @@ static bool check_final(const json_t *logs)
             ctl_error(
                 "node %s can reach a quorum, which should elect a leader; wait for that, or add "
                 "--force",
-                ctl_text(log, "node"));
+                ctl_text(log, "node_id"));
             return false;
         }
         for (size_t k = 0; k < json_array_size(peers); k++) {

@@ -81,7 +81,7 @@ static enum ctl_status serve(struct restore *restore, size_t node, const json_t 
     cluster_id_parse(text, &id);
     restore->is_served[node] = strcmp(id.backup, restore->file.id) == 0;
     bool old_cluster_has_leader =
-        !restore->is_served[node] && json_is_integer(json_object_get(log, "leader"));
+        !restore->is_served[node] && json_is_integer(json_object_get(log, "leader_id"));
     if (restore->kind == RESTORE_RECOVERY && old_cluster_has_leader) {
         ctl_error("%s has a leader again, so the backup is stale; keep the old cluster.id",
                   address);

@@ -53,8 +53,8 @@ bool seek_plan_has_names(const json_t *plan)
 
 const char *seek_plan_cursor(const json_t *row)
 {
-    if (json_object_get(row, "start_time_ms") != NULL) {
-        return ctl_time(row, "start_time_ms");
+    if (json_object_get(row, "start_timestamp_ms") != NULL) {
+        return ctl_time(row, "start_timestamp_ms");
     }
     return json_string_value(json_object_get(row, "cursor"));
 }
@@ -264,7 +264,7 @@ static void report_wait(const struct ctl *ctl,
     json_t *index = group_members_fetch_index(ctl->client, group);
     ctl_error("waiting for %s to release %s/%s, until %s at the latest. %s",
               group_members_lookup(index, owner), ctl_text(held, "topic"), seek_plan_shard(held),
-              ctl_time(seek, "deadline_ms"), advice_on_owner(ctl));
+              ctl_time(seek, "expires_at"), advice_on_owner(ctl));
     json_object_set_new(reported, owner, json_true());
     json_decref(index);
 }
@@ -403,7 +403,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
                 "offsets in Roster's own topics make it Roster's, which stops its Kafka clients");
         }
         if (is_dry_run) {
-            report->is_new = ctl_is_true(seek, "is_new");
+            report->is_new = ctl_is_true(seek, "creates_group");
             report->has_members = ctl_is_true(seek, "has_members");
         } else if (status == CTL_OK) {
             /* A group has only one seek at a time, so the next batch must wait for this one. */
@@ -587,7 +587,7 @@ enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
         ctl_error(
             "the latest seek began at %s; if the change had several batches, only the last is "
             "shown",
-            ctl_time(seek, "began_ms"));
+            ctl_time(seek, "began_at"));
         status = await_end(ctl, group, 0, &seek);
     }
     if (status == CTL_OK && !ctl->group_seek.cancels) {

@@ -1,7 +1,7 @@
 /* The offsets that `group seek` or `group import` is to set. A plan is a JSON array of objects with
  * "topic", "partition", "offset" and perhaps other fields of a seek's entry. "cursor" or
- * "start_time_ms" may replace the offset. The row of a named shard may have its "name", which then
- * counts instead of the partition. */
+ * "start_timestamp_ms" may replace the offset. The row of a named shard may have its "name", which
+ * then counts instead of the partition. */
 #ifndef SERVER_CTL_COMMANDS_SEEK_PLAN_H
 #define SERVER_CTL_COMMANDS_SEEK_PLAN_H
 

@@ -13,8 +13,8 @@
 /* As seek_plan_cursor(), for the position that the seek replaces. */
 static const char *previous_cursor(const json_t *item)
 {
-    if (json_object_get(item, "previous_start_time_ms") != NULL) {
-        return ctl_time(item, "previous_start_time_ms");
+    if (json_object_get(item, "previous_start_timestamp_ms") != NULL) {
+        return ctl_time(item, "previous_start_timestamp_ms");
     }
     return json_string_value(json_object_get(item, "previous_cursor"));
 }
@@ -83,9 +83,9 @@ void seek_report_print_import(const struct ctl *ctl, const char *group, const js
         terminal_print(", \"started\": ");
         terminal_print_json(stdout, started, JSON_ENSURE_ASCII);
     }
-    const json_t *start_times = json_object_get(export, "start_times_ms");
+    const json_t *start_times = json_object_get(export, "start_timestamp_ms");
     if (start_times != NULL) {
-        terminal_print(", \"start_times_ms\": ");
+        terminal_print(", \"start_timestamp_ms\": ");
         terminal_print_json(stdout, start_times, JSON_ENSURE_ASCII);
     }
     terminal_print("}\nEOF\n");
@@ -164,14 +164,15 @@ static enum ctl_status find_owners(struct ctl *ctl,
     {
         const json_t *owner = json_object_get(row, "owner");
         if (json_is_object(owner) && json_object_get(sought, ctl_text(row, "shard")) != NULL) {
-            json_object_set_new(owners, ctl_text(owner, "name"), json_array());
+            json_object_set_new(owners, ctl_text(owner, "display_name"), json_array());
         }
     }
 
     /* This needs a second pass, since an owner's other shards may precede the sought one. */
     json_array_foreach(json_object_get(response, "shards"), i, row)
     {
-        json_t *others = json_object_get(owners, ctl_text(json_object_get(row, "owner"), "name"));
+        json_t *others =
+            json_object_get(owners, ctl_text(json_object_get(row, "owner"), "display_name"));
         if (others != NULL && json_object_get(sought, ctl_text(row, "shard")) == NULL) {
             json_array_append(others, json_object_get(row, "shard"));
         }
@@ -283,8 +284,8 @@ enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *rep
     }
 
     if (status == CTL_OK && ctl->is_json) {
-        json_t *json = json_pack("{sb sb sO so sO* sO*}", "executed", report->is_done, "is_new",
-                                 report->is_new, "offsets", report->rows, "undo",
+        json_t *json = json_pack("{sb sb sO so sO* sO*}", "executed", report->is_done,
+                                 "creates_group", report->is_new, "offsets", report->rows, "undo",
                                  undo_of(report->rows), "removed_owners", owners,
                                  "unfinished_ancestors", report->unfinished_ancestors);
         ctl_print_json(json);

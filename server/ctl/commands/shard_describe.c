@@ -84,7 +84,7 @@ static void add_moves(json_t *shard, const json_t *rebalances, json_t *names)
         const json_t *rebalance = json_array_get(rebalances, i);
         const json_t *moves = json_object_get(rebalance, "moves");
         bool is_unknown = ctl_is_true(rebalance, "has_more_moves") ||
-                          json_is_null(json_object_get(rebalance, "moved"));
+                          json_is_null(json_object_get(rebalance, "move_count"));
         for (size_t k = json_array_size(moves); k > 0; k--) {
             const json_t *move = json_array_get(moves, k - 1);
             if (includes(move, shard)) {
@@ -109,36 +109,29 @@ static void print(const json_t *shard)
     const json_t *cron = json_object_get(shard, "cron");
     bool has_cursor = json_object_get(shard, "cursor") != NULL;
     json_t *start = NULL;
-    if (json_object_get(shard, "start_time_ms") != NULL) {
-        start = json_pack("{ss}", "time", ctl_time(shard, "start_time_ms"));
+    json_t *saved = NULL;
+    if (json_object_get(shard, "start_timestamp_ms") != NULL) {
+        start = json_pack("{ss}", "time", ctl_time(shard, "start_timestamp_ms"));
+    } else if (json_is_integer(json_object_get(shard, "timestamp_ms"))) {
+        saved = json_pack("{ss}", "time", ctl_time(shard, "timestamp_ms"));
     }
     const struct {
         const char *label;
         const json_t *object; /* NULL: the row is omitted */
         const char *member;
     } fields[] = {
-        {"Status", shard, "status"},
-        {"Owner", owner, "name"},
-        {"Address", owner, "address"},
-        {"Owner epoch", owner, "owner_epoch"},
-        {"Offset", shard, "committed"},
-        {"Cursor", has_cursor ? shard : NULL, "cursor"},
-        {"Start time", start, "time"},
-        {"Saved text", shard, "metadata"},
-        {"Commit age", shard, "%commit_age_ms"},
-        {"End offset", shard, "end"},
-        {"Lag", shard, "lag"},
-        {"Time lag", shard, "%lag_ms"},
-        {"Stalled for", stall, "%silent_ms"},
-        {"Stalled at", stall, "location"},
-        {"Failures", shard, "failures"},
-        {"Last error", shard, "last_error"},
-        {"Strikes", shard, "strikes"},
-        {"Schedule", cron, "schedule"},
-        {"Job state", cron, "state"},
-        {"Last run", cron, "last_run"},
-        {"Result", cron, "result"},
-        {"Next run", cron, "next_run"},
+        {"Status", shard, "status"},         {"Owner", owner, "display_name"},
+        {"Address", owner, "address"},       {"Owner epoch", owner, "owner_epoch"},
+        {"Offset", shard, "committed"},      {"Cursor", has_cursor ? shard : NULL, "cursor"},
+        {"Start time", start, "time"},       {"Text", shard, "text"},
+        {"Timestamp", saved, "time"},        {"Commit age", shard, "%commit_age_ms"},
+        {"End offset", shard, "end"},        {"Lag", shard, "lag"},
+        {"Time lag", shard, "%time_lag_ms"}, {"Stalled for", stall, "%silent_ms"},
+        {"Stalled at", stall, "location"},   {"Failures", shard, "failure_count"},
+        {"Last error", shard, "last_error"}, {"Strikes", shard, "strike_count"},
+        {"Schedule", cron, "schedule"},      {"Job status", cron, "status"},
+        {"Last run", cron, "last_run_at"},   {"Result", cron, "result"},
+        {"Next run", cron, "next_run_at"},
     };
     struct ctl_table table;
     table_open(&table, "FIELD *VALUE");
@@ -151,6 +144,7 @@ static void print(const json_t *shard)
     table_print(&table);
     table_close(&table);
     json_decref(start);
+    json_decref(saved);
     list_print_section(json_object_get(shard, "moves"), "MOVED CAUSE ~FROM ~TO",
                        "began_at cause from to");
     if (ctl_is_true(shard, "may_lack_moves")) {
@@ -173,8 +167,9 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         json_t *names = group_members_history_index(ctl->client, argv[0], history);
         json_t *owner = json_object_get(shard, "owner");
-        json_object_set_new(owner, "name",
-                            json_string(group_members_lookup(names, ctl_text(owner, "name"))));
+        json_object_set_new(
+            owner, "display_name",
+            json_string(group_members_lookup(names, ctl_text(owner, "display_name"))));
         add_moves(shard, json_object_get(history, "rebalances"), names);
         if (ctl->is_json) {
             ctl_print_json(shard);

@@ -38,8 +38,8 @@ static void relatives_cell(struct ctl_table *table, const json_t *shards, const 
 
 static void state_cell(struct ctl_table *table, const json_t *shard)
 {
-    if (ctl_text_is(shard, "phase", "ending")) {
-        table_cell(table, "ending");
+    if (ctl_text_is(shard, "phase", "deleting")) {
+        table_cell(table, "deleting");
         return;
     }
     /* Unlike an unlisted stream shard, this one has stopped. */

@@ -297,7 +297,7 @@ static void change(struct import *import, const char *route, const json_t *parti
                 "needs a non-negative end offset");
         json_t *shard = json_pack("{si sO}", "partition", (int)p, "end", end);
         if (has_state(import, p, "retired")) {
-            json_object_set_new(shard, "is_retired", json_true());
+            json_object_set_new(shard, "retired", json_true());
         }
         json_array_append_new(ends, shard);
     }
@@ -336,10 +336,10 @@ static size_t add_roots(struct import *import, size_t first)
     }
     if (first == 0) {
         submit(import, "POST", client_path("/v1/topics", "", ""),
-               json_pack("{ss si}", "topic", import->topic, "partitions", (int)count));
+               json_pack("{ss si}", "topic", import->topic, "partition_count", (int)count));
     } else {
         submit(import, "PUT", client_path("/v1/topics/", import->topic, "/partitions"),
-               json_pack("{si}", "partitions", (int)count));
+               json_pack("{si}", "partition_count", (int)count));
     }
     return count;
 }

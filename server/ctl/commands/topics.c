@@ -33,7 +33,7 @@ enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     json_object_set_new(body, "topic", name);
-    json_object_set_new(body, "partitions", json_integer(partitions));
+    json_object_set_new(body, "partition_count", json_integer(partitions));
     enum ctl_status status =
         client_request_ignoring(ctl->client, "POST", "/v1/topics", body,
                                 ctl->may_exist ? "TOPIC_ALREADY_EXISTS" : NULL, &response);

@@ -24,7 +24,7 @@ static struct levels levels_of(const json_t *cluster)
 
 static void print_nodes(const json_t *nodes)
 {
-    static const char *const members[] = {"id", "is_leader", "is_up", "highest_feature_level"};
+    static const char *const members[] = {"id", "leading", "up", "highest_feature_level"};
     struct ctl_table table;
     table_open(&table, "NODE LEADER UP HIGHEST-LEVEL");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -81,7 +81,7 @@ enum ctl_status upgrade_finish_run(struct ctl *ctl, int argc, char **argv)
     (void)argv;
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
     json_int_t level = levels_of(cluster).highest;
-    json_t *body = json_pack("{sI}", "level", level);
+    json_t *body = json_pack("{sI}", "feature_level", level);
     if (status == CTL_OK) {
         status = client_request(ctl->client, "PUT", "/v1/cluster/feature-level", body, &response);
     }

@@ -316,11 +316,11 @@ static void apply_topic(struct run *run, struct entry entry)
         apply_shards(run, entry, json_object_get(entry.declared, "shards"));
     } else if (from == NULL) {
         submit(run, "POST", memory_strdup("/v1/topics"),
-               json_pack("{ss sO}", "topic", entry.name, "partitions", to));
+               json_pack("{ss sO}", "topic", entry.name, "partition_count", to));
         report(run, entry, "partitions", from, to);
     } else if (json_integer_value(to) > json_integer_value(from)) {
         submit(run, "PUT", client_path("/v1/topics/", entry.name, "/partitions"),
-               json_pack("{sO}", "partitions", to));
+               json_pack("{sO}", "partition_count", to));
         report(run, entry, "partitions", from, to);
     } else if (!json_equal(from, to)) {
         warn(run, entry, "it has more partitions than declared, and keeps them");

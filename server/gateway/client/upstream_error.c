@@ -52,7 +52,7 @@ const char *upstream_error_name(enum upstream_error error)
     return errors[error].name;
 }
 
-const char *upstream_error_remedy(enum upstream_error error)
+const char *upstream_error_advice(enum upstream_error error)
 {
     return errors[error].remedy;
 }
@@ -75,6 +75,6 @@ void upstream_error_log(struct log_hints *hints,
         struct log_sentence reason;
         log_event(LOG_LEVEL_WARN, "upstream_error kind=%s broker=%s reason=\"%s\" hint=\"%s\"",
                   upstream_error_name(error), log_sentence(&where, span_from_cstr(address)),
-                  log_sentence(&reason, span_from_cstr(detail)), upstream_error_remedy(error));
+                  log_sentence(&reason, span_from_cstr(detail)), upstream_error_advice(error));
     }
 }

@@ -25,7 +25,7 @@ enum upstream_error {
 /* The identifier for logs and JSON, such as "tls". */
 const char *upstream_error_name(enum upstream_error error);
 /* What the operator should do, as a sentence without quotes. */
-const char *upstream_error_remedy(enum upstream_error error);
+const char *upstream_error_advice(enum upstream_error error);
 
 /* Logs at most once a minute per broker and kind. [detail] may be untrusted text. */
 void upstream_error_log(struct log_hints *hints,

@@ -32,7 +32,7 @@ const char *hidden_topics_reason_name(enum hidden_reason reason)
     return reasons[reason].name;
 }
 
-const char *hidden_topics_remedy(enum hidden_reason reason)
+const char *hidden_topics_advice(enum hidden_reason reason)
 {
     return reasons[reason].remedy;
 }

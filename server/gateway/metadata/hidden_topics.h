@@ -36,6 +36,6 @@ void hidden_topics_log_new(const struct hidden_topics *hidden, const struct hidd
 
 /* The identifier for logs and JSON, and advice for the operator. */
 const char *hidden_topics_reason_name(enum hidden_reason reason);
-const char *hidden_topics_remedy(enum hidden_reason reason);
+const char *hidden_topics_advice(enum hidden_reason reason);
 
 #endif

@@ -227,7 +227,7 @@ static bool describe(struct sync_task *task)
         return reject_undescribed(task);
     }
     if (task->is_share_or_streams) {
-        return reject(task, "share-or-streams",
+        return reject(task, "share_or_streams",
                       "leave it to Kafka, which alone coordinates such groups");
     }
     return true;

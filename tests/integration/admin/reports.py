@@ -19,7 +19,7 @@ class Case(https_api.Case):
         path.write_text("".join(f"{key}={value}\n" for key, value in lines.items()))
 
     def followers(self):
-        leader = self.wait(lambda: self.as_root("GET", "/node").json["leader"], 20, "no leader")
+        leader = self.wait(lambda: self.as_root("GET", "/node").json["leader_id"], 20, "no leader")
         return sorted(set(self.cluster.ids) - {leader})
 
     def run_doctor(self, *args, user="root", node=None):

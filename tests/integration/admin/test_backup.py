@@ -174,7 +174,7 @@ class Backup(BackupTest):
         self.assertEqual(self.open_request("GET /v1/backup HTTP/1.1")[1], 503)
         self.assertEqual(self.commit("g", {JOB: 5}), {0})
         client.close()
-        self.assertEqual(self.about(self.backup())["offsets"], 4801)
+        self.assertEqual(self.about(self.backup())["offset_count"], 4801)
         self.run_with({"admin.request.timeout.ms": 2000}, 1)
         self.wait(stall, 10, "no backup begins")
         self.wait(stall, 10, "the stalled client keeps its turn")  # and the node ends beside this
@@ -201,7 +201,7 @@ class Backup(BackupTest):
         written = re.findall(r"backup_written file=\S+/(\S+)", base.log_text(self.cluster, 1))
         kept = sorted(others + sorted(set(written))[-2:])
         self.assertEqual(names(), kept)
-        self.assertEqual(self.about(folder / written[-1])["offsets"], 1)
+        self.assertEqual(self.about(folder / written[-1])["offset_count"], 1)
         self.run_with({"disk.free.min.bytes": 2**62, "backup.keep": 1}, 1)
         self.wait_line(1, "backup_failed .*No space left", 2)
         self.assertEqual(names(), kept)

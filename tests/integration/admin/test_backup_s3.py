@@ -74,4 +74,4 @@ class RealStore(BackupTest):
             (URL + "?acl", USAGE, "only letters"),
         ):
             self.assertIn(reason, self.ctl("backup", "create", url, status=status))
-        self.assertEqual(self.about(URL)["topics"], 1)
+        self.assertEqual(self.about(URL)["topic_count"], 1)

@@ -132,7 +132,7 @@ class Isolated(Responder):
     def do_GET(self):
         self.server.requested.append(self.path)
         are_up = self.server.requested.count("/node") == 1
-        view = {"node": 1, "nodes": [{"id": i, "is_up": i == 1 or are_up} for i in (1, 2, 3)]}
+        view = {"node_id": 1, "nodes": [{"id": i, "up": i == 1 or are_up} for i in (1, 2, 3)]}
         view["findings"] = (
             [] if are_up else [{"code": "no_leader", "message": "Node 1 has no quorum"}]
         )

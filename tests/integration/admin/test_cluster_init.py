@@ -167,7 +167,7 @@ class Init(base.ClusterTest):
         password = self.finish(self.admin("user", "passwd", "admin", "--generate"))
         (self.files / "admin.password").write_text(re.search(r"^\S+$", password, re.M)[0])
         status = self.finish(self.admin(*token, "-o", "json", "cluster", "status"))
-        leader = json.loads(status)["leader"]
+        leader = json.loads(status)["leader_id"]
         for i, node in nodes.items():
             node.kill()
             node.wait()

@@ -161,7 +161,7 @@ class Ctl(http_api.AdminTest):
                 ],
             )
         self.assertRegex(done.stdout, r" 0 +[\d.]+GiB +[+-]\d+ms +secret +- +\d+\.\d+")
-        self.assertEqual(self.json("cluster", "status")["leader"], self.leader)
+        self.assertEqual(self.json("cluster", "status")["leader_id"], self.leader)
 
     def test_a_url_may_end_with_a_slash(self):
         self.ctl(
@@ -296,7 +296,7 @@ class Ctl(http_api.AdminTest):
         self.assertEqual(
             " ".join(table[0]),
             "GROUP TOPIC PARTITION OFFSET END LAG TIME-LAG "
-            "MEMBER HOST CLIENT-ID OWNER-EPOCH COMMIT-AGE STATE ADDRESS MEMBER-ID",
+            "MEMBER HOST CLIENT-ID OWNER-EPOCH COMMIT-AGE STATUS ADDRESS MEMBER-ID",
         )
         self.assertEqual(done.stderr, "")
         for p in (0, 1):
@@ -339,7 +339,9 @@ class Ctl(http_api.AdminTest):
         self.assertIn("has no active members", done.stderr)
         self.assertRegex(done.stdout.splitlines()[5], r"^jobs   4  +3(  +-){2}  +\S+s +-$")
         self.ctl("group", "describe", "none", status=REJECTED)
-        self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
+        self.assertEqual(
+            self.json("group", "start", "g", "latest"), {"group": "g", "start_from": "latest"}
+        )
         self.assertEqual(
             self.ctl("group", "start", "new one", "latest").stdout,
             "group new one starts at the latest position\n",

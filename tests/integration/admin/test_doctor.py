@@ -238,7 +238,7 @@ class Nodes(Case):
         )
         self.cluster = self.enterContext(gateway)
         self.wait_findings()
-        victim = json.loads(self.ctl("cluster", "status", "-o", "json").stdout)["leader"] % 3 + 1
+        victim = json.loads(self.ctl("cluster", "status", "-o", "json").stdout)["leader_id"] % 3 + 1
         self.restart_with(victim, {"gateway.sasl.password": "outdated"})
         expected = "broker_unreachable", str(victim)
         self.wait(lambda: expected in self.findings(node=victim % 3 + 1), 90, expected)
@@ -261,7 +261,7 @@ class Nodes(Case):
         for broker in kafka.brokers.values():
             broker.start()
         self.wait_findings()
-        http_api.post(self.cluster, 1, "/v1/topics", {"topic": "jobs", "partitions": 1})
+        http_api.post(self.cluster, 1, "/v1/topics", {"topic": "jobs", "partition_count": 1})
         kafka.create_topic("jobs", 1)
         self.wait_findings(("topics_hidden", "roster-test"))
 
@@ -330,7 +330,7 @@ class Secured(https_api.Case):
 
         self.begin(1, {"health.threshold.ms": 240})
         self.grant(("bob", "all", "group", "mine"), ("bob", "read", "topic", "jobs"))
-        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
+        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partition_count": 1})
         for group in "theirs", "mine":
             member = worker_api.Member(self.cluster, group)
             self.as_root("PUT", f"/v1/groups/{group}/settings", {"max_shards": 1})

@@ -78,7 +78,7 @@ class EndToEnd(Copies, http_api.AdminTest):
         def wait_job_state(*wanted):
             def states():
                 jobs = json.loads(cron_list("-o", "json") or "{}").get("jobs", ())
-                return [(job["state"], job["result"], bool(job["next_run"])) for job in jobs]
+                return [(job["status"], job["result"], bool(job["next_run_at"])) for job in jobs]
 
             self.wait(lambda: states() == [wanted], 30, f"not {wanted}")
 

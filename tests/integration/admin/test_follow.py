@@ -36,7 +36,7 @@ class Follow(http_api.AdminTest):
                     (response.status, response.json.keys()), (direct.status, direct.json.keys())
                 )
             followed = http_api.get(cluster, node, "/v1/cluster")
-            self.assertEqual((followed.status, followed.json["leader"]), (200, leader))
+            self.assertEqual((followed.status, followed.json["leader_id"]), (200, leader))
             self.assertEqual(
                 self.probe(cluster, node, "/livez"), (200, "live: the event loop is running\n")
             )

@@ -28,7 +28,7 @@ class Classic(http_api.SingleNodeTest):
         groups.rebalance([a], partitions)
         b.join_begin()
         self.wait(
-            lambda: (r := self.newest())["outcome"] == "running" and r["took_ms"] > 200,
+            lambda: (r := self.newest())["outcome"] == "running" and r["duration_ms"] > 200,
             10,
             "no rebalance waits for a",
         )
@@ -41,7 +41,7 @@ class Classic(http_api.SingleNodeTest):
         self.assertEqual((found["member"]["member_id"], found["member"]["client_id"]), (b.id, "b"))
         self.assertEqual([phase["phase"] for phase in found["phases"]], ["join", "sync"])
         self.assertEqual(found["waited_for"], {"member": a.id, "shard": None})
-        self.assertGreater(found["phases"][0]["took_ms"], 100)
+        self.assertGreater(found["phases"][0]["duration_ms"], 100)
         self.assertEqual(moves(found), {1: (a.id, b.id), 3: (a.id, b.id)})
         a.leave()
         groups.rebalance([b], partitions)
@@ -49,7 +49,7 @@ class Classic(http_api.SingleNodeTest):
         b.leave()
         found = self.newest()
         self.assertEqual(
-            (found["cause"], found["member"]["client_id"], found["members_after"]),
+            (found["cause"], found["member"]["client_id"], found["member_count_after"]),
             ("leave", "b", 0),
         )
 
@@ -111,7 +111,7 @@ class Workers(worker_api.Case):
             expected += [("join", f"w{i + 1}", 2), ("leave", f"w{i}", 1)]
         self.assertEqual(
             [
-                (r["cause"], r["member"]["instance_id"], r["members_after"])
+                (r["cause"], r["member"]["name"], r["member_count_after"])
                 for r in reversed(self.history())
             ],
             expected,

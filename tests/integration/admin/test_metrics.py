@@ -180,7 +180,10 @@ class Alone(http_api.SingleNodeTest):
             self.commit(name, dict.fromkeys(range(4), 0))
         for path in "%FF", "%FE":
             http_api.send(
-                self.cluster.admin_ports[1], "PUT", f"/v1/groups/{path}/start", {"at": "latest"}
+                self.cluster.admin_ports[1],
+                "PUT",
+                f"/v1/groups/{path}/start",
+                {"start_from": "latest"},
             )
         scraped = self.scrape()
         self.assertEqual(

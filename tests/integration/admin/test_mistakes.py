@@ -192,7 +192,7 @@ class Volumes(MistakeTest):
 
         def are_connected():
             views = [http_api.get(self.cluster, i, "/node").json for i in self.cluster.ids]
-            return all(node["is_up"] for view in views for node in view["nodes"])
+            return all(node["up"] for view in views for node in view["nodes"])
 
         volume = self.copy_volume(3)
         self.cluster.spawn(3)

@@ -49,7 +49,9 @@ class Readiness(reports.Case):
         self.cluster.reconfigure(self.ca.node(days=10).settings())
         self.node = self.cluster.start()
         for i in range(6):
-            self.send("POST", "/v1/topics", {"topic": f"t{i}", "partitions": 1}, bearer("root"))
+            self.send(
+                "POST", "/v1/topics", {"topic": f"t{i}", "partition_count": 1}, bearer("root")
+            )
         report = self.until_alarms()
         self.assertEqual(report["health"], "healthy")
         codes = {finding["code"] for finding in report["findings"]}
@@ -107,7 +109,9 @@ class Warnings(reports.Case):
         for _ in range(5):
             self.send("GET", "/node", headers={"Host": "wrong.example"}, node=follower)
         report = self.until(lambda report: listed(report) and report["health"] == "healthy")
-        self.assertEqual([(one["node"], one["count"]) for one in listed(report)], [(follower, 5)])
+        self.assertEqual(
+            [(one["node_id"], one["count"]) for one in listed(report)], [(follower, 5)]
+        )
         text = self.run_doctor().stdout
         self.assertRegex(
             text, rf"unknown_host: 5 times on node {follower}, last \d+s ago\n.*\n +Hint"
@@ -118,7 +122,7 @@ class Warnings(reports.Case):
 class Rejections(reports.Case):
     def begin(self, n=1):
         super().begin(n, {"health.threshold.ms": 240}, tokens=["ann", "eve"])
-        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
+        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partition_count": 1})
         self.grant(("ann", "describe", "group", "g"))
 
     def heartbeat(self, who, node=None, **about):
@@ -157,7 +161,7 @@ class Rejections(reports.Case):
 
         def is_listed_only(report):
             has_lasted = ("rejected", "new") in alarms(report)
-            return has_lasted and report["groups"]["healthy"] == 1
+            return has_lasted and report["group_counts"]["healthy"] == 1
 
         self.begin()
         member = worker_api.Member(self.cluster)
@@ -173,7 +177,7 @@ class Rejections(reports.Case):
         self.begin(3)
         follower = self.followers()[0]
         report = self.until_alarms(meanwhile=work)
-        found = [(one["node"], one["user"], one["group"]) for one in report["rejections"]]
+        found = [(one["node_id"], one["user"], one["group"]) for one in report["rejections"]]
         self.assertEqual(found, [(follower, "bob", "g")])
         self.assertNotIn("outdated", str(report))
 

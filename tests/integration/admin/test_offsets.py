@@ -165,7 +165,8 @@ class Offsets(http_api.AdminTest):
             self.assertIn("rosterctl group list", self.ctl("group", *args, status=REJECTED), args)
         self.assertIn("Group g does not exist", self.ctl("group", "seek", "g", 5, "jobs"))
         self.assertIs(
-            json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"], True
+            json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["creates_group"],
+            True,
         )
         self.assertIn("Group g was created", self.seek(5, "jobs"))
         self.assertNotIn("group g", self.ctl("group", "seek", "g", 6) + self.seek(6))
@@ -255,7 +256,10 @@ class Offsets(http_api.AdminTest):
         path = self.cluster.node_dir(1) / "export"
         self.ctl("topic", "split", "jobs", "1=10")
         grown = http_api.send(
-            self.cluster.admin_ports[1], "PUT", "/v1/topics/jobs/partitions", {"partitions": 600}
+            self.cluster.admin_ports[1],
+            "PUT",
+            "/v1/topics/jobs/partitions",
+            {"partition_count": 600},
         )
         self.assertEqual(grown.status, 204, grown)
         self.ctl("topic", "merge", "jobs", "5=20", "2=30")

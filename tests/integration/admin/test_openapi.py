@@ -136,10 +136,10 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         cluster.create_topic("jobs", 1)
         with groups.connect(cluster, 1) as client:
             client.commit("other", {("jobs", 0): 5})
-        retired = {"shards": [{"partition": 0, "end": 9, "is_retired": True}]}
+        retired = {"shards": [{"partition": 0, "end": 9, "retired": True}]}
         for method, path, body in (
-            ("PUT", "/v1/groups/{group}/start", {"at": "latest"}),
-            ("PUT", "/v1/topics/{topic}/partitions", {"partitions": 2}),
+            ("PUT", "/v1/groups/{group}/start", {"start_from": "latest"}),
+            ("PUT", "/v1/topics/{topic}/partitions", {"partition_count": 2}),
             ("POST", "/v1/topics/{topic}/shards/seal", retired),
         ):
             self.assertEqual(self.request(cluster, 1, method, path, body).status, 409, path)
@@ -168,7 +168,11 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         self.wait(
             lambda: (
                 self.request(
-                    cluster, cluster.wait_leader(), "POST", "/v1/cluster/leader", {"node": follower}
+                    cluster,
+                    cluster.wait_leader(),
+                    "POST",
+                    "/v1/cluster/leader",
+                    {"node_id": follower},
                 ).status
                 == 200
             ),
@@ -352,7 +356,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             self.assertEqual(self.request(cluster, leader, "GET", path, topic="story").status, 200)
         self.request(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
         path = "/v1/groups/{group}/offsets"
-        self.request(cluster, leader, "GET", path, query="?at=0")
+        self.request(cluster, leader, "GET", path, query="?timestamp_ms=0")
         self.request(
             cluster, leader, "POST", path, {**body_for("POST", path), "dry_run": True}, group="idle"
         )
@@ -381,6 +385,6 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                 cluster, leader, method, path, body_for(method, path, "new"), **names
             )
             self.assertEqual(found.status, status, found)
-        unknown_topic = {"at": "earliest", "topic": "missing"}
+        unknown_topic = {"start_from": "earliest", "topic": "missing"}
         found = self.request(cluster, leader, "PUT", "/v1/groups/{group}/start", unknown_topic)
         self.assertEqual(found.status, 404, found)

@@ -19,7 +19,10 @@ class Overview(worker_api.Case):
         for worker, block in zip(workers, self.overview()["members"], strict=True):
             self.assertEqual({cell["shard"] for cell in block["cells"]}, set(worker.shards))
         http_api.send(
-            self.cluster.admin_ports[1], "PUT", "/v1/topics/jobs/partitions", {"partitions": 2501}
+            self.cluster.admin_ports[1],
+            "PUT",
+            "/v1/topics/jobs/partitions",
+            {"partition_count": 2501},
         )
         self.assertEqual(self.overview()["shards_per_cell"], 2)
 

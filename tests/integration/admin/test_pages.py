@@ -13,7 +13,7 @@ READS = (
     "/metrics",
     "/v1/groups?topic=other",
     "/v1/groups/g",
-    "/v1/groups/g/offsets?at=1",
+    "/v1/groups/g/offsets?timestamp_ms=1",
     "/v1/groups/g/owners?limit=500",
     "/v1/topics/jobs/shards?limit=500",
 )

@@ -31,25 +31,25 @@ class Reads(http_api.AdminTest):
             10,
             "not all nodes are registered",
         )
-        self.assertEqual((found["cluster_id"], found["leader"]), ("roster-test", self.leader))
+        self.assertEqual((found["cluster_id"], found["leader_id"]), ("roster-test", self.leader))
         self.assertGreater(found["term"], 0)
         self.assertGreater(found["index"], 0)
         self.assertEqual(
             found["totals"],
             {
-                "groups": 1,
-                "members": 0,
-                "offsets": 2,
-                "topics": 1,
-                "partitions": 6,
+                "group_count": 1,
+                "member_count": 0,
+                "offset_count": 2,
+                "topic_count": 1,
+                "partition_count": 6,
                 "state_bytes": 1109,
-                "state_bytes_max": 512 << 20,
+                "state_max_bytes": 512 << 20,
             },
         )
         for node in found["nodes"]:
             i = node["id"]
             self.assertEqual(
-                (node["is_leader"], node["is_up"], node["may_vote"]), (i == self.leader, True, True)
+                (node["leading"], node["up"], node["may_vote"]), (i == self.leader, True, True)
             )
             self.assertEqual(
                 node["admin"], {"host": "127.0.0.1", "port": self.cluster.admin_ports[i]}
@@ -79,9 +79,7 @@ class Reads(http_api.AdminTest):
         other = next(i for i in self.cluster.ids if i != self.leader)
         self.cluster.kill(other)
         self.wait(
-            lambda: (
-                {n["id"] for n in self.get("/v1/cluster")["nodes"] if not n["is_up"]} == {other}
-            ),
+            lambda: {n["id"] for n in self.get("/v1/cluster")["nodes"] if not n["up"]} == {other},
             15,
             "it is not shown as down",
         )
@@ -111,7 +109,7 @@ class Reads(http_api.AdminTest):
             self.assertEqual(topic["topic"], "jobs")
             owned += topic["partitions"]
         self.assertEqual(sorted(owned), list(range(6)))
-        self.assertEqual([m["is_leader"] for m in found["members"]].count(True), 1)
+        self.assertEqual([m["group_leader"] for m in found["members"]].count(True), 1)
         one_by_one, pages = http_api.pages(
             self.cluster, self.leader, "/v1/groups/team", "members", 1
         )
@@ -189,7 +187,7 @@ class Reads(http_api.AdminTest):
         self.assertEqual((len(revoking["partitions"]), new["assignment"]), (3, []))
         self.assertEqual(new["target"], [{"topic": "jobs", "partitions": revoking["partitions"]}])
         rows = self.get("/v1/groups/team/owners")["owners"]
-        self.assertEqual([r["partition"] for r in rows if r["is_revoking"]], revoking["partitions"])
+        self.assertEqual([r["partition"] for r in rows if r["revoking"]], revoking["partitions"])
         consumers.settle([one, two], 6)
         after = self.owners("team")
         for partition, (who, number) in after.items():
@@ -247,7 +245,7 @@ class Reads(http_api.AdminTest):
         )
         for row in found["offsets"][1:]:
             self.assertRegex(row["committed_at"], r"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
-            self.assertEqual((row["metadata"], row["lag_ms"]), ("", None))
+            self.assertEqual((row["metadata"], row["time_lag_ms"]), ("", None))
         for limit, pages in ((1, 4), (3, 2), (4, 1)):
             items, count = http_api.pages(
                 self.cluster, self.leader, "/v1/groups/g/offsets", "offsets", limit
@@ -271,7 +269,7 @@ class Reads(http_api.AdminTest):
                 r
                 for r in self.get("/v1/groups/g/offsets")["offsets"]
                 if (r["topic"], r["partition"]) == ("jobs", 0)
-            ][0]["lag_ms"]
+            ][0]["time_lag_ms"]
             if low is None:
                 self.assertIsNone(lag, text)
             else:

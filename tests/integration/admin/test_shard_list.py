@@ -62,10 +62,12 @@ class ShardList(LifecycleTest):
         )
         page = self.get("groups/g/shards?limit=2&sort=-lag").json
         self.assertEqual([row["lag"] for row in page["shards"]], [16, 6])
-        times = [row["lag_ms"] for row in page["shards"] if row["lag_ms"] is not None]
-        self.assertEqual(page["totals"].pop("lag_ms"), max(times, default=None))
-        self.assertEqual(page["totals"], {"lag": 22, "committed": 7, "offsets": 2})
-        self.assertEqual((page["counts"]["unowned"], sum(page["counts"].values())), (1, 100_000))
+        times = [row["time_lag_ms"] for row in page["shards"] if row["time_lag_ms"] is not None]
+        self.assertEqual(page["totals"].pop("time_lag_ms"), max(times, default=None))
+        self.assertEqual(page["totals"], {"lag": 22, "committed": 7, "offset_count": 2})
+        self.assertEqual(
+            (page["status_counts"]["unowned"], sum(page["status_counts"].values())), (1, 100_000)
+        )
         self.assertEqual(self.shards("status=unowned"), ["jobs/98765"])
         self.assertEqual(self.get("groups/g/shards?search=5").json["shards"][0]["partition"], 98765)
         [owner] = self.all("groups/g?search=YY", "members", "member_id", 1)

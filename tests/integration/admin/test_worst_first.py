@@ -43,7 +43,7 @@ class WorstFirst(worker_api.Case):
 
     def test_marks_go_beyond_the_examples_and_end_with_the_finding(self):
         def members():
-            return self.marks("groups/g?sort=health", "members", "instance_id")
+            return self.marks("groups/g?sort=health", "members", "name")
 
         def shards():
             return self.marks("groups/g/shards", "shards", "status")
@@ -60,7 +60,7 @@ class WorstFirst(worker_api.Case):
         self.becomes(members, hung + [(name, "lagging") for name in names[3:15]] + healthy[:3])
         stalled = [("stalled", "stalled")]
         self.becomes(shards, stalled + [("running", "lagging")] * 12 + [("running", None)] * 3)
-        self.assertEqual([row["instance_id"] for row in self.rows("groups/g", "members")], names)
+        self.assertEqual([row["name"] for row in self.rows("groups/g", "members")], names)
 
         self.lag(workers[3], 0)
         self.becomes(shards, stalled + [("running", "lagging")] * 11 + [("running", None)] * 4)
@@ -74,7 +74,7 @@ class WorstFirst(worker_api.Case):
         for n in range(12):
             self.join(name=f"w{n}", topics=["jobs", "misspelt"])
         expected = [(f"w{n}", "missing_topic") for n in range(12)] + [("good", None)]
-        self.becomes(lambda: self.marks("groups/g?sort=health", "members", "instance_id"), expected)
+        self.becomes(lambda: self.marks("groups/g?sort=health", "members", "name"), expected)
 
     def test_all_consumers_that_differ_from_the_majority_are_marked(self):
         self.begin(settings={"health.threshold.ms": 240})

@@ -37,7 +37,7 @@ class Writes(http_api.AdminTest):
         }
 
     def test_topics(self):
-        made = self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 3})
+        made = self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partition_count": 3})
         self.assertEqual((made["topic"], made["partition_count"]), ("jobs", 3))
         shown = self.send("GET", "/v1/topics/jobs", 200)
         self.assertEqual((shown["id"], len(shown["partitions"])), (made["id"], 3))
@@ -55,7 +55,7 @@ class Writes(http_api.AdminTest):
             400,
             "INVALID_PARTITIONS",
             "100000",
-            {"topic": "big", "partitions": 100001},
+            {"topic": "big", "partition_count": 100001},
         )
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("g", {("jobs", 0): 5})
@@ -96,13 +96,13 @@ class Writes(http_api.AdminTest):
             ({}, '"topic" must be a string'),
             ({"topic": 5}, "must be a string"),
             ({"topic": "a", "x": 1}, 'Unknown field "x"'),
-            ({"topic": "a", "partitions": "3"}, "an integer"),
-            ({"topic": "a", "partitions": 1.5}, "an integer"),
-            ({"topic": "a", "partitions": 0}, "from 1"),
-            ({"topic": "a", "partitions": 2**31}, "to 2147483647"),
+            ({"topic": "a", "partition_count": "3"}, "an integer"),
+            ({"topic": "a", "partition_count": 1.5}, "an integer"),
+            ({"topic": "a", "partition_count": 0}, "from 1"),
+            ({"topic": "a", "partition_count": 2**31}, "to 2147483647"),
         ):
             self.rejected("POST", "/v1/topics", 400, "INVALID_REQUEST", phrase, body)
-        self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 2})
+        self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partition_count": 2})
         split = "/v1/topics/jobs/shards/split"
         for body, phrase in (
             ({}, '"shards" must be an array'),
@@ -129,7 +129,7 @@ class Writes(http_api.AdminTest):
         self.assertEqual(self.send("GET", "/v1/topics", 200)["topics"][0]["partition_count"], 2)
 
     def test_shards(self):
-        self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 3})
+        self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partition_count": 3})
         shards = "/v1/topics/jobs/shards"
         self.assertEqual(self.shards("jobs"), {p: ("active", None, [], []) for p in range(3)})
         with groups.connect(self.cluster, self.leader) as client:
@@ -214,19 +214,19 @@ class Writes(http_api.AdminTest):
     def test_where_a_group_starts(self):
         start = "/v1/groups/to%20come/start"
         for body, phrase in (
-            ({}, '"at" must be a string'),
-            ({"at": "x"}, '"latest", "earliest" or "default"'),
-            ({"at": "latest", "topic": "jobs"}, 'must be "earliest"'),
-            ({"at": "latest", "x": 1}, 'Unknown field "x"'),
+            ({}, '"start_from" must be a string'),
+            ({"start_from": "x"}, '"latest", "earliest" or "default"'),
+            ({"start_from": "latest", "topic": "jobs"}, 'must be "earliest"'),
+            ({"start_from": "latest", "x": 1}, 'Unknown field "x"'),
             (b"", "must be a string"),
         ):
             self.rejected("PUT", start, 400, "INVALID_REQUEST", phrase, body)
-        self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"at": "latest"})
+        self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"start_from": "latest"})
         self.send("GET", "/v1/groups/to%20come", 404)
         for at in ("latest", "earliest"):
-            self.send("PUT", start, 204, {"at": at})
+            self.send("PUT", start, 204, {"start_from": at})
             if at == "latest":  # the group exists because of this setting
-                self.assertEqual(self.send("GET", "/v1/groups/to%20come", 200)["start"], at)
+                self.assertEqual(self.send("GET", "/v1/groups/to%20come", 200)["start_from"], at)
         self.assertRegex(
             base.log_text(self.cluster, self.leader),
             r'group_start group="?to.*come"? at=latest .*client=the-test '

@@ -119,7 +119,7 @@ class ConfigEpochs(base.ClusterTest):
         cluster.ctl("remove", 4, 5)
         self.assert_nodes([1, 2, 3])
         self.wait(
-            lambda: (cluster.view(5) or {}).get("leader") in (1, 2, 3),
+            lambda: (cluster.view(5) or {}).get("leader_id") in (1, 2, 3),
             10,
             "a removed node cannot name the leader",
         )
@@ -231,7 +231,7 @@ class ConfigEpochs(base.ClusterTest):
         cluster.ctl("remove", 3, "--force")
         self.lose(3)
         self.launch(3, named=[3])
-        self.wait(lambda: (cluster.view(3) or {}).get("leader"), 10, "it forms no cluster")
+        self.wait(lambda: (cluster.view(3) or {}).get("leader_id"), 10, "it forms no cluster")
         cluster.kill(3)
         self.launch(3, named=[1, 2, 3], strict=False)
         self.wait(lambda: "other-cluster" in base.log_text(cluster, 3), 10, "it is not rejected")

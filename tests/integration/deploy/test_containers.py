@@ -125,7 +125,7 @@ def owners():
     """The names of the members that own shards. Empty unless the group is stable."""
     group = json.loads(attempt(f"{CTL} group describe crew").stdout or "{}")
     members = group["members"] if group.get("state") == "Stable" else []
-    return {member["instance_id"] for member in members if member["assignment"]}
+    return {member["name"] for member in members if member["assignment"]}
 
 
 def offsets():
@@ -171,7 +171,7 @@ def survive_failures():
     docker("docker compose up --wait")
     expect_work("worker-1", "worker-2")
     wait_for(f"{CTL} cluster health")
-    leader = json.loads(run(f"{CTL} cluster status"))["leader"]
+    leader = json.loads(run(f"{CTL} cluster status"))["leader_id"]
     docker(f"docker compose kill roster-{leader}")
     expect_work("worker-1", "worker-2")
     log_progress("work continues without a worker, without node 3, and without the leader")

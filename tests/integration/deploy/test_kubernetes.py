@@ -8,6 +8,7 @@ Needs root and micromamba.
 """
 
 import base64
+import datetime
 import json
 import os
 import pathlib
@@ -249,11 +250,13 @@ def scrape(authority):
 def renew(authority):
     """the certificate is renewed, and no pod restarts"""
 
+    parse = datetime.datetime.fromisoformat
+
     def shown():
         own = [node["own"] for node in cluster()["nodes"]]
         assert [one["peer_tls"] for one in own] == ["certificates"] * 3
         return {
-            (certificate["expires_ms"] - one["clock_ms"]) // 86400000
+            (parse(certificate["expires_at"]) - parse(one["reported_at"])).days
             for one in own
             for certificate in one["certificates"]
         }
@@ -301,7 +304,7 @@ def evict():
         )
 
     run("kubectl wait pdb/roster --for=jsonpath={.status.disruptionsAllowed}=1")
-    leader = cluster()["leader"]
+    leader = cluster()["leader_id"]
     log = spawn(f"kubectl logs -f roster-{leader}", "evicted.log")
     wait_for("grep starting evicted.log")
     began = time.monotonic()
@@ -356,7 +359,7 @@ def scale():
 
 def lose_volume():
     """the leader loses its volume"""
-    pod = f"roster-{cluster()['leader']}"
+    pod = f"roster-{cluster()['leader_id']}"
     old = kube.get(f"pvc data-{pod}")["spec"]["volumeName"]
     run(f"kubectl delete --wait=false pvc/data-{pod} pod/{pod}")
     settle()

@@ -251,7 +251,7 @@ def silence_leader():
         await_balance(host, FLEET, 1)
     # The kubelet's restart made the pods unready, and silenced() freezes the endpoints as they are.
     wait("the Service lists all nodes", lambda: len(ready_endpoints()) == len(NODES))
-    before, leader = starts(), ctl("cluster status")["leader"]
+    before, leader = starts(), ctl("cluster status")["leader_id"]
     address = kube.get(f"-n roster pod roster-{leader}")["status"]["podIP"]
     for log in fleet:
         os.truncate(log, 0)
@@ -264,7 +264,7 @@ def silence_leader():
         log_progress(f"{stopped} of {FLEET} workers with default sessions stopped behind {host}")
     for worker in fleet.values():
         worker.terminate()
-    assert ctl("cluster status")["leader"] != leader
+    assert ctl("cluster status")["leader_id"] != leader
     await_progress()
     assert starts() == before
 

@@ -27,7 +27,7 @@ class Nodes(reports.Case):
     def test_a_follower_gets_no_entries(self):
         victim, _ = self.begin()
         self.faults.block(self.cluster.ids, [victim], [peer_faults.RAFT])
-        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
+        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partition_count": 1})
         for node in self.cluster.ids:
             self.until_alarms(("node_behind", str(victim)), node=node)
         self.faults.repair()
@@ -63,7 +63,7 @@ class Nodes(reports.Case):
 class Workers(reports.Case):
     def begin(self):
         super().begin(3, {"health.threshold.ms": 3000})
-        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
+        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partition_count": 1})
         self.grant(("bob", "read", "group", "g"), ("bob", "read", "topic", "jobs"))
         command = [ROSTERCTL, "work", "-b", self.cluster.workers(self.followers()[0])]
         command += ["--ca-file", self.ca.cert, "--user", "bob", "--password-file"]
@@ -73,7 +73,7 @@ class Workers(reports.Case):
         self.recovers()
 
     def recovers(self):
-        self.until(lambda report: report["groups"]["healthy"] == 1)
+        self.until(lambda report: report["group_counts"]["healthy"] == 1)
 
     def diagnose(self, code, words):
         report = self.until(lambda report: ("no_members", "g") in alarms(report))

@@ -49,16 +49,25 @@ class Bulk(Case):
 
     def results(self, *args, status=OK):
         output = json.loads(self.move(*args, "-o", "json", status=status).stdout)
+        self.assertIs(output["executed"], "--execute" in args)
         return {row["group"]: row["result"] for row in output["groups"]}
 
 
 class Selection(Bulk):
+    def test_one_move_says_whether_it_was_executed(self):
+        self.create("one")
+        move = "one", "--to", "roster", "-o", "json"
+        for options, executed in ((), False), (("--execute",), True):
+            output = json.loads(self.move(*move, *options).stdout)
+            self.assertIs(output["executed"], executed)
+            self.assertNotIn("dry_run", output)
+
     def test_a_prefix_moves_in_and_back(self):
         names = ["pay-a", "pay-b", "pay-c/d e"]
         self.create(*names, "pa", "repay-a")
         for to in "roster", "kafka":
             move = "--prefix", "pay-", "--to", to
-            self.assertEqual(self.results(*move), dict.fromkeys(names, "can-move"))
+            self.assertEqual(self.results(*move), dict.fromkeys(names, "can_move"))
             self.assertEqual(self.results(*move, "--execute"), dict.fromkeys(names, "moved"))
             self.assertEqual(self.results(*move, "--execute"), dict.fromkeys(names, "unchanged"))
 
@@ -67,12 +76,12 @@ class Selection(Bulk):
         self.types.update(never)
         self.create("plain", "listed-idle", kind="consumer")
         results = self.results("--all", "--to", "roster")
-        self.assertEqual({results["plain"], results["listed-idle"]}, {"can-move"})
+        self.assertEqual({results["plain"], results["listed-idle"]}, {"can_move"})
         self.assertFalse(results.keys() & {*never, "n"})
 
     def test_a_prefix_finds_a_group_that_only_roster_knows(self):
         self.move("new-a", "--to", "roster", "--execute")
-        self.assertEqual(self.results("--prefix", "new-", "--to", "kafka"), {"new-a": "can-move"})
+        self.assertEqual(self.results("--prefix", "new-", "--to", "kafka"), {"new-a": "can_move"})
 
     def test_a_rejected_group_stops_no_other(self):
         self.create("a", "b")
@@ -163,5 +172,5 @@ def test_no_move_starts_after_the_timeout():
     with socket.create_server(("127.0.0.1", 0), backlog=128) as listener:
         process = start_moves(listener, "--timeout", "3s", "-o", "json")
         first, *_, last = json.loads(process.communicate()[0])["groups"]
-    assert (first["result"], last["result"]) == ("unknown", "not-started")
+    assert (first["result"], last["result"]) == ("unknown", "not_started")
     assert process.returncode == UNKNOWN

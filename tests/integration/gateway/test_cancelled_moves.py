@@ -78,7 +78,7 @@ class BeforeTheTimeout(Cancelled):
         def describe_released(call):
             """The member is gone only during a move, so a repeated move fails alike."""
             routes = self.cluster.logged(1, f"group_routed group={self.group} ")
-            is_moving = routes and "route=leaving-kafka" in routes[-1]
+            is_moving = routes and "route=leaving_kafka" in routes[-1]
             self.kafka.members[self.group] = [] if is_moving else members
             return describe(call)
 

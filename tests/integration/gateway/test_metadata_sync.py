@@ -281,7 +281,9 @@ class MetadataSync(unittest.TestCase):
         self.assertEqual(self.starts("first", "latest"), [0] * 3)
         for group, start in ("early", "earliest"), ("late", "latest"):
             port = self.cluster.admin_ports[1]
-            response = http_api.send(port, "PUT", f"/v1/groups/{group}/start", {"at": start})
+            response = http_api.send(
+                port, "PUT", f"/v1/groups/{group}/start", {"start_from": start}
+            )
             self.assertEqual(response.status, 204, response)
         self.assertEqual(self.starts("early", "latest"), [0] * 3)
         self.assertEqual(self.starts("late", "earliest"), [20] * 3)
@@ -391,7 +393,7 @@ class MetadataSync(unittest.TestCase):
         wait_until(lambda: self.hidden() == {"own": "own_topic"}, 20, self.cluster.tails)
         self.ctl("topic", "delete", "--execute", "own")
         wait_until(lambda: self.hidden() == {}, 20, self.cluster.tails)
-        self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["is_upstream"])
+        self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["upstream"])
 
     def test_another_kafka_is_rejected_until_the_old_one_is_forgotten(self):
         self.begin()
@@ -409,7 +411,7 @@ class MetadataSync(unittest.TestCase):
 
     def test_rosterctl_fails_while_kafka_is_gone(self):
         def problem():
-            return self.get("/v1/gateway")["refresh"]["problem"]
+            return self.get("/v1/gateway")["refresh"]["error"]
 
         self.begin({"gateway.metadata.timeout.ms": 600_000})
         wait_until(lambda: problem() is None, 20, self.cluster.tails)

@@ -122,7 +122,7 @@ class OneNode(Moves):
         self.assertIn(self.group, self.ctl("export"))
 
     def test_a_seek_in_an_own_topic_warns(self):
-        self.post("/v1/topics", {"topic": "sought", "partitions": 1})
+        self.post("/v1/topics", {"topic": "sought", "partition_count": 1})
         seek = "group", "seek", self.group, "0", "sought"
         self.assertIn("make it Roster's", self.ctl(*seek))
         self.assertIn("make it Roster's", self.ctl(*seek, "--execute"))
@@ -140,7 +140,7 @@ class OneNode(Moves):
         self.assertIn("can move to Roster", self.ctl(*move, "roster"))
         self.assert_upstream()
         self.assertIn("coordinated by Roster", self.ctl(*move, "roster", "--execute"))
-        self.assertRegex(self.ctl("gateway", "groups"), self.group + " +roster +moved-in +taken")
+        self.assertRegex(self.ctl("gateway", "groups"), self.group + " +roster +moved_in +imported")
         client = self.client()
         self.assertEqual(client.fetched(), 5)
         client.commit_as_member(9)
@@ -151,7 +151,7 @@ class OneNode(Moves):
         self.move("kafka")
         self.assert_upstream()
         self.assertEqual(self.kafka.offset(self.group), 9)
-        self.cluster.wait_logged(1, f"group_routed group={self.group} route=moved-out")
+        self.cluster.wait_logged(1, f"group_routed group={self.group} route=moved_out")
 
     def test_listed_group_stays_until_its_transaction_ends(self):
         self.assertEqual(self.client().transact({0: 8}), 0)
@@ -160,7 +160,7 @@ class OneNode(Moves):
         self.move("kafka")
         self.assertEqual(self.kafka.offset(self.group), 8)
         self.assertRegex(
-            self.ctl("gateway", "groups"), self.group + r" +kafka +moved-out +\w+ +\w+ +-"
+            self.ctl("gateway", "groups"), self.group + r" +kafka +moved_out +\w+ +\w+ +-"
         )
         self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
         self.assert_rejected("roster", "open-transaction", dry_run=True)
@@ -208,7 +208,7 @@ class OneNode(Moves):
             "groups": [{"group_id": self.group, "group_type": "streams"}]
         }
         self.assert_upstream()
-        self.assert_rejected("roster", "share-or-streams")
+        self.assert_rejected("roster", "share_or_streams")
         del self.kafka.hooks["ListGroups"], self.kafka.offsets[self.group]
         self.assertEqual(self.client().fetched(), -1)
 

@@ -843,7 +843,7 @@ class MirrorLag(Case):
                 other.commit(time.monotonic_ns())
                 now = time.monotonic()
                 groups = http_api.get(self.cluster, 1, "/v1/gateway/mirror").json["groups"]
-                dirty_since.extend(now - group["lag_ms"] / 1000 for group in groups)
+                dirty_since.extend(now - group["mirror_lag_ms"] / 1000 for group in groups)
 
         client, other, dirty_since = self.client(), self.client(), []
         client.commit(0)

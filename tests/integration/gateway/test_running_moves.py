@@ -391,7 +391,7 @@ class OneNode(Running):
     def test_own_topics_in_kafka_are_logged(self):
         self.kafka.hooks.update(JoinGroup=lambda _: {}, ConsumerGroupHeartbeat=lambda _: {})
         for topic in "ab":
-            self.post("/v1/topics", {"topic": topic, "partitions": 1})
+            self.post("/v1/topics", {"topic": topic, "partition_count": 1})
         member = self.at_endpoint()
         member.rejoin()
         member.rejoin(topic=b"a")

@@ -75,7 +75,7 @@ class Addresses(Case):
                     self.assertEqual((found["host"], found["port"]), expected[3])
         self.assertEqual(self.nodes.logged(1, "producer_needs_upgrade"), [])
         (endpoint,) = self.ctl("status")["brokers"][0]["endpoints"]
-        self.assertEqual((endpoint["host"], endpoint["node"]), (HOST, None))
+        self.assertEqual((endpoint["host"], endpoint["node_id"]), (HOST, None))
 
 
 class Ports(Case):

@@ -89,7 +89,7 @@ class Checker:
             states = self.node.deleted_parent_states(topic)
             facts[f"topic {topic}: the state of the deleted parents"] = states
             for shard, row in self.node.shards(topic).items():
-                state = "ending" if row.get("phase") == "ending" else row["state"]
+                state = "deleting" if row.get("phase") == "deleting" else row["state"]
                 facts[f"shard {shard}"] = f"{state} with end {row['end']}"
                 facts[f"shard {shard}: unlisted"] = row.get("unlisted", False)
         for group, row in self.node.groups().items():
@@ -131,7 +131,7 @@ class Checker:
         for limit in (1000, None):
             node.call("PUT", f"/v1/groups/{BARRIER}/settings", {"max_shards": limit})
         if not self.model.is_retirement_suspended:
-            node.call("POST", "/v1/topics", {"topic": BARRIER, "partitions": 1})
+            node.call("POST", "/v1/topics", {"topic": BARRIER, "partition_count": 1})
             empty = {"shards": [{"partition": 0, "end": 0}]}
             node.call("POST", f"/v1/topics/{BARRIER}/shards/seal", empty)
             wait_until(

@@ -382,9 +382,11 @@ class Machine(stateful.RuleBasedStateMachine):
         if topic == NAMED:
             self.node.call("PUT", f"/v1/topics/{topic}/shards/{name}")
         elif topic in self.model.topics:
-            self.node.call("PUT", f"/v1/topics/{topic}/partitions", {"partitions": int(name) + 1})
+            self.node.call(
+                "PUT", f"/v1/topics/{topic}/partitions", {"partition_count": int(name) + 1}
+            )
         else:
-            self.node.call("POST", "/v1/topics", {"topic": topic, "partitions": 1})
+            self.node.call("POST", "/v1/topics", {"topic": topic, "partition_count": 1})
         self.model.create_shard(topic, name)
 
     @operation(weight=7, names=name_lists, has_invalid=RARELY)

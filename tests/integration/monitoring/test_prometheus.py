@@ -470,7 +470,9 @@ class Alerts(Watched):
         )
         cluster.create_topic = lambda name, count: self.wait(  # CreateTopics would go to Kafka
             lambda: (
-                http_api.post(cluster, 1, "/v1/topics", {"topic": name, "partitions": count}).status
+                http_api.post(
+                    cluster, 1, "/v1/topics", {"topic": name, "partition_count": count}
+                ).status
                 == 201
             ),
             10,

@@ -59,7 +59,7 @@ class Audit(AuditTest):
         http_api.post(self.cluster, 1, "/v1/user", {"password": "the-secret"})
         http_api.get(self.cluster, 1, "/v1/topics")
         http_api.get(self.cluster, 1, "/v1/backup")
-        http_api.post(self.cluster, 1, "/v1/cluster/leader", {"node": 1})
+        http_api.post(self.cluster, 1, "/v1/cluster/leader", {"node_id": 1})
         lines = self.end()
         self.assertEqual(
             [brief(line) for line in lines if line["class_uid"] == 6003],

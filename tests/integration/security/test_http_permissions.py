@@ -227,7 +227,7 @@ class Visibility(https_api.Case):
         self.join("g", ["open", "secret"])
         self.wait(lambda: 510 in lags("root"), 10, "no history")
         self.assertEqual(lags("ann"), set())
-        self.assertTrue(history("ann")["is_restricted"])
+        self.assertTrue(history("ann")["restricted"])
 
         self.as_root("DELETE", "/v1/topics/secret")
         self.assertEqual(self.wait(lambda: lags("ann"), 10, "no history"), {10})
@@ -402,7 +402,9 @@ class Visibility(https_api.Case):
                 bearer("ann"),
             )
             self.assertEqual(response.status, status, response)
-        response = self.send("POST", "/v1/topics", {"topic": "u", "partitions": 1}, bearer("ann"))
+        response = self.send(
+            "POST", "/v1/topics", {"topic": "u", "partition_count": 1}, bearer("ann")
+        )
         self.assertIn('"create" on the topic "u"', response.json["message"])
 
     def test_write_allows_a_sync_and_nothing_that_destroys(self):

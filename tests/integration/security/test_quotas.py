@@ -223,7 +223,7 @@ class Effects(http_api.AdminTest):
         self.assertEqual([response.status for response in responses], [201, 201, 429])
         self.assertIn(int(responses[2].headers["Retry-After"]), range(2, 11))
         for method, target, change in (
-            ("PUT", "/v1/topics/x/partitions", {"partitions": 2}),
+            ("PUT", "/v1/topics/x/partitions", {"partition_count": 2}),
             ("DELETE", "/v1/topics/x", None),
         ):
             received = http_api.send(self.cluster.admin_ports[1], method, target, change)

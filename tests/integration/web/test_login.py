@@ -32,7 +32,7 @@ class Login(https_api.Case):
         self.assertNotIn("theirs", visit(f"https://{site}/", "mine"))
         visit(f"https://{site}/#view=group&group=mine", "4,711")
         self.assertEqual(tab.texts("button:not(.shortcuts *)"), [])
-        visit(f"https://{site}/#view=shard&group=mine&shard=t/a", "Saved text")
+        visit(f"https://{site}/#view=shard&group=mine&shard=t/a", "recent crashes of its owners")
         self.assertEqual(tab.texts("button:not(.shortcuts *)"), [])
         self.grant(("bob", "read", "group", "mine"), ("bob", "alter", "group", "mine"))
         tab.confirm("Seek", committed="42")

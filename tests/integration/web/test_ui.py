@@ -229,7 +229,7 @@ class Visit:
         self.tab.enter("time", "2020-06-01T02:00+02:00")
         self.tab.click("dialog[open] .primary")
         self.wait_for_text("dialog h2", "2020")
-        assert row()["start_time_ms"] == 1_590_969_600_000
+        assert row()["start_timestamp_ms"] == 1_590_969_600_000
         self.tab.click("dialog[open] .primary")
         self.wait_for_text("dialog", "was set to 4444")
         self.tab.click("dialog[open] [name=Close]")

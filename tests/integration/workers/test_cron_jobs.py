@@ -67,7 +67,7 @@ class Case(test_health.Case):
             if len(self.runs()) < runs:
                 return False
             jobs = sorted(self.get("/v1/cron")["jobs"], key=lambda job: job["shard"])
-            found = [(job["state"], job["result"]) for job in jobs]
+            found = [(job["status"], job["result"]) for job in jobs]
             return found == [("scheduled", result) for result in results]
 
         self.wait(is_reached, 20, ("not idle with", results))
@@ -97,7 +97,7 @@ class Repeats(Case):
         self.ctl("cron run g jobs/0")
         self.until_idle("status=0", runs=3)
         self.assertEqual(self.runs(), [f"0 {LAST}"] * 3)
-        self.assertEqual(self.get("/v1/cron")["jobs"][0]["next_run"], api_date(NEXT))
+        self.assertEqual(self.get("/v1/cron")["jobs"][0]["next_run_at"], api_date(NEXT))
 
     def test_with_the_options_that_skip(self):
         self.repeats_once("--missed=none", "--interrupted=skip")
@@ -113,7 +113,7 @@ class Repeats(Case):
         self.ctl("group pause g jobs/3")
         self.work()
         self.wait(
-            lambda: [job["state"] for job in self.get("/v1/cron")["jobs"]].count("scheduled") == 3,
+            lambda: [job["status"] for job in self.get("/v1/cron")["jobs"]].count("scheduled") == 3,
             20,
             "no owner",
         )
@@ -121,7 +121,7 @@ class Repeats(Case):
         self.assertIn("cannot run jobs/3: it is paused", done.stderr)
         self.assertEqual(
             json.loads(done.stdout)["runs"],
-            [{"shard": shard, "time": api_date(LAST)} for shard in ("jobs/1", "jobs/2")],
+            [{"shard": shard, "scheduled_at": api_date(LAST)} for shard in ("jobs/1", "jobs/2")],
         )
         self.ctl("group resume g --all")
         self.until_idle("status=0", "status=0", "status=0", "status=3", runs=2)
@@ -223,7 +223,7 @@ class Findings(Case):
         self.until_idle("status=0", None)
         self.until()
         self.assertEqual(
-            {job["next_run"] for job in self.get("/v1/cron")["jobs"]}, {api_date(NEXT)}
+            {job["next_run_at"] for job in self.get("/v1/cron")["jobs"]}, {api_date(NEXT)}
         )
 
     def test_a_clock_that_is_behind(self):

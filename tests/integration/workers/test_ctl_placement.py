@@ -127,7 +127,7 @@ class Commands(worker_api.Case):
             self.assertRegex(self.ctl("cron list"), f"\ng +jobs/0 +{row} +@daily\n")
         http_api.post(self.cluster, 1, "/v1/groups/g/pause", {"shards": ["jobs/1"]})
         jobs, _ = http_api.pages(self.cluster, 1, "/v1/cron", "jobs", 1)
-        self.assertCountEqual([job["state"] for job in jobs], ["overdue", "paused"])
+        self.assertCountEqual([job["status"] for job in jobs], ["overdue", "paused"])
 
     def start_pods(self):
         """Starts the group `pods` with names as long as those in Kubernetes."""

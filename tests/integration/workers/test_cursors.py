@@ -75,7 +75,7 @@ class Cursors(Case):
     def test_saves_from_before_a_seek_do_not_count_towards_a_final_end(self):
         self.save(text=CURSOR)
         self.ctl("topic split jobs 0=4")
-        self.post_seek({"start_time_ms": TIME_MS})
+        self.post_seek({"start_timestamp_ms": TIME_MS})
         self.assertEqual(self.join().shards["jobs/0"]["offset"], 0)
 
     def test_an_undo_reopens_a_shard_that_had_no_offset(self):
@@ -174,17 +174,17 @@ class Cursors(Case):
         for entry in (
             {"cursor": ""},
             {"cursor": "a", "offset": 1},
-            {"cursor": "a", "start_time_ms": 1},
+            {"cursor": "a", "start_timestamp_ms": 1},
             {"offset": 1, "kind": "cursor"},
             {"offset": 1, "kind": "cron"},
             {"offset": 1, "metadata": "a", "kind": "other"},
             {"cursor": "a", "kind": "cursor"},
-            {"start_time_ms": START_TIME_MAX_MS + 1},
+            {"start_timestamp_ms": START_TIME_MAX_MS + 1},
         ):
             self.assertEqual(self.post_seek(entry).status, 400, entry)
         for _ in range(2):
             self.assertEqual(
-                self.post_seek({"start_time_ms": START_TIME_MAX_MS}, id="x").status, 200
+                self.post_seek({"start_timestamp_ms": START_TIME_MAX_MS}, id="x").status, 200
             )
         self.assert_rejected(self.post_seek({"cursor": "a"}, id="x"), 409, "differs")
 
@@ -278,10 +278,10 @@ class StartTime(Case):
 
     def test_an_import_only_makes_it_earlier(self):
         start_ms = self.start_at_latest()
-        later = {"started": ["jobs"], "start_times_ms": {"jobs": start_ms + 1}}
+        later = {"started": ["jobs"], "start_timestamp_ms": {"jobs": start_ms + 1}}
         self.assertIn("keeps that start", self.load(json.dumps(later)).stderr)
         self.assertEqual(self.positions(), [start_ms, start_ms])
-        self.load(json.dumps({"started": ["jobs"], "start_times_ms": {"jobs": TIME_MS}}))
+        self.load(json.dumps({"started": ["jobs"], "start_timestamp_ms": {"jobs": TIME_MS}}))
         self.assertEqual(self.positions(), [TIME_MS, TIME_MS])
         self.load(json.dumps({"started": ["jobs"]}))
         self.assertEqual(self.positions(), [OLDEST, OLDEST])
@@ -307,7 +307,7 @@ class StartTime(Case):
         self.save(text=CURSOR)
         proxy = self.start_failing_proxy()
 
-        export = {**json.loads(self.export()), "start_times_ms": {"jobs": TIME_MS}}
+        export = {**json.loads(self.export()), "start_timestamp_ms": {"jobs": TIME_MS}}
         self.ctl("group import g - --execute", json.dumps(export), port=proxy.server_port)
         after_the_start = proxy.methods[proxy.methods.index("PUT") :]
         self.assertIn("POST", after_the_start)
@@ -320,7 +320,7 @@ class StartTime(Case):
         self.join(topic="mails", count=1, start="latest").leave()
         export = json.loads(self.export())
         for jobs_ms, status in (("invalid", REJECTED), (TIME_MS, UNKNOWN)):
-            export["start_times_ms"] = {"jobs": jobs_ms, "mails": "invalid"}
+            export["start_timestamp_ms"] = {"jobs": jobs_ms, "mails": "invalid"}
             done = self.ctl("group import g - --execute", json.dumps(export), status)
         self.assertIn("repeat the import", done.stderr)
         self.assertEqual(self.positions(), [CURSOR, TIME_MS])

@@ -69,9 +69,9 @@ class Declaration(Case):
         self.finish(member, "c", then="d e f")
 
     def test_a_repetition_changes_nothing(self):
-        self.assertEqual(self.declare("a expired", "b", "c a b")["created"], 3)
+        self.assertEqual(self.declare("a expired", "b", "c a b")["created_count"], 3)
         before = self.page()
-        self.assertEqual(self.declare("a expired", "b", "c a b")["created"], 0)
+        self.assertEqual(self.declare("a expired", "b", "c a b")["created_count"], 0)
         self.declare("a", "c b a", "c a b")
         self.assertEqual(self.page(), before)
 
@@ -162,9 +162,9 @@ class Declaration(Case):
 
     def test_a_plain_shard_becomes_a_stream_shard(self):
         self.post(create=["a"])
-        self.assertEqual(self.post(unlist=["a", "unknown"])["unlisted"], 1)
+        self.assertEqual(self.post(unlist=["a", "unknown"])["unlisted_count"], 1)
         self.declare("a expired")
-        self.assertEqual(self.post(unlist=["a"])["unlisted"], 1)
+        self.assertEqual(self.post(unlist=["a"])["unlisted_count"], 1)
 
     def test_a_listing_gives_plain_shards_their_parents(self):
         self.post(create=["c", "b"])
@@ -245,7 +245,7 @@ class Deletion(Case):
         self.post(unlist=["a"])
         self.wait_deleted("a")
         self.assertTrue(self.shard("a")["unlisted"])
-        self.assertEqual(self.declare("a", "b a", "c a")["created"], 1)
+        self.assertEqual(self.declare("a", "b a", "c a")["created_count"], 1)
         self.assertNotIn("unlisted", self.shard("a"))
         self.expect(member, "b c")
 
@@ -264,7 +264,7 @@ class Deletion(Case):
         self.post(delete=["b"])
         self.wait_deleted("b")
         self.assertEqual(self.shard("b")["children"], [3, 4])
-        self.assertEqual(self.post(unlist=["b"])["unlisted"], 1)
+        self.assertEqual(self.post(unlist=["b"])["unlisted_count"], 1)
         self.assertEqual(self.shard("a")["children"], [2, 3, 4])
         self.finish(member, "a", then="c d e")
 
@@ -327,7 +327,7 @@ class Commands(Case):
         self.ctl("topic", "delete", "--execute", "t")
         self.assertIn("import.t keeps", self.ctl("topic", "import", "t", file, "--execute"))
         self.assertEqual(self.shards("t"), before)
-        self.assertEqual(self.declare(*complete)["created"], 0)
+        self.assertEqual(self.declare(*complete)["created_count"], 0)
         self.join("a right x y")
 
     def test_a_manifest_leaves_stream_shards_to_the_listing(self):

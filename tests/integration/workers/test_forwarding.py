@@ -186,7 +186,7 @@ class Identity(https_api.Case):
         self.as_root(
             "POST",
             "/v1/topics",
-            {"topic": "jobs", "partitions": 1},
+            {"topic": "jobs", "partition_count": 1},
             node=follower,
             source="127.0.0.7",
         )

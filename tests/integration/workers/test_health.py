@@ -114,7 +114,7 @@ class Consumers(Case):
         self.watch()
         member, offsets = self.classic(), itertools.count(1)
         self.assertEqual(self.until("lagging", step=fall_behind)["shards"], ["jobs/0"])
-        self.assertGreaterEqual(self.get("/v1/groups/g/offsets")["offsets"][0]["lag_ms"], 1000)
+        self.assertGreaterEqual(self.get("/v1/groups/g/offsets")["offsets"][0]["time_lag_ms"], 1000)
         member.commit({JOBS[0]: next(offsets) * 10})
         self.until()
 

@@ -28,11 +28,11 @@ class Case(worker_api.Case):
         return done.stdout + done.stderr
 
     def shards(self, topic):
-        """Returns them when none is ending."""
+        """Returns them when none is being deleted."""
 
         def read():
             found = json.loads(self.ctl("topic", "export", topic))["shards"]
-            return all(shard["phase"] != "ending" for shard in found) and found
+            return all(shard["phase"] != "deleting" for shard in found) and found
 
         return self.wait(read, 10, "a shard does not end")
 
@@ -67,7 +67,7 @@ class Names(Case):
         cluster.spawn(1)
         self.assertIn("may still work", self.request(409, "PUT", BOTS + "/alice")["message"])
         self.assertEqual(
-            rows(self.ctl("shard", "list", "bots"))[2][:4], ["alice", "-", "0", "ending"]
+            rows(self.ctl("shard", "list", "bots"))[2][:4], ["alice", "-", "0", "deleting"]
         )
 
         member.send_heartbeat()
@@ -93,7 +93,9 @@ class Names(Case):
             {"make": []},
         ):
             self.request(400, "POST", BOTS, body)
-        self.assertEqual(self.request(200, "POST", BOTS, {"create": names})["created"], 10_000)
+        self.assertEqual(
+            self.request(200, "POST", BOTS, {"create": names})["created_count"], 10_000
+        )
         self.assertIn(
             "coordinator.max.partitions", self.request(429, "PUT", BOTS + "/x")["message"]
         )
@@ -108,7 +110,7 @@ class Names(Case):
             "450 shards deleted, 1 not found",
             self.ctl("shard", "delete", "--execute", "bots", "x", *names[:450]),
         )
-        self.assertEqual(self.request(200, "POST", BOTS, {"delete": names})["deleted"], 9550)
+        self.assertEqual(self.request(200, "POST", BOTS, {"delete": names})["deleted_count"], 9550)
 
     def test_lineage_export_and_import(self):
         self.begin()

@@ -12,7 +12,7 @@ class Operator(worker_api.Case):
         self.settle([member], [1])
         shown = http_api.send(port, "GET", "/v1/groups/g").json["members"][0]
         self.assertEqual(
-            [shown[key] for key in ("protocol", "instance_id", "address", "capacity")],
+            [shown[key] for key in ("protocol", "name", "address", "capacity")],
             ["worker", "n", "10.0.0.7:80", 2],
         )
 

@@ -119,9 +119,9 @@ class Positions(worker_api.Case):
         self.assertEqual(self.starts(2), {"east": 3, "west": 3})
 
     def test_only_an_import_retires_a_shard_at_once(self):
-        body = {"shards": [{"partition": 0, "end": 10, "is_retired": True}]}
+        body = {"shards": [{"partition": 0, "end": 10, "retired": True}]}
         path = "/v1/topics/jobs/shards/split"
-        self.assert_rejected(http_api.send(self.port, "POST", path, body), 400, "is_retired")
+        self.assert_rejected(http_api.send(self.port, "POST", path, body), 400, "retired")
         self.ctl("group seek g 1 jobs --execute")
         response = http_api.send(self.cluster.admin_ports[1], "POST", path, body)
         self.assert_rejected(response, 409, "A group has worked on partition 0")

@@ -108,6 +108,6 @@ class Removal(worker_api.Case):
             response = http_api.post(
                 self.cluster, 1, "/v1/groups/g/remove-member", {"member": member.id}
             )
-            self.assertEqual(response.json, {"member_id": member.id, "is_done": not is_mixed})
+            self.assertEqual(response.json, {"member_id": member.id, "done": not is_mixed})
             self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)
         self.assertEqual(self.owners(), [member.id])

@@ -71,12 +71,14 @@ class TimeLag(Case):
         found = self.until("lagging", step=send)
         self.assertEqual(found["shards"], ["s/slow"])
         self.assertIn("a time lag of 68 s", self.doctor().stdout)
-        self.assertEqual(self.shown("lag_ms"), lags)
-        self.assertEqual(list(self.shown("lag_ms", "?sort=-time_lag")), ["s/slow", "s/quiet"])
+        self.assertEqual(self.shown("time_lag_ms"), lags)
+        self.assertEqual(list(self.shown("time_lag_ms", "?sort=-time_lag")), ["s/slow", "s/quiet"])
         group = self.get("/v1/groups/g")
-        self.assertEqual((group["lag_ms"], group["members"][0]["lag_ms"]), (68_000, 68_000))
+        self.assertEqual(
+            (group["time_lag_ms"], group["members"][0]["time_lag_ms"]), (68_000, 68_000)
+        )
         cells = self.get("/v1/groups/g/overview")["members"][0]["cells"]
-        self.assertEqual({cell["shard"]: cell["lag_ms"] for cell in cells}, lags)
+        self.assertEqual({cell["shard"]: cell["time_lag_ms"] for cell in cells}, lags)
         metrics = Metrics(self.cluster, 1)
         self.assertEqual(metrics("roster_group_time_lag_seconds"), 68)
         self.assertEqual(metrics.by("roster_partition_time_lag_seconds", "shard"), {"quiet": 0})
@@ -93,7 +95,7 @@ class TimeLag(Case):
         def shown_ms(count):
             failures = report(member, ["s/a"], count=count, error="throttled")
             member.send_heartbeat(time_lag_ms={"s/a": 0}, failures=failures)
-            return self.shown("lag_ms")["s/a"]
+            return self.shown("time_lag_ms")["s/a"]
 
         self.watch()
         self.declare(a=[])
@@ -108,9 +110,9 @@ class TimeLag(Case):
         member.send_heartbeat(offsets=old_cursor(member, "s/a"), time_lag_ms={"s/a": 0})
         self.cluster.kill(1)
         self.cluster.start()
-        self.assertEqual(self.shown("lag_ms"), {"s/a": None})
+        self.assertEqual(self.shown("time_lag_ms"), {"s/a": None})
         member.leave()
-        self.assertGreaterEqual(self.shown("lag_ms")["s/a"], 101_000)
+        self.assertGreaterEqual(self.shown("time_lag_ms")["s/a"], 101_000)
 
     def group_lag_s(self):
         return Metrics(self.cluster, 1).by("roster_group_time_lag_seconds", "group").get("g", -1)
@@ -125,7 +127,7 @@ class TimeLag(Case):
         member.leave()
         self.until("no_members")
         self.wait(lambda: self.group_lag_s() > 69, 10, "the time lag does not grow")
-        self.assertEqual(self.shown("lag_ms")["s/done"], 0)
+        self.assertEqual(self.shown("time_lag_ms")["s/done"], 0)
 
         self.reader(1)
         self.wait(lambda: self.group_lag_s() == -1, 10, "it grows under a reader without reports")
@@ -156,8 +158,8 @@ class TimeLag(Case):
         self.until("no_members")
         elapsed_s = time.monotonic() - left
         self.wait(lambda: self.group_lag_s() > 0, 10, "the metric is missing")
-        self.assertGreaterEqual(self.shown("lag_ms")["s/quiet"] / 1000, elapsed_s - 0.01)
-        self.assertIsNone(self.shown("lag_ms")["s/child"])
+        self.assertGreaterEqual(self.shown("time_lag_ms")["s/quiet"] / 1000, elapsed_s - 0.01)
+        self.assertIsNone(self.shown("time_lag_ms")["s/child"])
 
     def test_without_a_commit_it_grows_while_no_reader_has_room(self):
         self.watch()
@@ -195,9 +197,9 @@ class Ends(Case):
         self.assertEqual(
             self.shown("status"), {"s/a": "finished", "s/b": "running", "s/c": "waiting"}
         )
-        self.assertEqual(self.shown("lag_ms"), {"s/a": 0, "s/b": None, "s/c": None})
+        self.assertEqual(self.shown("time_lag_ms"), {"s/a": 0, "s/b": None, "s/c": None})
         totals = self.get("/v1/groups/g/shards")["totals"]
-        self.assertEqual((totals["lag"], totals["lag_ms"]), (None, None))
+        self.assertEqual((totals["lag"], totals["time_lag_ms"]), (None, None))
         self.assertRegex(self.describe(), r" a .* finished\n.* b .*\n.* c .* waiting\n")
         self.until()
 

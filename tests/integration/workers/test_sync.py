@@ -95,7 +95,7 @@ class Unlisted(Case):
         member.send_heartbeat(offsets=saved)
         self.sync(names=["a"])
         self.settle([member], [1])
-        self.assertEqual([job["state"] for job in self.get("/v1/cron")["jobs"]], ["unlisted"])
+        self.assertEqual([job["status"] for job in self.get("/v1/cron")["jobs"]], ["unlisted"])
 
     def test_it_is_deleted_after_the_retention(self):
         retention = {"shards.unlisted.retention.ms": 300}

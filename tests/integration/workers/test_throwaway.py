@@ -26,7 +26,9 @@ class Throwaway(worker_api.Case):
             self.assertTrue(os.listdir(node.info["data_dir"]))
             self.wait(
                 lambda: (
-                    http_api.post(node, 1, "/v1/topics", {"topic": "jobs", "partitions": 2}).status
+                    http_api.post(
+                        node, 1, "/v1/topics", {"topic": "jobs", "partition_count": 2}
+                    ).status
                     in (201, 409)
                 ),
                 5,

@@ -70,7 +70,7 @@ class Routing(unittest.TestCase):
         node = self.stack.enter_context(Throwaway())
         self.client = node.client
         self.admin = roster.Client(node.admin)
-        self.admin.call("POST", "/v1/topics", {"topic": "users", "partitions": SHARDS})
+        self.admin.call("POST", "/v1/topics", {"topic": "users", "partition_count": SHARDS})
         self.router = self.stack.enter_context(self.client.router(GROUP))
 
     def test_keys_are_hashed_as_by_kafka(self):

@@ -40,7 +40,7 @@ def play(testbed):
         return {p: p.stat().st_size for p in found if "__cluster_metadata" not in str(p)}
 
     def topics():
-        return json.loads(testbed.rosterctl("gateway", "status", "-o", "json"))["topics"]
+        return json.loads(testbed.rosterctl("gateway", "status", "-o", "json"))["topic_count"]
 
     testbed.until(lambda: "topics visible" in check().stdout, "the leader knows Kafka")
     names = "--group", "billing", "--topic", "orders", "--transactional-id", "billing-1"

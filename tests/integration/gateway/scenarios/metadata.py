@@ -113,7 +113,7 @@ class MetadataSync:
         port = self.testbed.roster.admin_ports[self.testbed.roster.wait_leader()]
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/v1/gateway") as response:
             return {
-                row["id"]: (row["slot"], row["is_listed"]) for row in json.load(response)["brokers"]
+                row["id"]: (row["slot"], row["listed"]) for row in json.load(response)["brokers"]
             }
 
     def broker_added_and_removed(self):

@@ -58,7 +58,7 @@ class Group(readers.SlowGroup):
             return sum(len(roster.logged(i, words)) for i in roster.ids)
 
         def has_begun():
-            http_api.post(roster, roster.wait_leader(), path, {"to": to, "start": "earliest"})
+            http_api.post(roster, roster.wait_leader(), path, {"to": to, "start_from": "earliest"})
             return count_routes() > before
 
         before = count_routes()

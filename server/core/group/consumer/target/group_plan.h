@@ -42,7 +42,7 @@ struct planned_member {
     struct span member_id;
     struct span instance_id; /* may be null */
     int32_t capacity;
-    int32_t shards_before, shards_after;
+    int32_t shard_count_before, shard_count_after;
     double load_before, load_after;
 };
 
