@@ -114,7 +114,7 @@ class Warnings(reports.Case):
         )
         text = self.run_doctor().stdout
         self.assertRegex(
-            text, rf"unknown_host: 5 times on node {follower}, last \d+s ago\n.*\n +Hint"
+            text, rf"unknown_host: 5 times on node {follower}, last \d+s ago\n.*\n +Advice"
         )
         self.assertEqual(self.until_alarms(user="ann")["warnings"], [])
 

@@ -66,7 +66,7 @@ class Writes(http_api.AdminTest):
         log = base.log_text(self.cluster, self.leader)
         for pattern in (
             r'admin_request method=POST target=/v1/topics body="{\\x22topic\\x22:\\x20'
-            r'\\x22jobs\\x22,\\x20\\x22partitions\\x22:\\x203}" status=201 error=NONE '
+            r'\\x22jobs\\x22,\\x20\\x22partition_count\\x22:\\x203}" status=201 error=NONE '
             r'client=127\.0\.0\.1 agent="the-test" ms=\d+\n',
             r"admin_request method=POST target=/v1/topics .* status=409 "
             r"error=TOPIC_ALREADY_EXISTS ",

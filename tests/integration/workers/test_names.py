@@ -61,7 +61,7 @@ class Names(Case):
         self.assertRegex(self.ctl("group", "describe", "g"), r"bots +alice +17 ")
         self.assertRegex(
             self.ctl("group", "describe", "g"),
-            r"^TOPIC +SHARD +OFFSET +LAG +MEMBER +COMMIT-AGE +STATE\n",
+            r"^TOPIC +SHARD +OFFSET +LAG +MEMBER +COMMIT-AGE +STATUS\n",
         )
         cluster.kill(1)
         cluster.spawn(1)

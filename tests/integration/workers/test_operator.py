@@ -12,8 +12,8 @@ class Operator(worker_api.Case):
         self.settle([member], [1])
         shown = http_api.send(port, "GET", "/v1/groups/g").json["members"][0]
         self.assertEqual(
-            [shown[key] for key in ("protocol", "name", "address", "capacity")],
-            ["worker", "n", "10.0.0.7:80", 2],
+            [shown[key] for key in ("protocol", "name", "instance_id", "address", "capacity")],
+            ["worker", "n", None, "10.0.0.7:80", 2],
         )
 
         epoch = member.shards["jobs/0"]["owner_epoch"]
@@ -32,6 +32,16 @@ class Operator(worker_api.Case):
         self.settle([member], [1])
         self.assertEqual(member.shards["jobs/0"]["offset"], 7)
         self.assertGreater(member.shards["jobs/0"]["owner_epoch"], epoch)
+
+    def test_a_position_is_shown_as_a_worker_gets_it(self):
+        cluster = self.begin(shards=2)
+        saved = {"topic": "jobs", "partition": 0, "offset": 7, "metadata": "ts=1234 page 5"}
+        response = http_api.post(cluster, 1, "/v1/groups/g/offsets", {"offsets": [saved]})
+        self.assertEqual(response.status, 200)
+        rows = http_api.get(cluster, 1, "/v1/groups/g/shards?sort=name").json["shards"]
+        self.assertEqual(
+            [(row["text"], row["timestamp_ms"]) for row in rows], [("page 5", 1234), (None, None)]
+        )
 
     def test_rosterctl_names_the_mistake_if_it_gets_the_port_for_workers(self):
         port = self.begin(shards=1).workers(1)
