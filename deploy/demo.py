@@ -87,7 +87,7 @@ def make_table(group, owners, offsets):
         for topic in member["assignment"]:
             for partition in topic["partitions"]:
                 owner_names[partition] = member["instance_id"] or member["client_id"]
-    owner_epochs = {entry["partition"]: entry["owner_epoch"] for entry in owners["owners"]}
+    owner_epochs = {entry["partition"]: entry["owner_epoch"] for entry in owners["ownerships"]}
 
     table = {}
     for entry in offsets["offsets"]:
@@ -154,7 +154,7 @@ class Demo:
     def read_table(self, group):
         """Returns the group's table, which is empty unless the group is stable."""
         before = self.call_admin(f"groups/{group}")
-        owners = self.call_admin(f"groups/{group}/owners")
+        owners = self.call_admin(f"groups/{group}/ownerships")
         offsets = self.call_admin(f"groups/{group}/offsets")
         after = self.call_admin(f"groups/{group}")
         if None in (before, owners, offsets, after):
@@ -266,7 +266,7 @@ class Demo:
 
     def seek(self):
         print("A live seek: bots/alice skips ahead, while the other shards keep running.\n")
-        self.run_rosterctl("group", "seek", "crew", str(SEEK_TO), "bots/alice", "--execute")
+        self.run_rosterctl("group", "seek", "crew", "--to", str(SEEK_TO), "bots/alice", "--execute")
         table = self.wait_working("crew", member_count=1)
         print_table(table)
         if table["bots/alice"].offset < SEEK_TO:

@@ -98,7 +98,7 @@ class Operator:
         offset = self.rng.randrange(1000)
         self.group.note("seek", shard=shard, number=offset)
         status, _ = self.call(
-            "/offsets", {"offsets": [{"topic": self.group.topic, "name": shard, "offset": offset}]}
+            "/seek", {"offsets": [{"topic": self.group.topic, "name": shard, "offset": offset}]}
         )
         if status in UNKNOWN or status == 202:
             self.pausable.remove(shard)

@@ -224,7 +224,7 @@ class Client:
     def try_http(self, account, password):
         def commit(partition):
             body = {"offsets": [{"topic": WRITE_TOPIC, "partition": partition, "offset": 1}]}
-            status = self.http(account, password, ADMIN_PORT, "POST", "offsets", body)
+            status = self.http(account, password, ADMIN_PORT, "POST", "seek", body)
             return False if status == 401 else HTTP_OUTCOMES.get(status)
 
         if self.rng.random() < 0.5:

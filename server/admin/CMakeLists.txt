@@ -78,12 +78,13 @@ add_library(admin STATIC
     routes/group_lag_history.c
     routes/group_offsets.c
     routes/group_overview.c
-    routes/group_owners.c
+    routes/group_ownerships.c
     routes/group_plan.c
     routes/group_policy.c
     routes/group_policy_change.c
     routes/group_remove_member.c
     routes/group_seek.c
+    routes/group_settings.c
     routes/group_shard_list.c
     routes/group_start.c
     routes/groups.c

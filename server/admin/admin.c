@@ -83,7 +83,6 @@ bool admin_open(struct admin *admin,
         .queued_bytes_max = SIZE_MAX,
         .queued_bytes_per_ip_max = SIZE_MAX,
         .timeout_ms = config->admin_timeout_ms,
-        .limit_status = 409,
     };
     port_open(&admin->port, server_port_env(server), &options);
     health_driver_open(admin);

@@ -84,7 +84,7 @@ enum {
     LIMIT_PAUSE_REASON_BYTES = 256,     /* any text of a policy rule: INVALID_REQUEST */
     LIMIT_REBALANCE_DELAY_MS = 3600000, /* INVALID_REQUEST */
 
-    /* Owner epochs can be raised to those of a cluster formed so much later: POLICY_VIOLATION. */
+    /* Owner epochs can be raised to those of a cluster formed so much later. */
     LIMIT_EPOCH_AHEAD_DAYS = 365,
 
     /* A seek (state/group/group_seek.h). Apply uses all but the last. */

@@ -65,11 +65,11 @@ add_executable(rosterctl
     commands/seek_plan.c
     commands/seek_report.c
     commands/shard_describe.c
+    commands/shard_holders.c
+    commands/shard_lineage.c
+    commands/shard_list.c
     commands/shard_sync.c
-    commands/topic_describe.c
-    commands/topic_holders.c
     commands/topic_import.c
-    commands/topic_lineage.c
     commands/topics.c
     commands/upgrade.c
     commands/user.c

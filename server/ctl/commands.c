@@ -141,8 +141,7 @@ const struct command_option *commands_find_option(const struct command *command,
 
 static bool takes_shards(const struct command *command)
 {
-    return strncmp(command->operands, "TOPIC P", strlen("TOPIC P")) == 0 ||
-           strncmp(command->operands, "TOPIC NAME", strlen("TOPIC NAME")) == 0;
+    return strncmp(command->operands, "TOPIC NAME", strlen("TOPIC NAME")) == 0;
 }
 
 bool commands_split_shards(const struct command *command, int *argc, char ***argv)

@@ -55,8 +55,9 @@ struct ctl {
         bool allows_beyond_end; /* no option: it is set by an import */
         bool skips_retired;
         bool discards_cursor;
+        const char *to;
         const char *cursor;
-        const char *start_time;
+        const char *start_timestamp;
         bool reopens;
         bool shows_status;
         bool cancels;
@@ -72,6 +73,7 @@ struct ctl {
         const char *heartbeat_interval;
         const char *health_threshold;
         const char *disabled_findings;
+        const char *start_from;
     } group_set;
     struct {
         const char *rack;
@@ -83,7 +85,7 @@ struct ctl {
     } topic_create;
     struct {
         const char *children;
-    } topic_lineage; /* topic split and topic merge */
+    } shard_lineage; /* shard split and shard merge */
     struct {
         const char *weight;
         const char *parents;
@@ -98,7 +100,7 @@ struct ctl {
     } gateway_check;
     struct {
         const char *to;
-        const char *start;
+        const char *start_from;
         const char *prefix;
         bool is_all;
     } gateway_move;
@@ -157,7 +159,6 @@ ctl_command group_import_run;
 ctl_command group_history_run;
 ctl_command group_plan_run;
 ctl_command group_remove_member_run;
-ctl_command group_start_run;
 ctl_command group_members_run;
 ctl_command group_set_run;
 ctl_command group_drain_run;
@@ -169,14 +170,14 @@ ctl_command cron_repeat_run;
 ctl_command topics_run;
 ctl_command topic_create_run;
 ctl_command topic_delete_run;
-ctl_command topic_describe_run;
+ctl_command shard_list_run;
 ctl_command topic_export_run;
 ctl_command topic_import_run;
-ctl_command topic_split_run;
-ctl_command topic_merge_run;
-ctl_command topic_seal_run;
-ctl_command topic_end_run;
-ctl_command topic_holders_run;
+ctl_command shard_split_run;
+ctl_command shard_merge_run;
+ctl_command shard_seal_run;
+ctl_command shard_end_run;
+ctl_command shard_holders_run;
 ctl_command named_shards_create;
 ctl_command named_shards_delete;
 ctl_command shard_sync_names;

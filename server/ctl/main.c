@@ -20,7 +20,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/ctl.h"
-#include "server/ctl/work/init.h"
+#include "server/ctl/work/entrypoint.h"
 #include "server/ctl/work/shim.h"
 #include "server/ctl/work/watchdog.h"
 #include "server/ctl/work/work.h"
@@ -299,8 +299,8 @@ int main(int argc, char **argv)
     }
 
     bool asks_for_help = argc > 2 && strcmp(argv[2], "--help") == 0;
-    if (strcmp(word, INIT_NAME) == 0 && !asks_for_help) {
-        return init_run(argv + 2);
+    if (strcmp(word, ENTRYPOINT_NAME) == 0 && !asks_for_help) {
+        return entrypoint_run(argv + 2);
     }
     if (argc > 2 && strcmp(word, COMPLETION_NAME) == 0) {
         completion_print(argc - 1, argv + 1);

@@ -3,6 +3,7 @@ include(json/yyjson.cmake)
 # What both HTTP ports share. Simulated nodes have no HTTP.
 add_library(http STATIC
     access_log.c
+    error_status.c
     exchange.c
     inflight.c
     percent.c

@@ -96,6 +96,7 @@ struct exchange {
     struct span tail;     /* follows the text; many exchanges may share it */
     const char *location; /* the Location header, or NULL */
     const char *allow;    /* the Allow header, or NULL */
+    bool lacks_route;     /* the port does not serve this method and path */
     const char *policy;   /* the Content-Security-Policy header, or NULL */
     bool retry_later;     /* adds the Retry-After header */
     size_t sent_bytes;    /* of text and tail */

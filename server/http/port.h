@@ -76,7 +76,6 @@ struct port_options {
     size_t queued_bytes_max;
     size_t queued_bytes_per_ip_max;
     int64_t timeout_ms;
-    unsigned limit_status; /* of a change that a limit of the cluster rejects */
 };
 
 struct port {

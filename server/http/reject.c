@@ -5,6 +5,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/http/conn/http_conn.h"
+#include "server/http/error_status.h"
 #include "server/http/exchange.h"
 #include "server/http/inflight.h"
 #include "server/http/port.h"
@@ -162,37 +163,6 @@ struct span reject_authz_message(int16_t code)
     }
 }
 
-static unsigned status_of(const struct exchange *exchange, int16_t code)
-{
-    if (!span_is_null(reject_authz_message(code))) {
-        return HTTP_STATUS_FORBIDDEN;
-    }
-    switch (code) {
-        case KAFKA_GROUP_ID_NOT_FOUND:
-        case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
-        case KAFKA_UNKNOWN_TOPIC_ID:
-        case KAFKA_RESOURCE_NOT_FOUND:
-            return HTTP_STATUS_NOT_FOUND;
-        case KAFKA_NON_EMPTY_GROUP:
-        case KAFKA_REASSIGNMENT_IN_PROGRESS:
-        case KAFKA_UNSUPPORTED_VERSION:
-        case KAFKA_TOPIC_ALREADY_EXISTS:
-        case KAFKA_DUPLICATE_RESOURCE:
-        case KAFKA_INVALID_UPDATE_VERSION:
-        case KAFKA_INCONSISTENT_GROUP_PROTOCOL:
-        case KAFKA_OPERATION_NOT_ATTEMPTED:
-            return HTTP_STATUS_CONFLICT;
-        case KAFKA_POLICY_VIOLATION:
-            return exchange->port->options.limit_status;
-        case KAFKA_THROTTLING_QUOTA_EXCEEDED:
-            return HTTP_STATUS_TOO_MANY_REQUESTS;
-        case KAFKA_UNKNOWN_SERVER_ERROR:
-            return HTTP_STATUS_INTERNAL_SERVER_ERROR;
-        default:
-            return HTTP_STATUS_BAD_REQUEST;
-    }
-}
-
 /* No majority has confirmed the request in time. */
 static void reject_timeout(struct exchange *exchange, int16_t code)
 {
@@ -235,23 +205,14 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
         return;
     }
 
-    switch (code) {
-        case KAFKA_NOT_COORDINATOR:
-        case KAFKA_NOT_CONTROLLER:
-        case KAFKA_COORDINATOR_NOT_AVAILABLE:
-        case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
-        case KAFKA_REQUEST_TIMED_OUT:
-            /* A write that has waited may be in the log, so its client must not simply retry. */
-            if (exchange->route->kind == ROUTE_WRITE && exchange->was_suspended) {
-                reject_timeout(exchange, KAFKA_REQUEST_TIMED_OUT);
-            } else if (!reject_if_follower(exchange)) {
-                reject_timeout(exchange, code);
-            }
-            break;
-        default:
-            message = explain(exchange, code, message);
-            respond_error(exchange, status_of(exchange, code), code, "%.*s", (int)message.len,
-                          (const char *)message.data);
-            break;
+    unsigned status = error_status_of(code);
+    if (status != HTTP_STATUS_SERVICE_UNAVAILABLE) {
+        message = explain(exchange, code, message);
+        respond_error(exchange, status, code, "%.*s", (int)message.len, (const char *)message.data);
+    } else if (exchange->route->kind == ROUTE_WRITE && exchange->was_suspended) {
+        /* A write that has waited may be in the log, so its client must not simply retry. */
+        reject_timeout(exchange, KAFKA_REQUEST_TIMED_OUT);
+    } else if (!reject_if_follower(exchange)) {
+        reject_timeout(exchange, code);
     }
 }

@@ -1,4 +1,4 @@
-/* Standard error responses and redirects, and the mapping of Kafka errors to HTTP statuses. */
+/* Standard error responses and redirects. */
 #ifndef SERVER_HTTP_REJECT_H
 #define SERVER_HTTP_REJECT_H
 
@@ -49,8 +49,8 @@ void reject_memory_limit(struct exchange *exchange);
 struct span reject_authz_message(int16_t code);
 
 /* Responds with an error that the coordinator has given. If this node has lost leadership or its
- * majority, the client is told to try again. Any other error gets the HTTP
- * status that fits it. A null [message] is replaced by a general one. */
+ * majority, the client is told to try again. Any other error gets its status from
+ * error_status.h. A null [message] is replaced by a general one. */
 void reject_with_error(struct exchange *exchange, int16_t code, struct span message);
 
 #endif

@@ -8,6 +8,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
+#include "server/http/port.h"
 
 enum { MESSAGE_BYTES = 1000 };
 
@@ -67,8 +68,11 @@ void respond_error_text(struct exchange *exchange,
 {
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "error", kafka_error_name(code));
-    json_writer_set_number(out, "code", code);
+    json_writer_set_number(out, "error_code", code);
     json_writer_set_text(out, "message", message);
+    if (exchange->lacks_route) {
+        json_writer_set_string(out, "listener", exchange->port->options.name);
+    }
     exchange->error = code;
     struct span logged = span_of(message.data, min(message.len, (size_t)MESSAGE_BYTES));
     exchange->why = arena_copy(&exchange->arena, logged);

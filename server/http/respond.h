@@ -1,7 +1,8 @@
 /* Sets the response of an exchange. A route handler responds exactly once.
  *
- * An error body is JSON: "error" is the Kafka error name, "code" its number, and "message" says
- * what is wrong and what to do. */
+ * An error body is JSON: "error" is the Kafka error name, "error_code" its number, and "message"
+ * says what is wrong and what to do. If the port has no such route, "listener" is the port's name,
+ * from which a client can tell that it has the wrong one. */
 #ifndef SERVER_HTTP_RESPOND_H
 #define SERVER_HTTP_RESPOND_H
 

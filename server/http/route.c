@@ -76,7 +76,7 @@ const struct route *route_find(const struct route *routes,
 
 bool route_has_body(const struct route *route)
 {
-    return strcmp(route->method, "POST") == 0 || strcmp(route->method, "PUT") == 0;
+    return strcmp(route->method, "GET") != 0 && strcmp(route->method, "DELETE") != 0;
 }
 
 bool route_has_parameter(const struct route *route, struct span name)

@@ -147,7 +147,7 @@ static int32_t claimed(const struct conn *conn, struct span chunk)
 /* Whether the length is the first four bytes of a request of HTTP. */
 static bool is_http(int32_t claim)
 {
-    static const char methods[][sizeof "GET "] = {"GET ", "HEAD", "PUT ", "POST", "DELE"};
+    static const char methods[][sizeof "GET "] = {"GET ", "HEAD", "PUT ", "POST", "PATC", "DELE"};
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
         struct reader method = reader_of(span_from_cstr(methods[i]));
         if (claim == (int32_t)reader_be32(&method)) {

@@ -4,6 +4,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/lost_offsets.h"
+#include "server/http/error_status.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
@@ -15,34 +16,6 @@ enum {
     STEP_BYTES = 8,
     DEFAULT_STALL_MS = 60000, /* what a worker assumes without "stall_ms" */
 };
-
-/* The HTTP status for an error of the coordinator. 503 means that this node cannot serve now. */
-static unsigned status_of(int16_t error)
-{
-    switch (error) {
-        case KAFKA_NONE:
-            return 200;
-        case KAFKA_INVALID_REQUEST:
-        case KAFKA_INVALID_GROUP_ID:
-        case KAFKA_INVALID_SESSION_TIMEOUT:
-            return 400;
-        case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
-            return 404;
-        case KAFKA_UNKNOWN_MEMBER_ID:
-        case KAFKA_FENCED_INSTANCE_ID:
-            return 410;
-        case KAFKA_GROUP_MAX_SIZE_REACHED:
-        case KAFKA_POLICY_VIOLATION:
-            return 429;
-        case KAFKA_NOT_COORDINATOR:
-        case KAFKA_COORDINATOR_NOT_AVAILABLE:
-        case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
-        case KAFKA_REQUEST_TIMED_OUT:
-            return 503;
-        default:
-            return span_is_null(reject_authz_message(error)) ? 409 : 403;
-    }
-}
 
 static struct span explain(int16_t error, struct span message)
 {
@@ -68,8 +41,14 @@ static struct span explain(int16_t error, struct span message)
 
 void heartbeat_encode_error(struct exchange *exchange, int16_t error, struct span message)
 {
-    unsigned status = status_of(error);
-    if (status == 503) {
+    /* A heartbeat creates its group, so this is Kafka's way to say that the group is a classic one.
+     * The status 404 would tell the worker that its topic is missing. */
+    if (error == KAFKA_GROUP_ID_NOT_FOUND) {
+        error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    }
+
+    unsigned status = error_status_of(error);
+    if (status == HTTP_STATUS_SERVICE_UNAVAILABLE) {
         /* If this node has lost its leadership, that is the better explanation. */
         if (reject_if_follower(exchange)) {
             return;

@@ -35,7 +35,7 @@ void leave_expire_begin(struct exchange *exchange)
     const struct workers *workers = exchange->port->options.owner;
     struct worker_leave_request *request = arena_alloc(&exchange->arena, sizeof *request);
     if (!workers->is_throwaway) {
-        respond_error(exchange, 403, KAFKA_POLICY_VIOLATION,
+        respond_error(exchange, 403, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
                       "Only rosterd --throwaway ends sessions early, because the member may still "
                       "work on its shards.");
         return;
@@ -52,7 +52,7 @@ void leave_expire_begin(struct exchange *exchange)
             return;
         }
     }
-    respond_error(exchange, 404, KAFKA_UNKNOWN_MEMBER_ID,
+    respond_error(exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
                   "No group has a member with this id. Use the id that the owners listing shows.");
 }
 

@@ -107,7 +107,6 @@ void workers_open(struct workers *workers, struct server *server)
         .queued_bytes_per_ip_max =
             (size_t)(config->workers_queued_bytes_max / 100 * config->percent_per_ip_max),
         .timeout_ms = config->workers_timeout_ms,
-        .limit_status = 429,
     };
     port_open(&workers->port, server_port_env(server), &options);
     watch_init(&workers->watch, &workers->port);

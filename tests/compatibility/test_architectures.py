@@ -118,7 +118,7 @@ class MixedCluster(LifecycleTest, worker_api.Case):
     def write(self, topic):
         """Causes many kinds of records."""
         self.write_groups(topic)
-        self.ctl("topic", "split", topic, "a=1700", "--children", "e,f")
+        self.ctl("shard", "split", topic, "a=1700", "--children", "e,f")
         self.ctl("group", "set", f"{topic}-ω", "--max-shards", 200)
         self.commit(f"{topic}-é", {("jobs", 1): 7})
         self.ctl("group", "pause", f"{topic}-é", "--all", "--reason", " ".join(NAMES))

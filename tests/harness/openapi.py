@@ -36,8 +36,10 @@ def needs_security(method, status):
 
 def body_for(method, path, topic="jobs"):
     """A valid body for a request to this route of the admin port, or None."""
-    if path.endswith("/settings"):
+    if path.endswith("/settings") and method == "PATCH":
         return {"max_shards": 100}
+    if path.endswith("/quotas") and method == "PATCH":
+        return {"client_id": "c", "request_percentage": 2.5}
     if path.endswith(("/pause", "/resume")):
         return {"topics": [topic]}
     sets_pin = "/pins/" in path and method == "PUT"
@@ -67,14 +69,12 @@ def body_for(method, path, topic="jobs"):
         return None
     if path.startswith("/v1/cluster/"):
         return {"remove": [1, 2, 3]} if path.endswith("/nodes") else {"node": 9}
-    if path.endswith("/offsets"):
+    if path.endswith("/seek"):
         return {"offsets": [{"topic": topic, "partition": 0, "offset": 5}]}
     if path.endswith("/topics"):
         return {"topic": topic, "partitions": 2}
     if path.endswith("/shards"):
         return {"delete": ["a"]}
-    if path.endswith("/quotas"):
-        return {"client_id": "c", "request_percentage": 2.5}
     if path.endswith("/plan"):
         return {}
     if path.endswith("/merge"):

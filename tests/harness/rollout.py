@@ -94,7 +94,7 @@ class Rollout:
         self.settle(self.is_even)
         self.moves.clear()
         if drains:
-            self.admin("PUT", "/settings", {"rebalance_delay_ms": 3_600_000})
+            self.admin("PATCH", "/settings", {"rebalance_delay_ms": 3_600_000})
 
         old_pods = list(self.pods)
         new_count = 0

@@ -1322,7 +1322,7 @@ class LargeGroup:
         """The member is described, gives some up during a snapshot, joins again, and leaves."""
         e, group = self.e, self.group
         e.send(consumers.DESCRIBE, 0, [compact_array([compact_string(group)]) + b"\0\0"], True)
-        for page in ("", "/owners", "/offsets"):
+        for page in ("", "/ownerships", "/offsets"):
             ask_admin(e, "GET", f"/v1/groups/{group}{page}?limit=500", [None])
         self.join("n")
         e.until(lambda: self.send_heartbeat("m") is not None, "the member is asked for nothing")
@@ -1759,12 +1759,13 @@ def ask_admin(e, method, path, bodies):
     port = e.cluster.admin_ports[e.cluster.wait_leader()]
     code, text = min(at_once(ask, bodies))
     # A working cluster rejects the routes of a recovery. This one has no such Kafka or member.
-    is_meant = (path, code) in (
-        ("/node/backup", 409),
-        ("/v1/gateway/clusters/none", 404),
-        ("/v1/gateway/groups/rich/move", 409),
-        ("/v1/groups/crowd/remove-member", 404),
-        ("/v1/groups/rich/seek", 409),  # a completed seek cannot be cancelled
+    is_meant = (method, path, code) in (
+        ("GET", "/node/backup", 409),
+        ("PUT", "/node/backup", 409),
+        ("DELETE", "/v1/gateway/clusters/none", 404),
+        ("POST", "/v1/gateway/groups/rich/move", 409),
+        ("POST", "/v1/groups/crowd/remove-member", 404),
+        ("DELETE", "/v1/groups/rich/seek", 409),  # a completed seek cannot be cancelled
     )
     is_meant |= code == 404 and (path.endswith("drain") or "/pins/" in path)
     if code >= 400 and code != 503 and not is_meant:
@@ -1820,13 +1821,13 @@ ROUTES = (
     ),
     ("GET", "/v1/cron", "", "?limit=500", None),
     ("GET", "/v1/quotas", "", "?limit=500", None),
-    ("POST", "/v1/quotas", "", "", lambda e, i: {"user": "u" * 256, "request_percentage": None}),
+    ("PATCH", "/v1/quotas", "", "", lambda e, i: {"user": "u" * 256, "request_percentage": None}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
     ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
     (
         "POST",
-        "/v1/groups/{group}/offsets",
+        "/v1/groups/{group}/seek",
         "rich",
         "",
         lambda e, i: {
@@ -1836,7 +1837,7 @@ ROUTES = (
     ),
     *((method, "/v1/groups/{group}/seek", "rich", "", None) for method in ("GET", "DELETE")),
     ("GET", "/v1/groups/{group}/shards", "rich", "?limit=500&sort=-name&search=/", None),
-    ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
+    ("GET", "/v1/groups/{group}/ownerships", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/overview", "rich", "", None),
     ("GET", "/v1/groups/{group}/lag-history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
@@ -1844,7 +1845,8 @@ ROUTES = (
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
     ("GET", "/v1/groups/{group}/policy", "rich", "", None),
-    ("PUT", "/v1/groups/{group}/settings", "rich", "", lambda e, i: {"max_shards": None}),
+    ("GET", "/v1/groups/{group}/settings", "rich", "", None),
+    ("PATCH", "/v1/groups/{group}/settings", "rich", "", lambda e, i: {"max_shards": None}),
     *(
         (
             "POST",
@@ -1876,7 +1878,7 @@ ROUTES = (
     ("DELETE", "/v1/topics/{topic}", "", "", None),
     ("GET", "/v1/topics/{topic}/offsets", "", "?limit=500&at=0", None),
     ("GET", "/v1/topics/{topic}/shards", "", "?limit=500", None),
-    ("GET", "/v1/topics/{topic}/shards/{partition}/holders", "", "?limit=500", None),
+    ("GET", "/v1/topics/{topic}/shards/{name}/holders", "", "?limit=500", None),
     ("POST", "/v1/topics/{topic}/shards/split", "", "", shards(1)),
     ("POST", "/v1/topics/{topic}/shards/merge", "", "", shards(2)),
     ("POST", "/v1/topics/{topic}/shards/seal", "", "", shards(1000)),
@@ -1896,7 +1898,6 @@ def ask_route(route, e, measured):
         names = {
             "group": group,
             "topic": topic,
-            "partition": 0,
             "file": "style.css",
             "cluster": "none",
             "name": 0,
@@ -2027,7 +2028,7 @@ def _(e, measured):
     read_pages(
         e,
         measured,
-        *(f"/v1/groups/{group}{page}?limit=500" for page in ("", "/owners", "/offsets")),
+        *(f"/v1/groups/{group}{page}?limit=500" for page in ("", "/ownerships", "/offsets")),
     )
     e.leave_all(group, members)
 

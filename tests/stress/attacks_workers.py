@@ -209,7 +209,7 @@ def _(e, measured):
         e.add_topics(names, 1)
 
 
-@attack("admin", "POST /v1/groups/{group}/offsets, of 500 paused shards of 500 workers")
+@attack("admin", "POST /v1/groups/{group}/seek, of 500 paused shards of 500 workers")
 def _(e, measured):
     def send_heartbeat(path):
         response = ask(
@@ -244,7 +244,7 @@ def _(e, measured):
         ask_admin(
             e,
             "POST",
-            f"/v1/groups/{group}/offsets",
+            f"/v1/groups/{group}/seek",
             [
                 {"offsets": [{"topic": topic, "partition": p, "offset": i} for p in range(count)]}
                 for i in range(AT_ONCE)
@@ -417,7 +417,7 @@ def reopen_root(parents_of, e, measured):
     with measured():
         worker.send_heartbeat(finished={root: worker.shards[root]["owner_epoch"]}, delta=True)
         wait_for_shards(lambda shards: shards and root not in shards, "no child is assigned")
-        ask_admin(e, "POST", f"/v1/groups/{worker.who['group']}/offsets", [seek])
+        ask_admin(e, "POST", f"/v1/groups/{worker.who['group']}/seek", [seek])
         wait_for_shards(lambda shards: list(shards) == [root], "the children are not taken back")
     worker.leave()
     delete_groups(e, [worker.who["group"]])
@@ -511,7 +511,7 @@ def granted_fan(e, count):
     seek = {"offsets": [{"topic": topic, "name": "s0", "offset": 0, "finished": True}]}
     for group in names:
         granted = e.count("core_shards_granted")
-        ask_admin(e, "POST", f"/v1/groups/{group}/offsets", [seek])
+        ask_admin(e, "POST", f"/v1/groups/{group}/seek", [seek])
         path = join_without_capacity(e, group, topic)
         wait_for_count(e, "core_shards_granted", granted + children)
         ask(e, "DELETE", path)
@@ -536,7 +536,7 @@ def finish_roots(e, topic, group):
             {"topic": topic, "name": f"r{p}", "offset": 0, "finished": True}
             for p in partitions[at:][:500]
         ]
-        ask_admin(e, "POST", f"/v1/groups/{group}/offsets", [{"offsets": items, "force": True}])
+        ask_admin(e, "POST", f"/v1/groups/{group}/seek", [{"offsets": items, "force": True}])
     return partitions
 
 

@@ -273,7 +273,7 @@ class Workload:
         group, topic = f"/v1/groups/{name}", f"/v1/topics/{name}"
         self.garbage[name] += [("DELETE", group), ("DELETE", topic)]
         self.workers("POST", f"{topic}/shards", {"create": [f"{name}-{i}" for i in range(4)]})
-        self.admin("PUT", f"{group}/settings", {"max_shards": 10})
+        self.admin("PATCH", f"{group}/settings", {"max_shards": 10})
         member = self.join(name, name, name)
         for failures in (0, 3):
             with self.watch(name):

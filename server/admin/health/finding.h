@@ -30,7 +30,6 @@ struct remedy {
     const char *alternatives[REMEDY_ALTERNATIVES]; /* the unused ones are NULL */
     const char *verb, *options;                    /* NULL: none */
     const char *noun;                              /* NULL: "group" */
-    const char *position;                          /* of a seek; NULL: none */
     enum {
         OPERAND_NONE,
         OPERAND_SHARDS,

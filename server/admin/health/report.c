@@ -146,13 +146,6 @@ static int32_t find_operands(struct exchange *exchange,
     const struct remedy *remedy = &finding_remedies[finding->remedy];
     int32_t count = 0;
     words[count++] = group->name;
-    if (finding->seek_offset != 0) {
-        char offset[24];
-        snprintf(offset, sizeof offset, "%lld", (long long)finding->seek_offset);
-        words[count++] = arena_copy(&exchange->arena, span_from_cstr(offset));
-    } else if (remedy->position != NULL) {
-        words[count++] = span_from_cstr(remedy->position);
-    }
     if (remedy->operand == OPERAND_MEMBER || remedy->operand == OPERAND_MEMBER_NAME) {
         const struct member *member = group_member_by_id(group, finding->members[0]);
         words[count++] = member_operand(remedy, member);
@@ -220,6 +213,11 @@ static bool fits_command_line(struct span word)
 
 static void put_options(struct buf *line, const struct finding *finding)
 {
+    if (finding->seek_offset != 0) {
+        char to[32];
+        snprintf(to, sizeof to, " --to %lld", (long long)finding->seek_offset);
+        shell_put(line, to);
+    }
     const char *options = finding_remedies[finding->remedy].options;
     if (options != NULL) {
         shell_put(line, options);

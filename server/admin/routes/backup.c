@@ -32,7 +32,7 @@ static void on_copied(void *ctx, struct buf file)
     struct exchange *exchange = ctx;
     exchange->text = file;
     if (file.len == 0) {
-        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
                       "This build cannot read all entries of this node's log. Try another node.");
     } else {
         log_event(LOG_LEVEL_INFO, "backup_made bytes=%zu client=%s", file.len,
@@ -139,11 +139,11 @@ void backup_salvage_respond(struct exchange *exchange, const void *response)
     uint64_t index;
     if (reachable_leader(&exchange->server->driver) != 0) {
         respond_error(
-            exchange, 409, KAFKA_POLICY_VIOLATION,
+            exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
             "The cluster has a leader, and needs no recovery. rosterctl backup create or GET "
             "/v1/backup creates a backup.");
     } else if (!find_end(exchange->server, &term, &index)) {
-        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
                       "This node has no log. Try another node.");
     } else {
         send_copy(exchange, WITH_LOG_TAIL);
@@ -155,7 +155,7 @@ static bool reject_unless_waiting(struct exchange *exchange)
 {
     if (!awaits_backup(exchange->server)) {
         respond_error(
-            exchange, 409, KAFKA_POLICY_VIOLATION,
+            exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
             "This node is not waiting for a backup. Only a new cluster can be restored; rosterctl "
             "backup restore prints its cluster.id.");
     }

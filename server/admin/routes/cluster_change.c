@@ -45,7 +45,7 @@ static void write_members(struct buf *out, const char *name, const struct raftlo
 static void respond(struct exchange *exchange, enum raftlog_outcome outcome, const char *message)
 {
     if (outcome == RAFTLOG_REJECTED) {
-        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION, "%s", message);
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED, "%s", message);
         return;
     }
     struct buf *out = respond_begin_json(exchange);

@@ -112,7 +112,7 @@ static void respond_rejected(struct exchange *exchange, const struct request_err
     struct buf message = BUF_EMPTY;
     buf_append(&message, prefix.data, prefix.len);
     buf_append(&message, result->text.data, result->text.len);
-    respond_error_text(exchange, 409, result->error, buf_span(&message));
+    respond_error_text(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED, buf_span(&message));
     buf_close(&message);
 }
 

@@ -35,7 +35,7 @@ static bool reject_unforced_kafka_delete(struct exchange *exchange)
                       "Roster has no group of this name. If Kafka has one, force=true (--force) "
                       "deletes it there, with its offsets.");
     } else if (group_cutover_of(slot->committed)->stage != CUTOVER_NONE) {
-        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
                       "This would also delete the group's offsets in Kafka. If they are not needed "
                       "there, add force=true (--force).");
     }
@@ -65,11 +65,9 @@ static void reject_deletion(struct exchange *exchange, int16_t error)
             SPAN_LITERAL("The group has members. Stop them, or wait until their sessions expire; "
                          "rosterctl group describe or GET /v1/groups/{group} lists them."));
     } else if (error == KAFKA_GROUP_SUBSCRIBED_TO_TOPIC) {
-        respond_error(exchange, 409, error,
-                      "A member subscribes to this topic. Stop it, or change its subscription.");
+        reject_with_error(exchange, error, SPAN_LITERAL("A member subscribes to this topic. Stop it, or change its subscription."));
     } else if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-        respond_error(exchange, 404, error,
-                      "Topic not found. rosterctl topic list or GET /v1/topics lists all topics.");
+        reject_with_error(exchange, error, SPAN_LITERAL("Topic not found. rosterctl topic list or GET /v1/topics lists all topics."));
     } else {
         reject_with_error(exchange, error, SPAN_NULL);
     }

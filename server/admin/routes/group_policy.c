@@ -1,39 +1,15 @@
-/* GET /v1/groups/{group}/policy: the group's settings, pauses, pins and drains. Rules of topics
- * that the user may not describe are omitted. */
+/* GET /v1/groups/{group}/policy: the group's pauses, pins and drains. Rules of topics that the
+ * user may not describe are omitted. */
 #include "server/core/state/group/group_policy.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
 
 #include "server/admin/handlers.h"
-#include "server/admin/health/finding.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/page.h"
-
-static void write_settings(struct buf *out, const char *name, const struct group *group)
-{
-    json_writer_set_object(out, name);
-    for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
-        const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
-        int32_t value = group_policy_setting(group, key, -1);
-        if (value >= 0 && info->type == SETTING_BOOLEAN) {
-            json_writer_set_bool(out, info->name, value != 0);
-        } else if (value >= 0 && info->type == SETTING_FINDINGS) {
-            json_writer_set_array(out, info->name);
-            for (enum finding_code code = 0; code < FINDING_CODES; code++) {
-                if (group_policy_disables(group, finding_kinds[code].code)) {
-                    json_writer_text(out, span_from_cstr(finding_kinds[code].code));
-                }
-            }
-            json_writer_end_array(out);
-        } else {
-            json_writer_set_optional(out, info->name, value);
-        }
-    }
-    json_writer_end_object(out);
-}
 
 static void add_rule(struct exchange *exchange,
                      const struct group *group,
@@ -110,7 +86,6 @@ void group_policy_respond(struct exchange *exchange, const void *response)
         return;
     }
     struct buf *out = respond_begin_json(exchange);
-    write_settings(out, "settings", slot->committed);
     add_rules(exchange, "pauses", POLICY_PAUSE);
     json_writer_end_array(out);
     add_rules(exchange, "pins", POLICY_PIN);

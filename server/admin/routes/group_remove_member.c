@@ -59,7 +59,7 @@ void group_remove_member_respond(struct exchange *exchange, const void *response
         reject_with_error(exchange, left->error_code, SPAN_NULL);
     } else if (left->members->error_code != KAFKA_NONE) {
         respond_error(
-            exchange, 404, left->members->error_code,
+            exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
             "Group or member not found. Pass the public member id or the name, not a "
             "worker's secret UUID. rosterctl group members -o wide or GET /v1/groups/{group} "
             "lists the members.");

@@ -1,4 +1,4 @@
-/* POST /v1/groups/{group}/offsets begins a seek (core/group/policy/seek_request.h), with the body
+/* POST /v1/groups/{group}/seek begins a seek (core/group/policy/seek_request.h), with the body
  * {"offsets": [{"topic": "jobs", "partition": 3, "offset": 1700}, …]}. GET /v1/groups/{group}/seek
  * describes the latest one, and DELETE cancels it. */
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* GET /v1/quotas, POST /v1/quotas. Both have an entity and its quotas as one flat object. */
+/* GET /v1/quotas, PATCH /v1/quotas. Both have an entity and its quotas as one flat object. */
 #include "server/core/state/security/quotas.h"
 #include "server/http/json/json_writer.h"
 
@@ -76,6 +76,11 @@ static bool read_values(struct exchange *exchange, struct alter_client_quotas_re
     entry->ops = arena_alloc(&exchange->arena, QUOTA_KEYS * sizeof *entry->ops);
     for (int key = 0; key < QUOTA_KEYS; key++) {
         yyjson_val *value = yyjson_obj_get(exchange->json, quota_entity_keys[key]);
+        const char *problem = quota_entity_validate_enforced(key);
+        if (yyjson_is_num(value) && problem != NULL) {
+            respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "%s", problem);
+            return false;
+        }
         if (yyjson_is_num(value) || yyjson_is_null(value)) {
             entry->ops[entry->ops_count++] = (struct alter_client_quotas_request_op){
                 .key = span_from_cstr(quota_entity_keys[key]),

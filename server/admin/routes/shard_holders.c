@@ -1,7 +1,5 @@
-/* GET /v1/topics/{topic}/shards/{partition}/holders: which groups keep a sealed shard from being
+/* GET /v1/topics/{topic}/shards/{name}/holders: which groups keep a sealed shard from being
  * retired. */
-#include "rpc/base/decimal.h"
-#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/state/state.h"
@@ -13,39 +11,19 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
-enum { PARTITION_DIGITS_MAX = 9 };
-
-/* Returns -1 if [text] is not a partition number. */
-static int32_t parse_partition(struct span text)
-{
-    if (text.len > PARTITION_DIGITS_MAX) {
-        return -1;
-    }
-    return (int32_t)decimal_parse(text, INT32_MAX);
-}
-
 void shard_holders_begin(struct exchange *exchange)
 {
     struct shard_holders_request *request = arena_alloc(&exchange->arena, sizeof *request);
     const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[0]);
-    bool is_named = topic != NULL && topic->labels != NULL;
     *request = (struct shard_holders_request){
         .topic = exchange->parts[0],
         .limit = exchange->query.limit,
+        /* The coordinator rejects an unknown topic. */
+        .partition = topic == NULL ? -1 : shard_names_find(topic, exchange->parts[1]),
     };
-    if (is_named) {
-        request->partition = shard_names_find(topic, exchange->parts[1]);
-    } else {
-        request->partition = parse_partition(exchange->parts[1]);
-    }
-    if (request->partition < 0 && is_named) {
+    if (topic != NULL && request->partition < 0) {
         respond_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                       "The topic has no shard \"%.*s\".", RESPONSE_SPAN(exchange->parts[1]));
-        return;
-    }
-    if (request->partition < 0) {
-        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"%.*s\" is not a partition number.",
-                      (int)min(exchange->parts[1].len, 100), (const char *)exchange->parts[1].data);
         return;
     }
     exchange_call(exchange, SHARD_REQUEST_ShardHolders, 0, request);

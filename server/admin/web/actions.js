@@ -104,7 +104,7 @@ function beginSeek(path, { shard }, to) {
   if (offset !== undefined) {
     entry = `{"offset":${BigInt(offset)},${entry.slice(1)}`;
   }
-  return post(`${path}/offsets`, `{"offsets":[${entry}],${JSON.stringify(options).slice(1)}`);
+  return post(`${path}/seek`, `{"offsets":[${entry}],${JSON.stringify(options).slice(1)}`);
 }
 
 function waitingMessage(state) {

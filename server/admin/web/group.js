@@ -85,11 +85,12 @@ function showShortcuts() {
 export async function group(cluster, { owner, search }) {
   const path = groupPath();
   const nowMs = cluster.own.clock_ms;
-  const [head, page, history, policy, lagHistory, overview] = await Promise.all([
+  const [head, page, history, policy, settings, lagHistory, overview] = await Promise.all([
     readMembers(path),
     readShards(path, owner?.trim()),
     read(`${path}/history`, { limit: REBALANCES }),
     read(`${path}/policy`),
+    read(`${path}/settings`),
     read(`${path}/lag-history`),
     read(`${path}/overview`),
   ]);
@@ -119,7 +120,7 @@ export async function group(cluster, { owner, search }) {
   return [
     crumbs(['Groups', '#']),
     heading(head.group || '(no name)', healthBadge(head), mayPause && pauseButton(path, {})),
-    h('p.lead', summary(head, policy.settings)),
+    h('p.lead', summary(head, settings)),
     showShortcuts(),
     showFindings(head),
     showRejections(cluster, head.group),

@@ -41,10 +41,14 @@ void acl_change_add(struct change_set *change_set,
 {
     struct record_acl record = {.is_deleted = is_deleted, ACL_FIELDS(acl)};
     change_set->awaits_propagation = true;
-    change_set_add(change_set, item, RECORD_ACL, &record,
-                   "%s %s=%s pattern=%s permission=%s operation=%s principal=%s from=%s",
-                   is_deleted ? "acl_deleted" : "acl_created",
-                   acl_value_name(ACL_FIELD_RESOURCE, acl->resource),
+    struct change_event event = {
+        .kind = is_deleted ? AUDIT_DELETE : AUDIT_CREATE,
+        .action = is_deleted ? "acl_deleted" : "acl_created",
+        .resource_type = acl_value_name(ACL_FIELD_RESOURCE, acl->resource),
+        .resource = acl->name,
+    };
+    change_set_add(change_set, item, RECORD_ACL, &record, event,
+                   "%s=%s pattern=%s permission=%s operation=%s principal=%s from=%s", event.resource_type,
                    effect_text(change_set->effects, acl->name),
                    acl_value_name(ACL_FIELD_PATTERN, acl->pattern),
                    acl_value_name(ACL_FIELD_PERMISSION, acl->permission),

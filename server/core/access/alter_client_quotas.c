@@ -59,15 +59,15 @@ static const char *read_entry(struct request *req,
     return problem;
 }
 
-/* Formats the change for the audit log. */
-static void describe(struct effects *effects,
+/* Formats the fields of the change's log line, each after a space. Returns its audit event. */
+static struct change_event describe(struct effects *effects,
                      const struct record_quota *change,
                      char line[AUDIT_MESSAGE_BYTES])
 {
     int32_t count;
     const struct client_quota_part *parts =
         quota_entity_parts(&QUOTA_ENTITY_OF(change), &effects->arena, &count);
-    size_t len = (size_t)snprintf(line, AUDIT_MESSAGE_BYTES, "quota_changed");
+    size_t len = 0;
     for (int32_t i = 0; i < count; i++) {
         const char *name = "<default>";
         if (!span_is_null(parts[i].entity_name)) {
@@ -82,6 +82,15 @@ static void describe(struct effects *effects,
                                     quota_entity_keys[key], change->values[key]);
         }
     }
+
+    /* An entity has at least one part. */
+    bool is_default = span_is_null(parts[0].entity_name);
+    return (struct change_event){
+        .kind = AUDIT_UPDATE,
+        .action = "quota_changed",
+        .resource_type = quota_entity_types[quota_entity_find_type(parts[0].entity_type)],
+        .resource = is_default ? SPAN_LITERAL("<default>") : parts[0].entity_name,
+    };
 }
 
 _Static_assert(LIMIT_QUOTAS == 10000 && LIMIT_CHANGES == 1000, "the texts below say so");
@@ -126,8 +135,8 @@ void alter_client_quotas_handle(struct coordinator *c, struct request *req)
             struct record_quota record = {QUOTA_ENTITY_FIELDS(&change.entity),
                                           .values = change.values, .values_count = QUOTA_KEYS};
             char line[AUDIT_MESSAGE_BYTES];
-            describe(&c->effects, &record, line);
-            change_set_add(change_set, i, RECORD_QUOTA, &record, "%s", line);
+            struct change_event event = describe(&c->effects, &record, line);
+            change_set_add(change_set, i, RECORD_QUOTA, &record, event, "%s", line + 1);
         }
     }
 

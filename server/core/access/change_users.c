@@ -200,8 +200,9 @@ void change_users_handle(struct coordinator *c, struct request *req)
         set_error(result, failure);
         if (failure.error == KAFKA_NONE) {
             warn_of_acls(c, &plan, &scan_budget);
+            struct change_event event = {AUDIT_UPDATE, "user_changed", "user", result->user};
             change_set_add(change_set, i, RECORD_USER, &plan.record,
-                           "user_changed user=%s set=%s removed=%s",
+                           event, "user=%s set=%s removed=%s",
                            effect_text(&c->effects, result->user),
                            list_mechanisms(plan.named & ~plan.record.removed),
                            list_mechanisms(plan.record.removed));

@@ -11,7 +11,7 @@ static struct request_error check(struct coordinator *c, struct request *req, in
 {
     const struct raise_level_request *request = req->body;
     if (request->level < present) {
-        return response_format_error(req, KAFKA_POLICY_VIOLATION,
+        return response_format_error(req, KAFKA_OPERATION_NOT_ATTEMPTED,
                                      "The feature level is %d, and cannot be lowered.", present);
     }
     if (request->level == present) {
@@ -23,13 +23,13 @@ static struct request_error check(struct coordinator *c, struct request *req, in
         int32_t highest = nodes_feature_level(c, id);
         if (!request->nodes[i].is_up || highest < 0) {
             return response_format_error(
-                req, KAFKA_POLICY_VIOLATION,
+                req, KAFKA_OPERATION_NOT_ATTEMPTED,
                 "The leader cannot reach node %llu, so its build is not known. Start it first.",
                 id);
         }
         if (highest < request->level) {
             return response_format_error(
-                req, KAFKA_POLICY_VIOLATION,
+                req, KAFKA_OPERATION_NOT_ATTEMPTED,
                 "The build of node %llu supports feature levels up to %d. Upgrade it first.", id,
                 highest);
         }
@@ -53,8 +53,9 @@ void raise_level_handle(struct coordinator *c, struct request *req)
     *response = check(c, req, present);
     if (response->error == KAFKA_NONE && request->level > present) {
         struct record_feature_level record = {request->level};
+        struct change_event event = {.kind = AUDIT_UPDATE, .action = "feature_level_raised"};
         change_set_add(change_set, 0, RECORD_FEATURE_LEVEL, &record,
-                       "feature_level_raised from=%d to=%d", present, request->level);
+                       event, "from=%d to=%d", present, request->level);
     }
     /* Without a record this is a read barrier, so a rejection is not based on stale state. */
     change_set_propose_items(c, change_set, req, overtaken);

@@ -1,5 +1,5 @@
 /* The internal request that raises the feature level (state/records/feature_level.h; compare
- * KIP-584). It fails with POLICY_VIOLATION unless every node supports the level. */
+ * KIP-584). It fails with OPERATION_NOT_ATTEMPTED unless every node supports the level. */
 #ifndef SERVER_CORE_RAISE_LEVEL_H
 #define SERVER_CORE_RAISE_LEVEL_H
 

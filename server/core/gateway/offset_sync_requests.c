@@ -207,7 +207,8 @@ static void route(struct coordinator *c, struct request *req, const struct group
     }
 
     struct change_set *change_set = change_set_new(c, req, offset_sync_error(req, KAFKA_NONE));
-    change_set_add(change_set, 0, RECORD_GROUP_ROUTED, &record, "group_routed group=%s route=%s",
+    struct change_event event = {AUDIT_UPDATE, "group_routed", "group", request->group_id};
+    change_set_add(change_set, 0, RECORD_GROUP_ROUTED, &record, event, "group=%s route=%s",
                    effect_text(&c->effects, request->group_id), group_routes_kind_name(kind));
     change_set->awaits_propagation = true;
     change_set_propose_items(c, change_set, req, reject_route);

@@ -2,7 +2,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
@@ -40,7 +39,8 @@ struct change_set *change_set_new(struct coordinator *c, const struct request *r
 void change_set_free(struct change_set *change_set)
 {
     for (int32_t i = 0; i < change_set->count; i++) {
-        free(change_set->changes[i].line);
+        free(change_set->changes[i].fields);
+        buf_close(&change_set->changes[i].resource);
     }
     free(change_set->changes);
     principal_release(change_set->who);
@@ -71,93 +71,47 @@ void change_set_add(struct change_set *change_set,
                     int32_t item,
                     enum record_type type,
                     const void *record,
+                    struct change_event event,
                     const char *format,
                     ...)
 {
-    char line[LINE_BYTES];
+    char fields[LINE_BYTES];
     va_list args;
     va_start(args, format);
-    int len = vsnprintf(line, sizeof line, format, args);
+    int len = vsnprintf(fields, sizeof fields, format, args);
     va_end(args);
     ensure(len >= 0);
 
     add(change_set, item, type, record);
-    change_set->changes[change_set->count - 1].line = memory_strdup(line);
-}
-
-static bool ends_with(struct span text, struct span suffix)
-{
-    if (text.len < suffix.len) {
-        return false;
-    }
-    return span_equal(span_of(text.data + text.len - suffix.len, suffix.len), suffix);
-}
-
-static enum audit_kind kind_of(struct span action)
-{
-    if (ends_with(action, SPAN_LITERAL("_created"))) {
-        return AUDIT_CREATE;
-    }
-    if (ends_with(action, SPAN_LITERAL("_deleted"))) {
-        return AUDIT_DELETE;
-    }
-    return AUDIT_UPDATE;
-}
-
-static int digit_of(char hexadecimal)
-{
-    return hexadecimal <= '9' ? hexadecimal - '0' : hexadecimal - 'a' + 10;
-}
-
-/* Undoes effect_text() for the value at the beginning of [text]. */
-static struct span value_of(const char *text, uint8_t value[LINE_BYTES])
-{
-    enum { ESCAPE_BYTES = sizeof "\\xNN" - 1 };
-    char end = ' ';
-    if (*text == '"') {
-        end = '"';
-        text++;
-    }
-
-    size_t len = 0;
-    while (*text != end && *text != '\0') {
-        /* A truncated line may end within an escape. */
-        bool is_escape = *text == '\\' && strnlen(text, ESCAPE_BYTES) == ESCAPE_BYTES;
-        if (is_escape) {
-            value[len++] = (uint8_t)(digit_of(text[2]) << 4 | digit_of(text[3]));
-            text += ESCAPE_BYTES;
-        } else {
-            value[len++] = (uint8_t)*text;
-            text++;
-        }
-    }
-    return span_of(value, len);
+    struct change_set_entry *change = &change_set->changes[change_set->count - 1];
+    change->fields = memory_strdup(fields);
+    buf_append(&change->resource, event.resource.data, event.resource.len);
+    change->event = event;
+    change->event.resource = buf_span(&change->resource);
 }
 
 static void log_change(const struct change_set *change_set, int32_t i, enum audit_outcome outcome)
 {
+    const struct change_set_entry *change = &change_set->changes[i];
     char line[LINE_BYTES];
-    snprintf(line, sizeof line, "%s client=%s host=%s", change_set->changes[i].line,
+    snprintf(line, sizeof line, "%s %s client=%s host=%s", change->event.action, change->fields,
              effect_text(change_set->effects, buf_span(&change_set->client_id)),
              effect_host(change_set->effects, buf_span(&change_set->client_host)));
     effects_log(change_set->effects, EFFECT_INFO, "%s%s", line,
                 outcome == AUDIT_UNKNOWN ? " outcome=unknown" : "");
 
-    /* The line begins with "ACTION RESOURCE_TYPE=RESOURCE". */
-    const char *key = strchr(line, ' ') + 1;
-    const char *equals = strchr(key, '=');
-    struct span action = span_of(line, (size_t)(key - 1 - line));
-    uint8_t value[LINE_BYTES];
     struct audit_event event = {
-        .kind = kind_of(action),
+        .kind = change->event.kind,
         .outcome = outcome,
         .who = change_set->who,
         .listener = change_set->who == NULL ? SPAN_NULL : change_set->who->listener,
         .client = buf_span(&change_set->client_id),
-        .action = action,
-        .resource_type = span_of(key, (size_t)(equals - key)),
-        .resource = value_of(equals + 1, value),
+        .action = span_from_cstr(change->event.action),
         .detail = span_from_cstr(line)};
+    if (change->event.resource_type != NULL) {
+        event.resource_type = span_from_cstr(change->event.resource_type);
+        event.resource = change->event.resource;
+    }
     effects_audit(change_set->effects, &event);
 }
 

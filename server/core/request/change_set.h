@@ -4,8 +4,8 @@
  * Each change is a record plus a log line that names the client. The line is written when the
  * record is applied. A leader that is deposed before that writes it with outcome=unknown.
  *
- * Each line also becomes an audit event: its first word is the action, and its first key=value pair
- * is the resource. A line must never contain a secret.
+ * Each change also becomes an audit event, which has the line as its detail. A line must never
+ * contain a secret.
  *
  * A handler calls change_set_rejects_count(), change_set_new(), and change_set_add() for each
  * change. If its response has a result per item, it ends with change_set_propose_items(). Otherwise
@@ -16,6 +16,7 @@
 #ifndef SERVER_CORE_REQUEST_CHANGE_SET_H
 #define SERVER_CORE_REQUEST_CHANGE_SET_H
 
+#include "server/core/request/audit_event.h"
 #include "server/core/request/effect.h"
 #include "server/core/request/proposal.h"
 #include "server/core/request/request.h"
@@ -23,8 +24,18 @@
 
 enum { CHANGE_SET_NO_ITEM = -1 };
 
+/* What the audit log says about a change. The two C strings must be static. */
+struct change_event {
+    enum audit_kind kind;      /* AUDIT_CREATE, AUDIT_UPDATE or AUDIT_DELETE */
+    const char *action;        /* "topic_created"; it also begins the log line */
+    const char *resource_type; /* "topic"; NULL: the change concerns the whole cluster */
+    struct span resource;      /* its name */
+};
+
 struct change_set_entry {
-    char *line;   /* without the client */
+    struct change_event event; /* its resource borrows the next field */
+    struct buf resource;
+    char *fields; /* of the log line, without the client */
     int32_t item; /* as given to change_set_add() */
 };
 
@@ -59,15 +70,16 @@ bool change_set_rejects_count(struct coordinator *c, struct request *req, int32_
 struct change_set *change_set_new(struct coordinator *c, const struct request *req, void *response);
 void change_set_free(struct change_set *change_set);
 
-/* Adds a record and its log line, to which " client=… host=…" is appended. For
- * change_set_propose_items(), [item] is the index in the request, or CHANGE_SET_NO_ITEM if the
- * response has no result for this change. Otherwise the handler defines it. */
+/* Adds a record and its event. The log line is the event's action, the fields of [format], and
+ * "client=… host=…". For change_set_propose_items(), [item] is the index in the request, or
+ * CHANGE_SET_NO_ITEM if the response has no result for this change. Otherwise the handler defines it. */
 void change_set_add(struct change_set *change_set,
                     int32_t item,
                     enum record_type type,
                     const void *record,
+                    struct change_event event,
                     const char *format,
-                    ...) __attribute__((format(printf, 5, 6)));
+                    ...) __attribute__((format(printf, 6, 7)));
 
 /* Proposes all changes atomically; [done] finds the change set in proposal->data. [req] is delayed
  * until then, or gets INVALID_REQUEST if the changes exceed one log entry. Without changes the

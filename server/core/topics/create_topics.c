@@ -109,8 +109,9 @@ static void create(struct coordinator *c,
         .partitions = result->num_partitions,
         .creator = state_quota_account(c, req),
     };
+    struct change_event event = {AUDIT_CREATE, "topic_created", "topic", record.name};
     change_set_add(change_set, item, RECORD_TOPIC_CREATED, &record,
-                   "topic_created topic=%s partitions=%d", effect_text(&c->effects, record.name),
+                   event, "topic=%s partitions=%d", effect_text(&c->effects, record.name),
                    record.partitions);
 }
 

@@ -25,7 +25,7 @@ struct request_error shard_batch_find_topic(struct coordinator *c,
                                             const struct topic **topic)
 {
     struct request_error failure = topics_find_own(c, batch->topic, topic);
-    if (failure.error == KAFKA_POLICY_VIOLATION) {
+    if (failure.error == KAFKA_OPERATION_NOT_ATTEMPTED) {
         return failure;
     }
     if (*topic != NULL && (*topic)->labels == NULL) {
@@ -174,15 +174,15 @@ static struct creations select_creations(struct coordinator *c,
     return creations;
 }
 
-static const char *event_of(const struct creations *creations, const struct topic *topic)
+static struct change_event event_of(const struct creations *creations, const struct topic *topic, struct span name)
 {
     if (topic == NULL || creations->new_count > 0) {
-        return "shards_created";
+        return (struct change_event){AUDIT_CREATE, "shards_created", "topic", name};
     }
     if (creations->changes_listing || creations->resumed_count > 0) {
-        return "shards_listed";
+        return (struct change_event){AUDIT_UPDATE, "shards_listed", "topic", name};
     }
-    return "shard_weights_changed";
+    return (struct change_event){AUDIT_UPDATE, "shard_weights_changed", "topic", name};
 }
 
 static struct request_error add_creations(struct coordinator *c,
@@ -212,7 +212,7 @@ static struct request_error add_creations(struct coordinator *c,
     bool has_resumed = creations.resumed_count > 0;
     const char *resumed = topics_join_names(c, creations.resumed, creations.resumed_count);
     change_set_add(change_set, SHARD_BATCH_CREATE, RECORD_SHARDS_NAMED, record,
-                   "%s topic=%s names=%s count=%" PRId32 "%s%s", event_of(&creations, topic),
+                   event_of(&creations, topic, batch->topic), "topic=%s names=%s count=%" PRId32 "%s%s",
                    effect_text(&c->effects, batch->topic),
                    topics_join_names(c, record->names, record->names_count), record->names_count,
                    has_resumed ? " resumed=" : "", has_resumed ? resumed : "");
@@ -252,8 +252,9 @@ static void add_unlisting(struct coordinator *c,
     };
     record.names_count = select_names(c, batch, topic, declaration_find_listed, &record.names);
     if (record.names_count > 0) {
+        struct change_event event = {AUDIT_UPDATE, "shards_unlisted", "topic", topic->name};
         change_set_add(change_set, SHARD_BATCH_UNLIST, RECORD_SHARDS_UNLISTED, &record,
-                       "shards_unlisted topic=%s names=%s count=%" PRId32,
+                       event, "topic=%s names=%s count=%" PRId32,
                        effect_text(&c->effects, topic->name),
                        topics_join_names(c, record.names, record.names_count), record.names_count);
     }
@@ -283,8 +284,9 @@ static struct request_error add_deletion(struct coordinator *c,
     };
     record.names_count = select_names(c, batch, topic, declaration_find_deletable, &record.names);
     if (record.names_count > 0) {
+        struct change_event event = {AUDIT_DELETE, "shards_deleted", "topic", topic->name};
         change_set_add(change_set, SHARD_BATCH_DELETE, RECORD_SHARDS_DELETED, &record,
-                       "shards_deleted topic=%s names=%s count=%" PRId32,
+                       event, "topic=%s names=%s count=%" PRId32,
                        effect_text(&c->effects, topic->name),
                        topics_join_names(c, record.names, record.names_count), record.names_count);
     }

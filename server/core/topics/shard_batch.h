@@ -37,7 +37,7 @@ static inline const struct shard_declaration *shard_batch_declaration(
 }
 
 /* Finds the batch's topic. Sets [*topic] to NULL if it is missing, which is no error. Errors:
- * POLICY_VIOLATION if it is Kafka's, TOPIC_ALREADY_EXISTS if it is numbered, and
+ * OPERATION_NOT_ATTEMPTED if it is Kafka's, TOPIC_ALREADY_EXISTS if it is numbered, and
  * INVALID_UPDATE_VERSION. */
 struct request_error shard_batch_find_topic(struct coordinator *c,
                                             struct request *req,

@@ -92,7 +92,7 @@ static struct request_error check_shard(struct request *req,
     }
     if (requested->is_retired && topic_high_offset(topic, partition) > 0) {
         return response_format_error(
-            req, KAFKA_POLICY_VIOLATION,
+            req, KAFKA_OPERATION_NOT_ATTEMPTED,
             "A group has worked on partition %" PRId32
             ", so it cannot be retired at once. Omit \"is_retired\", which is for imports.",
             partition);
@@ -376,8 +376,9 @@ void shard_seal_handle(struct coordinator *c, struct request *req)
     }
 
     struct change_set *change_set = change_set_new(c, req, NULL);
-    change_set_add(change_set, 0, type, chosen, "%s topic=%s shards=%s count=%" PRId32,
-                   kind_of(req)->event, effect_text(&c->effects, request->topic),
+    struct change_event event = {AUDIT_UPDATE, kind_of(req)->event, "topic", request->topic};
+    change_set_add(change_set, 0, type, chosen, event, "topic=%s shards=%s count=%" PRId32,
+                   effect_text(&c->effects, request->topic),
                    list(req, &record), record.shards_count);
     change_set_propose(c, change_set, req, seal_done);
 }

@@ -29,7 +29,7 @@ struct request_error topics_find_own(const struct coordinator *c,
     }
     *topic = NULL;
     return (struct request_error){
-        KAFKA_POLICY_VIOLATION,
+        KAFKA_OPERATION_NOT_ATTEMPTED,
         SPAN_LITERAL("This topic belongs to Kafka. Change it with Kafka's tools.")};
 }
 

@@ -9,7 +9,7 @@
 struct request_error topics_find(const struct coordinator *c,
                                  struct span name,
                                  const struct topic **topic);
-/* Like topics_find(), for writes: also rejects a topic of Kafka's with POLICY_VIOLATION. */
+/* Like topics_find(), for writes: also rejects a topic of Kafka's with OPERATION_NOT_ATTEMPTED. */
 struct request_error topics_find_own(const struct coordinator *c,
                                      struct span name,
                                      const struct topic **topic);

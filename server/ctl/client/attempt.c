@@ -195,7 +195,7 @@ static enum attempt_outcome handle_status(struct client *client,
             return ATTEMPT_TRY_NEXT;
         case STATUS_NOT_FOUND:
         case STATUS_METHOD_NOT_ALLOWED:
-            if (is_from_node && strstr(message, "on this port (workers.listen)") != NULL) {
+            if (ctl_text_is(body, "listener", "workers")) {
                 return ATTEMPT_WORKERS_PORT;
             }
             return ATTEMPT_REJECTED;

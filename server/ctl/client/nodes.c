@@ -79,7 +79,7 @@ bool nodes_follow(char node[NODES_URL_BYTES], CURL *curl, const json_t *response
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &to);
     bool is_redirect = status == 307 && to != NULL;
-    bool is_from_roster = json_is_integer(json_object_get(response, "code"));
+    bool is_from_roster = json_is_integer(json_object_get(response, "error_code"));
     if (!is_redirect || !is_from_roster) {
         return false;
     }

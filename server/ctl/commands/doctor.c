@@ -217,15 +217,15 @@ static json_t *list_disabled(const struct ctl *ctl, const json_t *groups)
 
 static void print_threshold(struct ctl *ctl, const char *name)
 {
-    json_t *policy;
+    json_t *settings;
     json_int_t ms;
-    char *path = client_path("/v1/groups/", name, "/policy");
-    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &policy);
+    char *path = client_path("/v1/groups/", name, "/settings");
+    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &settings);
     if (status == CTL_OK &&
-        json_unpack(policy, "{s{sI}}", "settings", "health_threshold_ms", &ms) == 0) {
+        json_unpack(settings, "{sI}", "health_threshold_ms", &ms) == 0) {
         terminal_print("Group %s has a health threshold of %s.\n", name, duration_format(ms).text);
     }
-    json_decref(policy);
+    json_decref(settings);
     free(path);
 }
 

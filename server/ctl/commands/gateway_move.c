@@ -31,7 +31,7 @@ static enum ctl_status request_move(const struct ctl *ctl,
                                     json_t **response)
 {
     json_t *body = json_pack("{ss sb ss*}", "to", ctl->gateway_move.to, "dry_run", !ctl->executes,
-                             "start", ctl->gateway_move.start);
+                             "start", ctl->gateway_move.start_from);
     char *path = client_path("/v1/gateway/groups/", group, "/move");
     client_set_timeout(client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
     enum ctl_status status = client_post_until_done(client, path, body, LIMIT_IMPORT_MS, response);
@@ -371,8 +371,8 @@ static bool check_usage(const struct ctl *ctl, int names_count)
         ctl_error("gateway move requires --to roster or --to kafka");
         return false;
     }
-    if (ctl->gateway_move.start != NULL && !is_start(ctl->gateway_move.start)) {
-        ctl_error("--start must be earliest or latest");
+    if (ctl->gateway_move.start_from != NULL && !is_start(ctl->gateway_move.start_from)) {
+        ctl_error("--start-from must be earliest or latest");
         return false;
     }
     if (!ctl_is_exactly_one(names_count > 0, ctl->gateway_move.prefix != NULL,

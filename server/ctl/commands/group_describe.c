@@ -33,7 +33,7 @@ static enum ctl_status add_list(struct client *client,
     return status;
 }
 
-/* Gets the group with its members, offsets and owners. [*is_settled] becomes false if the group's
+/* Gets the group with its members, offsets and ownerships. [*is_settled] becomes false if the group's
  * epoch has changed meanwhile, so that these lists may not fit together. */
 static enum ctl_status fetch_once(struct client *client,
                                   const char *name,
@@ -47,7 +47,7 @@ static enum ctl_status fetch_once(struct client *client,
         status = add_list(client, name, "offsets", *group);
     }
     if (status == CTL_OK) {
-        status = add_list(client, name, "owners", *group);
+        status = add_list(client, name, "ownerships", *group);
     }
     if (status == CTL_OK) {
         status = client_request(client, "GET", path, NULL, &again);
@@ -260,12 +260,12 @@ static json_t *format_setting(json_t *value)
     return text;
 }
 
-static void print_settings(const json_t *policy)
+static void print_settings(const json_t *group)
 {
     const char *name;
     json_t *value;
     json_t *settings = json_array();
-    json_object_foreach(json_object_get(policy, "settings"), name, value)
+    json_object_foreach(json_object_get(group, "settings"), name, value)
     {
         if (!json_is_null(value)) {
             json_array_append_new(
@@ -320,6 +320,16 @@ static void print_health(const json_t *group)
     terminal_print("%s\n", json_array_size(findings) > 0 ? "); see rosterctl doctor" : "");
 }
 
+static enum ctl_status add_settings(struct client *client, const char *name, json_t *group)
+{
+    json_t *settings;
+    char *path = client_path("/v1/groups/", name, "/settings");
+    enum ctl_status status = client_request(client, "GET", path, NULL, &settings);
+    free(path);
+    json_object_set_new(group, "settings", settings);
+    return status;
+}
+
 enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *group;
@@ -337,6 +347,9 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
         json_object_del(policy, "next");
         json_object_set_new(group, "policy", policy);
     }
+    if (status == CTL_OK) {
+        status = add_settings(ctl->client, argv[0], group);
+    }
 
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(group);
@@ -344,10 +357,10 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
         const json_t *members = json_object_get(group, "members");
         group_members_add_names(members);
         group_rows_init(&rows, members, json_object_get(group, "offsets"),
-                        json_object_get(group, "owners"));
+                        json_object_get(group, "ownerships"));
         print(group, &rows);
-        print_failures(json_object_get(group, "owners"));
-        print_settings(policy);
+        print_failures(json_object_get(group, "ownerships"));
+        print_settings(group);
         print_pauses(policy);
         print_pins(policy, members);
         group_rows_close(&rows);

@@ -242,7 +242,7 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     }
     ctl_error("%s/%s: %s. Nothing was changed.", ctl_text(row, "topic"), seek_plan_shard(row),
               seek->to == TO_END
-                  ? "no end was reported; report it with rosterctl topic end"
+                  ? "no end was reported; report it with rosterctl shard end"
                   : "the group had no offset at that time, or it is no longer retained; specify a "
                     "later time, a whole minute, or other partitions");
     return CTL_REJECTED;
@@ -378,10 +378,10 @@ static enum ctl_status plan_and_run(struct seek *seek, int scopes_count, char **
     return status;
 }
 
-/* Reads TO, or the value of --start-time. Prints an error if it returns false. */
+/* Reads the value of --to or --start-timestamp. Prints an error if it returns false. */
 static bool read_target(struct seek *seek, const char *text)
 {
-    if (seek->ctl->group_seek.start_time != NULL) {
+    if (seek->ctl->group_seek.start_timestamp != NULL) {
         seek->to = TO_START_TIME;
         seek->number = parse_time(text);
         if (seek->number < 0) {
@@ -408,24 +408,19 @@ static bool read_target(struct seek *seek, const char *text)
 enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
 {
     struct seek seek = {.ctl = ctl, .group = argv[0]};
+    bool has_to = ctl->group_seek.to != NULL;
     bool has_cursor = ctl->group_seek.cursor != NULL;
-    bool has_start_time = ctl->group_seek.start_time != NULL;
-    int targets_count = has_cursor + has_start_time + ctl->group_seek.reopens;
-    bool replaces_to = targets_count > 0;
+    bool has_timestamp = ctl->group_seek.start_timestamp != NULL;
+    int targets_count = has_to + has_cursor + has_timestamp + ctl->group_seek.reopens;
     if (ctl->group_seek.shows_status || ctl->group_seek.cancels) {
-        if (argc > 1 || replaces_to || ctl->group_seek.removes_owner) {
+        if (argc > 1 || targets_count > 0 || ctl->group_seek.removes_owner) {
             ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
             return CTL_USAGE;
         }
         return seek_plan_run_latest(ctl, seek.group);
     }
-    if (targets_count > 1) {
-        ctl_error("specify only one of --cursor, --start-time and --reopen");
-        return CTL_USAGE;
-    }
-    int first_scope = replaces_to ? 1 : 2;
-    if (argc < first_scope) {
-        ctl_error("usage: rosterctl group seek GROUP TO [TOPIC[/P]...]");
+    if (targets_count != 1) {
+        ctl_error("specify exactly one of --to, --cursor, --start-timestamp and --reopen");
         return CTL_USAGE;
     }
 
@@ -433,8 +428,8 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
         seek.to = TO_CURSOR;
     } else if (ctl->group_seek.reopens) {
         seek.to = TO_REOPEN;
-    } else if (!read_target(&seek, has_start_time ? ctl->group_seek.start_time : argv[1])) {
+    } else if (!read_target(&seek, has_to ? ctl->group_seek.to : ctl->group_seek.start_timestamp)) {
         return CTL_USAGE;
     }
-    return plan_and_run(&seek, argc - first_scope, argv + first_scope);
+    return plan_and_run(&seek, argc - 1, argv + 1);
 }

@@ -1,9 +1,11 @@
 #include "server/ctl/commands/group_set.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/ctl/cli/duration.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 
@@ -61,7 +63,7 @@ const struct group_set_option group_set_options[] = {
     {KEY(session_timeout), "session-timeout", "session_timeout_ms", parse_duration},
     {KEY(heartbeat_interval), "heartbeat-interval", "heartbeat_interval_ms", parse_duration},
     {KEY(health_threshold), "health-threshold", "health_threshold_ms", parse_duration},
-    {KEY(disabled_findings), "disable-findings", "disabled_findings", parse_codes},
+    {KEY(disabled_findings), "disabled-findings", "disabled_findings", parse_codes},
     {0},
 };
 
@@ -88,6 +90,27 @@ static void warn_if_unused(struct ctl *ctl, const char *name)
     free(path);
 }
 
+/* The operator may expect the setting to move a group that already runs. */
+static void warn_if_started(struct ctl *ctl, const char *group)
+{
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    json_t *page = client_probe(ctl->client, path);
+    const json_t *rows = json_object_get(page, "offsets");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (ctl_is_true(row, "is_started")) {
+            fflush(stdout); /* the remark comes last */
+            ctl_error(
+                "this does not affect topics that the group has already started, such as "
+                "%s; rosterctl group seek changes their offsets",
+                ctl_text(row, "topic"));
+            break;
+        }
+    }
+    json_decref(page);
+    free(path);
+}
+
 /* Adds the settings of the command line to [body]. Reports all invalid ones, not only the first. */
 static enum ctl_status add_settings(struct ctl *ctl, json_t *body)
 {
@@ -105,9 +128,66 @@ static enum ctl_status add_settings(struct ctl *ctl, json_t *body)
             status = CTL_USAGE;
         }
     }
-    if (status == CTL_OK && json_object_size(body) == 0) {
+    return status;
+}
+
+static const char *check_start_from(const char *text)
+{
+    bool is_position = strcmp(text, "earliest") == 0 || strcmp(text, "latest") == 0;
+    if (is_position || strcmp(text, "default") == 0) {
+        return NULL;
+    }
+    return "must be earliest, latest or default";
+}
+
+static enum ctl_status read_options(struct ctl *ctl, json_t *settings)
+{
+    const char *start_from = ctl->group_set.start_from;
+    enum ctl_status status = add_settings(ctl, settings);
+    if (start_from != NULL) {
+        bool is_valid = ctl_check_option("start-from", start_from, check_start_from(start_from));
+        return is_valid ? status : CTL_USAGE;
+    }
+    if (status == CTL_OK && json_object_size(settings) == 0) {
         ctl_error("no setting specified; rosterctl help group set lists them");
-        status = CTL_USAGE;
+        return CTL_USAGE;
+    }
+    return status;
+}
+
+static enum ctl_status send_change(struct ctl *ctl,
+                                   const char *method,
+                                   const char *group,
+                                   const char *route,
+                                   const json_t *body)
+{
+    json_t *response;
+    char *path = client_path("/v1/groups/", group, route);
+    enum ctl_status status = client_request(ctl->client, method, path, body, &response);
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+/* The start has a route of its own, so this may take two requests. The settings come first, since
+ * the server may still reject their values. */
+static enum ctl_status send_changes(struct ctl *ctl, const char *group, const json_t *settings)
+{
+    enum ctl_status status = CTL_OK;
+    if (json_object_size(settings) > 0) {
+        status = send_change(ctl, "PATCH", group, "/settings", settings);
+    }
+    if (status != CTL_OK || ctl->group_set.start_from == NULL) {
+        return status;
+    }
+
+    interrupt_set_advice("the change may be partially applied; it is safe to retry");
+    json_t *body = json_pack("{ss}", "at", ctl->group_set.start_from);
+    status = send_change(ctl, "PUT", group, "/start", body);
+    json_decref(body);
+    if (status != CTL_OK && client_has_changed(ctl->client)) {
+        interrupt_print_advice();
+        return CTL_UNKNOWN;
     }
     return status;
 }
@@ -115,21 +195,25 @@ static enum ctl_status add_settings(struct ctl *ctl, json_t *body)
 enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
-    json_t *body = json_object();
-    enum ctl_status status = add_settings(ctl, body);
-    char *path = client_path("/v1/groups/", argv[0], "/settings");
-    json_t *response = NULL;
+    const char *group = argv[0];
+    json_t *settings = json_object();
+    enum ctl_status status = read_options(ctl, settings);
     if (status == CTL_OK) {
-        status = client_request(ctl->client, "PUT", path, body, &response);
+        status = send_changes(ctl, group, settings);
     }
-    if (status == CTL_OK) {
-        ctl_print_done(ctl, "group", argv[0], "configured");
-        warn_if_unused(ctl, argv[0]);
-        group_members_warn_of_racks(ctl->client, argv[0], GROUP_MEMBERS_POLICY_SET);
+    bool has_settings = json_object_size(settings) > 0;
+    json_decref(settings);
+    if (status != CTL_OK) {
+        return status;
     }
 
-    free(path);
-    json_decref(response);
-    json_decref(body);
-    return status;
+    ctl_print_done(ctl, "group", group, "configured");
+    if (has_settings) {
+        warn_if_unused(ctl, group);
+        group_members_warn_of_racks(ctl->client, group, GROUP_MEMBERS_POLICY_SET);
+    }
+    if (ctl->group_set.start_from != NULL) {
+        warn_if_started(ctl, group);
+    }
+    return CTL_OK;
 }

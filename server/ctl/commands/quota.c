@@ -140,7 +140,7 @@ static enum ctl_status change(struct ctl *ctl, int argc, char **argv, enum actio
     }
 
     json_t *response;
-    enum ctl_status status = client_request(ctl->client, "POST", "/v1/quotas", body, &response);
+    enum ctl_status status = client_request(ctl->client, "PATCH", "/v1/quotas", body, &response);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(body);
     } else if (status == CTL_OK) {

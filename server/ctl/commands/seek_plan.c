@@ -383,7 +383,7 @@ static json_t *request_of(const struct ctl *ctl, json_t *batch, bool is_dry_run)
 /* Sends the plan in batches, and fills the report with those that have succeeded. */
 static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
-    char *path = client_path("/v1/groups/", report->group, "/offsets");
+    char *path = client_path("/v1/groups/", report->group, "/seek");
     enum ctl_status status = CTL_OK;
     bool is_dry_run = !report->is_done;
     json_array_clear(report->rows);

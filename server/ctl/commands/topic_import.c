@@ -277,7 +277,7 @@ static void hold(struct import *import, const json_t *partitions)
     }
     if (json_array_size(offsets) > 0) {
         import->has_holder_group = true;
-        submit(import, "POST", client_path("/v1/groups/", import->holder_group, "/offsets"),
+        submit(import, "POST", client_path("/v1/groups/", import->holder_group, "/seek"),
                json_pack("{sO}", "offsets", offsets));
     }
     json_decref(offsets);

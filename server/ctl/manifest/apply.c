@@ -157,9 +157,9 @@ static void submit_values(struct run *run, struct entry entry, json_t *changed)
     if (is_quota) {
         json_t *body = json_copy(entity);
         json_object_update(body, changed);
-        submit(run, "POST", memory_strdup("/v1/quotas"), body);
+        submit(run, "PATCH", memory_strdup("/v1/quotas"), body);
     } else {
-        submit(run, "PUT", client_path("/v1/groups/", entry.name, "/settings"),
+        submit(run, "PATCH", client_path("/v1/groups/", entry.name, "/settings"),
                json_incref(changed));
     }
 }
@@ -194,7 +194,7 @@ static void check_group(struct run *run, struct entry entry)
     if (json_object_size(body) > 0) {
         json_object_set_new(body, "dry_run", json_true());
         run->status = client_request_ignoring(
-            run->ctl->client, "PUT", path, body,
+            run->ctl->client, "PATCH", path, body,
             run->ctl->apply.is_dry_run ? "GROUP_AUTHORIZATION_FAILED" : NULL, &response);
     }
     json_decref(response);

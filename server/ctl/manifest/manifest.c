@@ -234,20 +234,20 @@ static void fetch_group(struct fetch *fetch, json_t *item)
         return;
     }
     /* Only a stale read is served for a group that has moved back to Kafka. */
-    json_t *policy;
+    json_t *settings;
     json_t *coordinator = json_object_get(item, "coordinator");
     char *path =
-        client_path("/v1/groups/", name, coordinator == NULL ? "/policy" : "/policy?stale=true");
+        client_path("/v1/groups/", name, coordinator == NULL ? "/settings" : "/settings?stale=true");
     fetch->status =
-        client_request_ignoring(fetch->client, "GET", path, NULL, "GROUP_ID_NOT_FOUND", &policy);
-    if (policy != NULL) {
+        client_request_ignoring(fetch->client, "GET", path, NULL, "GROUP_ID_NOT_FOUND", &settings);
+    if (settings != NULL) {
         json_object_set_new(fetch->manifest->groups, name,
-                            json_pack("{sO sO*}", "values", json_object_get(policy, "settings"),
+                            json_pack("{sO sO*}", "values", settings,
                                       "coordinator", coordinator));
     } else if (!is_text(item)) {
         warn_skipped(item);
     }
-    json_decref(policy);
+    json_decref(settings);
     free(path);
 }
 
@@ -317,7 +317,18 @@ static void fetch_quota(struct fetch *fetch, json_t *item)
         json_object_set(entity, key, json_object_get(item, key));
         json_object_del(item, key);
     }
+    /* A manifest cannot declare these, so `export` omits them, and --prune leaves them alone. */
+    for (int key = 0; key < QUOTA_KEYS; key++) {
+        if (quota_entity_validate_enforced(key) != NULL) {
+            json_object_del(item, quota_entity_keys[key]);
+        }
+    }
+
     /* What remains of the item are its quotas. */
+    if (json_object_size(item) == 0) {
+        json_decref(entity);
+        return;
+    }
     json_t *values = manifest_add_quota(fetch->manifest, entity, 0);
     json_object_update(values, item);
 }

@@ -266,6 +266,7 @@ static void read_quota(struct manifest *manifest, struct document *doc, const ya
     for (int key = 0; key < QUOTA_KEYS; key++) {
         const yaml_node_t *value = document_get(doc, node, quota_entity_keys[key]);
         if (value != NULL) {
+            check(doc, value, quota_entity_validate_enforced(key));
             double number = document_number(doc, value);
             check(doc, value, quota_entity_validate_value(&entity, key, number));
             json_object_set_new(values, quota_entity_keys[key], json_real(number));

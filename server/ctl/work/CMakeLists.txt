@@ -8,9 +8,9 @@ add_library(ctlwork STATIC
     cron.c
     cron_job.c
     cron_parse.c
+    entrypoint.c
     environment.c
     failures.c
-    init.c
     lease.c
     lines.c
     log_dedup.c

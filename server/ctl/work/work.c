@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "server/ctl/work/environment.h"
-#include "server/ctl/work/init.h"
+#include "server/ctl/work/entrypoint.h"
 #include "server/ctl/work/loop.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/signals.h"
@@ -16,7 +16,7 @@ int work_run(int argc, char **argv)
     signals_block_early();
     /* The end of a container's first process would kill the watchdog too (init.h). */
     if (getpid() == 1) {
-        init_fork();
+        entrypoint_fork();
     }
     environment_capture();
     switch (options_parse(&worker.options, argc, argv)) {

@@ -585,7 +585,7 @@ static void warn_if_start_is_unused(struct sync_task *task, struct move_options 
 {
     if (options.start != GROUP_START_UNSET) {
         task->caveat = SPAN_LITERAL(
-            "The group has no members, so --start has no effect: it applies to assigned "
+            "The group has no members, so --start-from has no effect: it applies to assigned "
             "partitions.");
     }
 }

@@ -155,7 +155,7 @@ static enum move_result judge(struct sync_task *task,
             task, "no-offset",
             sync_task_format(task,
                              "the group has never committed in %s, where there are records. Choose "
-                             "where it begins: --start earliest reads them all, and --start latest "
+                             "where it begins: --start-from earliest reads them all, and --start-from latest "
                              "begins at the present end, which may skip records",
                              partitions));
     }
@@ -238,7 +238,7 @@ enum move_result move_starts_check_choice(struct sync_task *task, enum group_sta
     }
     return move_reject(task, "other-start",
                        sync_task_format(task,
-                                        "a move with --start %s is in progress, and continues; "
+                                        "a move with --start-from %s is in progress, and continues; "
                                         "cancel it with the opposite move first",
                                         group_start_name(opposite)));
 }

@@ -46,6 +46,7 @@ static void find_route(struct exchange *exchange, struct span path)
     char allowed[ROUTE_ALLOWED_BYTES];
     exchange->route = route_find(exchange->port->options.routes, exchange->method, path,
                                  exchange->parts, allowed);
+    exchange->lacks_route = exchange->route == NULL;
     if (exchange->route == NULL && allowed[0] != '\0') {
         char *copy = arena_alloc(&exchange->arena, sizeof allowed);
         memcpy(copy, allowed, strlen(allowed));

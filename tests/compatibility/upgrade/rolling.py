@@ -43,7 +43,7 @@ class UpgradeTest(LifecycleTest):
         self.step += 1
         name = f"step{self.step}"
         self.cluster.create_topic(name, 2)
-        self.ctl("topic", "end", name, "0=5")
+        self.ctl("shard", "end", name, "0=5")
         self.classic(name)
         before = snapshots()
         self.wait(fill, 20, "not all nodes have a new snapshot")

@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from tests.harness import acls, http_api, https_api, worker_api
+from tests.harness import acls, http_api, https_api, quotas, worker_api
 from tests.harness.programs import OK, REJECTED, ROOT, ROSTERCTL, UNKNOWN, USAGE
 
 PAGE = (ROOT / "docs/reference/manifest.md").read_text()
@@ -49,6 +49,7 @@ class Validation(unittest.TestCase):
             ("topics:\n\ta: 1", "invalid YAML"),
             ("topics:\n a: \x01", "invalid YAML"),
             ("{}\n--- {}", "a second document"),
+            ("quotas:\n- user: a\n  producer_byte_rate: 5", "Roster does not enforce"),
             ("topics:\ngroup:", "unknown key 'group'"),
             ("groups:\n g:\n  max_shard: 1", "unknown key 'max_shard'"),
             ("groups:\n g: {}\n 'g': {}", "duplicate key 'g'; merge it with line 2"),
@@ -136,7 +137,7 @@ class Apply(Commands, worker_api.Case):
         text = "groups: {g: {max_shards: 9}}\ntopics: {bots: {shards: [a, b, c]}}"
         self.apply(text)
         self.command("group pause g bots/a")
-        self.command("topic split bots b=0 --children b1,b2")
+        self.command("shard split bots b=0 --children b1,b2")
         member = worker_api.Member(self.cluster, name="one", topics=["bots"])
         self.settle([member], [3])
         self.command("group pin g bots/b1 one")
@@ -147,8 +148,29 @@ class Apply(Commands, worker_api.Case):
         self.assertEqual(self.apply(text, "--prune"), UNCHANGED)
         self.assertEqual(self.export()["topics"]["bots"], {"shards": ["a", "b1", "b2"]})
         self.apply("groups: {g: {}}", "--prune")
-        policy["settings"]["max_shards"] = None
+        self.assertIsNone(self.ask("GET", "/settings").json["max_shards"])
         self.assertEqual(self.ask("GET", "/policy").json, policy)
+
+    def test_only_kafkas_api_sets_byte_rates(self):
+        for key in "producer_byte_rate", "consumer_byte_rate":
+            error = self.command(f"quota set user=ann request_percentage=5 {key}=9", status=REJECTED)
+            self.assertIn("does not enforce", error)
+            body = {"user": "ann", key: 9}
+            response = http_api.send(self.cluster.admin_ports[1], "PATCH", "/v1/quotas", body)
+            self.assertEqual(response.status, 400, response)
+        self.assertNotIn("ann", self.command("quota list"))
+
+        ann = {"user": "ann"}, {"producer_byte_rate": 9, "request_percentage": 5}
+        bob = {"user": "bob"}, {"consumer_byte_rate": 9}
+        with self.cluster.connect(1) as connection:
+            self.assertEqual(quotas.alter(connection, [ann, bob]), [0, 0])
+        self.assertEqual(self.export()["quotas"], [{"user": "ann", "request_percentage": 5}])
+        self.assertEqual(self.apply(self.command("export"), "--prune"), UNCHANGED)
+        self.assertEqual(self.apply("acls: {bob: []}", "--prune"), UNCHANGED)
+
+        self.assertIn("consumer_byte_rate", self.command("quota list"))
+        self.command("quota unset user=bob consumer_byte_rate")
+        self.assertNotIn("bob", self.command("quota list"))
 
     def test_an_export_changes_nothing_and_configures_another_cluster(self):
         self.apply(AMBIGUOUS)

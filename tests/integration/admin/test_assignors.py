@@ -92,7 +92,7 @@ class Assignors(http_api.AdminTest):
         self.expect(1, 2, 3)
         self.ctl("resume", "--all")
         self.expect(0, 1, 2, 3)
-        self.ctl("seek", 7, "jobs/1", "--execute")
+        self.ctl("seek", "--to", 7, "jobs/1", "--execute")
         self.expect(0, 1, 2, 3)
         self.poll_until(lambda: self.described() == ("Stable", self.owned()), "not described")
 
@@ -102,5 +102,5 @@ class Assignors(http_api.AdminTest):
                 "g", protocols=[("stream", groups.subscription(["jobs"]))], version=3
             )
             client.leave("g", [(joined.member, None)])
-        self.ctl("seek", 7, "jobs", "--execute")
+        self.ctl("seek", "--to", 7, "jobs", "--execute")
         self.assertIn("custom assignor", self.ctl("pause", "--all", status=REJECTED))

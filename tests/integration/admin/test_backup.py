@@ -330,8 +330,8 @@ class Restore(BackupTest):
         self.wait(commit_in_1970, 10, "nothing is committed")
         self.wait(
             lambda: (
-                rosterctl("-b", self.bootstrap(), "topic", "seal", "jobs", "1=5")
-                and "sealed" in self.ctl("topic", "describe", "jobs")
+                rosterctl("-b", self.bootstrap(), "shard", "seal", "jobs", "1=5")
+                and "sealed" in self.ctl("shard", "list", "jobs")
             ),
             10,
             "nothing is sealed",
@@ -344,12 +344,12 @@ class Restore(BackupTest):
         self.commit("witness", {("gone", 0): 1})
         self.call(lambda client: client.delete_topics(["gone"]))
         self.wait(lambda: "witness" not in self.ctl("group", "list"), 10, "the expiry does not run")
-        self.assertNotIn("retired", self.ctl("topic", "describe", "jobs"))
+        self.assertNotIn("retired", self.ctl("shard", "list", "jobs"))
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.run_with({"cluster.id": re.sub(r"restore1-\d+", "restore2-20200101", today)}, 1)
         self.assertIn("is a stale cluster id", self.ctl("backup", "restore", path, status=REJECTED))
         self.ctl("backup", "restore", path, "--force")
-        self.wait(lambda: "retired" in self.ctl("topic", "describe", "jobs"), 10, "none retires")
+        self.wait(lambda: "retired" in self.ctl("shard", "list", "jobs"), 10, "none retires")
         self.wait(lambda: not self.stored("g"), 10, "the offset stays for ever")
 
     def test_recovery_takes_the_whole_of_the_best_log(self):

@@ -47,7 +47,7 @@ class Bad(http_api.AdminTest):
     def rejected(self, method, target, status, phrase, body=None, **options):
         response = http_api.send(self.port, method, target, body, **options)
         self.assertEqual(response.status, status, response)
-        self.assertEqual(set(response.json), {"error", "code", "message"})
+        self.assertEqual(set(response.json) - {"listener"}, {"error", "error_code", "message"})
         self.assertIn(phrase, response.json["message"])
         return response
 
@@ -69,11 +69,12 @@ class Bad(http_api.AdminTest):
             "/../../etc/passwd",
         ):
             self.rejected("GET", target, 404, "/openapi.json")
-        self.rejected("PUT", "/v1/groups/g/members/m", 404, "heartbeats to workers.listen")
+        stray = self.rejected("PUT", "/v1/groups/g/members/m", 404, "heartbeats to workers.listen")
+        self.assertEqual(stray.json["listener"], "admin")
         for target in ("/v1/groups/%", "/v1/groups/%4", "/v1/groups/%zz", "/v1/topics/a%g0"):
             self.rejected("GET", target, 400, "hexadecimal")
         for target in ("/v1/groups/%25", "/v1/groups/..", "/v1/groups/%2e%2e", "/v1/groups/%00"):
-            self.rejected("GET", target, 404, "not found")
+            self.assertNotIn("listener", self.rejected("GET", target, 404, "not found").json)
 
     def test_methods(self):
         for method in ("POST", "PUT", "DELETE", "OPTIONS", "PATCH", "X" * 60):

@@ -12,7 +12,7 @@ import time
 import unittest
 
 from tests.harness import base, http_api, timing
-from tests.harness.programs import OK, REJECTED, UNKNOWN, UNREACHABLE, rosterctl
+from tests.harness.programs import OK, REJECTED, UNKNOWN, UNREACHABLE, USAGE, rosterctl
 
 
 class Port(http.server.ThreadingHTTPServer):
@@ -62,6 +62,9 @@ class Lost(unittest.TestCase):
             (None, UNKNOWN, "Outcome unknown"),
             ((504, b'{"message": "unconfirmed"}'), UNKNOWN, "unconfirmed"),
             ((409, b'{"message": "is there"}'), REJECTED, "is there"),
+            ((429, b'{"message": "at a limit"}'), REJECTED, "at a limit"),
+            ((404, b'{"message": "no", "listener": "workers"}'), USAGE, "a port for workers"),
+            ((404, b'{"message": "not on this port (workers.listen)"}'), REJECTED, "not on"),
             ((201, b"<html>"), UNKNOWN, "not JSON"),
             ((201, b'{"partition_count": 1}'), OK, ""),
         ):

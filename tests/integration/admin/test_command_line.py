@@ -122,9 +122,9 @@ class WithCluster(http_api.AdminTest):
             ("help shard cr", "create"),
             ("work --sto", "--stop-timeout"),
             ("group list -o j", "json"),
-            ("group start g l", "latest"),
+            ("group set g --start-from l", "latest"),
             ("gateway move a b --to k", "kafka"),
-            (f"-b {self.node} topic describe or", "orders"),
+            (f"-b {self.node} shard list or", "orders"),
             (f"backup verify {ROOT}/LIC", f"{ROOT}/LICENSE"),
         )
         for shell, setup in (

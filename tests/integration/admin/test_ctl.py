@@ -36,19 +36,19 @@ class Alone(unittest.TestCase):
             (("-b", "http:///", "cluster", "status"), "separated by commas"),
             (("-b", ",".join(["h"] * 65), "cluster", "status"), "more than 64"),
             (("topic", "create", "t", "--partitions", "0"), "positive integer"),
-            (("topic", "split", "t", "x/y"), "PARTITION=END"),
-            (("topic", "split", "t", "1="), "PARTITION=END"),
-            (("topic", "split", "t", "=1"), "PARTITION=END"),
-            (("topic", "merge", "t", "1"), "usage"),
-            (("topic", "end", "t", "1"), "expected PARTITION=END, not 1"),
+            (("shard", "split", "t", "x/y"), "NAME=END"),
+            (("shard", "split", "t", "1="), "NAME=END"),
+            (("shard", "split", "t", "=1"), "NAME=END"),
+            (("shard", "merge", "t", "1"), "usage"),
+            (("shard", "end", "t", "1"), "expected NAME=END, not 1"),
             (("shard", "create", "t", "a b"), "invalid shard name"),
             (("shard", "create", "t", "a", "--weight", "x"), "from 0 to"),
             (("shard", "delete", "t/a", "u/b"), "u/b does not begin with t/"),
             (("shard", "delete", "t/a", "b"), "b does not begin with t/"),
             (("shard", "delete", "t", "tt/a"), "invalid shard name"),
-            (("topic", "merge", "t/a"), "usage"),
-            (("group", "start", "g", "now"), "latest, earliest or default"),
-            (("topic", "holders", "t", "x/y"), "partition must be a number"),
+            (("shard", "merge", "t/a"), "usage"),
+            (("group", "set", "g", "--start-from", "now"), "earliest, latest or default"),
+            (("shard", "holders", "t", "x/y"), "a shard's name or number"),
         ):
             done = rosterctl(*args)
             self.assertEqual(done.returncode, USAGE, (args, done))
@@ -201,17 +201,17 @@ class Ctl(http_api.AdminTest):
             [t["topic"] for t in self.json("topic", "list", "--prefix", "o")["topics"]], ["other"]
         )
         self.assertEqual(
-            self.ctl("topic", "end", "jobs", "0=10", "1=20").stdout, "topic jobs: end reported\n"
+            self.ctl("shard", "end", "jobs", "0=10", "1=20").stdout, "topic jobs: end reported\n"
         )
         self.assertEqual(
-            self.ctl("topic", "split", "jobs", "0").stdout, "topic jobs: split, children 2 and 3\n"
+            self.ctl("shard", "split", "jobs", "0").stdout, "topic jobs: split, children 2 and 3\n"
         )
         self.assertEqual(
-            self.ctl("topic", "merge", "jobs", "1=25", "2=5").stdout,
+            self.ctl("shard", "merge", "jobs", "1=25", "2=5").stdout,
             "topic jobs: merged, children 4\n",
         )
-        self.assertEqual(self.ctl("topic", "seal", "jobs", "3=7").stdout, "topic jobs: sealed\n")
-        table = rows(self.ctl("topic", "describe", "jobs").stdout.split("\n\n")[1])
+        self.assertEqual(self.ctl("shard", "seal", "jobs", "3=7").stdout, "topic jobs: sealed\n")
+        table = rows(self.ctl("shard", "list", "jobs").stdout.split("\n\n")[1])
         self.assertEqual(
             table,
             [
@@ -224,21 +224,21 @@ class Ctl(http_api.AdminTest):
             ],
         )
         self.assertEqual(
-            self.json("topic", "split", "jobs", "4=1"), {"topic": "jobs", "children": [5, 6]}
+            self.json("shard", "split", "jobs", "4=1"), {"topic": "jobs", "children": [5, 6]}
         )
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("slow", {("jobs", 0): 3})
             client.commit("far", {("other", 0): 50})
         self.assertRegex(
-            self.ctl("topic", "holders", "jobs", "0").stdout,
+            self.ctl("shard", "holders", "jobs", "0").stdout,
             r"STATE sealed  END 10  GROUPS 1\n\nGROUP +CURRENT-OFFSET\nslow +3\n",
         )
-        self.ctl("topic", "seal", "other", "0=1")
+        self.ctl("shard", "seal", "other", "0=1")
         self.assertRegex(
-            self.ctl("topic", "describe", "other").stdout, r"\n0 +(sealed|retired) +1 "
+            self.ctl("shard", "list", "other").stdout, r"\n0 +(sealed|retired) +1 "
         )
-        self.ctl("topic", "split", "jobs", "0=11", status=REJECTED)
-        self.ctl("topic", "split", "none", "0=10", status=REJECTED)
+        self.ctl("shard", "split", "jobs", "0=11", status=REJECTED)
+        self.ctl("shard", "split", "none", "0=10", status=REJECTED)
         self.assertEqual(
             self.ctl("topic", "delete", "--execute", "jobs").stdout, "topic jobs deleted\n"
         )
@@ -246,7 +246,7 @@ class Ctl(http_api.AdminTest):
             self.json("topic", "delete", "--execute", "other"), {"topic": "other", "deleted": True}
         )
         self.assertIn(
-            'Topic "jobs" not found', self.ctl("topic", "describe", "jobs", status=REJECTED).stderr
+            'Topic "jobs" not found', self.ctl("shard", "list", "jobs", status=REJECTED).stderr
         )
 
     def test_a_shard_may_be_written_as_workers_write_it(self):
@@ -255,11 +255,11 @@ class Ctl(http_api.AdminTest):
             self.ctl("shard", "create", *(f"bots/{name}" for name in "abcd")).stdout,
         )
         self.ctl("shard", "create", "bots", "bots/e", "f")
-        self.ctl("topic", "end", "bots/a=1", "bots/f=6")
-        self.ctl("topic", "split", "bots/a", "--children", "g,h")
-        self.ctl("topic", "merge", "bots/b=2", "bots/c=3", "--children", "i")
-        self.ctl("topic", "seal", "bots", "bots/d=4")
-        self.assertIn("END 4", self.ctl("topic", "holders", "bots/d").stdout)
+        self.ctl("shard", "end", "bots/a=1", "bots/f=6")
+        self.ctl("shard", "split", "bots/a", "--children", "g,h")
+        self.ctl("shard", "merge", "bots/b=2", "bots/c=3", "--children", "i")
+        self.ctl("shard", "seal", "bots", "bots/d=4")
+        self.assertIn("END 4", self.ctl("shard", "holders", "bots/d").stdout)
         self.assertEqual(
             [(s["name"], s["end"]) for s in self.json("shard", "list", "bots")["shards"]][:6],
             [("a", 1), ("b", 2), ("c", 3), ("d", 4), ("e", None), ("f", 6)],
@@ -290,7 +290,7 @@ class Ctl(http_api.AdminTest):
             "one of Empty, ", self.ctl("group", "list", "--state", "bogus", status=REJECTED).stderr
         )
 
-        self.ctl("topic", "end", "jobs", "0=40", "1=40")
+        self.ctl("shard", "end", "jobs", "0=40", "1=40")
         done = self.ctl("group", "describe", "team", "-o", "wide")
         table = rows(done.stdout)
         self.assertEqual(
@@ -339,10 +339,10 @@ class Ctl(http_api.AdminTest):
         self.assertIn("has no active members", done.stderr)
         self.assertRegex(done.stdout.splitlines()[5], r"^jobs   4  +3(  +-){2}  +\S+s +-$")
         self.ctl("group", "describe", "none", status=REJECTED)
-        self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
+        self.assertEqual(self.json("group", "set", "g", "--start-from", "latest"), {"group": "g", "configured": True})
         self.assertEqual(
-            self.ctl("group", "start", "new one", "latest").stdout,
-            "group new one starts at the latest position\n",
+            self.ctl("group", "set", "new one", "--start-from", "latest").stdout,
+            "group new one configured\n",
         )
         self.assertIn(
             "has members", self.ctl("group", "delete", "--execute", "team", status=REJECTED).stderr
@@ -386,7 +386,7 @@ class Ctl(http_api.AdminTest):
         self.assertEqual(
             rows(self.ctl("group", "list").stdout)[1][:3], ["team", "consumer", "Stable"]
         )
-        self.assertEqual(len(self.json("group", "describe", "team")["owners"]), 4)
+        self.assertEqual(len(self.json("group", "describe", "team")["ownerships"]), 4)
         self.assertIn(
             "has members", self.ctl("group", "delete", "--execute", "team", status=REJECTED).stderr
         )
@@ -410,7 +410,7 @@ class Ctl(http_api.AdminTest):
         self.assertEqual(
             [(r[1], r[2]) for r in found[1:-1]], [(str(p), str(p)) for p in range(1500)]
         )
-        self.assertEqual(len(self.json("topic", "describe", "jobs")["shards"]), 1500)
+        self.assertEqual(len(self.json("shard", "list", "jobs")["shards"]), 1500)
 
     def test_nodes_come_and_go(self):
         """rosterctl skips dead nodes. While no node leads it waits, and changes nothing."""

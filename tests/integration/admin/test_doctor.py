@@ -281,7 +281,7 @@ class Groups(Case):
 
     def test_disabled_findings_are_named(self):
         self.begin()
-        self.ctl("group", "set", "g", "--disable-findings", "no_members")
+        self.ctl("group", "set", "g", "--disabled-findings", "no_members")
         for args in [], ["g"]:
             self.assertIn("Group g has disabled: no_members\n", self.ctl("doctor", *args).stdout)
 
@@ -333,7 +333,7 @@ class Secured(https_api.Case):
         self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
         for group in "theirs", "mine":
             member = worker_api.Member(self.cluster, group)
-            self.as_root("PUT", f"/v1/groups/{group}/settings", {"max_shards": 1})
+            self.as_root("PATCH", f"/v1/groups/{group}/settings", {"max_shards": 1})
             self.as_root("POST", f"/v1/groups/{group}/pause", {"all": True})
             self.as_root("PUT", member.path, member.body(wait_ms=0), listener="workers")
         password = https_api.PASSWORDS["bob"]

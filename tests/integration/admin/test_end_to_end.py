@@ -1,5 +1,5 @@
 """A split among ten shards with `rosterctl work`. Shell scripts work on the
-shards, and `rosterctl topic split` splits one of them. The scripts write down on which shards they
+shards, and `rosterctl shard split` splits one of them. The scripts write down on which shards they
 work (tests/harness/journal.py). The assignments are 10; 4, 3 and 3; 4, 4 and 3; 6 and 5, and only
 those shards move that must.
 """
@@ -25,7 +25,7 @@ class EndToEnd(Copies, http_api.AdminTest):
 
         group, assignments = get("/v1/groups/g"), {}
         if group.get("state") == "Stable" and group["member_count"] == len(self.copies):
-            for owner in get("/v1/groups/g/owners").get("owners", ()):
+            for owner in get("/v1/groups/g/ownerships").get("ownerships", ()):
                 assignments.setdefault(owner["member_id"], set()).add(owner["partition"])
         return assignments
 
@@ -53,7 +53,7 @@ class EndToEnd(Copies, http_api.AdminTest):
         end = self.wait(furthest, 30, "no item of the shard gets done") + AHEAD
         bootstrap = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
         done = subprocess.run(
-            [ROSTERCTL, "topic", "split", "jobs", f"{shard}={end}"],
+            [ROSTERCTL, "shard", "split", "jobs", f"{shard}={end}"],
             timeout=40,
             env={**os.environ, "ROSTER_BOOTSTRAP": bootstrap},
             check=False,

@@ -41,7 +41,7 @@ class LagHistory(worker_api.Case):
 
         self.worker.leave()
         self.post(
-            "groups/g/offsets", {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5000}]}
+            "groups/g/seek", {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5000}]}
         )
         self.wait_checked(5000)
         with groups.Coordinator(self.cluster) as coordinator:

@@ -127,7 +127,7 @@ class Rejections(reports.Case):
         return member
 
     def create_empty_group(self):
-        self.as_root("PUT", "/v1/groups/g/settings", {"max_shards": 1})
+        self.as_root("PATCH", "/v1/groups/g/settings", {"max_shards": 1})
         self.as_root("DELETE", self.heartbeat(bearer("root")).path, listener="workers")
 
     def test_a_misspelt_topic_keeps_a_group_from_existing(self):

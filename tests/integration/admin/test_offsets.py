@@ -34,8 +34,8 @@ class Offsets(http_api.AdminTest):
         with self.connect() as client:
             return {partition: offset for (_, partition), offset in client.fetch(group)[1].items()}
 
-    def seek(self, *args, status=OK, warning=""):
-        return self.ctl("group", "seek", "g", *args, "--execute", status=status)
+    def seek(self, to, *args, status=OK, warning=""):
+        return self.ctl("group", "seek", "g", *args, "--to", to, "--execute", status=status)
 
     def load(self, group, text, status=OK):
         path = self.cluster.node_dir(1) / "export"
@@ -49,7 +49,7 @@ class Offsets(http_api.AdminTest):
 
     def test_seek(self):
         self.begin()
-        self.assertIn("Add --execute", self.ctl("group", "seek", "g", 1700, "jobs"))
+        self.assertIn("Add --execute", self.ctl("group", "seek", "g", "--to", 1700, "jobs"))
         self.assertEqual(rows(self.ctl("group", "list"))[1:], [])
         self.seek(1700, "jobs")
         self.assertEqual(rows(self.seek("earliest", "jobs:1"))[1], ["g", "jobs", "1", "1700", "0"])
@@ -57,7 +57,7 @@ class Offsets(http_api.AdminTest):
             "offset_reset_backward group=g topic=jobs partition=1 from=1700 to=0",
             base.log_text(self.cluster, 1),
         )
-        self.ctl("topic", "end", "jobs", "0=900")
+        self.ctl("shard", "end", "jobs", "0=900")
         self.assertIn("jobs/1: no end was reported", self.seek("end", status=REJECTED))
         self.assertIn(
             "partition jobs:2 not found; the topic's partitions are 0 to 1",
@@ -73,7 +73,8 @@ class Offsets(http_api.AdminTest):
             "2026-02-03T00:00:00Zulu",
         ):
             self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
-        self.assertIn("GROUP TO", self.seek(status=USAGE))
+        self.assertIn("one of --to", self.ctl("group", "seek", "g", 5, "jobs", status=USAGE))
+        self.assertIn("one of --to", self.seek(5, "--reopen", status=USAGE))
         self.assertEqual(self.stored(), {0: 1700, 1: 0})
         self.seek("end", "jobs:0")
         self.assertEqual(self.stored(), {0: 900, 1: 0})
@@ -137,7 +138,7 @@ class Offsets(http_api.AdminTest):
         self.ctl("shard", "create", "bots", "alice", "0", *others)
         alice, first = {"name": "alice"}, {"partition": 0}
         response = http_api.post(
-            self.cluster, 1, "/v1/groups/g/offsets", json.loads(plan(alice, alice))
+            self.cluster, 1, "/v1/groups/g/seek", json.loads(plan(alice, alice))
         )
         self.assertEqual(response.status, 400)
         self.assertIn(
@@ -160,15 +161,15 @@ class Offsets(http_api.AdminTest):
             ("describe", "g"),
             ("history", "g"),
             ("delete", "g"),
-            ("seek", "g", 5),
+            ("seek", "g", "--to", 5),
         ):
             self.assertIn("rosterctl group list", self.ctl("group", *args, status=REJECTED), args)
-        self.assertIn("Group g does not exist", self.ctl("group", "seek", "g", 5, "jobs"))
+        self.assertIn("Group g does not exist", self.ctl("group", "seek", "g", "--to", 5, "jobs"))
         self.assertIs(
-            json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"], True
+            json.loads(self.ctl("group", "seek", "g", "--to", 5, "jobs", "-o", "json"))["is_new"], True
         )
         self.assertIn("Group g was created", self.seek(5, "jobs"))
-        self.assertNotIn("group g", self.ctl("group", "seek", "g", 6) + self.seek(6))
+        self.assertNotIn("group g", self.ctl("group", "seek", "g", "--to", 6) + self.seek(6))
         self.worker()
         self.assertIn(
             "rosterctl group describe",
@@ -253,14 +254,14 @@ class Offsets(http_api.AdminTest):
 
         self.begin()
         path = self.cluster.node_dir(1) / "export"
-        self.ctl("topic", "split", "jobs", "1=10")
+        self.ctl("shard", "split", "jobs", "1=10")
         grown = http_api.send(
             self.cluster.admin_ports[1], "PUT", "/v1/topics/jobs/partitions", {"partitions": 600}
         )
         self.assertEqual(grown.status, 204, grown)
-        self.ctl("topic", "merge", "jobs", "5=20", "2=30")
-        self.ctl("topic", "seal", "jobs", "600=40")
-        self.ctl("topic", "end", "jobs", *(f"{p}={p}" for p in range(300, 600)))
+        self.ctl("shard", "merge", "jobs", "5=20", "2=30")
+        self.ctl("shard", "seal", "jobs", "600=40")
+        self.ctl("shard", "end", "jobs", *(f"{p}={p}" for p in range(300, 600)))
         text = self.ctl("topic", "export", "jobs")
         for wrong, problem in (
             ("{}", "not an export"),
@@ -280,7 +281,7 @@ class Offsets(http_api.AdminTest):
     def test_a_request_is_carried_out_as_a_whole(self):
         def post(*offsets):
             return http_api.post(
-                self.cluster, 1, "/v1/groups/g/offsets", {"offsets": offsets}
+                self.cluster, 1, "/v1/groups/g/seek", {"offsets": offsets}
             ).status
 
         self.begin()
@@ -308,7 +309,7 @@ class Offsets(http_api.AdminTest):
 
     def test_the_group_without_a_name(self):
         self.begin()
-        self.ctl("group", "seek", "", 5, "jobs:1", "--execute")
+        self.ctl("group", "seek", "", "--to", 5, "jobs:1", "--execute")
         path = http_api.get(self.cluster, 1, "/v1/groups").json["groups"][0]["path"]
         self.assertEqual(http_api.get(self.cluster, 1, path).json["group"], "")
         self.assertRegex(self.ctl("group", "describe", ""), r"jobs +1 +5 ")
@@ -321,7 +322,7 @@ class Offsets(http_api.AdminTest):
         self.worker()
         self.ctl("shard", "create", "bots", "a")
         self.ctl("user", "add", "ann", "--generate", "--role", "monitor")
-        self.ctl("group", "seek", "stopped", 5, "jobs:1", "bots/a", "--execute")
+        self.ctl("group", "seek", "stopped", "--to", 5, "jobs:1", "bots/a", "--execute")
         self.assertRegex(
             self.ctl("topic", "delete", "jobs"), r'"g" .*members: 1.*\n.*"stopped" .*members: 0'
         )

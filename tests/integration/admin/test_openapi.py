@@ -2,13 +2,47 @@
 parameter, every status, and every member of every response.
 """
 
+import json
 import signal
 import threading
+import unittest
 
 from tests.harness import base, consumers, groups, http_api
+from tests.harness.json_schema import Schemas
 from tests.harness.openapi import OpenApiChecks, body_for, needs_security, operations
+from tests.harness.programs import ROOT
 
 ACLS_MAX = 20_000
+
+
+def shape(schemas, part):
+    """A part of a document without its prose, and with its references resolved."""
+    if isinstance(part, list):
+        return [shape(schemas, item) for item in part]
+    if not isinstance(part, dict):
+        return part
+    return {
+        key: shape(schemas, value)
+        for key, value in schemas.resolve(part).items()
+        if key not in ("summary", "description")
+    }
+
+
+class BothPorts(unittest.TestCase):
+    def shapes(self, document):
+        api = json.loads((ROOT / "docs" / document).read_text())
+        return {
+            (method, path): shape(Schemas(api), operation)
+            for method, path, operation, _ in operations(api)
+        }
+
+    def test_a_route_is_the_same_on_both_ports(self):
+        admin, workers = self.shapes("openapi.json"), self.shapes("workers.openapi.json")
+        shared = admin.keys() & workers.keys()
+        self.assertIn(("GET", "/v1/topics/{topic}/shards"), shared)
+        for route in shared:
+            for part in "operationId", "parameters", "requestBody", "responses":
+                self.assertEqual(admin[route].get(part), workers[route].get(part), (route, part))
 
 
 class Conformance(OpenApiChecks, http_api.AdminTest):
@@ -22,7 +56,6 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         for name, value in {
             "group": "g",
             "topic": "jobs",
-            "partition": "0",
             "name": "a",
             "file": "app.js",
             "cluster": "none",
@@ -51,13 +84,13 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         for method, path, operation, _ in list(operations(self.api)):
             if "400" in operation["responses"]:
                 query = "?limit=0" if operation.get("parameters") else "?x=1"
-                query = "" if method in ("POST", "PUT") else query
+                query = "" if method in ("POST", "PUT", "PATCH") else query
                 self.request(
                     cluster,
                     leader,
                     method,
                     path,
-                    b"[" if method in ("POST", "PUT") else None,
+                    b"[" if method in ("POST", "PUT", "PATCH") else None,
                     query,
                 )
             if "421" in operation["responses"]:
@@ -81,7 +114,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                     headers={"Content-Type": "text/plain"},
                 )
             if "413" in operation["responses"] and path != "/node/backup":
-                limit = 16 << 20 if operation["operationId"] == "shardsSync" else 64 << 10
+                limit = 16 << 20 if operation["operationId"] == "syncShards" else 64 << 10
                 self.request(cluster, leader, method, path, b"x" * (limit + 1))
             if "409" in operation["responses"] and (method, path, 409) not in self.seen:
                 self.request(cluster, leader, method, path, body_for(method, path))
@@ -113,7 +146,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             (m, p, int(status))
             for m, p, o, _ in operations(self.api)
             for status in o["responses"]
-            if not needs_security(m, status)
+            # A client's quota can cause 429 on any route. limits() has the cluster's limits.
+            if not needs_security(m, status) and status != "429"
         }
         self.assertEqual(described - self.seen, self.NOT_BROUGHT_ABOUT)
 
@@ -124,7 +158,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         ("GET", "/node/backup", 503),
         ("GET", "/node/gateway/check", 503),
         ("GET", "/metrics", 503),
-        ("POST", "/v1/quotas", 409),
+        ("PUT", "/v1/groups/{group}/start", 409),
+        ("PUT", "/v1/topics/{topic}/partitions", 409),
         ("DELETE", "/v1/gateway/clusters/{cluster}", 204),
         *(("POST", "/v1/gateway/groups/{group}/move", s) for s in (200, 202)),
         *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503)),
@@ -137,17 +172,17 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         with groups.connect(cluster, 1) as client:
             client.commit("other", {("jobs", 0): 5})
         retired = {"shards": [{"partition": 0, "end": 9, "is_retired": True}]}
-        for method, path, body in (
-            ("PUT", "/v1/groups/{group}/start", {"at": "latest"}),
-            ("PUT", "/v1/topics/{topic}/partitions", {"partitions": 2}),
-            ("POST", "/v1/topics/{topic}/shards/seal", retired),
+        for status, method, path, body in (
+            (429, "PUT", "/v1/groups/{group}/start", {"at": "latest"}),
+            (429, "PUT", "/v1/topics/{topic}/partitions", {"partitions": 2}),
+            (409, "POST", "/v1/topics/{topic}/shards/seal", retired),
         ):
-            self.assertEqual(self.request(cluster, 1, method, path, body).status, 409, path)
+            self.assertEqual(self.request(cluster, 1, method, path, body).status, status, path)
 
         grant = {"allow": ["read"], "groups": [f"g{i}" for i in range(100)]}
         for user in range(ACLS_MAX // 100 + 1):
             last = self.request(cluster, 1, "POST", "/v1/acls", {"user": f"u{user}", **grant})
-        self.assertEqual(last.status, 409, last)
+        self.assertEqual(last.status, 429, last)
 
     def changes(self, cluster, leader, follower):
         """Returns the new leader."""
@@ -260,7 +295,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             )
         named, pin = {"member": member.id}, "pins/{topic}/{name}"
         for *request, status in (
-            ("PUT", "settings", {"crash_backoff": True}, 204),
+            ("PATCH", "settings", {"crash_backoff": True}, 204),
             ("PUT", pin, named, 204),
             ("POST", "pause", {"all": True}, 202),
             ("POST", "drain", named, 202),
@@ -268,14 +303,14 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             self.assertEqual(
                 (send_request(*request), send_request(*request, "streams")), (status, 409), request
             )
-        seek = body_for("POST", "/offsets", "old")
+        seek = body_for("POST", "/seek", "old")
         self.assertEqual(
             [
-                send_request("POST", "offsets", seek),
+                send_request("POST", "seek", seek),
                 send_request("GET", "seek", None),
                 send_request("DELETE", "seek", None),
-                send_request("POST", "offsets", seek, "streams"),
-                send_request("POST", "offsets", seek, "seeded"),
+                send_request("POST", "seek", seek, "streams"),
+                send_request("POST", "seek", seek, "seeded"),
                 send_request("DELETE", "seek", None, "seeded"),
             ],
             [202, 200, 200, 409, 200, 409],
@@ -325,7 +360,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
     def successes(self, cluster, leader):
         for method, path, _, _ in operations(self.api):
             if method == "GET":
-                found = self.request(cluster, leader, method, path)
+                found = self.request(cluster, leader, method, path, name="0")
                 errors = {"/node/backup": 409, "/v1/groups/{group}/seek": 404}
                 self.assertEqual(found.status, errors.get(path, 200))
                 self.request(cluster, leader, method, path, group="idle", topic="old")
@@ -348,11 +383,13 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                 topic="story",
             )
             self.assertEqual(found.status, 200, found)
-        for path in ("/v1/topics/{topic}/shards", "/v1/topics/{topic}/shards/{partition}/holders"):
-            self.assertEqual(self.request(cluster, leader, "GET", path, topic="story").status, 200)
+        for path in ("/v1/topics/{topic}/shards", "/v1/topics/{topic}/shards/{name}/holders"):
+            found = self.request(cluster, leader, "GET", path, topic="story", name="0")
+            self.assertEqual(found.status, 200)
         self.request(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
         path = "/v1/groups/{group}/offsets"
         self.request(cluster, leader, "GET", path, query="?at=0")
+        path = "/v1/groups/{group}/seek"
         self.request(
             cluster, leader, "POST", path, {**body_for("POST", path), "dry_run": True}, group="idle"
         )
@@ -360,12 +397,13 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ("PUT", "/v1/cluster/feature-level", 204, {}),
             ("PUT", "/v1/cluster/owner-epoch", 200, {}),
             ("POST", "/v1/topics", 201, {}),
+            ("PATCH", "/v1/quotas", 204, {}),
             ("POST", "/v1/acls", 200, {}),
             ("POST", "/v1/acls/delete", 200, {}),
             ("POST", "/v1/users", 201, {}),
             ("PUT", "/v1/users/{user}/password", 204, {"user": "new"}),
             ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),
-            ("POST", "/v1/groups/{group}/offsets", 200, {"group": "gone"}),
+            ("POST", "/v1/groups/{group}/seek", 200, {"group": "gone"}),
             ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
             (
                 "DELETE",

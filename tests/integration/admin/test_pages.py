@@ -14,7 +14,7 @@ READS = (
     "/v1/groups?topic=other",
     "/v1/groups/g",
     "/v1/groups/g/offsets?at=1",
-    "/v1/groups/g/owners?limit=500",
+    "/v1/groups/g/ownerships?limit=500",
     "/v1/topics/jobs/shards?limit=500",
 )
 

@@ -31,13 +31,13 @@ class Policy(worker_api.Case):
             {"disabled_findings": ["not_monitored"]},
             {"max_shards": 1, "other": 1},
         ):
-            self.request("PUT", "settings", body, 400)
-        self.request("PUT", "settings", {"max_shards": None})
+            self.request("PATCH", "settings", body, 400)
+        self.request("PATCH", "settings", {"max_shards": None})
         self.request("POST", "pause", {"all": True}, 404)
-        self.request("PUT", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
-        self.request("PUT", "settings", {"max_shards": None, "crash_backoff": False})
+        self.request("PATCH", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
+        self.request("PATCH", "settings", {"max_shards": None, "crash_backoff": False})
         self.assertEqual(
-            self.request("GET", "policy")["settings"],
+            self.request("GET", "settings"),
             {
                 "rebalance_delay_ms": 3_600_000,
                 "max_shards": None,
@@ -51,7 +51,7 @@ class Policy(worker_api.Case):
 
     def test_heartbeats_carry_the_health_threshold(self):
         self.begin()
-        self.request("PUT", "settings", {"health_threshold_ms": 120})
+        self.request("PATCH", "settings", {"health_threshold_ms": 120})
         member = self.join()
         for body, stall_ms in (
             ({"disabled_findings": ["paused"]}, 120),
@@ -60,19 +60,19 @@ class Policy(worker_api.Case):
             ({"disabled_findings": []}, 86_400_000),
             ({"health_threshold_ms": None}, None),
         ):
-            self.request("PUT", "settings", body)
+            self.request("PATCH", "settings", body)
             self.assertEqual(member.send_heartbeat(wait_ms=0).get("stall_ms"), stall_ms)
 
     def test_health_settings_leave_a_custom_assignor_alone(self):
         self.begin()
-        self.request("PUT", "settings", {"health_threshold_ms": 600_000})
+        self.request("PATCH", "settings", {"health_threshold_ms": 600_000})
         protocols = [("stream", groups.subscription(["jobs"]))]
         member = self.member(self.cluster, "g", "m", session_ms=600_000, protocols=protocols)
         groups.rebalance([member], [("jobs", partition) for partition in range(4)])
         self.request(
-            "PUT", "settings", {"health_threshold_ms": 120, "disabled_findings": ["paused"]}
+            "PATCH", "settings", {"health_threshold_ms": 120, "disabled_findings": ["paused"]}
         )
-        self.assertEqual(self.request("GET", "policy")["settings"]["disabled_findings"], ["paused"])
+        self.assertEqual(self.request("GET", "settings")["disabled_findings"], ["paused"])
         self.assertEqual(member.send_heartbeat(), 0)
 
     def test_a_rejected_request_changes_nothing(self):
@@ -99,7 +99,7 @@ class Policy(worker_api.Case):
         self.begin()
         self.join()
         for cause, *request in (
-            ("settings", "PUT", "settings", {"max_shards": 9}),
+            ("settings", "PATCH", "settings", {"max_shards": 9}),
             ("pause", "POST", "pause", {"shards": ["jobs/1", "jobs/1"]}),
             ("resume", "POST", "resume", {"all": True}),
             ("pin", "PUT", "pins/jobs/0", {"member": "a"}),
@@ -116,11 +116,11 @@ class Policy(worker_api.Case):
         self.begin(shards=1001, settings={"group.consumer.assignment.interval.ms": 15_000})
         self.join()
         for p in range(1001):
-            self.request("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
+            self.request("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 429)
         self.request(
             "POST", "pause", {"shards": [f"jobs/{p}" for p in range(1000)], "reason": "r" * 256}
         )
-        self.request("POST", "pause", {"shards": ["jobs/1000"]}, 409)
+        self.request("POST", "pause", {"shards": ["jobs/1000"]}, 429)
         before = self.request("GET", "policy")
         self.cluster.kill(1)
         self.cluster.start()
@@ -146,7 +146,7 @@ class Policy(worker_api.Case):
         self.cluster.create_topic("more", 4)
         member = self.member(self.cluster, "g", "m", topics=("jobs", "more"), session_ms=600_000)
         groups.rebalance([member], [("jobs", 0)])
-        self.request("PUT", "settings", {"crash_backoff": True})
+        self.request("PATCH", "settings", {"crash_backoff": True})
         self.wait(
             lambda: self.request("GET", "/v1/groups/g")["assignor"] == "range", 20, "no range"
         )

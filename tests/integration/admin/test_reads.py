@@ -118,12 +118,12 @@ class Reads(http_api.AdminTest):
         self.assertEqual((one_by_one, pages), (found["members"], 2))
         # Members of a generation without an assignment have no partitions.
         self.assertEqual(
-            self.get("/v1/groups/team/owners"),
+            self.get("/v1/groups/team/ownerships"),
             {
                 "group": "team",
                 "type": "classic",
                 "epoch": found["epoch"],
-                "owners": [],
+                "ownerships": [],
                 "next": None,
             },
         )
@@ -188,7 +188,7 @@ class Reads(http_api.AdminTest):
         (revoking,) = old["revoking"]
         self.assertEqual((len(revoking["partitions"]), new["assignment"]), (3, []))
         self.assertEqual(new["target"], [{"topic": "jobs", "partitions": revoking["partitions"]}])
-        rows = self.get("/v1/groups/team/owners")["owners"]
+        rows = self.get("/v1/groups/team/ownerships")["ownerships"]
         self.assertEqual([r["partition"] for r in rows if r["is_revoking"]], revoking["partitions"])
         consumers.settle([one, two], 6)
         after = self.owners("team")
@@ -209,7 +209,7 @@ class Reads(http_api.AdminTest):
         )
         for limit, pages in ((1, 6), (4, 2), (6, 1)):
             rows, count = http_api.pages(
-                self.cluster, self.leader, "/v1/groups/team/owners", "owners", limit
+                self.cluster, self.leader, "/v1/groups/team/ownerships", "ownerships", limit
             )
             self.assertEqual([r["partition"] for r in rows], list(range(6)))
             self.assertEqual(count, pages)
@@ -220,7 +220,7 @@ class Reads(http_api.AdminTest):
     def owners(self, group):
         return {
             (r["topic"], r["partition"]): (r["member_id"], r["owner_epoch"])
-            for r in self.get(f"/v1/groups/{group}/owners")["owners"]
+            for r in self.get(f"/v1/groups/{group}/ownerships")["ownerships"]
         }
 
     def test_offsets(self):
@@ -353,7 +353,7 @@ class Reads(http_api.AdminTest):
             ("/v1/topics/none", "UNKNOWN_TOPIC_OR_PARTITION", 3),
         ):
             found = self.get(target, 404)
-            self.assertEqual((found["error"], found["code"]), (name, code))
+            self.assertEqual((found["error"], found["error_code"]), (name, code))
             self.assertIn('"none"', found["message"])
 
 

@@ -69,7 +69,7 @@ class Seek(http_api.AdminTest):
 
     def consume(self, partitions, consumers):
         self.cluster.create_topic("jobs", partitions)
-        self.ctl("seek", 50, "jobs", "--execute")
+        self.ctl("seek", "--to", 50, "jobs", "--execute")
         self.consumers = [Consumer(self.cluster.bootstrap()) for _ in range(consumers)]
         self.wait(lambda: all(each.positions for each in self.consumers), WAIT_S, "no assignment")
         self.expect(dict.fromkeys(range(partitions), 50))
@@ -86,8 +86,8 @@ class Seek(http_api.AdminTest):
 
     def test_consumers_follow_a_seek_and_its_undo(self):
         self.consume(partitions=3, consumers=3)
-        self.assertIn("will be paused", self.ctl("seek", 7, "jobs/1"))
-        printed = self.ctl("seek", 7, "jobs/1", "--execute")
+        self.assertIn("will be paused", self.ctl("seek", "--to", 7, "jobs/1"))
+        printed = self.ctl("seek", "--to", 7, "jobs/1", "--execute")
         self.expect({0: 50, 1: 7, 2: 50})
         _, undo = printed.split(" g - <<'EOF'\n")
         self.load(undo.removesuffix("EOF\n"))
@@ -99,7 +99,7 @@ class Seek(http_api.AdminTest):
         self.ctl("pause", "jobs:1", "--reason", "seek")
         self.expect({2: 50})
         self.assertEqual(self.reasons(), ["bad record", "seek"])
-        self.assertIn("stay paused", self.ctl("seek", 7, "--execute"))
+        self.assertIn("stay paused", self.ctl("seek", "--to", 7, "--execute"))
         self.expect({2: 7})
         self.assertEqual(self.reasons(), ["bad record", "seek"])
         self.ctl("resume", "--all")
@@ -108,7 +108,7 @@ class Seek(http_api.AdminTest):
     def test_a_seek_of_many_shards_keeps_other_pauses(self):
         self.consume(partitions=502, consumers=1)
         self.ctl("pause", "jobs/0")
-        self.ctl("seek", 7, "--execute")
+        self.ctl("seek", "--to", 7, "--execute")
         self.expect(dict.fromkeys(range(1, 502), 7))
 
     def test_the_undo_has_the_metadata(self):
@@ -120,7 +120,7 @@ class Seek(http_api.AdminTest):
         }
         self.load(json.dumps(before))
         self.assertEqual(
-            json.loads(self.ctl("seek", 7, "jobs", "--execute", "-o", "json"))["undo"], before
+            json.loads(self.ctl("seek", "--to", 7, "jobs", "--execute", "-o", "json"))["undo"], before
         )
 
     def report_end(self, end):
@@ -130,11 +130,11 @@ class Seek(http_api.AdminTest):
 
     def test_an_offset_beyond_the_end_needs_permission(self):
         def seek(offset, *options, shard="jobs/0", status=OK):
-            return self.ctl("seek", offset, shard, "--execute", *options, status=status)
+            return self.ctl("seek", "--to", offset, shard, "--execute", *options, status=status)
 
         self.cluster.create_topic("jobs", 2)
         self.report_end(1000)
-        printed = self.ctl("seek", 9_000_000, "jobs", status=REJECTED)
+        printed = self.ctl("seek", "--to", 9_000_000, "jobs", status=REJECTED)
         self.assertRegex(printed, "end of jobs/0, which is 1000.*--allow-out-of-range")
         self.assertNotIn("beyond", seek(9_000_000, shard="jobs/1"))  # it has no end
         seek(1001, status=REJECTED)
@@ -148,15 +148,15 @@ class Seek(http_api.AdminTest):
     def test_a_group_without_an_offset_may_skip_the_first_record(self):
         self.cluster.create_topic("jobs", 1)
         self.report_end(0)
-        self.ctl("seek", 2, "jobs", status=REJECTED)
-        self.ctl("seek", 1, "jobs")
+        self.ctl("seek", "--to", 2, "jobs", status=REJECTED)
+        self.ctl("seek", "--to", 1, "jobs")
 
     def test_an_import_or_an_undo_beyond_the_end_only_warns(self):
         self.cluster.create_topic("jobs", 1)
         self.report_end(1000)
         warning = "1500 in jobs/0, which ends at 1000"
         self.assertIn(warning, self.load("jobs,0,1500\n"))
-        _, undo = self.ctl("seek", 7, "jobs", "--execute").split(" g - <<'EOF'\n")
+        _, undo = self.ctl("seek", "--to", 7, "jobs", "--execute").split(" g - <<'EOF'\n")
         self.assertIn(warning, self.load(undo.removesuffix("EOF\n")))
         self.assertIn("jobs,0,1500", self.ctl("export"))
 
@@ -177,7 +177,7 @@ class Seek(http_api.AdminTest):
         )
         consumer.assign([kafka.TopicPartition("jobs", 0)])
         consumer.seek(kafka.TopicPartition("jobs", 0), 50)
-        for arguments in ("seek", 7, "jobs", "--execute"), ("pause", "jobs"):
+        for arguments in ("seek", "--to", 7, "jobs", "--execute"), ("pause", "jobs"):
             self.wait(lambda: is_rejected(*arguments), WAIT_S, f"{arguments[0]} is accepted")
             self.ctl(*arguments, "--force")
         consumer.close()

@@ -25,7 +25,7 @@ class ShardList(LifecycleTest):
         for topic in "b", "a":
             self.post(f"topics/{topic}/shards", {"create": [f"Bot-{n}" for n in numbers]})
             self.post(
-                "groups/g/offsets",
+                "groups/g/seek",
                 {
                     "offsets": [
                         {"topic": topic, "name": f"Bot-{n}", "offset": n % 5 << 60} for n in numbers

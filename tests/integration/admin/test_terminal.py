@@ -90,7 +90,7 @@ class Escaping(Case):
 
     def test_hostile_options(self):
         for name in HOSTILE, NOT_UTF8:
-            for command in "", "help", "doctor -b", "doctor -o", "apply -f", "init --":
+            for command in "", "help", "doctor -b", "doctor -o", "apply -f", "entrypoint --":
                 self.ctl(command, name)
             self.ctl("work", "--" + name)
             json.loads(self.ctl("group describe -o json", name))
@@ -115,7 +115,7 @@ class Escaping(Case):
             "group history NAME",
             "group plan NAME",
             "shard describe NAME jobs/0",
-            "group seek NAME 5 jobs/0 --remove-owner",
+            "group seek NAME jobs/0 --to 5 --remove-owner",
             "topic delete jobs",
             "group pin NAME jobs/0 NAME",
             "group drain NAME NAME --timeout 1s",
@@ -181,17 +181,17 @@ class Pasting(Case):
             member = self.join(name)
             # This seek waits, since the member does not release the shard.
             body = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5}]}
-            path = f"/v1/groups/{http_api.quote(name)}/offsets"
+            path = f"/v1/groups/{http_api.quote(name)}/seek"
             response = http_api.post(self.cluster, 1, path, {**body, "timeout_ms": 600_000})
             self.assertEqual(response.status, 202, response)
-            error = self.ctl("group seek --execute --", name, "5", "jobs/1")
+            error = self.ctl("group seek --to 5 --execute --", name, "jobs/1")
             member.leave()
             self.assertIn("The offsets are set", self.paste(error))
 
     def test_the_undo_of_a_seek(self):
         for name in SHELL_NAMES:
-            self.ctl("group seek --execute --", name, "5", "jobs/0", status=OK)
-            self.paste(self.ctl("group seek --execute --", name, "9", "jobs/0", status=OK))
+            self.ctl("group seek --to 5 --execute --", name, "jobs/0", status=OK)
+            self.paste(self.ctl("group seek --to 9 --execute --", name, "jobs/0", status=OK))
             self.assertIn("jobs,0,5", self.ctl("group export --", name))
 
     def test_a_long_name_is_never_cut(self):

@@ -28,7 +28,7 @@ from tests.harness.programs import (
 )
 
 COMMANDS = re.findall(r'^COMMAND\("([^"]+)"', (ROOT / "server/ctl/commands.def").read_text(), re.M)
-RUN_FOR_EVER = {"work", "init"}
+RUN_FOR_EVER = {"work", "entrypoint"}
 NEED_NO_NODE = {"cluster init", "backup verify", "completion", "help", "version"}
 # The ways in which commands wait that their examples do not show.
 VARIANTS = (
@@ -352,4 +352,4 @@ class WithANode(http_api.SingleNodeTest):
         done = self.ctl("topic list --watch --timeout 5s")
         self.assertEqual(done.returncode, OK, done)
         self.assertIn("jobs", done.stdout)
-        self.assertEqual(self.ctl("topic describe x --watch --timeout 5s").returncode, REJECTED)
+        self.assertEqual(self.ctl("shard list x --watch --timeout 5s").returncode, REJECTED)

@@ -16,7 +16,7 @@ class Web(LifecycleTest):
             return http_api.get(cluster, 1, target)
 
         self.wait(
-            lambda: len(get("/v1/groups/g/owners?stale=true").json.get("owners", [])) == 4,
+            lambda: len(get("/v1/groups/g/ownerships?stale=true").json.get("ownerships", [])) == 4,
             10,
             "node 1 has no owners",
         )
@@ -25,7 +25,7 @@ class Web(LifecycleTest):
         self.wait_probe(1, "/v1/groups?stale=false", 503)
         self.assertEqual(get("/v1/groups?stale=1").status, 400)
         self.assertEqual(get("/v1/groups/g?stale=true").json["members"][0]["member_id"], member.id)
-        for name in "owners", "offsets":
+        for name in "ownerships", "offsets":
             for shard, found in ("0", [0]), ("3", [3]), ("4", []), ("x", []), ("", []):
                 rows = get(f"/v1/groups/g/{name}?stale=true&shard={shard}").json[name]
                 self.assertEqual([row["partition"] for row in rows], found)

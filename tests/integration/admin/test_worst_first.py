@@ -27,7 +27,7 @@ class WorstFirst(worker_api.Case):
 
     def configure(self, **settings):
         port = self.cluster.admin_ports[1]
-        self.assertLess(http_api.send(port, "PUT", "/v1/groups/g/settings", settings).status, 300)
+        self.assertLess(http_api.send(port, "PATCH", "/v1/groups/g/settings", settings).status, 300)
 
     def join(self, group="g", **about):
         worker = worker_api.Member(self.cluster, group, **about)

@@ -192,7 +192,7 @@ class Writes(http_api.AdminTest):
         ):
             self.send("GET", target, 404)
         for number in ("-1", "x", "9999999999", "%00"):
-            self.send("GET", f"/v1/topics/jobs/shards/{number}/holders", 400)
+            self.send("GET", f"/v1/topics/jobs/shards/{number}/holders", 404)
         self.assertEqual(self.shards("jobs"), shown)
         log = base.log_text(self.cluster, self.leader)
         self.assertRegex(log, r"shard_split topic=jobs .*client=the-test host=127\.0\.0\.1")
@@ -262,7 +262,7 @@ class Writes(http_api.AdminTest):
         for thread in threads:
             thread.join()
         for response in responses:
-            self.assertEqual((response.status, response.json["code"]), (504, 7), response)
+            self.assertEqual((response.status, response.json["error_code"]), (504, 7), response)
             self.assertIn("Outcome unknown", response.json["message"])
         for i in others:
             self.cluster.kill(i, signal.SIGCONT)

@@ -161,7 +161,7 @@ def remove_and_purge(node):
     assert node.unit("ActiveState") == "inactive", "an upgrade has started a stopped node"
     node.run(f"systemctl start roster; apt-get remove -y roster-server; test -e {FILE}")
     assert node.unit("ActiveState") == "inactive"
-    node.run(f"cd /root; {CTL} topic describe jobs")
+    node.run(f"cd /root; {CTL} shard list jobs")
     assert "/var/lib/roster is kept" in node.run("apt-get purge -y roster-server roster-tools")
     left = node.run("test -d /var/lib/roster/raft; find /etc /usr -path '*roster*' ! -type d")
     assert sorted(left.split()) == [
@@ -174,7 +174,7 @@ def tarball_under_systemd():
     node.run(f"{UNPACK}; systemctl enable --now roster; rosterctl topic create kept")
     node.run("mkdir /opt/roster/mine")
     node.run(f"echo '# mine' >>{FILE}; {UNPACK}; systemctl restart roster; grep mine {FILE}")
-    node.run("systemctl reload roster; rosterctl topic describe kept; test -d /opt/roster/mine")
+    node.run("systemctl reload roster; rosterctl shard list kept; test -d /opt/roster/mine")
     log_progress(f"the tarball is installed and upgraded on Debian {OTHER[0]}")
 
 

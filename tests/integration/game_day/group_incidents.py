@@ -68,8 +68,8 @@ def list_loses_most_tenants(group):
 
 def seek_has_too_many_digits(group):
     group.workers(1, busy=1)
-    group.day.shell(f"rosterctl topic end {group.name} t0=1")
-    seek = f"rosterctl group seek {group.name} 9000000 {group.name}/t0 --execute"
+    group.day.shell(f"rosterctl shard end {group.name} t0=1")
+    seek = f"rosterctl group seek {group.name} {group.name}/t0 --to 9000000 --execute"
     done = group.day.shell(seek, check=False)
     assert done.returncode != 0 and "--allow-out-of-range" in done.stderr, done
 
@@ -152,7 +152,7 @@ def owner_hangs_on_a_bad_record(group):
     group.workers(2, busy=5)
     shard = _add_bad_record(group, "hang")
     assert group.diagnose("stalled")["shards"] == [shard]
-    group.ctl("seek", f"1 {shard} --remove-owner --execute")
+    group.ctl("seek", f"{shard} --to 1 --remove-owner --execute")
 
 
 def bad_record_fails_on_each_worker(group):
@@ -175,7 +175,7 @@ def bad_record_crashes_its_owners(group):
     )
     assert finding["shards"] == [shard]
     group.run_command(finding)
-    group.ctl("seek", f"1 {shard} --execute")
+    group.ctl("seek", f"{shard} --to 1 --execute")
     group.ctl("resume", shard)
 
 
@@ -278,7 +278,7 @@ def only_singleton_dies(group):
 def worker_only_retries_after_reporting_no_lag(group):
     def is_stalled():
         end = int(time.monotonic() - group.started)
-        group.day.shell(f"rosterctl topic end {group.name} t0={end}")
+        group.day.shell(f"rosterctl shard end {group.name} t0={end}")
         return group.day.doctor(group.name)["health"] == "unhealthy"
 
     group.workers(1, busy=1, reports_lag=True)
@@ -295,7 +295,7 @@ def source_restarts_at_lower_offsets(group):
     finding = group.diagnose("commits_rejected", "it committed 0", "group seek")
     assert finding["shards"] == [f"{group.name}/t0"]
     group.repair("source_restart")
-    group.ctl("seek", f"0 {group.name}/t0 --execute")
+    group.ctl("seek", f"{group.name}/t0 --to 0 --execute")
 
 
 # Streams
@@ -322,14 +322,14 @@ def parent_is_sealed_before_its_first_save(group):
     group.reader()
     group.day.poll(lambda: group.describe()["members"])  # until then, there is no such group
     group.diagnose("stalled", "/s0", "not finished")
-    group.day.shell(f"rosterctl topic seal {group.name} s0=100")
+    group.day.shell(f"rosterctl shard seal {group.name} s0=100")
     group.day.poll(lambda: "with a lag of 100" in json.dumps(group.day.doctor(group.name)))
     group.repair("empty_pages")
 
 
 def another_group_keeps_a_deleted_parent(group):
     group.create_shards(busy=0, idle=1)
-    group.day.shell(f"rosterctl topic split {group.name} idle0=5 --children idle1,idle2")
+    group.day.shell(f"rosterctl shard split {group.name} idle0=5 --children idle1,idle2")
     group.worker()
     other = f"{group.name}.other"
     options = "--group", other, "--topic", group.name, "--stop-timeout", "1h"

@@ -66,7 +66,7 @@ def stream_that_rolls_over(group):
 
 
 def scaled_to_zero(group):
-    group.ctl("set", "--disable-findings no_members")
+    group.ctl("set", "--disabled-findings no_members")
     group.workers(1, busy=2)
     group.stop()
     group.shards.clear()

@@ -17,7 +17,7 @@ RESETS = {
     " --execute",
     "roster": "rosterctl group import --execute {} starts.csv",
 }
-STARTS = ["t,1,0", "t,2,4"]  # with --start latest
+STARTS = ["t,1,0", "t,2,4"]  # with --start-from latest
 STARTS_BYTES = 3000  # OFFSET_SYNC_STARTS_BYTES
 
 
@@ -99,7 +99,7 @@ class Timeout(Cancelled):
 
     def time_out(self, to):
         def attempt():
-            output = self.execute(to, self.group, "--start", "latest")
+            output = self.execute(to, self.group, "--start-from", "latest")
             return "member-timeout" in output and output
 
         return wait_until(attempt, 20, self.cluster.tails)

@@ -336,12 +336,12 @@ class MetadataSync(unittest.TestCase):
         self.assertNotIn("KIP-881", self.ctl("group", "pause", "plain", "--all"))
         member = join("g", "zone-1")
         self.assertNotIn("KIP-881", self.ctl("group", "set", "g", "--session-timeout", "50s"))
-        self.assertRegex(self.ctl("group", "seek", "g", "0", "jobs"), "would become .*KIP-881")
+        self.assertRegex(self.ctl("group", "seek", "g", "--to", "0", "jobs"), "would become .*KIP-881")
         for verb, *args in (
             ("set", "--max-shards", "5"),
             ("pause", "--all"),
             ("pin", "jobs/0", "m"),
-            ("seek", "0", "jobs", "--execute"),
+            ("seek", "--to", "0", "jobs", "--execute"),
         ):
             self.assertRegex(self.ctl("group", verb, "g", *args), "g is server-assigned.*KIP-881")
         command = [
@@ -366,8 +366,8 @@ class MetadataSync(unittest.TestCase):
         for args in (
             ("topic", "create", "jobs"),
             ("topic", "delete", "--execute", "jobs"),
-            ("topic", "split", "jobs", "0=5"),
-            ("topic", "end", "jobs", "0=5"),
+            ("shard", "split", "jobs", "0=5"),
+            ("shard", "end", "jobs", "0=5"),
             ("shard", "create", "jobs", "a"),
         ):
             self.assertIn("Kafka", self.ctl(*args, status=1))
@@ -438,7 +438,7 @@ class MetadataSync(unittest.TestCase):
             ("end", [9] * 3),
             ("earliest", [2] * 3),
         ):
-            self.ctl("group", "seek", "g", to, "jobs", "--execute")
+            self.ctl("group", "seek", "g", "--to", to, "jobs", "--execute")
             self.assertEqual(self.offsets("committed"), wanted)
         for time, ms in (
             ("00:00:07.089Z", 7089),
@@ -448,7 +448,7 @@ class MetadataSync(unittest.TestCase):
             ("00:00:00.000-0100", 3_600_000),
         ):
             self.assertRegex(
-                self.ctl("group", "seek", "g", "2020-01-01T" + time, "jobs:0"),
+                self.ctl("group", "seek", "g", "--to", "2020-01-01T" + time, "jobs:0"),
                 r"jobs +0 +2 +5\n",
             )
             self.assertEqual(
@@ -471,7 +471,7 @@ class MetadataSync(unittest.TestCase):
         self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +taken")
         self.kafka.brokers[2].hooks["ListOffsets"] = lambda call: HANG_UP
         self.assertIn(
-            "Nothing was changed", self.ctl("group", "seek", "g", "end", "--execute", status=1)
+            "Nothing was changed", self.ctl("group", "seek", "g", "--to", "end", "--execute", status=1)
         )
         wait_until(lambda: self.offsets("lag") == [7, None, 7], 20, self.cluster.tails)
 
@@ -489,7 +489,7 @@ class MetadataSync(unittest.TestCase):
                 "group",
                 "seek",
                 "g",
-                str(offset),
+                "--to", str(offset),
                 "jobs/2",
                 "jobs/0",
                 "--execute",
@@ -526,7 +526,7 @@ class MetadataSync(unittest.TestCase):
 
         self.begin({"health.threshold.ms": 240, "gateway.log.ends.interval.ms": 500})
         self.kafka.hooks["ListOffsets"] = list_offsets
-        self.ctl("group", "seek", "g", "5", "jobs", "--execute", "--allow-out-of-range")
+        self.ctl("group", "seek", "g", "--to", "5", "jobs", "--execute", "--allow-out-of-range")
         wait_until(lambda: self.offsets("start") == [7, 900, 900], 20, self.cluster.tails)
         member = groups.Member(self.cluster, "g", "m", ["jobs"], session_ms=600_000).open()
         self.addCleanup(member.close)

@@ -89,7 +89,7 @@ class OneNode(Moves):
         )
         self.assertIn(
             "Kafka coordinates this group",
-            self.ctl("group", "seek", self.group, "3", "t", "--execute"),
+            self.ctl("group", "seek", self.group, "--to", "3", "t", "--execute"),
         )
         self.assertIn("Kafka coordinates it", self.ctl("group", "describe", self.group))
         self.assertIn("name is empty", self.ctl("gateway", "move", "", "--to", "roster"))
@@ -102,7 +102,7 @@ class OneNode(Moves):
             ("group pause", "--all"),
             ("group drain", "m"),
             ("group pin", "t/0", "m"),
-            ("group seek", "3", "t", "--execute"),
+            ("group seek", "t", "--to", "3", "--execute"),
             ("doctor",),
         ):
             self.assertIn("rosterctl gateway move", self.ctl(*verb.split(), self.group, *args))
@@ -123,7 +123,7 @@ class OneNode(Moves):
 
     def test_a_seek_in_an_own_topic_warns(self):
         self.post("/v1/topics", {"topic": "sought", "partitions": 1})
-        seek = "group", "seek", self.group, "0", "sought"
+        seek = "group", "seek", self.group, "--to", "0", "sought"
         self.assertIn("make it Roster's", self.ctl(*seek))
         self.assertIn("make it Roster's", self.ctl(*seek, "--execute"))
         self.assertNotIn("Kafka", self.ctl(*seek))

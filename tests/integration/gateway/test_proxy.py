@@ -864,6 +864,7 @@ class RateLimit(Case):
                 f"http://127.0.0.1:{self.node.admin_ports[1]}/v1/quotas",
                 quota,
                 {"Content-Type": "application/json"},
+                method="PATCH",
             )
         ).close()
         self.assertTrue(self.is_served_from("127.0.0.5"))

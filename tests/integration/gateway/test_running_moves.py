@@ -541,7 +541,7 @@ class Starts(Running):
     def test_records_need_a_choice(self, side, to):
         member = self.run_classic(side, 0, 1, 2)
         self.assert_rejected(to, "no-offset: the group has never committed in t/2, where")
-        output = self.ctl("gateway", "move", self.group, "--to", to, "--start", "latest")
+        output = self.ctl("gateway", "move", self.group, "--to", to, "--start-from", "latest")
         self.assertIn("In t/2, the group begins at the present end, which may skip", output)
         self.begin(to, member, start="earliest")
         self.assertEqual(self.finish(to, member), [7, 0, 0])
@@ -558,7 +558,7 @@ class Starts(Running):
     def test_a_commit_wins(self, side, to):
         member = self.run_classic(side, 0, 1, 2)
         self.begin(to, member, start="latest")
-        self.assert_rejected(to, "other-start: a move with --start latest", start="earliest")
+        self.assert_rejected(to, "other-start: a move with --start-from latest", start="earliest")
         for partition in 1, 2:
             member.commit(
                 3, partition, member_id=member.id, generation_id_or_member_epoch=member.generation
@@ -603,10 +603,10 @@ class Starts(Running):
         self.assert_rejected("roster", "no-log-start: check that Kafka has a leader for t/1")
 
     def test_the_option_is_checked(self):
-        command = "gateway", "move", self.group, "--to", "roster", "--start"
-        self.assertIn("--start must be earliest or latest", self.ctl(*command, "first"))
+        command = "gateway", "move", self.group, "--to", "roster", "--start-from"
+        self.assertIn("--start-from must be earliest or latest", self.ctl(*command, "first"))
         self.assertEqual(self.step("roster", start="first").status, 400)
-        self.assertIn("--start has no effect", self.ctl(*command, "earliest"))
+        self.assertIn("--start-from has no effect", self.ctl(*command, "earliest"))
 
 
 class ManyStarts(Running):

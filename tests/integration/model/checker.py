@@ -119,7 +119,7 @@ class Checker:
             return False
 
         for limit in (1000, None):
-            self.node.call("PUT", f"/v1/groups/{group}/settings", {"max_shards": limit})
+            self.node.call("PATCH", f"/v1/groups/{group}/settings", {"max_shards": limit})
             wait_until(
                 is_stable, WAIT_S, f"group {group} does not become stable", interval_s=POLL_S
             )
@@ -129,7 +129,7 @@ class Checker:
         also seen everything that was there before."""
         node = self.node
         for limit in (1000, None):
-            node.call("PUT", f"/v1/groups/{BARRIER}/settings", {"max_shards": limit})
+            node.call("PATCH", f"/v1/groups/{BARRIER}/settings", {"max_shards": limit})
         if not self.model.is_retirement_suspended:
             node.call("POST", "/v1/topics", {"topic": BARRIER, "partitions": 1})
             empty = {"shards": [{"partition": 0, "end": 0}]}

@@ -612,7 +612,7 @@ class Machine(stateful.RuleBasedStateMachine):
     @operation(weight=3, group=GROUPS, start=[LATEST, EARLIEST, None])
     def set_start(self, group, start):
         self.model.set_start(group, start)
-        self.node.run("group", "start", group, start or "default")
+        self.node.run("group", "set", group, "--start-from", start or "default")
 
     @operation(
         weight=1,
@@ -625,7 +625,7 @@ class Machine(stateful.RuleBasedStateMachine):
         if resets:
             value = None
         self.model.set_setting(group, key, value)
-        self.node.call("PUT", f"/v1/groups/{group}/settings", {key: value})
+        self.node.call("PATCH", f"/v1/groups/{group}/settings", {key: value})
 
     @operation(weight=8)
     def ask_doctor(self):
@@ -652,10 +652,10 @@ class Machine(stateful.RuleBasedStateMachine):
             offsets[shard.id] = {EARLIEST: 0, "end": shard.end}.get(to, to)
         options = []
         if self.model.is_beyond_end(group, offsets, skips_retired):
-            self.set_offsets(False, skips_retired, "seek", group, to, scope)
+            self.set_offsets(False, skips_retired, "seek", group, scope, "--to", to)
             options.append("--allow-out-of-range")
         is_accepted = self.model.seek(group, offsets, skips_retired)
-        self.set_offsets(is_accepted, skips_retired, "seek", group, to, scope, *options)
+        self.set_offsets(is_accepted, skips_retired, "seek", group, scope, "--to", to, *options)
 
     @operation(weight=2, group=exportable_groups)
     def export_offsets(self, group):

@@ -184,7 +184,7 @@ class StreamMachine(Machine):
     @operation(weight=4, work=seekable, time_ms=TIMES_MS)
     def seek_time(self, work, time_ms):
         time = datetime.datetime.fromtimestamp(time_ms / 1000, datetime.timezone.utc)
-        self.seek_bookmark(work, Bookmark(time_ms=time_ms), "--start-time", f"{time:%FT%TZ}")
+        self.seek_bookmark(work, Bookmark(time_ms=time_ms), "--start-timestamp", f"{time:%FT%TZ}")
 
     def seek_bookmark(self, work, bookmark, *options):
         group, shard = work
@@ -196,4 +196,4 @@ class StreamMachine(Machine):
         group, shard = work
         is_accepted = self.model.seek(group, {shard: 0}, False, discards_cursor=discards_cursor)
         options = ["--discard-cursor"] if discards_cursor else []
-        self.set_offsets(is_accepted, False, "seek", group, "earliest", shard, *options)
+        self.set_offsets(is_accepted, False, "seek", group, shard, "--to", "earliest", *options)

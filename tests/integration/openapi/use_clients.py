@@ -6,9 +6,9 @@ import uuid
 
 import admin
 import workers
-from admin.api.default import backup, restore
+from admin.api.default import get_backup, restore_backup
 from admin.types import File
-from workers.api.default import heartbeat, owners
+from workers.api.default import list_owners, send_heartbeat
 from workers.models import Heartbeat
 
 
@@ -17,21 +17,21 @@ def join_and_route(client):
     version, shards = 0, {}
     while not shards:
         body = Heartbeat(version=version, topics=["jobs"], session_ms=600_000, address="h:80")
-        assignment = heartbeat.sync("g", secret, client=client, body=body)
+        assignment = send_heartbeat.sync("g", secret, client=client, body=body)
         version = assignment.version
         shards = assignment.shards.additional_properties if assignment.shards else {}
 
-    found = owners.sync("g", client=client)
+    found = list_owners.sync("g", client=client)
     assert found.cluster == assignment.cluster, found
     assert found.owners["jobs/0"].address == "h:80", found
 
 
 def download_and_upload_a_backup(client):
-    content = backup.sync(client=client).payload.read()
+    content = get_backup.sync(client=client).payload.read()
     assert content
     # Only an empty node takes a backup.
-    rejection = restore.sync(client=client, body=File(io.BytesIO(content)))
-    assert rejection.error == "POLICY_VIOLATION", rejection
+    rejection = restore_backup.sync(client=client, body=File(io.BytesIO(content)))
+    assert rejection.error == "OPERATION_NOT_ATTEMPTED", rejection
 
 
 admin_url, workers_url = sys.argv[1:]

@@ -46,6 +46,32 @@ class AuditTest(http_api.AdminTest):
 
 
 class Audit(AuditTest):
+    def test_a_change_has_its_kind_and_its_resource(self):
+        self.begin()
+        mark = http_api.get(self.cluster, 1, "/v1/cluster/owner-epoch").json["owner_epoch"]
+        for method, path, body in (
+            ("POST", "/v1/topics", {"topic": "jobs"}),
+            ("PATCH", "/v1/groups/g/settings", {"max_shards": 1}),
+            ("PATCH", "/v1/quotas", {"user": None, "request_percentage": 500}),
+            ("PUT", "/v1/cluster/owner-epoch", {"owner_epoch": mark + 2**20}),
+            ("DELETE", "/v1/topics/jobs", None),
+        ):
+            response = http_api.send(self.cluster.admin_ports[1], method, path, body)
+            self.assertLess(response.status, 300, response)
+        found = {
+            line["api"]["operation"]: (line["activity_name"], line.get("resources"))
+            for line in self.end()
+            if "api" in line
+        }
+        expected = {
+            "topic_created": ("Create", [{"type": "topic", "name": "jobs"}]),
+            "group_settings": ("Update", [{"type": "group", "name": "g"}]),
+            "quota_changed": ("Update", [{"type": "user", "name": "<default>"}]),
+            "owner_epoch_raised": ("Update", None),
+            "topic_deleted": ("Delete", [{"type": "topic", "name": "jobs"}]),
+        }
+        self.assertEqual({action: found.get(action) for action in expected}, expected)
+
     def test_each_change_is_written_once_with_its_outcome(self):
         self.begin()
         odd = 'a "b"\n\\ \u2028\U0001f600'
@@ -265,7 +291,7 @@ class Secured(https_api.Case):
             rb'{"password": "bad password\x"}',
             https_api.bearer("root"),
         )
-        self.as_root("POST", "/v1/quotas", {"user": "bob", "request_percentage": 50})
+        self.as_root("PATCH", "/v1/quotas", {"user": "bob", "request_percentage": 50})
         self.as_root("GET", "/v1/backup")
         self.as_root("POST", "/v1/cluster/nodes", {"add": [1]})
         self.wait(

@@ -112,7 +112,7 @@ class Workers:
         traps = self.decoy(None), self.decoy(node), self.decoy(foreign)
         redirectors = [
             self.decoy(node, trap.url, body)
-            for trap, body in zip(traps, ({"code": 41}, {"of": "a gateway"}, {"code": 41}))
+            for trap, body in zip(traps, ({"error_code": 41}, {"of": "a gateway"}, {"error_code": 41}))
         ]
         self.run_worker(
             self.command(",".join(decoy.url for decoy in redirectors), "2000"),
@@ -227,7 +227,7 @@ class Rosterctl(Case):
             (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
         ):
             self.assertIn(
-                phrase, self.ctl("topic", "describe", "t", *args, nodes=nodes, status=status)
+                phrase, self.ctl("shard", "list", "t", *args, nodes=nodes, status=status)
             )
 
     def test_a_path_in_an_error_shows_no_secret(self):
@@ -339,7 +339,7 @@ class Rosterctl(Case):
             "/v1/acls",
             {"user": "*", "deny": ["all"], "topics": ["taboo"], "host": "127.0.0.0/8"},
         )
-        self.as_root("POST", "/v1/quotas", {"user": "bob", "controller_mutation_rate": 0.5})
+        self.as_root("PATCH", "/v1/quotas", {"user": "bob", "controller_mutation_rate": 0.5})
         self.as_root("DELETE", "/v1/users/root")
 
         def lists():

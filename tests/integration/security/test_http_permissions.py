@@ -28,8 +28,9 @@ NEEDS = (
     (r".* /v1/(cluster|gateway)/.*", "cluster_action cluster"),
     (r"GET /v1/groups/.*|POST .*/plan", "describe group"),
     (r"DELETE /v1/groups/{group}(/offsets/.*)?", "delete group"),
+    (r"POST /v1/groups/{group}/seek", "read group"),
     (r".* /v1/groups/{group}/(pause|resume|undrain|seek|pins/.*)", "alter group"),
-    (r"PUT /v1/groups/{group}/(settings|start)", "alter_configs group"),
+    (r".* /v1/groups/{group}/(settings|start)", "alter_configs group"),
     (r".* /v1/groups/.*", "read group"),
     (r"GET /v1/topics/.*", "describe topic"),
     (r"DELETE /v1/topics/{topic}", "delete topic"),
@@ -292,7 +293,7 @@ class Visibility(https_api.Case):
                 *(
                     f"/v1/groups/mixed{part}{query}"
                     for query in ("", "?stale=true")
-                    for part in ("", "/offsets", "/owners", "/history", "/shards", "/overview")
+                    for part in ("", "/offsets", "/ownerships", "/history", "/shards", "/overview")
                 ),
             ),
         ):
@@ -312,7 +313,7 @@ class Visibility(https_api.Case):
         }
         heartbeat = {"version": 0, "topics": ["open"], "wait_ms": 0}
         for listener, method, path, body in (
-            ("admin", "POST", "/v1/groups/mixed/offsets", seek),
+            ("admin", "POST", "/v1/groups/mixed/seek", seek),
             ("admin", "POST", "/v1/topics", {"topic": "new"}),
             ("workers", "GET", "/v1/groups/mixed/owners", None),
             ("workers", "GET", "/v1/groups/large/owners", None),

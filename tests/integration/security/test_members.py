@@ -88,7 +88,7 @@ class Members(https_api.Case):
 
     def test_nothing_shows_the_secret(self):
         self.join(1, {"log.level": "debug"})
-        responses = [self.as_root("GET", GROUP + view) for view in ("", "/owners", "/history")]
+        responses = [self.as_root("GET", GROUP + view) for view in ("", "/ownerships", "/history")]
         responses += [
             self.call("ann", "GET", f"{GROUP}/owners"),
             self.as_root("GET", "/v1/backup"),

@@ -63,12 +63,12 @@ class Roles(https_api.Case):
         )
         for line in (
             "topic create jobs --partitions 2",
-            "topic end jobs 0=5",
-            "topic split jobs 0=5",
+            "shard end jobs 0=5",
+            "shard split jobs 0=5",
             "shard create named a b",
             "shard delete named a --execute",
-            "group start crawl-1 earliest",
-            "group seek crawl-1 3 jobs:1 --execute",
+            "group set crawl-1 --start-from earliest",
+            "group seek crawl-1 jobs:1 --to 3 --execute",
             "quota set user=x request_percentage=50",
             "cluster transfer 1",
         ):
@@ -83,7 +83,7 @@ class Roles(https_api.Case):
         )
         self.assertEqual(owners.status, 200, owners)
         for line in (
-            "topic describe named",
+            "shard list named",
             "topic delete jobs --execute",
             "group delete crawl-1 --execute",
         ):
@@ -92,7 +92,7 @@ class Roles(https_api.Case):
         for line in (
             "group pause crawl-1 jobs/1",
             "group resume crawl-1 jobs/1",
-            "group start crawl-1 earliest",
+            "group set crawl-1 --start-from earliest",
         ):
             self.is_denied("worker", line)
             self.run_as("operator", line)
@@ -105,8 +105,8 @@ class Roles(https_api.Case):
             "acl list",
             "group history crawl-1",
             "group export crawl-1",
-            "topic describe jobs",
-            "topic holders jobs 0",
+            "shard list jobs",
+            "shard holders jobs 0",
             "quota list",
             "user list",
             "upgrade status",

@@ -220,7 +220,7 @@ class EachConsumer:
         self.check_exactly(self.written)
 
         self.output.write_text("")
-        self.ctl("group", "seek", GROUP, "--start-time", f"{start:%FT%TZ}", TOPIC, "--execute")
+        self.ctl("group", "seek", GROUP, "--start-timestamp", f"{start:%FT%TZ}", TOPIC, "--execute")
         self.check_exactly(in_parent + in_children)
         self.assertEqual(self.processed()[: len(in_parent)], in_parent)
 

@@ -15,7 +15,7 @@ class Login(https_api.Case):
         for group in "mine", "theirs":
             self.as_root(
                 "POST",
-                f"/v1/groups/{group}/offsets",
+                f"/v1/groups/{group}/seek",
                 {"offsets": [{"topic": "t", "partition": 0, "offset": 4711}]},
             )
         self.grant(("bob", "describe", "group", "mine"), ("bob", "all", "topic", "t"))

@@ -333,7 +333,7 @@ class Visit:
     def disabled_findings_are_shown(self):
         settings = {"disabled_findings": ["paused"], "health_threshold_ms": LONG_MS}
         http_api.send(
-            self.cluster.admin_ports[self.node], "PUT", "/v1/groups/crawlers/settings", settings
+            self.cluster.admin_ports[self.node], "PATCH", "/v1/groups/crawlers/settings", settings
         )
         self.open()
         self.wait_for_text("td", "1 finding disabled")
@@ -516,7 +516,7 @@ def test_a_seek_beyond_the_end_needs_consent_and_an_undo_only_warns():
     with Browser() as tab, Cluster(1, ROSTERD, 27100, settings=SETTINGS, admin_base=27110) as node:
         node.create_topic("jobs", 1)
         shard = {"topic": "jobs", "partition": 0, "offset": 1500}
-        http_api.post(node, 1, "/v1/groups/g/offsets", {"offsets": [shard]})
+        http_api.post(node, 1, "/v1/groups/g/seek", {"offsets": [shard]})
         ends = {"shards": [{"partition": 0, "end": 1000}]}
         http_api.post(node, 1, "/v1/topics/jobs/shards/end", ends)
         tab.open(f"http://127.0.0.1:{node.admin_ports[1]}/#view=shard&group=g&shard=jobs/0")

@@ -30,7 +30,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.send_response(status)
             if status == 307:
                 self.send_header("Location", f"http://{self.server.leader}{self.path}")
-                response = {"error": "NOT_CONTROLLER", "code": 41}
+                response = {"error": "NOT_CONTROLLER", "error_code": 41}
             self.end_headers()
             self.wfile.write(json.dumps(response).encode() if response else b"")
 

@@ -143,7 +143,7 @@ class Recipes(unittest.TestCase):
             self.start(LISTINGS["Cron"][0])
         self.wait_succeeds("rosterctl cron list | grep '^report .* ago  *status=0'")
         self.assertEqual(int(self.out("cat runs")) % 60, 0)
-        self.out("rosterctl group seek report earliest --execute")
+        self.out("rosterctl group seek report --to earliest --execute")
         self.wait_succeeds("rosterctl group export report -o json | grep 'Z new'")
 
     def run_beat(self, machine, later_days):

@@ -69,7 +69,7 @@ class Signals(fixtures.WorkTest):
         self.check_undisturbed(worker)
 
     def test_signals_pass_through_init(self):
-        worker = self.start("--forward-sighup", under=(ROSTERCTL, "init", "--"))
+        worker = self.start("--forward-sighup", under=(ROSTERCTL, "entrypoint", "--"))
         for name, number in FORWARDED.items():
             worker.signal(number)
             worker.wait_trace(f"0.{name}")

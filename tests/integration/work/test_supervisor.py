@@ -1,4 +1,4 @@
-"""Process trees, output and failure reports under `rosterctl work`, and `rosterctl init`."""
+"""Process trees, output and failure reports under `rosterctl work`, and `rosterctl entrypoint`."""
 
 import os
 import pathlib
@@ -155,11 +155,11 @@ class Supervisor(fixtures.WorkTest):
         worker.wait_log('waiting group=g status=403 reason="GROUP_AUTHORIZATION_FAILED: no')
 
     def test_init_forwards_signals_and_the_status(self):
-        self.stop(self.work(SLOW, under=(ROSTERCTL, "init", "--")))
+        self.stop(self.work(SLOW, under=(ROSTERCTL, "entrypoint", "--")))
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
         for command, status in (["sh", "-c", "sleep 600 & exit 7"], 7), (["/none"], 127), ([], 2):
             done = subprocess.run(
-                [ROSTERCTL, "init", "--", *command], capture_output=True, check=False, timeout=120
+                [ROSTERCTL, "entrypoint", "--", *command], capture_output=True, check=False, timeout=120
             )
             self.assertEqual(done.returncode, status)
 
@@ -169,7 +169,7 @@ class Supervisor(fixtures.WorkTest):
         done = subprocess.run(
             [
                 ROSTERCTL,
-                "init",
+                "entrypoint",
                 "--",
                 "sh",
                 "-c",
@@ -191,7 +191,7 @@ class Supervisor(fixtures.WorkTest):
     def test_a_container_outlives_its_watchdog(self):
         if not machine.allows(CONTAINER):
             self.skipTest(machine.NO_NAMESPACES)
-        for count, entry in enumerate([(), (ROSTERCTL, "init", "--")], 1):
+        for count, entry in enumerate([(), (ROSTERCTL, "entrypoint", "--")], 1):
             worker = self.work(FOREVER, under=(*CONTAINER, *entry))
             worker.wait_log("started")
             pid = child_of(child_of(worker.process.pid))

@@ -72,7 +72,7 @@ class Failures(Case):
         failing = {"jobs/1": {"offset": 900}}
         found = self.until_it_follows(failing)
         self.assertIn("on 3 workers in turn, at offset 900: cannot parse", found["message"])
-        self.assertEqual(found["command"], "rosterctl group seek g 901 jobs/1 --execute")
+        self.assertEqual(found["command"], "rosterctl group seek g jobs/1 --to 901 --execute")
         self.assertIn("docs/guides/records.md", found["alternatives"][-1])
         self.assertEqual((found["shards"], found["members"]), (["jobs/1"], []))
         members = self.get("/v1/groups/g/overview")["members"]
@@ -297,7 +297,7 @@ class Stalls(Case):
         self.assertRegex(found["message"], "at offset 20 for .* outlasted a change of owner")
         self.assertEqual((found["shards"], found["members"]), (["jobs/0"], []))
         self.assertEqual(
-            found["command"], "rosterctl group seek g 21 jobs/0 --execute --remove-owner"
+            found["command"], "rosterctl group seek g jobs/0 --to 21 --execute --remove-owner"
         )
         self.assertIn("a later one", found["alternatives"][0])
         self.assertIn("docs/guides/records.md", str(found["alternatives"]))
@@ -359,7 +359,7 @@ class Stalls(Case):
         self.until_stalled("no progress")
         self.members[0].leave()
         found = self.until_finding("no_members", lambda f: "progress" in f["message"], lambda: None)
-        self.assertIn("--disable-findings no_members", found["alternatives"][-1])
+        self.assertIn("--disabled-findings no_members", found["alternatives"][-1])
 
 
 class Unowned(Case):

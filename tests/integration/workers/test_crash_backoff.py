@@ -42,7 +42,7 @@ class CrashBackoff(worker_api.Case):
         self.begin(
             shards=3, settings={"health.threshold.ms": 1200, "group.shard.backoff.max.ms": 100}
         )
-        self.admin("PUT", "settings", {"crash_backoff": True})
+        self.admin("PATCH", "settings", {"crash_backoff": True})
         self.admin("POST", "pause", {"shards": ["jobs/0", "jobs/1"]})
         self.crash(1)
         self.admin("POST", "resume", {"shards": ["jobs/0", "jobs/1"]})
@@ -99,5 +99,5 @@ class CrashBackoff(worker_api.Case):
 
     def test_a_group_can_switch_it_off(self):
         self.begin(shards=1)
-        self.admin("PUT", "settings", {"crash_backoff": False})
+        self.admin("PATCH", "settings", {"crash_backoff": False})
         self.crash(6)

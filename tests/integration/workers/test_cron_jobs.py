@@ -36,7 +36,7 @@ class Case(test_health.Case):
         """Sets the position of a job that has no owner yet."""
         position = {"offset": offset, "metadata": text, "kind": "cron"}
         body = {"offsets": [{"topic": "jobs", "partition": partition, **position}]}
-        response = http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/offsets", body)
+        response = http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/seek", body)
         self.assertEqual(response.status, 200, response)
 
     def work(self, *options):
@@ -218,7 +218,7 @@ class Findings(Case):
         self.store(status("status=0", last=NEXT), NEXT * 1000 + OVER, partition=1)
         self.work()
         found = self.until("cron_in_future")
-        self.assertEqual(found["command"], "rosterctl group seek g earliest jobs/1 --execute")
+        self.assertEqual(found["command"], "rosterctl group seek g jobs/1 --to earliest --execute")
         self.cure(found)
         self.until_idle("status=0", None)
         self.until()

@@ -138,7 +138,7 @@ class Commands(worker_api.Case):
         for member in members:
             self.addCleanup(member.open().close)
         groups.rebalance(members, [(topic, 0), (topic, 1)])
-        self.ctl(f"topic end {topic} 0=12345678901 1=12345678901")
+        self.ctl(f"shard end {topic} 0=12345678901 1=12345678901")
         for member in members:
             member.commit({partition: 12340000000 for partition in member.owned})
         return topic, members
@@ -157,7 +157,7 @@ class Commands(worker_api.Case):
                 for g in ("g", "pods")
             ),
             f"shard describe pods {topic}/0",
-            f"topic describe {topic}",
+            f"shard list {topic}",
             "group plan g",
             "group list",
             "topic list",
@@ -201,13 +201,13 @@ class Commands(worker_api.Case):
         self.assertRegex(self.ctl("group describe g -o wide"), f"jobs/0 +{name}\njobs/1 +web:42\n")
 
     def test_describe_shows_the_health_settings(self):
-        self.ctl("group set g --health-threshold 10m --disable-findings stalled,no_members")
+        self.ctl("group set g --health-threshold 10m --disabled-findings stalled,no_members")
         self.assertRegex(
             self.ctl("group describe g"),
             r"disabled_findings +(stalled,no_members|no_members,stalled)\n"
             r"health_threshold_ms +600000",
         )
-        self.ctl("group set g --health-threshold default --disable-findings default")
+        self.ctl("group set g --health-threshold default --disabled-findings default")
         self.assertNotIn("SETTING", self.ctl("group describe g"))
 
     def test_describe_shows_the_policy(self):

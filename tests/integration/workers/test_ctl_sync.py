@@ -84,7 +84,7 @@ class SyncStream(Case):
     def test_long_names_of_relatives_are_abbreviated_separately(self):
         first, second, child = (f"1700000000-shardId-{i:012}" for i in (1, 2, 3))
         self.sync(f"echo {first}; echo {second}; echo {child} {first} {second}")
-        self.assertRegex(self.ctl("topic", "describe", "clicks").stdout, r"001,1\S+002 ")
+        self.assertRegex(self.ctl("shard", "list", "clicks").stdout, r"001,1\S+002 ")
 
     def test_a_hung_command_ends_with_rosterctl(self):
         """A surviving process would keep standard error open, and ctl() would time out."""

@@ -68,13 +68,13 @@ class Case(worker_api.Case):
 
     def post_seek(self, entry, **request):
         body = {"offsets": [{"topic": "jobs", "partition": 0, **entry}], **request}
-        return http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/offsets", body)
+        return http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/seek", body)
 
 
 class Cursors(Case):
     def test_saves_from_before_a_seek_do_not_count_towards_a_final_end(self):
         self.save(text=CURSOR)
-        self.ctl("topic split jobs 0=4")
+        self.ctl("shard split jobs 0=4")
         self.post_seek({"start_time_ms": TIME_MS})
         self.assertEqual(self.join().shards["jobs/0"]["offset"], 0)
 
@@ -87,25 +87,25 @@ class Cursors(Case):
         self.save(text=CURSOR)
         csv = self.ctl("group export g")
         self.assertIn("CSV omits cursors", csv.stderr)
-        for line in ("seek g 1 jobs/0", "seek g earliest --execute", "import g - --execute"):
+        for line in ("seek g jobs/0 --to 1", "seek g --to earliest --execute", "import g - --execute"):
             self.assertIn(
                 "--discard-cursor", self.ctl(f"group {line}", csv.stdout, REJECTED).stderr
             )
         self.assert_rejected(self.post_seek({"offset": 1, "metadata": "note"}), 409, "cursor")
         self.assertEqual(self.positions(), [CURSOR, OLDEST])
 
-        undo = self.change("group seek g earliest --discard-cursor")
+        undo = self.change("group seek g --to earliest --discard-cursor")
         self.assertEqual(self.positions(), [OLDEST, OLDEST])
         self.load(undo)
         self.assertEqual(self.positions(), [CURSOR, OLDEST])
-        self.ctl("group seek g earliest", status=REJECTED)
+        self.ctl("group seek g --to earliest", status=REJECTED)
 
     def test_a_seek_sets_a_cursor_or_a_time(self):
         undo_cursor = self.change(f"group seek g --cursor {CURSOR} jobs/0")
         self.assertEqual(self.positions(), [CURSOR, OLDEST])
-        undo_time = self.change(f"group seek g --start-time {TIME} jobs")
+        undo_time = self.change(f"group seek g --start-timestamp {TIME} jobs")
         self.assertEqual(self.positions(), [TIME_MS, TIME_MS])
-        self.ctl("group seek g 5 jobs/1", status=REJECTED)
+        self.ctl("group seek g jobs/1 --to 5", status=REJECTED)
 
         self.load(undo_time)
         self.assertEqual(self.positions(), [CURSOR, OLDEST])
@@ -144,12 +144,12 @@ class Cursors(Case):
     def test_the_status_of_a_cron_job_and_the_time_of_a_record_are_no_cursors(self):
         for fields in ({"text": CRON_STATUS, "kind": "cron"}, {"time": TIME_MS}):
             self.save(**fields)
-            self.change("group seek g earliest")
+            self.change("group seek g --to earliest")
             self.assertEqual(self.positions(), [OLDEST, OLDEST])
 
     def test_operators_see_them(self):
         self.save(text=CURSOR, time=5)
-        self.change(f"group seek g --start-time {TIME} jobs/1")
+        self.change(f"group seek g --start-timestamp {TIME} jobs/1")
         self.assertRegex(self.ctl("group describe g -o wide").stdout, f"(?s){CURSOR}.*{TIME}")
         self.assertRegex(self.ctl("shard describe g jobs/0").stdout, f"Cursor +{CURSOR}")
         self.assertRegex(self.ctl("shard describe g jobs/1").stdout, f"Start time +{TIME}")
@@ -166,9 +166,9 @@ class Cursors(Case):
     def test_invalid_seeks(self):
         for options in (
             "--cursor a jobs",
-            f"--cursor a --start-time {TIME} jobs/0",
-            "--start-time 5 jobs",
-            "--start-time 2999-01-01T00:00Z jobs",
+            f"--cursor a --start-timestamp {TIME} jobs/0",
+            "--start-timestamp 5 jobs",
+            "--start-timestamp 2999-01-01T00:00Z jobs",
         ):
             self.ctl(f"group seek g {options}", status=USAGE)
         for entry in (
@@ -200,7 +200,7 @@ class Kinds(Case):
     def test_a_cursor_may_look_like_the_status_of_a_cron_job(self):
         self.save(text=CRON_STATUS)
         self.assertEqual(self.groups_with_jobs(), [])
-        self.ctl("group seek g earliest --execute", status=REJECTED)
+        self.ctl("group seek g --to earliest --execute", status=REJECTED)
 
     def test_a_save_may_change_only_the_kind(self):
         for kind in "cursor", "cron", "cursor":
@@ -224,7 +224,7 @@ class Kinds(Case):
             entry = {"offset": 3, "metadata": CRON_STATUS, "kind": kind, "discard_cursor": True}
             self.assertEqual(self.post_seek(entry).status, 200)
             self.load(self.export(), group=kind)
-            self.load(self.change(f"group seek {kind} earliest --discard-cursor"), group=kind)
+            self.load(self.change(f"group seek {kind} --to earliest --discard-cursor"), group=kind)
             self.load(self.change(f"group seek {kind} --cursor a jobs/0"), group=kind)
             self.load(self.change(f"group delete-offsets {kind} jobs"), group=kind)
             self.join(kind).leave()
@@ -237,7 +237,7 @@ class Kinds(Case):
     def test_an_imported_text_without_a_kind_is_protected(self):
         for _ in range(2):
             self.assertEqual(self.post_seek({"offset": 3, "metadata": CURSOR}, id="x").status, 200)
-        self.ctl("group seek g earliest --execute", status=REJECTED)
+        self.ctl("group seek g --to earliest --execute", status=REJECTED)
         # A repeated import has a new id. It erases nothing, unless its text is another.
         self.assertEqual(self.post_seek({"offset": 3, "metadata": CURSOR}).status, 200)
         self.assertEqual(self.post_seek({"offset": 3, "metadata": "other"}).status, 409)
@@ -257,7 +257,7 @@ class FailsOnce(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(response.body)
 
-    do_GET = do_POST = do_PUT = forward
+    do_GET = do_POST = do_PUT = do_PATCH = forward
 
 
 class StartTime(Case):
@@ -274,7 +274,7 @@ class StartTime(Case):
         self.load(self.export(), "copy")
         self.assertEqual(self.positions("copy", start="latest"), [CURSOR, start_ms])
         self.assertEqual(self.export("copy"), self.export())
-        self.ctl("group seek copy earliest", status=REJECTED)
+        self.ctl("group seek copy --to earliest", status=REJECTED)
 
     def test_an_import_only_makes_it_earlier(self):
         start_ms = self.start_at_latest()
@@ -327,8 +327,8 @@ class StartTime(Case):
 
     def test_an_undo_restores_it(self):
         start_ms = self.start_at_latest()
-        self.assertIn("group's start time: 2", self.ctl("group seek g 5 jobs").stdout)
-        for line in ("delete-offsets g jobs", "seek g --cursor a jobs/0", "seek g 5 jobs/1"):
+        self.assertIn("group's start time: 2", self.ctl("group seek g jobs --to 5").stdout)
+        for line in ("delete-offsets g jobs", "seek g --cursor a jobs/0", "seek g jobs/1 --to 5"):
             self.load(self.change(f"group {line}"))
             self.assertEqual(self.positions(), [start_ms, start_ms])
 
@@ -387,10 +387,10 @@ class Streams(Case):
         self.assertEqual(response.status, 200, response)
 
     def test_a_time_or_latest_is_handed_to_the_worker(self):
-        self.change(f"group seek g {TIME} events")
+        self.change(f"group seek g events --to {TIME}")
         self.assertEqual(self.positions(topic="events", start="latest"), [TIME_MS, TIME_MS])
         before_ms = int(time.time() * 1000)
-        self.change("group seek g latest")
+        self.change("group seek g --to latest")
         first, second = self.positions(topic="events")
         self.assertEqual(first, second)
         self.assertLessEqual(before_ms, first)
@@ -402,9 +402,9 @@ class Streams(Case):
         member.leave()
         self.declare("c", "a")
         for shard in ("a", "b", "c"):
-            rejected = self.ctl(f"group seek g earliest events/{shard}", status=REJECTED)
+            rejected = self.ctl(f"group seek g events/{shard} --to earliest", status=REJECTED)
             self.assertIn("--discard-cursor", rejected.stderr)
-        self.load(self.change("group seek g earliest --discard-cursor"))
+        self.load(self.change("group seek g --to earliest --discard-cursor"))
         shards = self.join(topic="events").shards
         times = {name: at["time"] for name, at in shards.items()}
         self.assertEqual(times, {"events/b": parent["time"], "events/c": parent["time"]})

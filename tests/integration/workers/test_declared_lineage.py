@@ -107,7 +107,7 @@ class Declaration(Case):
 
     def test_a_listing_need_not_name_an_inherited_parent(self):
         self.post(create=["a"])
-        self.ctl("topic", "split", "t", "a=5", "--children", "b,c")
+        self.ctl("shard", "split", "t", "a=5", "--children", "b,c")
         self.declare("d b")
         self.post(delete=["b"])
         self.wait_deleted("b")
@@ -122,7 +122,7 @@ class Declaration(Case):
 
     def test_an_import_tells_an_inherited_parent_from_a_declared_one(self):
         self.post(create=["a"])
-        self.ctl("topic", "split", "t", "a=5", "--children", "b,c")
+        self.ctl("shard", "split", "t", "a=5", "--children", "b,c")
         self.declare("d b")
         self.post(delete=["b"])
         self.wait_deleted("b")
@@ -203,18 +203,18 @@ class Declaration(Case):
 
     def test_a_seal_gives_a_declared_parent_its_end(self):
         self.declare("a", "b a")
-        self.assertIn("Only a seal", self.ctl("topic", "end", "t", "a=5", status=1))
-        self.ctl("topic", "seal", "t", "a=0")
+        self.assertIn("Only a seal", self.ctl("shard", "end", "t", "a=5", status=1))
+        self.ctl("shard", "seal", "t", "a=0")
         self.join("b")
 
     def test_a_split_or_a_merge_can_be_repeated(self):
         self.post(create=["a"])
         for _ in range(2):
-            self.ctl("topic", "split", "t", "a=5", "--children", "b,c")
-            self.ctl("topic", "merge", "t", "c=1", "b=2", "--children", "d")
-            self.assertIn("4 and 5", self.ctl("topic", "split", "jobs", "0=5"))
-        self.ctl("topic", "split", "t", "a=6", "--children", "b,c", status=1)
-        self.ctl("topic", "split", "t", "a=5", "--children", "b,d", status=1)
+            self.ctl("shard", "split", "t", "a=5", "--children", "b,c")
+            self.ctl("shard", "merge", "t", "c=1", "b=2", "--children", "d")
+            self.assertIn("4 and 5", self.ctl("shard", "split", "jobs", "0=5"))
+        self.ctl("shard", "split", "t", "a=6", "--children", "b,c", status=1)
+        self.ctl("shard", "split", "t", "a=5", "--children", "b,d", status=1)
 
 
 class Deletion(Case):
@@ -259,8 +259,8 @@ class Deletion(Case):
     def test_the_children_of_a_split_inherit_the_parents_of_an_unlisted_shard(self):
         self.post(create=["a"])
         member = self.join("a")  # Without a group, the split would retire it.
-        self.ctl("topic", "split", "t", "a=5", "--children", "b,c")
-        self.ctl("topic", "split", "t", "b=5", "--children", "d,e")
+        self.ctl("shard", "split", "t", "a=5", "--children", "b,c")
+        self.ctl("shard", "split", "t", "b=5", "--children", "d,e")
         self.post(delete=["b"])
         self.wait_deleted("b")
         self.assertEqual(self.shard("b")["children"], [3, 4])
@@ -275,8 +275,8 @@ class Start(Case):
         for first in (0, 10_000):
             self.post(create=[str(first + i) for i in range(10_000)])
         self.declare("read", "unread")
-        self.ctl("topic", "seal", "t", "read=5", "unread=6")
-        self.ctl("topic", "end", "t", "continued=7", "skipped=8")
+        self.ctl("shard", "seal", "t", "read=5", "unread=6")
+        self.ctl("shard", "end", "t", "continued=7", "skipped=8")
         position = {"topic": "t", "name": "read", "offset": 5, "finished": True}
         file = self.file(json.dumps({"offsets": [position]}))
         self.ctl("group", "import", "g", file, "--execute")
@@ -317,8 +317,8 @@ class Commands(Case):
         complete = ("a expired", "b a", "c b", "d b", "gone")
         self.declare(*complete)
         self.post(create=["root"], unlist=["a"])
-        self.ctl("topic", "split", "t", "root=5", "--children", "left,right")
-        self.ctl("topic", "split", "t", "left=5", "--children", "x,y")
+        self.ctl("shard", "split", "t", "root=5", "--children", "left,right")
+        self.ctl("shard", "split", "t", "left=5", "--children", "x,y")
         self.wait(lambda: self.shard("left")["state"] == "retired", 10, "it is not retired")
         self.post(delete=["gone", "root", "left"], force=True)
         before = self.shards("t")

@@ -127,7 +127,7 @@ class Members(worker_api.Case):
         cluster = self.begin()
         members = [worker_api.Member(cluster, capacity=capacity) for capacity in (1, 1, 0, 1)]
         self.settle(members[:3], [2, 2, 0])
-        self.admin("PUT", "/settings", {"rebalance_delay_ms": 3_600_000})
+        self.admin("PATCH", "/settings", {"rebalance_delay_ms": 3_600_000})
         self.settle(members, [2, 2, 0, 0])
         self.assertTrue(members[2].send_heartbeat(draining=True)["drained"])
         cluster.kill(1)
@@ -145,7 +145,7 @@ class Members(worker_api.Case):
 
     def test_shards_count_towards_the_limit_until_they_are_released(self):
         member = worker_api.Member(self.begin())
-        self.admin("PUT", "/settings", {"max_shards": 2})
+        self.admin("PATCH", "/settings", {"max_shards": 2})
         self.settle([member], [2])
         other = worker_api.Member(self.cluster, capacity=0)
         other.send_heartbeat()

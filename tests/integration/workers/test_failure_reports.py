@@ -21,7 +21,7 @@ class FailureReports(worker_api.Case):
         ).stdout
 
     def last_error(self):
-        (owner,) = http_api.get(self.cluster, 1, "/v1/groups/g/owners").json["owners"]
+        (owner,) = http_api.get(self.cluster, 1, "/v1/groups/g/ownerships").json["ownerships"]
         return owner.get("last_error")
 
     def test_an_operator_sees_the_last_error(self):

@@ -40,7 +40,7 @@ class Case(worker_api.Case):
     def seek(self, offset, *members, **more):
         """Seeks jobs/0 while [members] send heartbeats. Returns its entry in the result."""
         entry = {"topic": "jobs", "partition": 0, "offset": offset, **more}
-        self.admin("POST", OFFSETS, {"offsets": [entry]})
+        self.admin("POST", "/v1/groups/g/seek", {"offsets": [entry]})
 
         def is_done():
             for member in members:

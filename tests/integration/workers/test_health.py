@@ -58,7 +58,7 @@ class Case(worker_api.Case):
 
     def configure(self, **settings):
         response = http_api.send(
-            self.cluster.admin_ports[1], "PUT", "/v1/groups/g/settings", settings
+            self.cluster.admin_ports[1], "PATCH", "/v1/groups/g/settings", settings
         )
         self.assertLess(response.status, 300, response)
 
@@ -97,7 +97,7 @@ class Consumers(Case):
         self.assertEqual((found["shards"], found["members"]), (["jobs/0"], [member.id]))
         self.assertIn("lag of 993", found["message"])
         self.assertRegex(found["advice"], r"must be fixed\.$")
-        self.assertIn("--disable-findings", found["alternatives"][-1])
+        self.assertIn("--disabled-findings", found["alternatives"][-1])
         self.assertIn("must be fixed.\n  - If the work always stops", self.doctor().stdout)
         self.assertIn("Members: m@127.0.0.1\n", self.doctor().stdout)
         member.commit({JOBS[0]: 7})
@@ -380,7 +380,7 @@ class Consumers(Case):
         self.assertIn("no member has joined", self.until("no_topics")["message"])
         self.assertEqual(self.get("/v1/groups/g")["health"], "unknown")
         http_api.send(
-            self.cluster.admin_ports[1], "PUT", "/v1/groups/h/settings", {"max_shards": 9}
+            self.cluster.admin_ports[1], "PATCH", "/v1/groups/h/settings", {"max_shards": 9}
         )
         self.until("no_topics", group="h")
         member = self.subscriber()  # a pattern without matches
@@ -394,7 +394,7 @@ class Consumers(Case):
             return http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g/{path}", body)
 
         self.watch()
-        change("PUT", "settings", {"rebalance_delay_ms": 1000})
+        change("PATCH", "settings", {"rebalance_delay_ms": 1000})
         change("POST", "pause", {"all": True})
         member = self.member(
             self.cluster,
@@ -889,7 +889,7 @@ class Workers(Case):
 
         member = worker_api.Member(self.watch())
         port = self.cluster.admin_ports[1]
-        http_api.send(port, "PUT", "/v1/groups/g/settings", {"max_shards": 3})
+        http_api.send(port, "PATCH", "/v1/groups/g/settings", {"max_shards": 3})
         self.settle([member], [3])
         self.wait(
             lambda: (

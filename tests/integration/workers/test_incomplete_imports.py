@@ -39,8 +39,8 @@ class Ancestors(test_declared_lineage.Case):
 
     def test_a_parent_at_its_end_is_not_named(self):
         self.post(create=["a"])
-        self.ctl("group", "seek", "holder", "0", "t", "--execute")
-        self.ctl("topic", "split", "t", "a=5", "--children", "b,c")
+        self.ctl("group", "seek", "holder", "--to", "0", "t", "--execute")
+        self.ctl("shard", "split", "t", "a=5", "--children", "b,c")
         for offset, expected in (4, ["a"]), (5, []):
             self.load([{"name": "a", "offset": offset}], "--execute")
             self.assertEqual(self.unfinished({"name": "b", "offset": 1}), expected)
@@ -62,7 +62,7 @@ class Interrupter(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(content)
 
-    do_GET = do_POST = do_PUT = do_DELETE = relay
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = relay
 
     def log_message(self, *_):
         pass
@@ -113,7 +113,7 @@ class Signals(test_declared_lineage.Case):
 
     def test_a_deletion_of_offsets_prints_its_undo(self):
         self.post(create=["a"])
-        self.ctl("group", "seek", "g", "5", "t", "--execute")
+        self.ctl("group", "seek", "g", "--to", "5", "t", "--execute")
         line = "group delete-offsets g t --execute -o json"
         output, _ = self.interrupt(*line.split(), status=OK)
         self.assertEqual([row["offset"] for row in json.loads(output)["undo"]["offsets"]], [5])

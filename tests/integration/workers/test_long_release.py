@@ -66,7 +66,7 @@ class LongRelease(worker_api.Case):
 
     def test_a_seek_that_gives_up_names_the_owner(self):
         """The seek expires, unless the node is slow and the command times out first."""
-        done = self.run_ctl(f"group seek g 7 {self.revoked} --execute --timeout 5s")
+        done = self.run_ctl(f"group seek g {self.revoked} --to 7 --execute --timeout 5s")
         self.assertIn(done.returncode, (REJECTED, UNKNOWN), done)
         self.assertRegex(done.stderr, f"web:42 has not released {self.revoked}.*--remove-owner")
 

@@ -113,9 +113,9 @@ class Names(Case):
     def test_lineage_export_and_import(self):
         self.begin()
         self.ctl("shard", "create", "bots", "gone", "eu", "1", "old")
-        self.ctl("topic", "split", "bots", "eu=10", "--children", "east,west")
-        self.ctl("topic", "merge", "bots", "old=3", "west=4", "--children", "new")
-        self.ctl("topic", "end", "bots", "1=9")
+        self.ctl("shard", "split", "bots", "eu=10", "--children", "east,west")
+        self.ctl("shard", "merge", "bots", "old=3", "west=4", "--children", "new")
+        self.ctl("shard", "end", "bots", "1=9")
         self.ctl("shard", "create", "bots", "east", "last", "--weight", 3)
         self.ctl("shard", "delete", "--execute", "bots", "gone", "old")
         before = self.shards("bots")
@@ -130,13 +130,13 @@ class Names(Case):
                 "last 3 7 active - - -",
             ],
         )
-        self.ctl("group", "seek", "g", 2, "bots", "--execute")
-        self.ctl("group", "seek", "g", 7, "bots:eu", "--execute")
+        self.ctl("group", "seek", "g", "--to", 2, "bots", "--execute")
+        self.ctl("group", "seek", "g", "--to", 7, "bots:eu", "--execute")
         self.assertIn(
-            "shard bots:old not found", self.ctl("group", "seek", "g", 7, "bots:old", status=1)
+            "shard bots:old not found", self.ctl("group", "seek", "g", "--to", 7, "bots:old", status=1)
         )
-        self.assertRegex(self.ctl("topic", "holders", "bots", "eu"), r"g +7")
-        self.ctl("topic", "holders", "bots", "old", status=1)
+        self.assertRegex(self.ctl("shard", "holders", "bots", "eu"), r"g +7")
+        self.ctl("shard", "holders", "bots", "old", status=1)
 
         topic = self.file(self.ctl("topic", "export", "bots"))
         group = self.file(self.ctl("group", "export", "g").partition("rosterctl: ")[0])
@@ -203,7 +203,7 @@ class Versions(Case):
         for command in (
             "shard create bots bob",
             "shard delete bots bob --execute",
-            "topic split bots eu=10 --children east,west",
+            "shard split bots eu=10 --children east,west",
         ):
             before = self.version()
             self.ctl(*command.split())

@@ -23,9 +23,9 @@ class Operator(worker_api.Case):
             return http_api.send(port, "POST", f"/v1/groups/g/{action}", body).status
 
         self.assertEqual(post("pause", {"all": True}), 202)
-        self.assertEqual(post("offsets", {**seek, "id": "once"}), 202)
+        self.assertEqual(post("seek", {**seek, "id": "once"}), 202)
         self.settle([member], [0])
-        self.wait(lambda: post("offsets", {**seek, "id": "once"}) == 200, 10, "the seek waits")
+        self.wait(lambda: post("seek", {**seek, "id": "once"}) == 200, 10, "the seek waits")
         self.assertEqual(post("resume", {"all": True}), 204)
         response = member.send_heartbeat(offsets={"jobs/0": {"owner_epoch": epoch, "offset": 50}})
         self.assertEqual(list(response["refused"]), ["jobs/0"])

@@ -38,7 +38,7 @@ class Positions(worker_api.Case):
         return {name.partition("/")[2]: at["offset"] for name, at in member.shards.items()}
 
     def split_and_retire_eu(self):
-        self.ctl("topic split bots eu=10 --children east,west")
+        self.ctl("shard split bots eu=10 --children east,west")
         self.wait(lambda: self.shards()[0]["state"] == "retired", 10, "eu is not retired")
 
     def delete_eu(self):
@@ -61,17 +61,17 @@ class Positions(worker_api.Case):
                 finally:
                     worker.terminate()
 
-        self.ctl("topic end jobs 0=100")
+        self.ctl("shard end jobs 0=100")
         run_until_started("first")
-        self.ctl("topic end jobs 0=160")
+        self.ctl("shard end jobs 0=160")
         run_until_started("second")
         self.assertEqual(set(record.read_text().splitlines()), {"first 100", "second 100"})
 
     def test_a_setting_says_that_it_comes_too_late(self):
-        self.ctl("topic end jobs 0=100")
-        self.assertEqual(self.ctl("group start g earliest").stderr, "")
+        self.ctl("shard end jobs 0=100")
+        self.assertEqual(self.ctl("group set g --start-from earliest").stderr, "")
         self.assertEqual(self.starts(1, topic="jobs", start="latest"), {"0": 0})
-        self.assertIn("already started, such as jobs", self.ctl("group start g latest").stderr)
+        self.assertIn("already started, such as jobs", self.ctl("group set g --start-from latest").stderr)
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
 
         # Without any offset, the start is still copied by an export and restored by an undo.
@@ -85,44 +85,44 @@ class Positions(worker_api.Case):
 
         self.ctl("group delete-offsets g jobs --execute")
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 100})
-        self.ctl("group start other latest")
-        self.ctl("group start other default")
+        self.ctl("group set other --start-from latest")
+        self.ctl("group set other --start-from default")
         self.assertEqual(self.starts(1, "other", "jobs"), {"0": 0})
 
     def test_a_copy_that_may_skip_records_warns(self):
         self.ctl("topic create pair --partitions 2")
         self.starts(2, topic="pair")
-        self.ctl("group seek g 7 pair/0 --execute")
+        self.ctl("group seek g pair/0 --to 7 --execute")
         self.assertIn("omits the shards that are still at 0", self.ctl("group export g").stderr)
 
         exported = self.ctl("group export g -o json").stdout
         self.assertEqual(self.ctl("group import new - --execute", exported).stderr, "")
-        self.ctl("topic end pair 0=30 1=30")
+        self.ctl("shard end pair 0=30 1=30")
         self.starts(2, "early", "pair", start="latest")
         imported = self.ctl("group import early - --execute", exported)
         self.assertIn("none in the file: 1, such as pair/1", imported.stderr)
 
-        self.ctl("group seek g 0 pair/1 --execute")
+        self.ctl("group seek g pair/1 --to 0 --execute")
         self.assertEqual(self.ctl("group export g").stderr, "")
 
     def test_a_seek_into_a_retired_shard_is_rejected(self):
         self.ctl("shard create bots eu")
-        self.ctl("group seek g 10 bots --execute")
+        self.ctl("group seek g bots --to 10 --execute")
         self.split_and_retire_eu()
-        rejected = self.ctl("group seek g 3 bots --execute", status=REJECTED)
+        rejected = self.ctl("group seek g bots --to 3 --execute", status=REJECTED)
         self.assertRegex(rejected.stderr, "bots/eu is retired.*--skip-retired")
         self.assertEqual(self.ctl("group export g").stdout, "bots,0,10\n")
 
-        self.ctl("group seek g 3 bots/eu --skip-retired --execute", status=REJECTED)
+        self.ctl("group seek g bots/eu --to 3 --skip-retired --execute", status=REJECTED)
         self.ctl("group import g - --skip-retired", "bots,0,3\n", status=REJECTED)
-        self.ctl("group seek g 3 bots --skip-retired --execute")
+        self.ctl("group seek g bots --to 3 --skip-retired --execute")
         self.assertEqual(self.starts(2), {"east": 3, "west": 3})
 
     def test_only_an_import_retires_a_shard_at_once(self):
         body = {"shards": [{"partition": 0, "end": 10, "is_retired": True}]}
         path = "/v1/topics/jobs/shards/split"
         self.assert_rejected(http_api.send(self.port, "POST", path, body), 400, "is_retired")
-        self.ctl("group seek g 1 jobs --execute")
+        self.ctl("group seek g jobs --to 1 --execute")
         response = http_api.send(self.cluster.admin_ports[1], "POST", path, body)
         self.assert_rejected(response, 409, "A group has worked on partition 0")
 
@@ -148,10 +148,10 @@ class Positions(worker_api.Case):
     def test_a_copied_topic_and_group_continue_where_the_originals_are(self):
         self.ctl("apply -f -", MANIFEST)
         self.split_and_retire_eu()
-        self.ctl("topic end bots us=5")
+        self.ctl("shard end bots us=5")
         expected = {"us": 5, "asia": 0, "east": 0, "west": 0}
         self.assertEqual(self.starts(4, start="latest"), expected)
-        self.ctl("topic end bots asia=70 east=80")
+        self.ctl("shard end bots asia=70 east=80")
 
         # No retirement scan may make up for an import that leaves the parent sealed.
         self.cluster.kill(1)

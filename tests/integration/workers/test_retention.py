@@ -137,7 +137,7 @@ class Retention(worker_api.Case):
             }
         )
         member.leave()
-        self.ctl("group", "seek", "seeded", 17, "bots", "jobs", "--execute")
+        self.ctl("group", "seek", "seeded", "--to", 17, "bots", "jobs", "--execute")
         self.commit("kafka")
         self.restart(MONTH_S)
         self.wait_log(self.cluster, 1, "offsets_expired group=kafka ")

@@ -49,7 +49,7 @@ class HungOwner(worker_api.Case):
 
     def interrupt_seek(self, *args):
         """Returns what the command has said about its wait."""
-        caller = self.spawn(ROSTERCTL, *self.seek_args("6", "jobs/0", "--execute", *args))
+        caller = self.spawn(ROSTERCTL, *self.seek_args("--to", "6", "jobs/0", "--execute", *args))
         line = caller.stderr.readline()
         caller.kill()
         return line
@@ -61,13 +61,13 @@ class HungOwner(worker_api.Case):
     def test_the_seek_outlives_its_caller_and_the_leader(self):
         self.cluster = self.start(3)
         self.cluster.create_topic("jobs", 2)
-        self.seek("5", "jobs", "--execute")
+        self.seek("--to", "5", "jobs", "--execute")
         worker = self.spawn(
             sys.executable, "-c", WORKER, *map(self.cluster.workers, self.cluster.ids)
         )
         self.assertEqual(worker.stdout.readline(), "hangs\n")
         self.assertRegex(
-            self.seek("6", "jobs/0", "--remove-owner"),
+            self.seek("--to", "6", "jobs/0", "--remove-owner"),
             r"(?s)remove w, which also loses jobs/1\..*process is killed",
         )
 
@@ -85,10 +85,10 @@ class HungOwner(worker_api.Case):
 
     def test_an_interrupted_series_prints_the_undo_of_its_finished_seeks(self):
         self.begin(shards=1).create_topic("idle", 500)
-        self.seek("5", "idle", "jobs", "--execute")
+        self.seek("--to", "5", "idle", "jobs", "--execute")
         self.settle([worker_api.Member(self.cluster, session_ms=600_000)], [1])
         caller = self.spawn(
-            ROSTERCTL, *self.seek_args("6", "idle", "jobs", "--execute", "-o", "json")
+            ROSTERCTL, *self.seek_args("--to", "6", "idle", "jobs", "--execute", "-o", "json")
         )
         self.wait(
             lambda: [pause["shard"] for pause in self.pauses()] == ["jobs/0"],

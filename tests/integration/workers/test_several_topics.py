@@ -51,7 +51,7 @@ class SeveralTopics(worker_api.Case):
 
     def test_a_deploy_with_a_delay_and_drains(self):
         self.join_three()
-        self.admin("PUT", "settings", rebalance_delay_ms=600_000)
+        self.admin("PATCH", "settings", rebalance_delay_ms=600_000)
         for _ in range(3):
             old = self.members.pop(0)
             self.members.append(worker_api.Member(self.cluster, topics=TOPICS))
@@ -81,7 +81,7 @@ class SeveralTopics(worker_api.Case):
         self.expect_each_has(4, 4)
 
     def test_workers_join_in_turn_under_a_limit(self):
-        self.admin("PUT", "settings", max_shards=8)
+        self.admin("PATCH", "settings", max_shards=8)
         for counts in [8], [8, 8], [8, 8, 8]:
             self.join(counts)
             self.expect_each_has(4, 4)

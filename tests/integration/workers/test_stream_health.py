@@ -293,7 +293,7 @@ class Ends(Case):
         self.watch()
         self.configure(max_shards=9)
         node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
-        rosterctl("-b", node, "group", "seek", "g", "5", "jobs/0", "--execute")
+        rosterctl("-b", node, "group", "seek", "g", "--to", "5", "jobs/0", "--execute")
         self.wait(self.reasons, 10, "the topic is not monitored")
         self.assertEqual(list(self.reasons()), ["no_work"])
 
@@ -304,7 +304,7 @@ class Ends(Case):
         self.declare(c=[])
         http_api.post(self.cluster, 1, "/v1/groups/g/pause", {"shards": ["s/c"]})
         node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
-        command = [ROSTERCTL, "-b", node, "group", "seek", "g", "5", "s/a", "--execute"]
+        command = [ROSTERCTL, "-b", node, "group", "seek", "g", "--to", "5", "s/a", "--execute"]
         seek = self.enterContext(subprocess.Popen(command))
         self.addCleanup(seek.kill)
         self.wait(lambda: "A seek is waiting" in str(self.findings()), 10, "no seek waits")

@@ -299,7 +299,7 @@ class Doctor(Case):
         self.settle([member], [1])
         self.until("list_unstable", step=member.send_heartbeat)
         rows = [{"topic": "bots", "name": n, "offset": 1, "finished": True} for n in TENANTS[:3]]
-        response = http_api.post(self.cluster, 1, "/v1/groups/g/offsets", {"offsets": rows})
+        response = http_api.post(self.cluster, 1, "/v1/groups/g/seek", {"offsets": rows})
         self.assertLess(response.status, 300, response)
         self.until(step=member.send_heartbeat)
 

@@ -44,7 +44,7 @@ class Warmup(worker_api.Case):
         old, new = self.pair(6)
         self.prepare(new)
         response = http_api.send(
-            self.cluster.admin_ports[1], "PUT", "/v1/groups/g/settings", {"max_shards": 4}
+            self.cluster.admin_ports[1], "PATCH", "/v1/groups/g/settings", {"max_shards": 4}
         )
         self.assertLess(response.status, 300, response)
         self.settle([old, new], [4, 2])

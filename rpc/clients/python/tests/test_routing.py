@@ -147,7 +147,7 @@ class Routing(unittest.TestCase):
         wait_until(
             lambda: all(len(s.loaded) == len(s.worker.shards()) == SHARDS // WORKERS for s in old)
         )
-        self.admin.call("PUT", f"/v1/groups/{GROUP}/settings", {"rebalance_delay_ms": 30000})
+        self.admin.call("PATCH", f"/v1/groups/{GROUP}/settings", {"rebalance_delay_ms": 30000})
         executor = self.stack.enter_context(futures.ThreadPoolExecutor())
         calls = executor.submit(self.call_until, is_over)
         try:

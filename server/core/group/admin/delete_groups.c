@@ -82,8 +82,9 @@ static void withdraw_ids(struct coordinator *c,
     for (int32_t i = 0; i < group->pending_count; i++) {
         record.member_ids[record.member_ids_count++] = group_ext(group)->pending[i].member_id;
     }
+    struct change_event event = {AUDIT_UPDATE, "member_ids_withdrawn", "group", group->name};
     change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_PENDING_REMOVED, &record,
-                   "member_ids_withdrawn group=%s count=%d reason=operator",
+                   event, "group=%s count=%d reason=operator",
                    effect_text(&c->effects, group->name), group->pending_count);
 }
 
@@ -136,8 +137,9 @@ static void decide_group(struct coordinator *c,
         withdraw_ids(c, change_set, group);
     }
     struct record_group_deleted record = {.group = group->id};
+    struct change_event event = {AUDIT_DELETE, "group_deleted", "group", group->name};
     change_set_add(change_set, item, RECORD_GROUP_DELETED, &record,
-                   "group_deleted group=%s offsets=%u reason=operator",
+                   event, "group=%s offsets=%u reason=operator",
                    effect_text(&c->effects, group->name), group->offsets.count);
 }
 

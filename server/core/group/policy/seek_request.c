@@ -98,7 +98,7 @@ static struct request_error check_cursors(struct coordinator *c,
     return response_format_error(
         req, KAFKA_OPERATION_NOT_ATTEMPTED,
         "The position of %.*s is a cursor or a start time, which this would erase. Nothing was "
-        "changed. Seek with --cursor or --start-time, or add --discard-cursor.",
+        "changed. Seek with --cursor or --start-timestamp, or add --discard-cursor.",
         RESPONSE_SPAN(name));
 }
 
@@ -241,8 +241,9 @@ static struct change_set *change_set_of(struct coordinator *c,
         struct record_group_created created = {request->group_id, state_quota_account(c, req)};
         record_append(&change_set->records, RECORD_GROUP_CREATED, &created);
     }
+    struct change_event event = {AUDIT_UPDATE, "group_seek", "group", request->group_id};
     change_set_add(change_set, 0, RECORD_SEEK_BEGUN, record,
-                   "group_seek group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
+                   event, "group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
                    effect_text(&c->effects, request->group_id),
                    effect_text(&c->effects, record->id), record->shards_count,
                    effect_text(&c->effects, shard_id_write(req->arena, id)),

@@ -47,7 +47,8 @@ static void add_setting(struct coordinator *c,
                         uint64_t group)
 {
     struct record_group_start record = {.group = group, .at = request->at};
-    change_set_add(change_set, 0, RECORD_GROUP_START, &record, "group_start group=%s at=%s",
+    struct change_event event = {AUDIT_UPDATE, "group_start", "group", request->group_id};
+    change_set_add(change_set, 0, RECORD_GROUP_START, &record, event, "group=%s at=%s",
                    effect_text(&c->effects, request->group_id),
                    group_start_name((enum group_start)request->at));
 }
@@ -61,8 +62,9 @@ static void add_topic_start(struct coordinator *c,
     struct record_topic_start start = {
         .topic = topic->id, .is_imported = true, .imported_time_ms = request->time_ms};
     struct record_topics_started record = {.group = group, .topics = &start, .topics_count = 1};
+    struct change_event event = {AUDIT_UPDATE, "group_start", "group", request->group_id};
     change_set_add(
-        change_set, 0, RECORD_TOPICS_STARTED, &record, "group_start group=%s at=earliest topic=%s",
+        change_set, 0, RECORD_TOPICS_STARTED, &record, event, "group=%s at=earliest topic=%s",
         effect_text(&c->effects, request->group_id), effect_text(&c->effects, topic->name));
 }
 

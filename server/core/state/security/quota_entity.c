@@ -99,6 +99,15 @@ const char *quota_entity_validate_value(const struct quota_entity *entity, int k
     return NULL;
 }
 
+const char *quota_entity_validate_enforced(int key)
+{
+    if (key == QUOTA_PRODUCER_BYTE_RATE || key == QUOTA_CONSUMER_BYTE_RATE) {
+        return "Roster does not enforce producer_byte_rate or consumer_byte_rate, because it stores "
+               "no records. To limit a client's load, set request_percentage.";
+    }
+    return NULL;
+}
+
 /* Formats an address as Java's InetAddress does. */
 static struct span print_address(const uint8_t *at, struct arena *arena)
 {

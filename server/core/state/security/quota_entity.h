@@ -53,6 +53,10 @@ const char *quota_entity_validate(const struct quota_entity *entity);
 /* Returns an error message, or NULL if the entity may have [value] for [key]. */
 const char *quota_entity_validate_value(const struct quota_entity *entity, int key, double value);
 
+/* Returns an error message, or NULL if Roster enforces the quota. Only Kafka's API sets the others,
+ * because Kafka's tools expect that it succeeds. */
+const char *quota_entity_validate_enforced(int key);
+
 /* Returns the [*count] components for a response, allocated in [arena]. */
 struct client_quota_part *quota_entity_parts(const struct quota_entity *entity,
                                              struct arena *arena,

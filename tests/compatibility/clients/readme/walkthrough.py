@@ -81,7 +81,7 @@ REQUESTS = {
         ("POST", "9094/v1/groups/GROUP/pause", '{"shards": ["TOPIC/0"]}'),
         ("POST", "9094/v1/groups/GROUP/resume", '{"all": true}'),
         ("POST", "9094/v1/groups/GROUP/undrain", '{"member": "none"}'),
-        ("PUT", "9094/v1/groups/GROUP/settings", '{"max_shards": 100}'),
+        ("PATCH", "9094/v1/groups/GROUP/settings", '{"max_shards": 100}'),
         ("PUT", "9094/v1/groups/GROUP/start", '{"start": "earliest"}'),
     ],
     "see": [("GET", "9094/v1/groups/GROUP/offsets", ""), ("GET", "9094/v1/topics/TOPIC", "")],

@@ -63,7 +63,7 @@ def play(testbed):
             "Roster serves the imported offset",
         )
     testbed.rosterctl(
-        "group", "seek", "billing", "7", "orders/0", "--allow-out-of-range", "--execute"
+        "group", "seek", "billing", "--to", "7", "orders/0", "--allow-out-of-range", "--execute"
     )
     testbed.rosterctl("gateway", "move", "billing", "--to", "kafka", "--execute")
     described = " ".join(tool(*group, "--describe").split())

@@ -158,7 +158,7 @@ def moved_group(app):
     app.follow(old)
     app.expect_processed("a handover", first)
     app.stop(old)
-    app.ctl("seek", "5", app.topic, "--execute")
+    app.ctl("seek", "--to", "5", app.topic, "--execute")
     app.expect_processed("a seek", 5)
     app.stop(new)
 

@@ -140,7 +140,7 @@ class MetadataSync:
             self.first,
         )
         for to, wanted in ("end", 5), ("earliest", 1), (minute, 3):
-            self.testbed.rosterctl("group", "seek", self.group, to, "timed", "--execute")
+            self.testbed.rosterctl("group", "seek", self.group, "--to", to, "timed", "--execute")
             expect(self.offsets()["timed"] == wanted, f"A seek to {to} gives {self.offsets()}.")
         self.testbed.until(lambda: self.offsets("lag")["timed"] == 2, "the lag is shown")
 

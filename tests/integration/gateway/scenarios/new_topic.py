@@ -29,7 +29,7 @@ MEMBER = {
     "sasl.password": "secret",
     "auto.offset.reset": "earliest",
 }
-MOVE = "rosterctl gateway move billing --start earliest --execute --to "
+MOVE = "rosterctl gateway move billing --start-from earliest --execute --to "
 
 
 def play(testbed):

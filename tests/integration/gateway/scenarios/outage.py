@@ -33,7 +33,7 @@ def return_from_kafka(testbed):
     nodes.start()
     with testbed.leader_killed():
         nodes.wait_leader()
-        seek = "group", "seek", migration.group, "0", migration.topic, "-o", "json"
+        seek = "group", "seek", migration.group, "--to", "0", migration.topic, "-o", "json"
         undo = json.loads(testbed.rosterctl(*seek))["undo"]["offsets"]
         expect(sum(row["offset"] for row in undo) == migration.written, f"The undo is {undo}.")
         migration.reads_only_new_records(at_kafka=False)

@@ -49,7 +49,7 @@ class Group:
 
     def skip_and_undo(self):
         undo = self.testbed.directory / f"{self.name}.json"
-        undo.write_text(json.dumps(self.ctl("seek", "15", self.shard, "--execute")["undo"]))
+        undo.write_text(json.dumps(self.ctl("seek", "--to", "15", self.shard, "--execute")["undo"]))
         self.ctl("resume", self.shard)
         self.expect_read(15, 19)
         self.ctl("import", str(undo), "--execute")

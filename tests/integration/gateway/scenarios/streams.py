@@ -90,7 +90,7 @@ def send_request(testbed, method, path, body=None):
 
 def set_policy(testbed):
     return [
-        send_request(testbed, "PUT", "/settings", {"rebalance_delay_ms": 60_000}).status,
+        send_request(testbed, "PATCH", "/settings", {"rebalance_delay_ms": 60_000}).status,
         send_request(testbed, "POST", "/pause", {"all": True}).status,
     ]
 

@@ -138,7 +138,7 @@ void group_plan_handle(struct coordinator *c, struct request *req)
             c, req, KAFKA_INVALID_REQUEST,
             "This is a classic group: one of its clients assigns the partitions, not Roster.");
     } else if (member == NULL && !span_is_null(request->without)) {
-        reject_plan(c, req, KAFKA_UNKNOWN_MEMBER_ID,
+        reject_plan(c, req, KAFKA_RESOURCE_NOT_FOUND,
                     "No member has this id or name. The plan with all members lists them.");
     } else {
         uint64_t without = member == NULL ? 0 : member->id;

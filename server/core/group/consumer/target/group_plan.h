@@ -1,5 +1,5 @@
 /* The internal request for a dry run of a group's assignor. It writes nothing (balance.h). Errors:
- * GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, and INVALID_REQUEST if the group is classic or empty. */
+ * GROUP_ID_NOT_FOUND, RESOURCE_NOT_FOUND, and INVALID_REQUEST if the group is classic or empty. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
 #define SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
 

@@ -312,7 +312,7 @@ Test(balance, a_plan_writes_nothing_and_comes_true)
     cr_assert_eq(((const struct group_plan_response *)*level)->moves_total, 0);
     cr_assert_eq(without->moves_total, 4);
     cr_assert_eq(without->totals[1].partitions[1], 0);
-    cr_assert_eq(plan(SPAN_LITERAL("X"))->failure.error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(plan(SPAN_LITERAL("X"))->failure.error, KAFKA_RESOURCE_NOT_FOUND);
     cr_assert_eq(group()->hash, hash);
     double after[] = {without->totals[0].load[1], without->totals[2].load[1]};
     fixture.workers[1].capacity = 0;

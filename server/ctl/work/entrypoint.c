@@ -1,4 +1,4 @@
-#include "server/ctl/work/init.h"
+#include "server/ctl/work/entrypoint.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -76,7 +76,7 @@ static bool is_watchdog(void *ctx, pid_t pid)
  * on which work still runs. */
 static void stop_descendants(void)
 {
-    int64_t until_ms = clock_boottime_ms() + INIT_STOP_TIMEOUT_MS;
+    int64_t until_ms = clock_boottime_ms() + ENTRYPOINT_STOP_TIMEOUT_MS;
     bool has_work = true;
     children_signal_tree(SIGSTOP, 0);
     /* waitpid() fails when no child is left. */
@@ -99,7 +99,7 @@ static void stop_descendants(void)
     }
 }
 
-void init_fork(void)
+void entrypoint_fork(void)
 {
     sigset_t all;
     sigset_t inherited;
@@ -113,7 +113,7 @@ void init_fork(void)
         return;
     }
     if (command < 0) {
-        terminal_print_to(stderr, "rosterctl init: cannot start a process: %s\n", strerror(errno));
+        terminal_print_to(stderr, "rosterctl entrypoint: cannot start a process: %s\n", strerror(errno));
         _exit(SHIM_NOT_EXECUTABLE);
     }
 
@@ -123,18 +123,18 @@ void init_fork(void)
     _exit(WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
 }
 
-int init_run(char **argv)
+int entrypoint_run(char **argv)
 {
     if (argv[0] != NULL && strcmp(argv[0], "--") == 0) {
         argv++;
     }
     if (argv[0] == NULL || argv[0][0] == '-') {
-        terminal_print_to(stderr, "usage: rosterctl init -- COMMAND [ARGUMENT...]\n");
+        terminal_print_to(stderr, "usage: rosterctl entrypoint -- COMMAND [ARGUMENT...]\n");
         return WORK_USAGE;
     }
-    init_fork();
+    entrypoint_fork();
     execvp(argv[0], argv);
     int error = errno;
-    terminal_print_to(stderr, "rosterctl init: %s: %s\n", argv[0], strerror(error));
+    terminal_print_to(stderr, "rosterctl entrypoint: %s: %s\n", argv[0], strerror(error));
     return error == ENOENT ? SHIM_NOT_FOUND : SHIM_NOT_EXECUTABLE;
 }

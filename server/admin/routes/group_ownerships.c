@@ -1,4 +1,4 @@
-/* GET /v1/groups/{group}/owners: a page of the partitions of a consumer group, each with its
+/* GET /v1/groups/{group}/ownerships: a page of the partitions of a consumer group, each with its
  * owner and its owner epoch, R15 (owner epochs). */
 #include "server/admin/group_topics.h"
 #include "server/admin/handlers.h"
@@ -54,7 +54,7 @@ static bool has_owner(const struct group_slot *slot, const struct group_topics_c
     return consumer_owner(slot->committed, cursor->topic, cursor->partition) != NULL;
 }
 
-void group_owners_respond(struct exchange *exchange, const void *response)
+void group_ownerships_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     const struct state *state = exchange_state(exchange);
@@ -67,7 +67,7 @@ void group_owners_respond(struct exchange *exchange, const void *response)
     json_writer_set_text(out, "group", slot->committed->name);
     json_writer_set_string(out, "type", group_summary_type(slot->committed));
     json_writer_set_number(out, "epoch", slot->committed->generation);
-    json_writer_set_array(out, "owners");
+    json_writer_set_array(out, "ownerships");
     struct group_topics topics = group_topics_of_page(exchange, slot->committed->id);
     if (slot->committed->consumer != NULL) {
         group_topics_add_assigned(&topics);

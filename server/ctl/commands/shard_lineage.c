@@ -1,4 +1,4 @@
-/* rosterctl topic split, merge, seal and end */
+/* rosterctl shard split, merge, seal and end */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,8 +27,8 @@ static json_t *read_shard(const char *text, enum end_rule rule)
     }
     if (!shard_names_is_legal(span_of(text, len)) || !is_end_valid) {
         ctl_error(
-            "expected PARTITION=END%s, not %s; PARTITION is a number or a name, END an offset",
-            rule == END_REQUIRED ? "" : ", or PARTITION if its end was reported", text);
+            "expected NAME=END%s, not %s; NAME is a shard's name or number, END an offset",
+            rule == END_REQUIRED ? "" : ", or NAME if its end was reported", text);
         return NULL;
     }
 
@@ -91,8 +91,8 @@ static enum ctl_status change_shards(struct ctl *ctl,
     }
     snprintf(after, sizeof after, "/shards/%s", change);
     char *path = client_path("/v1/topics/", argv[0], after);
-    if (ctl->topic_lineage.children != NULL) {
-        json_object_set_new(body, "children", named_shards_parse(ctl->topic_lineage.children));
+    if (ctl->shard_lineage.children != NULL) {
+        json_object_set_new(body, "children", named_shards_parse(ctl->shard_lineage.children));
     }
 
     enum ctl_status status = client_request(ctl->client, "POST", path, body, &response);
@@ -101,28 +101,28 @@ static enum ctl_status change_shards(struct ctl *ctl,
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
-        print(response, done, ctl->topic_lineage.children);
+        print(response, done, ctl->shard_lineage.children);
     }
     json_decref(response);
     return status;
 }
 
-enum ctl_status topic_split_run(struct ctl *ctl, int argc, char **argv)
+enum ctl_status shard_split_run(struct ctl *ctl, int argc, char **argv)
 {
     return change_shards(ctl, "split", "split", END_OPTIONAL, argc, argv);
 }
 
-enum ctl_status topic_merge_run(struct ctl *ctl, int argc, char **argv)
+enum ctl_status shard_merge_run(struct ctl *ctl, int argc, char **argv)
 {
     return change_shards(ctl, "merge", "merged", END_OPTIONAL, argc, argv);
 }
 
-enum ctl_status topic_seal_run(struct ctl *ctl, int argc, char **argv)
+enum ctl_status shard_seal_run(struct ctl *ctl, int argc, char **argv)
 {
     return change_shards(ctl, "seal", "sealed", END_OPTIONAL, argc, argv);
 }
 
-enum ctl_status topic_end_run(struct ctl *ctl, int argc, char **argv)
+enum ctl_status shard_end_run(struct ctl *ctl, int argc, char **argv)
 {
     return change_shards(ctl, "end", "end reported", END_REQUIRED, argc, argv);
 }

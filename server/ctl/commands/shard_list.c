@@ -1,4 +1,4 @@
-/* rosterctl topic describe, and rosterctl shard list */
+/* rosterctl shard list */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -103,7 +103,7 @@ static void print(const json_t *topic)
     table_close(&table);
 }
 
-enum ctl_status topic_describe_run(struct ctl *ctl, int argc, char **argv)
+enum ctl_status shard_list_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *topic;
     (void)argc;

@@ -1,4 +1,4 @@
-/* rosterctl topic holders */
+/* rosterctl shard holders */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,13 +27,13 @@ static void print(const json_t *found)
     table_close(&table);
 }
 
-enum ctl_status topic_holders_run(struct ctl *ctl, int argc, char **argv)
+enum ctl_status shard_holders_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *found;
     char *after;
     (void)argc;
     if (!shard_names_is_legal(span_from_cstr(argv[1]))) {
-        ctl_error("the partition must be a number or a shard's name, not %s", argv[1]);
+        ctl_error("expected a shard's name or number, not %s", argv[1]);
         return CTL_USAGE;
     }
     ensure(asprintf(&after, "/shards/%s/holders", argv[1]) > 0);
