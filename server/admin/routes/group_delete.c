@@ -65,9 +65,15 @@ static void reject_deletion(struct exchange *exchange, int16_t error)
             SPAN_LITERAL("The group has members. Stop them, or wait until their sessions expire; "
                          "rosterctl group describe or GET /v1/groups/{group} lists them."));
     } else if (error == KAFKA_GROUP_SUBSCRIBED_TO_TOPIC) {
-        reject_with_error(exchange, error, SPAN_LITERAL("A member subscribes to this topic. Stop it, or change its subscription."));
+        reject_with_error(
+            exchange, error,
+            SPAN_LITERAL(
+                "A member subscribes to this topic. Stop it, or change its subscription."));
     } else if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-        reject_with_error(exchange, error, SPAN_LITERAL("Topic not found. rosterctl topic list or GET /v1/topics lists all topics."));
+        reject_with_error(
+            exchange, error,
+            SPAN_LITERAL(
+                "Topic not found. rosterctl topic list or GET /v1/topics lists all topics."));
     } else {
         reject_with_error(exchange, error, SPAN_NULL);
     }

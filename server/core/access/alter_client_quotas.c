@@ -61,8 +61,8 @@ static const char *read_entry(struct request *req,
 
 /* Formats the fields of the change's log line, each after a space. Returns its audit event. */
 static struct change_event describe(struct effects *effects,
-                     const struct record_quota *change,
-                     char line[AUDIT_MESSAGE_BYTES])
+                                    const struct record_quota *change,
+                                    char line[AUDIT_MESSAGE_BYTES])
 {
     int32_t count;
     const struct client_quota_part *parts =

@@ -201,9 +201,8 @@ void change_users_handle(struct coordinator *c, struct request *req)
         if (failure.error == KAFKA_NONE) {
             warn_of_acls(c, &plan, &scan_budget);
             struct change_event event = {AUDIT_UPDATE, "user_changed", "user", result->user};
-            change_set_add(change_set, i, RECORD_USER, &plan.record,
-                           event, "user=%s set=%s removed=%s",
-                           effect_text(&c->effects, result->user),
+            change_set_add(change_set, i, RECORD_USER, &plan.record, event,
+                           "user=%s set=%s removed=%s", effect_text(&c->effects, result->user),
                            list_mechanisms(plan.named & ~plan.record.removed),
                            list_mechanisms(plan.record.removed));
         }

@@ -26,9 +26,8 @@ void raise_epoch_handle(struct coordinator *c, struct request *req)
     struct change_set *change_set = change_set_new(c, req, raise_epoch_error(req, KAFKA_NONE));
     if (record->owner_epoch > present) {
         struct change_event event = {.kind = AUDIT_UPDATE, .action = "owner_epoch_raised"};
-        change_set_add(change_set, 0, RECORD_OWNER_EPOCH, record,
-                       event, "from=%" PRIu64 " to=%" PRIu64, present,
-                       record->owner_epoch);
+        change_set_add(change_set, 0, RECORD_OWNER_EPOCH, record, event,
+                       "from=%" PRIu64 " to=%" PRIu64, present, record->owner_epoch);
     }
     change_set_propose_items(c, change_set, req, reject);
 }

@@ -54,8 +54,8 @@ void raise_level_handle(struct coordinator *c, struct request *req)
     if (response->error == KAFKA_NONE && request->level > present) {
         struct record_feature_level record = {request->level};
         struct change_event event = {.kind = AUDIT_UPDATE, .action = "feature_level_raised"};
-        change_set_add(change_set, 0, RECORD_FEATURE_LEVEL, &record,
-                       event, "from=%d to=%d", present, request->level);
+        change_set_add(change_set, 0, RECORD_FEATURE_LEVEL, &record, event, "from=%d to=%d",
+                       present, request->level);
     }
     /* Without a record this is a read barrier, so a rejection is not based on stale state. */
     change_set_propose_items(c, change_set, req, overtaken);

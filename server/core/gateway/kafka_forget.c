@@ -36,10 +36,11 @@ void kafka_forget_handle(struct coordinator *c, struct request *req)
     const struct kafka_cluster *known = kafka_cluster_of(c->state);
     struct change_set *change_set = change_set_new(c, req, NULL);
     if (known != NULL && span_equal(known->record.cluster_id, request->cluster_id)) {
-        struct change_event event = {AUDIT_DELETE, "kafka_forgotten", "cluster", request->cluster_id};
+        struct change_event event = {AUDIT_DELETE, "kafka_forgotten", "cluster",
+                                     request->cluster_id};
         change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_KAFKA_FORGOTTEN,
-                       &(struct record_kafka_forgotten){request->cluster_id},
-                       event, "cluster=%s topics_before=%" PRIu64,
+                       &(struct record_kafka_forgotten){request->cluster_id}, event,
+                       "cluster=%s topics_before=%" PRIu64,
                        effect_text(&c->effects, request->cluster_id),
                        state_totals(c->state)->kafka_topics);
     }

@@ -88,8 +88,8 @@ static void decide_topic(struct coordinator *c,
         record.topic = topic->id;
         /* The change's item is its number of offsets, which delete_done() counts. */
         struct change_event event = {AUDIT_DELETE, "offsets_deleted", "group", group->name};
-        change_set_add(change_set, record.partitions_count, RECORD_OFFSETS_DELETED, &record,
-                       event, "group=%s topic=%s count=%d reason=operator",
+        change_set_add(change_set, record.partitions_count, RECORD_OFFSETS_DELETED, &record, event,
+                       "group=%s topic=%s count=%d reason=operator",
                        effect_text(&c->effects, group->name), effect_text(&c->effects, topic->name),
                        record.partitions_count);
     }

@@ -72,7 +72,8 @@ void change_set_free(struct change_set *change_set);
 
 /* Adds a record and its event. The log line is the event's action, the fields of [format], and
  * "client=… host=…". For change_set_propose_items(), [item] is the index in the request, or
- * CHANGE_SET_NO_ITEM if the response has no result for this change. Otherwise the handler defines it. */
+ * CHANGE_SET_NO_ITEM if the response has no result for this change. Otherwise the handler defines
+ * it. */
 void change_set_add(struct change_set *change_set,
                     int32_t item,
                     enum record_type type,

@@ -77,9 +77,9 @@ static void grow(struct coordinator *c,
     rate_quota_charge_mutation(c, req, requested->count - topic->partitions_count);
     struct record_topic_grown record = {.topic = topic->id, .partitions = requested->count};
     struct change_event event = {AUDIT_UPDATE, "topic_grown", "topic", topic->name};
-    change_set_add(change_set, item, RECORD_TOPIC_GROWN, &record,
-                   event, "topic=%s from=%d to=%d", effect_text(&c->effects, topic->name),
-                   topic->partitions_count, requested->count);
+    change_set_add(change_set, item, RECORD_TOPIC_GROWN, &record, event, "topic=%s from=%d to=%d",
+                   effect_text(&c->effects, topic->name), topic->partitions_count,
+                   requested->count);
 }
 
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)

@@ -110,9 +110,8 @@ static void create(struct coordinator *c,
         .creator = state_quota_account(c, req),
     };
     struct change_event event = {AUDIT_CREATE, "topic_created", "topic", record.name};
-    change_set_add(change_set, item, RECORD_TOPIC_CREATED, &record,
-                   event, "topic=%s partitions=%d", effect_text(&c->effects, record.name),
-                   record.partitions);
+    change_set_add(change_set, item, RECORD_TOPIC_CREATED, &record, event, "topic=%s partitions=%d",
+                   effect_text(&c->effects, record.name), record.partitions);
 }
 
 /* A concurrent request created the topic after the check. */

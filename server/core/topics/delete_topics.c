@@ -148,8 +148,8 @@ void delete_topics_handle(struct coordinator *c, struct request *req)
             rate_quota_charge_mutation(c, req, topics[i]->partitions_count);
             struct record_topic_deleted record = {.topic = topics[i]->id};
             struct change_event event = {AUDIT_DELETE, "topic_deleted", "topic", topics[i]->name};
-            change_set_add(change_set, i, RECORD_TOPIC_DELETED, &record,
-                           event, "topic=%s partitions=%d reason=operator",
+            change_set_add(change_set, i, RECORD_TOPIC_DELETED, &record, event,
+                           "topic=%s partitions=%d reason=operator",
                            effect_text(&c->effects, topics[i]->name), topics[i]->partitions_count);
         }
     }

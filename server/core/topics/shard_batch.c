@@ -174,7 +174,9 @@ static struct creations select_creations(struct coordinator *c,
     return creations;
 }
 
-static struct change_event event_of(const struct creations *creations, const struct topic *topic, struct span name)
+static struct change_event event_of(const struct creations *creations,
+                                    const struct topic *topic,
+                                    struct span name)
 {
     if (topic == NULL || creations->new_count > 0) {
         return (struct change_event){AUDIT_CREATE, "shards_created", "topic", name};
@@ -212,7 +214,8 @@ static struct request_error add_creations(struct coordinator *c,
     bool has_resumed = creations.resumed_count > 0;
     const char *resumed = topics_join_names(c, creations.resumed, creations.resumed_count);
     change_set_add(change_set, SHARD_BATCH_CREATE, RECORD_SHARDS_NAMED, record,
-                   event_of(&creations, topic, batch->topic), "topic=%s names=%s count=%" PRId32 "%s%s",
+                   event_of(&creations, topic, batch->topic),
+                   "topic=%s names=%s count=%" PRId32 "%s%s",
                    effect_text(&c->effects, batch->topic),
                    topics_join_names(c, record->names, record->names_count), record->names_count,
                    has_resumed ? " resumed=" : "", has_resumed ? resumed : "");
@@ -253,9 +256,8 @@ static void add_unlisting(struct coordinator *c,
     record.names_count = select_names(c, batch, topic, declaration_find_listed, &record.names);
     if (record.names_count > 0) {
         struct change_event event = {AUDIT_UPDATE, "shards_unlisted", "topic", topic->name};
-        change_set_add(change_set, SHARD_BATCH_UNLIST, RECORD_SHARDS_UNLISTED, &record,
-                       event, "topic=%s names=%s count=%" PRId32,
-                       effect_text(&c->effects, topic->name),
+        change_set_add(change_set, SHARD_BATCH_UNLIST, RECORD_SHARDS_UNLISTED, &record, event,
+                       "topic=%s names=%s count=%" PRId32, effect_text(&c->effects, topic->name),
                        topics_join_names(c, record.names, record.names_count), record.names_count);
     }
 }
@@ -285,9 +287,8 @@ static struct request_error add_deletion(struct coordinator *c,
     record.names_count = select_names(c, batch, topic, declaration_find_deletable, &record.names);
     if (record.names_count > 0) {
         struct change_event event = {AUDIT_DELETE, "shards_deleted", "topic", topic->name};
-        change_set_add(change_set, SHARD_BATCH_DELETE, RECORD_SHARDS_DELETED, &record,
-                       event, "topic=%s names=%s count=%" PRId32,
-                       effect_text(&c->effects, topic->name),
+        change_set_add(change_set, SHARD_BATCH_DELETE, RECORD_SHARDS_DELETED, &record, event,
+                       "topic=%s names=%s count=%" PRId32, effect_text(&c->effects, topic->name),
                        topics_join_names(c, record.names, record.names_count), record.names_count);
     }
     return REQUEST_ERROR_NONE;

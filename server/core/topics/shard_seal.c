@@ -378,8 +378,8 @@ void shard_seal_handle(struct coordinator *c, struct request *req)
     struct change_set *change_set = change_set_new(c, req, NULL);
     struct change_event event = {AUDIT_UPDATE, kind_of(req)->event, "topic", request->topic};
     change_set_add(change_set, 0, type, chosen, event, "topic=%s shards=%s count=%" PRId32,
-                   effect_text(&c->effects, request->topic),
-                   list(req, &record), record.shards_count);
+                   effect_text(&c->effects, request->topic), list(req, &record),
+                   record.shards_count);
     change_set_propose(c, change_set, req, seal_done);
 }
 

@@ -221,8 +221,7 @@ static void print_threshold(struct ctl *ctl, const char *name)
     json_int_t ms;
     char *path = client_path("/v1/groups/", name, "/settings");
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &settings);
-    if (status == CTL_OK &&
-        json_unpack(settings, "{sI}", "health_threshold_ms", &ms) == 0) {
+    if (status == CTL_OK && json_unpack(settings, "{sI}", "health_threshold_ms", &ms) == 0) {
         terminal_print("Group %s has a health threshold of %s.\n", name, duration_format(ms).text);
     }
     json_decref(settings);

@@ -33,8 +33,8 @@ static enum ctl_status add_list(struct client *client,
     return status;
 }
 
-/* Gets the group with its members, offsets and ownerships. [*is_settled] becomes false if the group's
- * epoch has changed meanwhile, so that these lists may not fit together. */
+/* Gets the group with its members, offsets and ownerships. [*is_settled] becomes false if the
+ * group's epoch has changed meanwhile, so that these lists may not fit together. */
 static enum ctl_status fetch_once(struct client *client,
                                   const char *name,
                                   json_t **group,

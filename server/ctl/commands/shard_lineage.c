@@ -26,9 +26,8 @@ static json_t *read_shard(const char *text, enum end_rule rule)
         is_end_valid = offset >= 0;
     }
     if (!shard_names_is_legal(span_of(text, len)) || !is_end_valid) {
-        ctl_error(
-            "expected NAME=END%s, not %s; NAME is a shard's name or number, END an offset",
-            rule == END_REQUIRED ? "" : ", or NAME if its end was reported", text);
+        ctl_error("expected NAME=END%s, not %s; NAME is a shard's name or number, END an offset",
+                  rule == END_REQUIRED ? "" : ", or NAME if its end was reported", text);
         return NULL;
     }
 

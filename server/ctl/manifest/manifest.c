@@ -236,14 +236,13 @@ static void fetch_group(struct fetch *fetch, json_t *item)
     /* Only a stale read is served for a group that has moved back to Kafka. */
     json_t *settings;
     json_t *coordinator = json_object_get(item, "coordinator");
-    char *path =
-        client_path("/v1/groups/", name, coordinator == NULL ? "/settings" : "/settings?stale=true");
+    char *path = client_path("/v1/groups/", name,
+                             coordinator == NULL ? "/settings" : "/settings?stale=true");
     fetch->status =
         client_request_ignoring(fetch->client, "GET", path, NULL, "GROUP_ID_NOT_FOUND", &settings);
     if (settings != NULL) {
         json_object_set_new(fetch->manifest->groups, name,
-                            json_pack("{sO sO*}", "values", settings,
-                                      "coordinator", coordinator));
+                            json_pack("{sO sO*}", "values", settings, "coordinator", coordinator));
     } else if (!is_text(item)) {
         warn_skipped(item);
     }

@@ -113,7 +113,8 @@ void entrypoint_fork(void)
         return;
     }
     if (command < 0) {
-        terminal_print_to(stderr, "rosterctl entrypoint: cannot start a process: %s\n", strerror(errno));
+        terminal_print_to(stderr, "rosterctl entrypoint: cannot start a process: %s\n",
+                          strerror(errno));
         _exit(SHIM_NOT_EXECUTABLE);
     }
 

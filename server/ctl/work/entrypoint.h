@@ -14,8 +14,8 @@ enum { ENTRYPOINT_STOP_TIMEOUT_MS = 30000 };
 /* Forks, and returns only in the child. The parent becomes its init process. */
 void entrypoint_fork(void);
 
-/* [argv] holds the arguments after ENTRYPOINT_NAME, and ends with NULL. Returns the exit status if the
- * command is not executed. */
+/* [argv] holds the arguments after ENTRYPOINT_NAME, and ends with NULL. Returns the exit status if
+ * the command is not executed. */
 int entrypoint_run(char **argv);
 
 #endif

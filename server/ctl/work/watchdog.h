@@ -19,7 +19,8 @@
 #define WATCHDOG_NAME "roster-watchdog"
 
 /* The member's path contains its secret, so it must not be on the world-readable command line.
- * `rosterctl entrypoint` recognizes watchdogs, including those of the libraries, by this variable. */
+ * `rosterctl entrypoint` recognizes watchdogs, including those of the libraries, by this variable.
+ */
 #define WATCHDOG_PATH_VARIABLE "ROSTER_LEAVE_PATH"
 
 struct watchdog {

@@ -2,8 +2,8 @@
 
 #include <unistd.h>
 
-#include "server/ctl/work/environment.h"
 #include "server/ctl/work/entrypoint.h"
+#include "server/ctl/work/environment.h"
 #include "server/ctl/work/loop.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/signals.h"

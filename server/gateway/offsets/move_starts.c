@@ -153,11 +153,12 @@ static enum move_result judge(struct sync_task *task,
         task->note = NULL; /* it would repeat this */
         return move_reject(
             task, "no-offset",
-            sync_task_format(task,
-                             "the group has never committed in %s, where there are records. Choose "
-                             "where it begins: --start-from earliest reads them all, and --start-from latest "
-                             "begins at the present end, which may skip records",
-                             partitions));
+            sync_task_format(
+                task,
+                "the group has never committed in %s, where there are records. Choose "
+                "where it begins: --start-from earliest reads them all, and --start-from latest "
+                "begins at the present end, which may skip records",
+                partitions));
     }
 
     const char *where = choice == GROUP_START_LATEST ? "the present end, which may skip records"
@@ -236,11 +237,12 @@ enum move_result move_starts_check_choice(struct sync_task *task, enum group_sta
     if (starts.data[0] != opposite) {
         return MOVE_OK;
     }
-    return move_reject(task, "other-start",
-                       sync_task_format(task,
-                                        "a move with --start-from %s is in progress, and continues; "
-                                        "cancel it with the opposite move first",
-                                        group_start_name(opposite)));
+    return move_reject(
+        task, "other-start",
+        sync_task_format(task,
+                         "a move with --start-from %s is in progress, and continues; "
+                         "cancel it with the opposite move first",
+                         group_start_name(opposite)));
 }
 
 /* ---- Committing ---- */

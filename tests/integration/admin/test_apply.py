@@ -153,7 +153,9 @@ class Apply(Commands, worker_api.Case):
 
     def test_only_kafkas_api_sets_byte_rates(self):
         for key in "producer_byte_rate", "consumer_byte_rate":
-            error = self.command(f"quota set user=ann request_percentage=5 {key}=9", status=REJECTED)
+            error = self.command(
+                f"quota set user=ann request_percentage=5 {key}=9", status=REJECTED
+            )
             self.assertIn("does not enforce", error)
             body = {"user": "ann", key: 9}
             response = http_api.send(self.cluster.admin_ports[1], "PATCH", "/v1/quotas", body)

@@ -234,9 +234,7 @@ class Ctl(http_api.AdminTest):
             r"STATE sealed  END 10  GROUPS 1\n\nGROUP +CURRENT-OFFSET\nslow +3\n",
         )
         self.ctl("shard", "seal", "other", "0=1")
-        self.assertRegex(
-            self.ctl("shard", "list", "other").stdout, r"\n0 +(sealed|retired) +1 "
-        )
+        self.assertRegex(self.ctl("shard", "list", "other").stdout, r"\n0 +(sealed|retired) +1 ")
         self.ctl("shard", "split", "jobs", "0=11", status=REJECTED)
         self.ctl("shard", "split", "none", "0=10", status=REJECTED)
         self.assertEqual(
@@ -339,7 +337,10 @@ class Ctl(http_api.AdminTest):
         self.assertIn("has no active members", done.stderr)
         self.assertRegex(done.stdout.splitlines()[5], r"^jobs   4  +3(  +-){2}  +\S+s +-$")
         self.ctl("group", "describe", "none", status=REJECTED)
-        self.assertEqual(self.json("group", "set", "g", "--start-from", "latest"), {"group": "g", "configured": True})
+        self.assertEqual(
+            self.json("group", "set", "g", "--start-from", "latest"),
+            {"group": "g", "configured": True},
+        )
         self.assertEqual(
             self.ctl("group", "set", "new one", "--start-from", "latest").stdout,
             "group new one configured\n",

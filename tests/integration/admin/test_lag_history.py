@@ -40,9 +40,7 @@ class LagHistory(worker_api.Case):
         self.assert_history([8000, 7700], 300)
 
         self.worker.leave()
-        self.post(
-            "groups/g/seek", {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5000}]}
-        )
+        self.post("groups/g/seek", {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5000}]})
         self.wait_checked(5000)
         with groups.Coordinator(self.cluster) as coordinator:
             coordinator.request(lambda client: client.commit("g", {("jobs", 0): 6000}))

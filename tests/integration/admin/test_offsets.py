@@ -166,7 +166,8 @@ class Offsets(http_api.AdminTest):
             self.assertIn("rosterctl group list", self.ctl("group", *args, status=REJECTED), args)
         self.assertIn("Group g does not exist", self.ctl("group", "seek", "g", "--to", 5, "jobs"))
         self.assertIs(
-            json.loads(self.ctl("group", "seek", "g", "--to", 5, "jobs", "-o", "json"))["is_new"], True
+            json.loads(self.ctl("group", "seek", "g", "--to", 5, "jobs", "-o", "json"))["is_new"],
+            True,
         )
         self.assertIn("Group g was created", self.seek(5, "jobs"))
         self.assertNotIn("group g", self.ctl("group", "seek", "g", "--to", 6) + self.seek(6))
@@ -280,9 +281,7 @@ class Offsets(http_api.AdminTest):
 
     def test_a_request_is_carried_out_as_a_whole(self):
         def post(*offsets):
-            return http_api.post(
-                self.cluster, 1, "/v1/groups/g/seek", {"offsets": offsets}
-            ).status
+            return http_api.post(self.cluster, 1, "/v1/groups/g/seek", {"offsets": offsets}).status
 
         self.begin()
         good = {"topic": "jobs", "partition": 0, "offset": UNBOUNDED - 1, "metadata": "m" * 4096}

@@ -120,7 +120,8 @@ class Seek(http_api.AdminTest):
         }
         self.load(json.dumps(before))
         self.assertEqual(
-            json.loads(self.ctl("seek", "--to", 7, "jobs", "--execute", "-o", "json"))["undo"], before
+            json.loads(self.ctl("seek", "--to", 7, "jobs", "--execute", "-o", "json"))["undo"],
+            before,
         )
 
     def report_end(self, end):

@@ -336,7 +336,9 @@ class MetadataSync(unittest.TestCase):
         self.assertNotIn("KIP-881", self.ctl("group", "pause", "plain", "--all"))
         member = join("g", "zone-1")
         self.assertNotIn("KIP-881", self.ctl("group", "set", "g", "--session-timeout", "50s"))
-        self.assertRegex(self.ctl("group", "seek", "g", "--to", "0", "jobs"), "would become .*KIP-881")
+        self.assertRegex(
+            self.ctl("group", "seek", "g", "--to", "0", "jobs"), "would become .*KIP-881"
+        )
         for verb, *args in (
             ("set", "--max-shards", "5"),
             ("pause", "--all"),
@@ -471,7 +473,8 @@ class MetadataSync(unittest.TestCase):
         self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +taken")
         self.kafka.brokers[2].hooks["ListOffsets"] = lambda call: HANG_UP
         self.assertIn(
-            "Nothing was changed", self.ctl("group", "seek", "g", "--to", "end", "--execute", status=1)
+            "Nothing was changed",
+            self.ctl("group", "seek", "g", "--to", "end", "--execute", status=1),
         )
         wait_until(lambda: self.offsets("lag") == [7, None, 7], 20, self.cluster.tails)
 
@@ -489,7 +492,8 @@ class MetadataSync(unittest.TestCase):
                 "group",
                 "seek",
                 "g",
-                "--to", str(offset),
+                "--to",
+                str(offset),
                 "jobs/2",
                 "jobs/0",
                 "--execute",

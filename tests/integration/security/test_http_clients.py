@@ -112,7 +112,9 @@ class Workers:
         traps = self.decoy(None), self.decoy(node), self.decoy(foreign)
         redirectors = [
             self.decoy(node, trap.url, body)
-            for trap, body in zip(traps, ({"error_code": 41}, {"of": "a gateway"}, {"error_code": 41}))
+            for trap, body in zip(
+                traps, ({"error_code": 41}, {"of": "a gateway"}, {"error_code": 41})
+            )
         ]
         self.run_worker(
             self.command(",".join(decoy.url for decoy in redirectors), "2000"),
@@ -226,9 +228,7 @@ class Rosterctl(Case):
             (("--user", "bob"), at, USAGE, "requires a password"),
             (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
         ):
-            self.assertIn(
-                phrase, self.ctl("shard", "list", "t", *args, nodes=nodes, status=status)
-            )
+            self.assertIn(phrase, self.ctl("shard", "list", "t", *args, nodes=nodes, status=status))
 
     def test_a_path_in_an_error_shows_no_secret(self):
         for command in (

@@ -121,7 +121,10 @@ class Storage(http_api.AdminTest):
             len(http_api.pages(cluster, leader, "/v1/quotas", "quotas", 500)[0]), 10_000
         )
         self.assertEqual(
-            http_api.send(cluster.admin_ports[leader], "PATCH", "/v1/quotas", {"user": "z", PERCENT: 1}).status, 429
+            http_api.send(
+                cluster.admin_ports[leader], "PATCH", "/v1/quotas", {"user": "z", PERCENT: 1}
+            ).status,
+            429,
         )
 
     def test_rosterctl(self):
@@ -209,7 +212,10 @@ class Effects(http_api.AdminTest):
         self.assertEqual(throttle_of(self.connect("any")), 1000)
         self.assertEqual(self.send_heartbeat(), 200)
         self.assertEqual(
-            http_api.send(self.cluster.admin_ports[1], "PATCH", "/v1/quotas", {"user": None, PERCENT: None}).status, 204
+            http_api.send(
+                self.cluster.admin_ports[1], "PATCH", "/v1/quotas", {"user": None, PERCENT: None}
+            ).status,
+            204,
         )
         self.assertEqual(http_api.get(self.cluster, 1, "/v1/topics").status, 200)
 

@@ -159,7 +159,10 @@ class Supervisor(fixtures.WorkTest):
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
         for command, status in (["sh", "-c", "sleep 600 & exit 7"], 7), (["/none"], 127), ([], 2):
             done = subprocess.run(
-                [ROSTERCTL, "entrypoint", "--", *command], capture_output=True, check=False, timeout=120
+                [ROSTERCTL, "entrypoint", "--", *command],
+                capture_output=True,
+                check=False,
+                timeout=120,
             )
             self.assertEqual(done.returncode, status)
 

@@ -87,7 +87,11 @@ class Cursors(Case):
         self.save(text=CURSOR)
         csv = self.ctl("group export g")
         self.assertIn("CSV omits cursors", csv.stderr)
-        for line in ("seek g jobs/0 --to 1", "seek g --to earliest --execute", "import g - --execute"):
+        for line in (
+            "seek g jobs/0 --to 1",
+            "seek g --to earliest --execute",
+            "import g - --execute",
+        ):
             self.assertIn(
                 "--discard-cursor", self.ctl(f"group {line}", csv.stdout, REJECTED).stderr
             )

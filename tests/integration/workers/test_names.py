@@ -133,7 +133,8 @@ class Names(Case):
         self.ctl("group", "seek", "g", "--to", 2, "bots", "--execute")
         self.ctl("group", "seek", "g", "--to", 7, "bots:eu", "--execute")
         self.assertIn(
-            "shard bots:old not found", self.ctl("group", "seek", "g", "--to", 7, "bots:old", status=1)
+            "shard bots:old not found",
+            self.ctl("group", "seek", "g", "--to", 7, "bots:old", status=1),
         )
         self.assertRegex(self.ctl("shard", "holders", "bots", "eu"), r"g +7")
         self.ctl("shard", "holders", "bots", "old", status=1)

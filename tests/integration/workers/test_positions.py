@@ -71,7 +71,9 @@ class Positions(worker_api.Case):
         self.ctl("shard end jobs 0=100")
         self.assertEqual(self.ctl("group set g --start-from earliest").stderr, "")
         self.assertEqual(self.starts(1, topic="jobs", start="latest"), {"0": 0})
-        self.assertIn("already started, such as jobs", self.ctl("group set g --start-from latest").stderr)
+        self.assertIn(
+            "already started, such as jobs", self.ctl("group set g --start-from latest").stderr
+        )
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
 
         # Without any offset, the start is still copied by an export and restored by an undo.

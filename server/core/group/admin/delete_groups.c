@@ -83,9 +83,9 @@ static void withdraw_ids(struct coordinator *c,
         record.member_ids[record.member_ids_count++] = group_ext(group)->pending[i].member_id;
     }
     struct change_event event = {AUDIT_UPDATE, "member_ids_withdrawn", "group", group->name};
-    change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_PENDING_REMOVED, &record,
-                   event, "group=%s count=%d reason=operator",
-                   effect_text(&c->effects, group->name), group->pending_count);
+    change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_PENDING_REMOVED, &record, event,
+                   "group=%s count=%d reason=operator", effect_text(&c->effects, group->name),
+                   group->pending_count);
 }
 
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
@@ -138,9 +138,9 @@ static void decide_group(struct coordinator *c,
     }
     struct record_group_deleted record = {.group = group->id};
     struct change_event event = {AUDIT_DELETE, "group_deleted", "group", group->name};
-    change_set_add(change_set, item, RECORD_GROUP_DELETED, &record,
-                   event, "group=%s offsets=%u reason=operator",
-                   effect_text(&c->effects, group->name), group->offsets.count);
+    change_set_add(change_set, item, RECORD_GROUP_DELETED, &record, event,
+                   "group=%s offsets=%u reason=operator", effect_text(&c->effects, group->name),
+                   group->offsets.count);
 }
 
 void delete_groups_handle(struct coordinator *c, struct request *req)

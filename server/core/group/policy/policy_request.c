@@ -153,12 +153,9 @@ static struct change_set *change_set_of(struct coordinator *c,
                                         const struct record_group_policy *record)
 {
     static const char *const actions[] = {
-        [CAUSE_SETTINGS] = "group_settings",
-        [CAUSE_PAUSE] = "group_pause",
-        [CAUSE_RESUME] = "group_resume",
-        [CAUSE_PIN] = "group_pin",
-        [CAUSE_UNPIN] = "group_unpin",
-        [CAUSE_DRAIN] = "group_drain",
+        [CAUSE_SETTINGS] = "group_settings", [CAUSE_PAUSE] = "group_pause",
+        [CAUSE_RESUME] = "group_resume",     [CAUSE_PIN] = "group_pin",
+        [CAUSE_UNPIN] = "group_unpin",       [CAUSE_DRAIN] = "group_drain",
         [CAUSE_UNDRAIN] = "group_undrain",
     };
     ensure(record->rules_count > 0);
@@ -177,7 +174,8 @@ static struct change_set *change_set_of(struct coordinator *c,
         put_field(c, &line, first->kind == POLICY_PIN ? "member" : "reason", first->text);
     }
 
-    struct change_event event = {AUDIT_UPDATE, actions[group_policy_cause(first)], "group", group->name};
+    struct change_event event = {AUDIT_UPDATE, actions[group_policy_cause(first)], "group",
+                                 group->name};
     change_set_add(change_set, 0, RECORD_GROUP_POLICY, record, event, "group=%s changes=%d%.*s",
                    effect_text(&c->effects, group->name), record->rules_count, (int)line.len,
                    (const char *)line.data);

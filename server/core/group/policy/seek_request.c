@@ -242,8 +242,8 @@ static struct change_set *change_set_of(struct coordinator *c,
         record_append(&change_set->records, RECORD_GROUP_CREATED, &created);
     }
     struct change_event event = {AUDIT_UPDATE, "group_seek", "group", request->group_id};
-    change_set_add(change_set, 0, RECORD_SEEK_BEGUN, record,
-                   event, "group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
+    change_set_add(change_set, 0, RECORD_SEEK_BEGUN, record, event,
+                   "group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
                    effect_text(&c->effects, request->group_id),
                    effect_text(&c->effects, record->id), record->shards_count,
                    effect_text(&c->effects, shard_id_write(req->arena, id)),

@@ -110,8 +110,8 @@ static void cancel(struct coordinator *c, struct group_runtime *runtime, struct 
     if (policy_add_record(c, runtime, req, RECORD_SEEK_ENDED, &record, CAUSE_RESUME)) {
         struct change_set *change_set = change_set_new(c, req, NULL);
         struct change_event event = {AUDIT_UPDATE, "group_seek_cancel", "group", group->name};
-        change_set_add(change_set, 0, RECORD_SEEK_ENDED, &record,
-                       event, "group=%s id=%s", effect_text(&c->effects, group->name),
+        change_set_add(change_set, 0, RECORD_SEEK_ENDED, &record, event, "group=%s id=%s",
+                       effect_text(&c->effects, group->name),
                        effect_text(&c->effects, group_seek_of(group)->id));
         struct batch_change change = {.change_set = change_set, .respond = respond_if_cancelled};
         batch_propose_change(c, runtime, change);

@@ -63,9 +63,9 @@ static void add_topic_start(struct coordinator *c,
         .topic = topic->id, .is_imported = true, .imported_time_ms = request->time_ms};
     struct record_topics_started record = {.group = group, .topics = &start, .topics_count = 1};
     struct change_event event = {AUDIT_UPDATE, "group_start", "group", request->group_id};
-    change_set_add(
-        change_set, 0, RECORD_TOPICS_STARTED, &record, event, "group=%s at=earliest topic=%s",
-        effect_text(&c->effects, request->group_id), effect_text(&c->effects, topic->name));
+    change_set_add(change_set, 0, RECORD_TOPICS_STARTED, &record, event,
+                   "group=%s at=earliest topic=%s", effect_text(&c->effects, request->group_id),
+                   effect_text(&c->effects, topic->name));
 }
 
 /* Sets [*topic] if the request names one. */

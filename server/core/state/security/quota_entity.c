@@ -102,7 +102,8 @@ const char *quota_entity_validate_value(const struct quota_entity *entity, int k
 const char *quota_entity_validate_enforced(int key)
 {
     if (key == QUOTA_PRODUCER_BYTE_RATE || key == QUOTA_CONSUMER_BYTE_RATE) {
-        return "Roster does not enforce producer_byte_rate or consumer_byte_rate, because it stores "
+        return "Roster does not enforce producer_byte_rate or consumer_byte_rate, because it "
+               "stores "
                "no records. To limit a client's load, set request_percentage.";
     }
     return NULL;

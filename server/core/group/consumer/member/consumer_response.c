@@ -180,9 +180,8 @@ static void delete_created_group(struct coordinator *c, const struct request *re
                                           .only_without_offsets = true};
     change_set->counter = &c->counters.groups_deleted;
     struct change_event event = {AUDIT_DELETE, "group_deleted", "group", requester.group_id};
-    change_set_add(change_set, 0, RECORD_GROUP_DELETED, &record,
-                   event, "group=%s reason=join_rejected",
-                   effect_text(&c->effects, requester.group_id));
+    change_set_add(change_set, 0, RECORD_GROUP_DELETED, &record, event,
+                   "group=%s reason=join_rejected", effect_text(&c->effects, requester.group_id));
     change_set_propose_items(c, change_set, NULL, NULL);
 }
 
