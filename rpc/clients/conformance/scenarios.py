@@ -291,7 +291,7 @@ def seek(harness, shard, rule, **position):
     old_epoch = latest[shard].epoch
     topic, name = shard.split("/")
     request = {"offsets": [{"topic": topic, "name": name, **position}]}
-    harness.call("POST", f"/v1/groups/{GROUP}/offsets", request, "admin")
+    harness.call("POST", f"/v1/groups/{GROUP}/seek", request, "admin")
     harness.wait(lambda: latest[shard].epoch > old_epoch, rule, f"{shard} runs after the seek")
 
 
