@@ -14,7 +14,7 @@ int work_run(int argc, char **argv)
 {
     static struct worker worker;
     signals_block_early();
-    /* The end of a container's first process would kill the watchdog too (init.h). */
+    /* The end of a container's first process would kill the watchdog too (entrypoint.h). */
     if (getpid() == 1) {
         entrypoint_fork();
     }
