@@ -2,8 +2,8 @@
 
 #include <unistd.h>
 
+#include "server/ctl/work/entrypoint.h"
 #include "server/ctl/work/environment.h"
-#include "server/ctl/work/init.h"
 #include "server/ctl/work/loop.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/signals.h"
@@ -14,9 +14,9 @@ int work_run(int argc, char **argv)
 {
     static struct worker worker;
     signals_block_early();
-    /* The end of a container's first process would kill the watchdog too (init.h). */
+    /* The end of a container's first process would kill the watchdog too (entrypoint.h). */
     if (getpid() == 1) {
-        init_fork();
+        entrypoint_fork();
     }
     environment_capture();
     switch (options_parse(&worker.options, argc, argv)) {

@@ -82,9 +82,10 @@ static void withdraw_ids(struct coordinator *c,
     for (int32_t i = 0; i < group->pending_count; i++) {
         record.member_ids[record.member_ids_count++] = group_ext(group)->pending[i].member_id;
     }
-    change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_PENDING_REMOVED, &record,
-                   "member_ids_withdrawn group=%s count=%d reason=operator",
-                   effect_text(&c->effects, group->name), group->pending_count);
+    struct change_event event = {AUDIT_UPDATE, "member_ids_withdrawn", "group", group->name};
+    change_set_add(change_set, CHANGE_SET_NO_ITEM, RECORD_PENDING_REMOVED, &record, event,
+                   "group=%s count=%d reason=operator", effect_text(&c->effects, group->name),
+                   group->pending_count);
 }
 
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
@@ -136,9 +137,10 @@ static void decide_group(struct coordinator *c,
         withdraw_ids(c, change_set, group);
     }
     struct record_group_deleted record = {.group = group->id};
-    change_set_add(change_set, item, RECORD_GROUP_DELETED, &record,
-                   "group_deleted group=%s offsets=%u reason=operator",
-                   effect_text(&c->effects, group->name), group->offsets.count);
+    struct change_event event = {AUDIT_DELETE, "group_deleted", "group", group->name};
+    change_set_add(change_set, item, RECORD_GROUP_DELETED, &record, event,
+                   "group=%s offsets=%u reason=operator", effect_text(&c->effects, group->name),
+                   group->offsets.count);
 }
 
 void delete_groups_handle(struct coordinator *c, struct request *req)
