@@ -12,15 +12,15 @@ RELEASE_MS = 500
 
 
 class StuckMember:
-    def __init__(self, group, session_ms):
+    def __init__(self, group, session_timeout_ms):
         self.group = group
         self.name = next(group.names)
         self.path = f"groups/{group.name}/members/{uuid.uuid4()}"
         self.settings = {
             "topics": [group.topic],
             "address": self.name,
-            "session_ms": session_ms,
-            "release_ms": RELEASE_MS,
+            "session_timeout_ms": session_timeout_ms,
+            "release_timeout_ms": RELEASE_MS,
             "wait_ms": 0,
         }
         self.version = 0

@@ -167,8 +167,8 @@ static const char *set(struct query *query, struct span name, struct span value)
     if (span_equal(name, SPAN_LITERAL("wait_ms"))) {
         return set_duration(&query->wait_ms, value);
     }
-    if (span_equal(name, SPAN_LITERAL("back_ms"))) {
-        return set_duration(&query->back_ms, value);
+    if (span_equal(name, SPAN_LITERAL("restart_timeout_ms"))) {
+        return set_duration(&query->restart_timeout_ms, value);
     }
     if (span_equal(name, SPAN_LITERAL("health"))) {
         query->health = value;
@@ -213,7 +213,7 @@ bool query_parse(struct query *query,
                  struct span *name)
 {
     *query = (struct query){
-        .limit = HTTP_PAGE_ITEMS, .at_ms = -1, .version = -1, .wait_ms = -1, .back_ms = -1};
+        .limit = HTTP_PAGE_ITEMS, .at_ms = -1, .version = -1, .wait_ms = -1, .restart_timeout_ms = -1};
     while (text.len > 0) {
         struct span item = span_take_until(&text, '&');
         *name = span_take_until(&item, '=');

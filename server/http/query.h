@@ -33,7 +33,7 @@ struct query {
     int64_t at_ms;    /* since 1970; -1: not given, like those below */
     int64_t version;
     int32_t wait_ms;
-    int32_t back_ms;
+    int32_t restart_timeout_ms;
 };
 
 /* [text]: what follows the '?'. Returns false if a parameter is wrong; [*name] is then its name,

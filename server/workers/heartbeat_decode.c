@@ -10,10 +10,10 @@
 #include "server/system/clock.h"
 #include "server/system/worker_id.h"
 
-#define FIELDS                                                                                \
-    "version topics session_ms address name capacity rack release_ms start offsets released " \
-    "finished load leaving draining delta wait_ms process failures rejoin prepare_ms ready "  \
-    "stalled lag time_lag_ms former_cluster"
+#define FIELDS \
+    "version topics session_timeout_ms address name capacity rack release_timeout_ms start_from " \
+    "offsets released finished load leaving draining delta wait_ms process failures rejoin " \
+    "prepare_timeout_ms ready stalled lag time_lag_ms former_cluster"
 
 enum {
     ITEM_STEPS = 4,
@@ -115,14 +115,14 @@ static bool read_former_cluster(struct exchange *exchange,
 static bool read_start(struct exchange *exchange, yyjson_val *json, bool *starts_latest)
 {
     struct span start = SPAN_LITERAL("earliest");
-    if (!body_optional_text(exchange, json, "start", &start)) {
+    if (!body_optional_text(exchange, json, "start_from", &start)) {
         return false;
     }
     *starts_latest = span_equal(start, SPAN_LITERAL("latest"));
     if (*starts_latest || span_equal(start, SPAN_LITERAL("earliest"))) {
         return true;
     }
-    return body_reject(exchange, "start", "\"earliest\" or \"latest\"");
+    return body_reject(exchange, "start_from", "\"earliest\" or \"latest\"");
 }
 
 /* ---- Fields with one entry per shard ---- */
@@ -181,7 +181,7 @@ static const char *read_offset(const struct items *items, struct worker_offset *
 {
     yyjson_val *epoch = body_field(items->value, "owner_epoch");
     yyjson_val *offset = body_field(items->value, "offset");
-    yyjson_val *time = body_field(items->value, "time");
+    yyjson_val *time = body_field(items->value, "timestamp_ms");
     yyjson_val *text = body_field(items->value, "text");
     if (!yyjson_is_sint(epoch) || !yyjson_is_sint(offset)) {
         return "An entry must have the integer fields owner_epoch and offset.";
@@ -189,7 +189,7 @@ static const char *read_offset(const struct items *items, struct worker_offset *
 
     bool is_time_valid = time == NULL || yyjson_is_sint(time);
     if (!is_time_valid || !is_optional_text(text)) {
-        return "The time must be an integer in milliseconds, and the text must be a string.";
+        return "The timestamp_ms must be an integer, and the text must be a string.";
     }
 
     yyjson_val *kind = body_field(items->value, "kind");
@@ -274,7 +274,7 @@ static bool read_failures(struct exchange *exchange,
     while (next_item(&items)) {
         yyjson_val *epoch = body_field(items.value, "owner_epoch");
         yyjson_val *count = body_field(items.value, "count");
-        yyjson_val *error = body_field(items.value, "error");
+        yyjson_val *error = body_field(items.value, "last_error");
         int64_t number = yyjson_get_sint(count);
         bool is_count_valid = yyjson_is_sint(count) && number >= 0;
         bool has_required = yyjson_is_sint(epoch) && is_count_valid;
@@ -291,7 +291,7 @@ static bool read_failures(struct exchange *exchange,
     }
     return end_items(&items, "failures",
                      "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"count\": 2, "
-                     "\"error\": \"timed out\"}}");
+                     "\"last_error\": \"timed out\"}}");
 }
 
 /* Like a load, a lag is ignored or clamped. The sum over a group then cannot overflow. */
@@ -351,10 +351,10 @@ static bool read_worker(struct exchange *exchange,
                         yyjson_val *json,
                         struct worker_heartbeat_request *req)
 {
-    if (!body_optional_int32(exchange, json, "prepare_ms", &req->prepare_ms)) {
+    if (!body_optional_int32(exchange, json, "prepare_timeout_ms", &req->prepare_timeout_ms)) {
         return false;
     }
-    if (!body_optional_int32(exchange, json, "session_ms", &req->session_ms)) {
+    if (!body_optional_int32(exchange, json, "session_timeout_ms", &req->session_timeout_ms)) {
         return false;
     }
     if (!copy_text(exchange, json, "address", &req->address)) {
@@ -372,7 +372,7 @@ static bool read_worker(struct exchange *exchange,
     if (!copy_text(exchange, json, "rack", &req->rack)) {
         return false;
     }
-    if (!body_optional_int32(exchange, json, "release_ms", &req->release_ms)) {
+    if (!body_optional_int32(exchange, json, "release_timeout_ms", &req->release_timeout_ms)) {
         return false;
     }
     return read_start(exchange, json, &req->starts_latest);

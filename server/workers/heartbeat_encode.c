@@ -13,7 +13,7 @@
 enum {
     ITEM_STEPS = 4, /* for each shard, and one more per STEP_BYTES of its texts */
     STEP_BYTES = 8,
-    DEFAULT_STALL_MS = 60000, /* what a worker assumes without "stall_ms" */
+    DEFAULT_STALL_MS = 60000, /* what a worker assumes without "stall_threshold_ms" */
 };
 
 /* The HTTP status for an error of the coordinator. 503 means that this node cannot serve now. */
@@ -98,7 +98,7 @@ static void write_shards(struct exchange *exchange,
         json_writer_set_number(out, "owner_epoch", item->owner_epoch);
         json_writer_set_number(out, "offset", item->offset);
         if (item->time_ms >= 0) {
-            json_writer_set_number(out, "time", item->time_ms);
+            json_writer_set_number(out, "timestamp_ms", item->time_ms);
         }
         json_writer_set_text(out, "text", span_is_null(item->text) ? SPAN_EMPTY : item->text);
         json_writer_end_object(out);
@@ -147,7 +147,7 @@ static void write_rejected(struct exchange *exchange,
 }
 
 /* [slot] is NULL if the group has been deleted meanwhile, here and in the next function. */
-static void write_stall_ms(struct exchange *exchange, const struct group_slot *slot)
+static void write_stall_threshold(struct exchange *exchange, const struct group_slot *slot)
 {
     int32_t ms = (int32_t)exchange->server->config->health_threshold_ms;
     if (slot != NULL) {
@@ -158,7 +158,7 @@ static void write_stall_ms(struct exchange *exchange, const struct group_slot *s
         }
     }
     if (ms != DEFAULT_STALL_MS) {
-        json_writer_set_number(&exchange->text, "stall_ms", ms);
+        json_writer_set_number(&exchange->text, "stall_threshold_ms", ms);
     }
 }
 
@@ -190,12 +190,12 @@ void heartbeat_encode(struct exchange *exchange,
     /* The group is read first, because the lists below may yield. */
     const struct group_slot *slot = state_group(exchange_state(exchange), request->req.group_id);
     write_cluster(exchange, slot);
-    write_stall_ms(exchange, slot);
+    write_stall_threshold(exchange, slot);
     bool is_join = request->req.version == 0;
     /* By the limit, a worker can tell whether its text was the reason for a rejection. A new leader
      * may have another one than the leader of the join. */
     if (is_join || response->rejected_count > 0) {
-        json_writer_set_number(out, "max_text_bytes",
+        json_writer_set_number(out, "text_max_bytes",
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);
     }
     if (response->drained) {
@@ -215,7 +215,7 @@ void heartbeat_encode(struct exchange *exchange,
         write_release(exchange, response);
     }
     if (request->rejected_count + response->rejected_count > 0) {
-        json_writer_set_object(out, "refused");
+        json_writer_set_object(out, "rejected");
         write_rejected(exchange, request->rejected, request->rejected_count);
         write_rejected(exchange, response->rejected, response->rejected_count);
         json_writer_end_object(out);

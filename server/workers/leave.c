@@ -13,7 +13,7 @@ void leave_begin(struct exchange *exchange)
 {
     struct worker_leave_request *request = arena_alloc(&exchange->arena, sizeof *request);
     request->group_id = exchange->parts[0];
-    request->back_ms = max(exchange->query.back_ms, 0);
+    request->restart_timeout_ms = max(exchange->query.restart_timeout_ms, 0);
     struct span cause = exchange->query.cause;
     if (span_equal(cause, SPAN_LITERAL("crash"))) {
         request->cause = CAUSE_CRASH;

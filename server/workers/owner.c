@@ -32,7 +32,7 @@ bool owner_write(struct buf *out,
     json_writer_name(out, shard);
     json_writer_begin_object(out);
     json_writer_set_number(out, "owner_epoch", (int64_t)range->owner_epoch);
-    json_writer_set_text(out, "member", member->member_id);
+    json_writer_set_text(out, "member_id", member->member_id);
     json_writer_set_text(out, "name", member->instance_id);
     json_writer_set_text(out, "address", consumer_worker_of(member)->address);
     json_writer_end_object(out);

@@ -92,7 +92,7 @@ def send_heartbeat(connection, worker, **fields):
     response = http.client.HTTPResponse(connection)
     response.begin()
     content = json.load(response)
-    assert response.status == 200 and "refused" not in content, content
+    assert response.status == 200 and "rejected" not in content, content
     worker.take(content)
 
 
@@ -102,7 +102,7 @@ def join_workers(cluster, connection):
     for number in range(WORKERS):
         topic = f"jobs{number:03}"
         cluster.create_topic(topic, WORKER_SHARDS, MAX_WAIT_S)
-        workers.append(worker_api.Member(cluster, topics=[topic], session_ms=1_800_000))
+        workers.append(worker_api.Member(cluster, topics=[topic], session_timeout_ms=1_800_000))
         send_heartbeat(connection, workers[-1])
     for worker in workers:
         while len(worker.shards) < WORKER_SHARDS:

@@ -323,7 +323,7 @@ class Run:
         """Returns the seconds from an owner's last heartbeat until another member has its shard,
         and what that heartbeat has promised."""
         owner, successor = (f"groups/s{number}/members/{uuid.uuid4()}" for _ in range(2))
-        about = {"topics": ["bots"], "session_ms": self.session_ms}
+        about = {"topics": ["bots"], "session_timeout_ms": self.session_ms}
         time.sleep(0.037 * number)
         owned, response = (
             self.ask(member, {**about, "version": 0}) for member in (owner, successor)

@@ -125,7 +125,7 @@ class Workload:
             rack=name,
             address=name,
             process=f"{name}:1",
-            session_ms=self.session_ms,
+            session_timeout_ms=self.session_ms,
         )
         self.heartbeat(member)
         return member
@@ -153,7 +153,7 @@ class Workload:
     def end(self, member, n):
         """The member expires, crashes, reserves its shards and never returns, or leaves."""
         if n % 16:
-            query = {4: "?cause=crash", 8: "?back_ms=10000"}.get(n % 16, "")
+            query = {4: "?cause=crash", 8: "?restart_timeout_ms=10000"}.get(n % 16, "")
             self.workers("DELETE", member.path + query)
 
     def consume(self, group, topic, name, n):

@@ -12,11 +12,11 @@ RULES = {
     "release": "Name in `released` all that `release` names and that does not run, also if it "
     "never ran. Never name what still runs.",
     "finish": "At a shard's end, stop, and name it in `finished` until a heartbeat gets 200, not "
-    "before its last offset. A refusal is a failure of the work. A new owner epoch restarts it. "
+    "before its last offset. A rejection is a failure of the work. A new owner epoch restarts it. "
     "Ignore and log the finish of work that was asked to stop, even if the lease has returned. "
     "An earlier finish stands.",
     "cursor": "Save a cursor as `text`, with the offset raised by one. Start after the cursor, or "
-    "else at `time`, or else at the oldest record.",
+    "else at `timestamp_ms`, or else at the oldest record.",
     "listing": "Send all of a stream's listing with `if_version`, even if it is empty or invalid. "
     "Send nothing if the listing fails. Never `delete` a stream shard.",
     "lease": "Work only until `valid_ms` after the SENDING of the last heartbeat that got 200 "
@@ -36,7 +36,7 @@ RULES = {
     "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success, "
     "or once a run has saved a higher offset and lasted five seconds. "
-    "List work in `stalled` while it has been silent for `stall_ms`, and send its `lag` "
+    "List work in `stalled` while it has been silent for `stall_threshold_ms`, and send its `lag` "
     "and `time_lag_ms` in every heartbeat.",
     "ready": "Be ready after the first 200, also without shards and in an outage, "
     "unless work has failed and none has ever succeeded.",

@@ -387,21 +387,21 @@ def reopened(harness):
 
 
 @scenario
-def refused(harness):
-    """A finish is refused. The worker reports a failure, and runs the work again."""
+def rejected(harness):
+    """A finish is rejected. The worker reports a failure, and runs the work again."""
     shard, end = f"{TOPIC}/alice", harness.folder / "alice.end"
 
-    def refuse(call):
+    def reject(call):
         if not call.field("finished"):
             return call.forward()
         end.unlink(missing_ok=True)
         call.heartbeat = {**json.loads(call.content), "finished": {}}
         call.content = json.dumps(call.heartbeat)
         response = call.forward()
-        response.body["refused"] = {shard: "The conformance suite refuses this finish."}
+        response.body["rejected"] = {shard: "The conformance suite rejects this finish."}
         return response
 
-    a = harness.worker(refuse).start("stream").await_shards(4)
+    a = harness.worker(reject).start("stream").await_shards(4)
     end.touch()
     harness.wait(
         lambda: any(failures.get(shard, {}).get("count") for failures in a.sent("failures")),
@@ -900,7 +900,7 @@ def failing(harness):
             not failures
             or failures - {1, 2}
             or not all(
-                reports[n].get("error") and reports[n].get("owner_epoch") == epoch for n in failures
+                reports[n].get("last_error") and reports[n].get("owner_epoch") == epoch for n in failures
             )
         ):
             raise Violation("report", f"{shard} failed twice, but the reports are {reports}.")
@@ -1092,7 +1092,7 @@ def steady(harness):
 @scenario
 def stalled(harness):
     """Work hangs and resumes. Heartbeats report that and its lag, but no work that is idle."""
-    shard, settings = f"{TOPIC}/alice", {"stall_ms": 300}
+    shard, settings = f"{TOPIC}/alice", {"stall_threshold_ms": 300}
 
     def intercept(call):
         response = call.forward()
@@ -1120,9 +1120,9 @@ def stalled(harness):
     if report.get("owner_epoch") != ownership.epoch or ownership.is_released:
         raise Violation("report", f"{ownership} was released, or has the wrong epoch in {report}.")
     await_heartbeat(lambda h: h.get("lag") == {shard: 7}, f"A reports the lag of {shard}")
-    settings["stall_ms"] = 0
-    await_heartbeat(lambda h: "stalled" not in h, "A omits `stalled`, since `stall_ms` is 0")
-    settings["stall_ms"] = 300
+    settings["stall_threshold_ms"] = 0
+    await_heartbeat(lambda h: "stalled" not in h, "A omits `stalled`, since `stall_threshold_ms` is 0")
+    settings["stall_threshold_ms"] = 300
     await_stall(3000)
     (harness.folder / "resume").touch()
     await_heartbeat(lambda h: "stalled" not in h, "A omits `stalled`, since the work has resumed")

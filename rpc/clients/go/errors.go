@@ -27,7 +27,7 @@ var (
 	// ErrNoOwner means that a lookup has found no owner.
 	ErrNoOwner = errors.New("roster: the shard has no owner")
 
-	// ErrNotOwner means that a hold was refused, or that a routed call has not reached the owner.
+	// ErrNotOwner means that a hold has failed, or that a routed call has not reached the owner.
 	// It has had no effect.
 	ErrNotOwner = errors.New("roster: not the owner")
 

@@ -110,7 +110,7 @@ func (f *failures) report(ownerEpoch int64, seq int) failureReport {
 		f.reset()
 		f.resetSeq = seq
 	}
-	return failureReport{OwnerEpoch: ownerEpoch, Count: f.count, Error: f.lastError}
+	return failureReport{OwnerEpoch: ownerEpoch, Count: f.count, LastError: f.lastError}
 }
 
 func (f *failures) acknowledged(seq int) {

@@ -104,9 +104,9 @@ func (m *member) nextHeartbeat() *heartbeatRequest {
 		Address:       m.Address,
 		Name:          m.Name,
 		Rack:          m.Rack,
-		Start:         m.StartPosition,
-		SessionMs:     m.SessionTimeout.Milliseconds(),
-		ReleaseMs:     m.ReleaseTimeout.Milliseconds(),
+		StartFrom: m.StartPosition,
+		SessionTimeoutMs:     m.SessionTimeout.Milliseconds(),
+		ReleaseTimeoutMs:     m.ReleaseTimeout.Milliseconds(),
 		Version:       m.lastResponse.Version,
 		Rejoin:        m.hasJoined,
 		FormerCluster: m.formerCluster,
@@ -181,8 +181,8 @@ func (m *member) failureReports() map[string]failureReport {
 
 func (m *member) applyResponse(response heartbeatResponse, sentAt time.Duration) {
 	m.reachLeader()
-	if response.MaxTextBytes != nil {
-		m.maxTextBytes.Store(response.MaxTextBytes)
+	if response.TextMaxBytes != nil {
+		m.textMaxBytes.Store(response.TextMaxBytes)
 	}
 	if response.HasOffsets {
 		m.formerCluster = response.Cluster
@@ -201,7 +201,7 @@ func (m *member) applyResponse(response heartbeatResponse, sentAt time.Duration)
 	// A shard is forgotten only after its offset is acknowledged, and can start under a new epoch
 	// only after it is forgotten.
 	m.ackOffsets(nil)
-	m.recordRefusals()
+	m.recordRejections()
 	m.ackFailures()
 	m.requestStops()
 	m.forgetStoppedShards()

@@ -34,7 +34,7 @@ func TestAStallNamesTheApplicationsFrameAndIsLoggedOnce(t *testing.T) {
 		if !isHung.Load() {
 			return 200, assignment()
 		}
-		return 200, assignment(`"stall_ms": 500`)
+		return 200, assignment(`"stall_threshold_ms": 500`)
 	}
 
 	log := new(transcript)

@@ -111,7 +111,7 @@ func joinByHand(t *testing.T, client *roster.Client, address string) int {
 	body := map[string]any{
 		"version":    0,
 		"topics":     []string{"bots"},
-		"session_ms": 300000,
+		"session_timeout_ms": 300000,
 		"address":    address,
 	}
 	var response struct{ Shards map[string]any }

@@ -23,11 +23,11 @@ func hold(t *testing.T, m *member, id string) *handle {
 	return h
 }
 
-func expectRefusal(t *testing.T, m *member, id, reason string) {
+func expectNotOwner(t *testing.T, m *member, id, reason string) {
 	t.Helper()
 	_, err := m.beginHold(id, AnyOwnerEpoch, func() {})
 	if !strings.Contains(fmt.Sprint(err), reason) {
-		t.Errorf("got %v, want a refusal with %q", err, reason)
+		t.Errorf("got %v, want ErrNotOwner with %q", err, reason)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestANewLeaseDoesNotCoverAShardThatIsGoneOrHasANewEpoch(t *testing.T) {
 		if last := watchdog.last(); last.KillAt != oldEnd || last.Shards != "t/a" {
 			t.Errorf("after %s, the watchdog has %v", body, last)
 		}
-		expectRefusal(t, m, "t/a", "not assigned")
+		expectNotOwner(t, m, "t/a", "not assigned")
 
 		m.endHold(old)
 		if watchdog.last().KillAt != m.lease.end {
@@ -144,7 +144,7 @@ func TestInAHandoverTheWorkStopsAfterTheLastHold(t *testing.T) {
 		m, work := working(never)
 		first, second := hold(t, m, "t/a"), hold(t, m, "t/a")
 		begin(m)
-		expectRefusal(t, m, "t/a", "handed over")
+		expectNotOwner(t, m, "t/a", "handed over")
 		if !isStopped(first) || !isStopped(second) {
 			t.Errorf("%s has not stopped the holds", name)
 		}
@@ -163,14 +163,14 @@ func TestAPauseStopsWorkAndHoldsAtOnceAndForGood(t *testing.T) {
 	m, work := working(never)
 	h := hold(t, m, "t/a")
 	m.lease.stopAt = now()
-	expectRefusal(t, m, "t/a", "lack of a lease")
+	expectNotOwner(t, m, "t/a", "lack of a lease")
 	m.enforceLeases()
 	if !isStopped(h) || !isStopped(work) {
 		t.Error("something goes on")
 	}
 
 	respond(m, `{}`)
-	expectRefusal(t, m, "t/a", "has not stopped yet")
+	expectNotOwner(t, m, "t/a", "has not stopped yet")
 	m.onWorkDone(work.ownedShard, nil)
 	if h.IsMine() || !hold(t, m, "t/a").IsMine() {
 		t.Error("the holds share their request to stop")
@@ -181,7 +181,7 @@ func TestTheFinishOfAHoldStopsTheOthersAndWaitsForThem(t *testing.T) {
 	m, work := working(never)
 	finisher, other := hold(t, m, "t/a"), hold(t, m, "t/a")
 	finisher.Finish()
-	expectRefusal(t, m, "t/a", "finished")
+	expectNotOwner(t, m, "t/a", "finished")
 	if isStopped(finisher) || !isStopped(other) || isStopped(work) {
 		t.Error("only the other hold must stop yet")
 	}
@@ -192,7 +192,7 @@ func TestTheFinishOfAHoldStopsTheOthersAndWaitsForThem(t *testing.T) {
 	}
 
 	m.onWorkDone(work.ownedShard, nil)
-	respond(m, `{"refused": {"t/a": "a topic of Kafka"}}`)
+	respond(m, `{"rejected": {"t/a": "a topic of Kafka"}}`)
 	if work.isFinished {
 		t.Error("its rejection is ignored")
 	}
@@ -207,7 +207,7 @@ func TestTheRejectedFinishOfAHoldIsAFailureIfThereIsWork(t *testing.T) {
 		if hasWork {
 			m.Work = func(context.Context, Shard) error { return nil }
 		}
-		respond(m, `{"shards": {"t/a": {"owner_epoch": 1}}, "refused": {"t/a": "a topic of Kafka"}}`)
+		respond(m, `{"shards": {"t/a": {"owner_epoch": 1}}, "rejected": {"t/a": "a topic of Kafka"}}`)
 		if h.failures.isFailing() != hasWork {
 			t.Errorf("it has %d failures, and hasWork is %t", h.failures.count, hasWork)
 		}
@@ -227,7 +227,7 @@ func TestAHoldWaitsForTheWarmupButNotForWork(t *testing.T) {
 	pending := &warmup{endPending: func() {}}
 	m.warmups["t/c"] = pending
 	respond(m, `{"shards": {"t/c": {"owner_epoch": 1}}}`)
-	expectRefusal(t, m, "t/c", "prepared")
+	expectNotOwner(t, m, "t/c", "prepared")
 	pending.isReady = true
 	respond(m, `{}`)
 	hold(t, m, "t/c")

@@ -96,22 +96,22 @@ func TestAFinishBeforeTheStopStands(t *testing.T) {
 	}
 }
 
-func TestARefusalAppliesOnlyToWhatItsHeartbeatHasCarried(t *testing.T) {
+func TestARejectionAppliesOnlyToWhatItsHeartbeatHasCarried(t *testing.T) {
 	m, s := working(never)
-	m.lastResponse.Refused = map[string]string{s.id: "too long"}
+	m.lastResponse.Rejected = map[string]string{s.id: "too long"}
 	s.SaveCursor("a")
 	m.nextHeartbeat()
 	s.Finish()
 	m.onWorkDone(s.ownedShard, nil)
 	m.ackOffsets(nil)
-	m.recordRefusals()
+	m.recordRejections()
 	if len(m.nextHeartbeat().Finished) == 0 {
-		t.Error("the refusal of an offset has undone a later finish")
+		t.Error("the rejection of an offset has undone a later finish")
 	}
 
-	m.recordRefusals()
+	m.recordRejections()
 	if s.isFinished || s.rejectedSeq == m.sentSeq {
-		t.Error("the refusal of a finish was taken for that of an offset")
+		t.Error("the rejection of a finish was taken for that of an offset")
 	}
 }
 

@@ -42,7 +42,7 @@ func TestMetricsHaveTheTextFormat(t *testing.T) {
 
 func TestMetricsCountWork(t *testing.T) {
 	node := func(heartbeat) (int, string) {
-		return 200, `{"version": 1, "valid_ms": 600000, "stall_ms": 1, "shards": {
+		return 200, `{"version": 1, "valid_ms": 600000, "stall_threshold_ms": 1, "shards": {
 			"t/failing": {"owner_epoch": 1}, "t/hung": {"owner_epoch": 1}, "t/idle": {"owner_epoch": 1}}}`
 	}
 	worker := newWorker(newClient(t, new(transcript).config(), serveScript(t, node)))

@@ -69,8 +69,8 @@ func (m *member) ackOffsets(flushErr error) {
 	}
 }
 
-func (m *member) recordRefusals() {
-	for id, reason := range m.lastResponse.Refused {
+func (m *member) recordRejections() {
+	for id, reason := range m.lastResponse.Rejected {
 		s := m.shards[id]
 		if s == nil {
 			continue

@@ -86,11 +86,11 @@ func (s *ownedShard) StartTime() time.Time { return s.Saved().StartTime() }
 
 func (s *ownedShard) save(next OffsetAndMetadata) error {
 	m := s.member
-	maxTextBytes := offsets.DefaultMaxTextBytes
-	if limit := m.maxTextBytes.Load(); limit != nil {
-		maxTextBytes = *limit
+	textMaxBytes := offsets.DefaultMaxTextBytes
+	if limit := m.textMaxBytes.Load(); limit != nil {
+		textMaxBytes = *limit
 	}
-	if err := offsets.Validate(next.Offset, next.Text, next.Time, maxTextBytes); err != nil {
+	if err := offsets.Validate(next.Offset, next.Text, next.Time, textMaxBytes); err != nil {
 		return fmt.Errorf("%w for %s: %w", ErrInvalidOffset, s.id, err)
 	}
 

@@ -12,10 +12,10 @@ type heartbeatRequest struct {
 	Name      string        `json:"name,omitempty"`
 	Rack      string        `json:"rack,omitempty"`
 	Capacity  *int          `json:"capacity,omitempty"`
-	Start     StartPosition `json:"start,omitempty"`
-	SessionMs int64         `json:"session_ms,omitempty"`
-	ReleaseMs int64         `json:"release_ms,omitempty"`
-	PrepareMs int64         `json:"prepare_ms,omitempty"`
+	StartFrom StartPosition `json:"start_from,omitempty"`
+	SessionTimeoutMs int64         `json:"session_timeout_ms,omitempty"`
+	ReleaseTimeoutMs int64         `json:"release_timeout_ms,omitempty"`
+	PrepareTimeoutMs int64         `json:"prepare_timeout_ms,omitempty"`
 
 	// The state of the member.
 	Version       int64  `json:"version"`
@@ -40,11 +40,11 @@ type heartbeatRequest struct {
 type heartbeatResponse struct {
 	Version      int64                   `json:"version"`
 	ValidMs      *int64                  `json:"valid_ms"`
-	MaxTextBytes *int                    `json:"max_text_bytes"`
-	StallMs      *int64                  `json:"stall_ms"`
+	TextMaxBytes *int                    `json:"text_max_bytes"`
+	StallThresholdMs      *int64                  `json:"stall_threshold_ms"`
 	Shards       map[string]shardOffset  `json:"shards"` // nil if they have not changed
 	Release      map[string]int64        `json:"release"`
-	Refused      map[string]string       `json:"refused"`
+	Rejected      map[string]string       `json:"rejected"`
 	Prepare      map[string]announcement `json:"prepare"`
 	Drained      bool                    `json:"drained"`
 	Cluster      string                  `json:"cluster"`
@@ -56,7 +56,7 @@ func (r *heartbeatResponse) isFromRoster() bool { return r.ValidMs != nil }
 type failureReport struct {
 	OwnerEpoch int64  `json:"owner_epoch"`
 	Count      int    `json:"count"`
-	Error      string `json:"error"`
+	LastError string `json:"last_error"`
 }
 
 type stallReport struct {
@@ -69,7 +69,7 @@ type shardOffset struct {
 	OwnerEpoch int64  `json:"owner_epoch"`
 	Offset     int64  `json:"offset"`
 	Text       string `json:"text,omitempty"`
-	TimeMs     *int64 `json:"time,omitempty"`
+	TimestampMs     *int64 `json:"timestamp_ms,omitempty"`
 }
 
 type announcement struct {
@@ -81,15 +81,15 @@ func encodeOffset(ownerEpoch int64, saved OffsetAndMetadata) shardOffset {
 	encoded := shardOffset{OwnerEpoch: ownerEpoch, Offset: saved.Offset, Text: saved.Text}
 	if !saved.Time.IsZero() {
 		ms := saved.Time.UnixMilli()
-		encoded.TimeMs = &ms
+		encoded.TimestampMs = &ms
 	}
 	return encoded
 }
 
 func decodeOffset(encoded shardOffset) OffsetAndMetadata {
 	saved := OffsetAndMetadata{Offset: encoded.Offset, Text: encoded.Text}
-	if encoded.TimeMs != nil {
-		saved.Time = time.UnixMilli(*encoded.TimeMs)
+	if encoded.TimestampMs != nil {
+		saved.Time = time.UnixMilli(*encoded.TimestampMs)
 	}
 	return saved
 }

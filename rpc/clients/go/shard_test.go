@@ -80,7 +80,7 @@ func TestAFlushedOffsetOutlastsASession(t *testing.T) {
 
 	owner, err := node.Client.Owner(background, group, "bots/alice")
 	expect(t, err, nil)
-	expect(t, node.Expire(background, owner.Member), nil)
+	expect(t, node.Expire(background, owner.MemberID), nil)
 	expect(t, (<-shards).Saved(), saved)
 }
 
@@ -127,7 +127,7 @@ func TestSaveKeepsTheClustersLimit(t *testing.T) {
 	var heartbeats atomic.Int32
 	node := func(heartbeat) (int, string) {
 		if heartbeats.Add(1) == 1 {
-			return 200, assignment(`"max_text_bytes": 4`)
+			return 200, assignment(`"text_max_bytes": 4`)
 		}
 		return 200, assignment()
 	}
@@ -143,7 +143,7 @@ func TestARejectedOffsetDoesNotUndoAFinish(t *testing.T) {
 		if len(h.Offsets) == 0 {
 			return 200, assignment()
 		}
-		return 200, assignment(`"refused": {"t/a": "too long"}`)
+		return 200, assignment(`"rejected": {"t/a": "too long"}`)
 	}
 	runScripted(t, roster.Config{}, node, func(ctx context.Context, shard roster.Shard) {
 		shard.Finish()

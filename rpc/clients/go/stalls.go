@@ -32,7 +32,7 @@ func (h *handle) silence() time.Duration {
 }
 
 func (m *member) stallThreshold() time.Duration {
-	if ms := m.lastResponse.StallMs; ms != nil {
+	if ms := m.lastResponse.StallThresholdMs; ms != nil {
 		return time.Duration(*ms) * time.Millisecond
 	}
 	return defaultStallThreshold

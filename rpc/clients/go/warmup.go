@@ -67,9 +67,9 @@ func (m *member) reportWarmups(body *heartbeatRequest) {
 	if m.Prepare == nil {
 		return
 	}
-	body.PrepareMs = defaultPrepareTimeout.Milliseconds()
+	body.PrepareTimeoutMs = defaultPrepareTimeout.Milliseconds()
 	if m.PrepareTimeout != 0 {
-		body.PrepareMs = m.PrepareTimeout.Milliseconds()
+		body.PrepareTimeoutMs = m.PrepareTimeout.Milliseconds()
 	}
 	for id, w := range m.warmups {
 		if w.isReady && w.pending.Err() == nil {

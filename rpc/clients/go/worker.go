@@ -103,7 +103,7 @@ type Worker struct {
 	current       atomic.Pointer[member]
 	endState      atomic.Pointer[State] // set once the last membership has ended
 	lastError     atomic.Pointer[error]
-	maxTextBytes  atomic.Pointer[int] // the cluster's limit, once it is known
+	textMaxBytes  atomic.Pointer[int] // the cluster's limit, once it is known
 	lastCallback  chan struct{}       // closed when all callbacks so far have returned
 	lingerUntil   time.Duration       // lingerTime after the last release
 	formerCluster string              // the last cluster on which the group had offsets

@@ -55,7 +55,7 @@ func TestAWrappedErrShardLostIsNoFailure(t *testing.T) {
 	runTwice(t, worker, func(roster.Shard) error {
 		return fmt.Errorf("%w: %w", errors.New("storing a page"), roster.ErrShardLost)
 	})
-	expect(t, matches(proxy, `"error":"storing a page|the work failed`), false)
+	expect(t, matches(proxy, `"last_error":"storing a page|the work failed`), false)
 	expectMatch(t, proxy, "still owns.*storing a page")
 	expect(t, worker.Status().Ready, true)
 }
@@ -65,7 +65,7 @@ func TestErrShardLostDoesNotHideAJoinedFailure(t *testing.T) {
 	runTwice(t, worker, func(roster.Shard) error {
 		return fmt.Errorf("storing a page: %w", errors.Join(roster.ErrShardLost, errors.New("no disk")))
 	})
-	expectMatch(t, proxy, `"error":"storing a page.*no disk`)
+	expectMatch(t, proxy, `"last_error":"storing a page.*no disk`)
 }
 
 func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {
@@ -103,7 +103,7 @@ func TestAWorkerReportsEventsAndFailuresAndOutlasts403And502(t *testing.T) {
 	}
 
 	stop := run(t, worker)
-	until(func() bool { return matches(proxy, `(?s)"count":1,"error":"panic: bad\?.*"count":0`) })
+	until(func() bool { return matches(proxy, `(?s)"count":1,"last_error":"panic: bad\?.*"count":0`) })
 	expect(t, worker.Status().Healthy, true)
 	expect(t, worker.Shards(), []string{"bots/alice", "bots/bob"})
 

@@ -122,7 +122,7 @@ static json_t *offset_to_json(const struct work_task *task)
     bool is_cron_status = text != NULL && task->worker->options.schedule != NULL;
     const char *kind = is_cron_status ? "cron" : NULL;
     return json_pack("{sI sI so* so* ss*}", "owner_epoch", (json_int_t)task->owner_epoch, "offset",
-                     (json_int_t)task->offset, "time", time, "text", text, "kind", kind);
+                     (json_int_t)task->offset, "timestamp_ms", time, "text", text, "kind", kind);
 }
 
 static size_t report(struct work_task *task, json_t *heartbeat)
@@ -165,7 +165,7 @@ static size_t report(struct work_task *task, json_t *heartbeat)
 
 static void report_stall(const struct work_task *task, json_t *heartbeat)
 {
-    if (!stall_is_detected(&task->stall, task->worker->stall_ms)) {
+    if (!stall_is_detected(&task->stall, task->worker->stall_threshold_ms)) {
         return;
     }
     if (json_object_size(json_object_get(heartbeat, "stalled")) >= ASSIGNMENT_HEARTBEAT_STALLS) {
@@ -262,7 +262,7 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
     /* An offset without its cursor would erase the stored one, which is the real position. */
     bool may_drop_text = !task->has_cursor && task->releases == 0;
     bool may_run_again = is_assigned(task) && !task->worker->is_stopping;
-    bool is_text_too_long = (int64_t)task->metadata.len > task->worker->max_text_bytes;
+    bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;
     if (is_text_too_long && may_drop_text) {
         log_limited(&error_log, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"%s\"", task->shard,
                     reason.bytes);
@@ -287,9 +287,9 @@ static void load_offset(struct work_task *task, const json_t *entry)
     struct span cursor = span_of(json_string_value(text), json_string_length(text));
     bool is_ambiguous = lines_split_metadata(cursor).cursor.len != cursor.len;
     task->offset = number_of(entry, "offset");
-    if (json_is_integer(json_object_get(entry, "time"))) {
+    if (json_is_integer(json_object_get(entry, "timestamp_ms"))) {
         char time[32];
-        int len = snprintf(time, sizeof time, "ts=%lld%s", (long long)number_of(entry, "time"),
+        int len = snprintf(time, sizeof time, "ts=%lld%s", (long long)number_of(entry, "timestamp_ms"),
                            json_string_length(text) > 0 ? " " : "");
         buf_append(&task->metadata, time, (size_t)len);
     } else if (is_ambiguous) {
@@ -380,7 +380,7 @@ static const json_t *commit_error(const struct work_task *task, const json_t *re
     if (task->sent == task->saved) {
         return NULL;
     }
-    return json_object_get(json_object_get(response, "refused"), task->shard);
+    return json_object_get(json_object_get(response, "rejected"), task->shard);
 }
 
 /* These two return whether the task remains. */
@@ -430,10 +430,10 @@ static bool update_task(struct work_task *task, const json_t *response)
 void assignment_apply(struct worker *worker, json_t *response)
 {
     json_t *busy = json_object(); /* the shards that have a task */
-    const json_t *stall_ms = json_object_get(response, "stall_ms");
-    worker->stall_ms = stall_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_ms);
-    if (json_object_get(response, "max_text_bytes") != NULL) {
-        worker->max_text_bytes = number_of(response, "max_text_bytes");
+    const json_t *stall_threshold_ms = json_object_get(response, "stall_threshold_ms");
+    worker->stall_threshold_ms = stall_threshold_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_threshold_ms);
+    if (json_object_get(response, "text_max_bytes") != NULL) {
+        worker->text_max_bytes = number_of(response, "text_max_bytes");
     }
     /* A response without "shards" leaves the assignment as it is. */
     if (json_object_get(response, "shards") != NULL) {

@@ -44,7 +44,7 @@ json_t *failures_report(struct failures *failures, int64_t owner_epoch)
         return NULL;
     }
     return json_pack("{sI sI ss}", "owner_epoch", (json_int_t)owner_epoch, "count",
-                     (json_int_t)failures->count, "error",
+                     (json_int_t)failures->count, "last_error",
                      failures->count > 0 ? failures->error : "");
 }
 

@@ -247,7 +247,7 @@ static void open_worker(struct worker *worker)
                                 });
     worker->transport =
         transport_new(&worker->loop, &worker->options.nodes,
-                      max(TIMEOUT_MIN_MS, min(worker->options.session_ms / 10, TIMEOUT_MAX_MS)));
+                      max(TIMEOUT_MIN_MS, min(worker->options.session_timeout_ms / 10, TIMEOUT_MAX_MS)));
     watchdog_init(&worker->watchdog);
     member_init(worker);
     output_init(&worker->outputs[WORKER_STDOUT], STDOUT_FILENO);

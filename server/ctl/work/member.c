@@ -270,8 +270,8 @@ static void leave(struct worker *worker)
 {
     char *path;
     bool comes_back = worker->is_stopping && worker->status == EXIT_SUCCESS;
-    ensure(asprintf(&path, "%s?back_ms=%lld", worker->member.path,
-                    comes_back ? (long long)worker->options.back_ms : 0) > 0);
+    ensure(asprintf(&path, "%s?restart_timeout_ms=%lld", worker->member.path,
+                    comes_back ? (long long)worker->options.restart_timeout_ms : 0) > 0);
     worker->member.state = MEMBER_LEAVING;
     send_request(worker,
                  (struct transport_request){
@@ -298,22 +298,22 @@ static json_t *join_request(const struct worker *worker)
 
     /* A release may have to wait for a cron run, then for the command to stop, and then for a
      * heartbeat to get through. */
-    json_int_t release_ms = options->run_timeout_ms + options->stop_timeout_ms + WORKER_RELEASE_MS +
-                            options->session_ms;
+    json_int_t release_timeout_ms = options->run_timeout_ms + options->stop_timeout_ms + WORKER_RELEASE_MS +
+                            options->session_timeout_ms;
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof host - 1);
     json_t *body = json_object();
     json_object_set_new(body, "topics", topics);
-    json_object_set_new(body, "session_ms", json_integer(options->session_ms));
-    json_object_set_new(body, "release_ms", json_integer(release_ms));
+    json_object_set_new(body, "session_timeout_ms", json_integer(options->session_timeout_ms));
+    json_object_set_new(body, "release_timeout_ms", json_integer(release_timeout_ms));
     json_object_set_new(body, "capacity", json_integer(options->capacity));
     set_if_given(body, "address", options->address);
     set_if_given(body, "name", options->name);
     set_if_given(body, "rack", options->rack);
-    set_if_given(body, "start", options->start);
+    set_if_given(body, "start_from", options->start);
     json_object_set_new(body, "process", json_sprintf("%s:%d", host, (int)getpid()));
     if (options->prepare != NULL) {
-        json_object_set_new(body, "prepare_ms", json_integer(options->prepare_ms));
+        json_object_set_new(body, "prepare_timeout_ms", json_integer(options->prepare_timeout_ms));
     }
 
     /* A worker that comes back must not fence a replacement that has taken its name. */
@@ -361,7 +361,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
     /* "leaving" would give away the shards that --back is to reserve. */
     json_object_set_new(body, "leaving",
-                        json_boolean(worker->is_stopping && options->back_ms == 0));
+                        json_boolean(worker->is_stopping && options->restart_timeout_ms == 0));
     member->is_draining = worker->drain_end_ms != 0;
     if (member->is_draining) {
         json_object_set_new(body, "draining", json_true());

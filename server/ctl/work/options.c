@@ -127,7 +127,7 @@ static const char *parse_option(struct options *options, int option)
         case OPTIONS_KEY_NAME:
             return parse_text(&options->name);
         case OPTIONS_KEY_BACK:
-            return duration_parse(optarg, 0, DAY_MS, &options->back_ms);
+            return duration_parse(optarg, 0, DAY_MS, &options->restart_timeout_ms);
         case OPTIONS_KEY_CAPACITY:
             return parse_capacity(&options->capacity);
         case OPTIONS_KEY_DRAIN:
@@ -135,7 +135,7 @@ static const char *parse_option(struct options *options, int option)
         case OPTIONS_KEY_PREPARE:
             return parse_text(&options->prepare);
         case OPTIONS_KEY_PREPARE_TIMEOUT:
-            return duration_parse(optarg, 1, DAY_MS, &options->prepare_ms);
+            return duration_parse(optarg, 1, DAY_MS, &options->prepare_timeout_ms);
         case OPTIONS_KEY_RACK:
             return parse_text(&options->rack);
         case OPTIONS_KEY_START:
@@ -153,7 +153,7 @@ static const char *parse_option(struct options *options, int option)
         case OPTIONS_KEY_COMMIT_INTERVAL:
             return duration_parse(optarg, 0, DAY_MS, &options->commit_interval_ms);
         case OPTIONS_KEY_SESSION_TIMEOUT:
-            return duration_parse(optarg, 1, DAY_MS, &options->session_ms);
+            return duration_parse(optarg, 1, DAY_MS, &options->session_timeout_ms);
         case OPTIONS_KEY_RUN_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->run_timeout_ms);
         case OPTIONS_KEY_METRICS_ADDRESS:
@@ -187,14 +187,14 @@ static const char *complete(struct options *options)
     if (options->group == NULL || options->topics_count == 0) {
         return "--group and --topic are required, or --single";
     }
-    if (options->back_ms > 0 && options->name == NULL) {
+    if (options->restart_timeout_ms > 0 && options->name == NULL) {
         return "--back requires --name";
     }
-    if (options->prepare == NULL && options->prepare_ms > 0) {
+    if (options->prepare == NULL && options->prepare_timeout_ms > 0) {
         return "--prepare-timeout requires --prepare";
     }
-    if (options->prepare != NULL && options->prepare_ms == 0) {
-        options->prepare_ms = PREPARE_MS;
+    if (options->prepare != NULL && options->prepare_timeout_ms == 0) {
+        options->prepare_timeout_ms = PREPARE_MS;
     }
 
     bool has_cron_option = options->missed != CRON_MISSED_LATEST || options->repeats_interrupted ||
@@ -231,7 +231,7 @@ enum options_result options_parse(struct options *options, int argc, char **argv
         .stop_timeout_ms = STOP_TIMEOUT_MS,
         .restart_pause_max_ms = RESTART_PAUSE_MAX_MS,
         .commit_interval_ms = COMMIT_INTERVAL_MS,
-        .session_ms = SESSION_MS,
+        .session_timeout_ms = SESSION_MS,
     };
     optind = 0; /* getopt_long() may have read the words before these */
     int option;

@@ -37,14 +37,14 @@ struct options {
     char **argv;                     /* the command; ends with NULL */
     struct endpoint metrics_address; /* port 0: none */
     int64_t capacity;
-    int64_t back_ms;
+    int64_t restart_timeout_ms;
     int64_t drain_ms;
     const char *prepare; /* a shell command */
-    int64_t prepare_ms;  /* 0 without --prepare */
+    int64_t prepare_timeout_ms;  /* 0 without --prepare */
     int64_t stop_timeout_ms;
     int64_t restart_pause_max_ms;
     int64_t commit_interval_ms;
-    int64_t session_ms;
+    int64_t session_timeout_ms;
     enum shim_kill_mode kill_mode;
     bool forwards_sighup;
     bool restarts_stalled;

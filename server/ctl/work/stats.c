@@ -28,7 +28,7 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
         if (!task->is_warmup && task->failures.count > 0) {
             failing++;
         }
-        if (stall_is_detected(&task->stall, worker->stall_ms)) {
+        if (stall_is_detected(&task->stall, worker->stall_threshold_ms)) {
             stalled++;
         }
     }

@@ -77,7 +77,7 @@ void task_report(struct work_task *task, int64_t offset, struct span metadata)
 void task_fail_finish(struct work_task *task, struct span reason, int64_t now_ms)
 {
     failures_note_line(&task->failures, reason);
-    failures_add(&task->failures, "finish refused");
+    failures_add(&task->failures, "finish rejected");
     task->worker->stats.failures++;
     task->is_at_end = false;
     task->restart_at_ms = now_ms + backoff_next(&task->restarts);
@@ -97,7 +97,7 @@ static const char *check_cursor(const struct work_task *task, struct span metada
     if (lines_split_metadata(metadata).cursor.len == 0) {
         return "the cursor is empty";
     }
-    if ((int64_t)metadata.len > task->worker->max_text_bytes) {
+    if ((int64_t)metadata.len > task->worker->text_max_bytes) {
         return "the cursor is longer than offset.metadata.max.bytes";
     }
     if (memchr(metadata.data, '\0', metadata.len) != NULL) {
@@ -261,7 +261,7 @@ static bool handle_control(struct work_task *task, struct span line, enum line_p
     if (task->state == TASK_RUNNING) { /* a hung command may still report on SIGTERM */
         int64_t now_ms = clock_boottime_ms();
         bool has_recovered =
-            task->offset > old_offset || now_ms - task->started_ms >= task->worker->stall_ms;
+            task->offset > old_offset || now_ms - task->started_ms >= task->worker->stall_threshold_ms;
         stall_note_report(&task->stall, has_recovered, now_ms);
     }
     return true;
@@ -429,7 +429,7 @@ static void on_end(void *ctx, int status, int leftovers)
 
     /* A restart does not end a stall, since the command may hang at the same record again. */
     bool was_stopped_while_stalled =
-        ending.was_stopped && stall_is_detected(&task->stall, task->worker->stall_ms);
+        ending.was_stopped && stall_is_detected(&task->stall, task->worker->stall_threshold_ms);
     if (has_cron || !was_stopped_while_stalled) {
         task->stall = (struct stall){0};
     }
@@ -643,9 +643,9 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
 {
     const struct worker *worker = task->worker;
     struct stall *stall = &task->stall;
-    bool was_stalled = stall_is_detected(stall, worker->stall_ms);
-    int64_t due_ms = stall_tick(stall, worker->stall_ms, !worker->is_output_blocked, now_ms);
-    bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_ms);
+    bool was_stalled = stall_is_detected(stall, worker->stall_threshold_ms);
+    int64_t due_ms = stall_tick(stall, worker->stall_threshold_ms, !worker->is_output_blocked, now_ms);
+    bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_threshold_ms);
     if (is_new_stall && !worker->is_output_blocked) {
         log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld hint=\"%s\"",
                     task->shard, (long long)stall->silent_ms,
@@ -654,7 +654,7 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
     if (!worker->options.restarts_stalled) {
         return due_ms;
     }
-    if (stall_take_restart(stall, worker->stall_ms)) {
+    if (stall_take_restart(stall, worker->stall_threshold_ms)) {
         log_event(LOG_LEVEL_WARN, "restarting shard=%s silent_ms=%lld", task->shard,
                   (long long)stall->silent_ms);
         task_stop(task, now_ms);

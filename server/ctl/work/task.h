@@ -8,7 +8,7 @@
  * its release until one is accepted (assignment.h).
  *
  * A command that prints "roster::finish" is stopped. Once the task is idle, heartbeats carry the
- * finish with the last offset. The leader then revokes the shard, or refuses, which restarts the
+ * finish with the last offset. The leader then revokes the shard, or rejects, which restarts the
  * command. The line is ignored if the command has already been told to stop.
  *
  * A warm-up task runs the --prepare command once, for a shard that another member still owns. A
@@ -89,7 +89,7 @@ void task_free(struct work_task *task);
  * the task's position, and becomes its [lower_offset]. */
 void task_report(struct work_task *task, int64_t offset, struct span metadata);
 
-/* Counts a finish that the leader has refused as a failure. The command restarts after a backoff.
+/* Counts a finish that the leader has rejected as a failure. The command restarts after a backoff.
  */
 void task_fail_finish(struct work_task *task, struct span reason, int64_t now_ms);
 

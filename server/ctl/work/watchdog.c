@@ -73,9 +73,9 @@ int64_t watchdog_tick(struct watchdog *watchdog,
         return watchdog->start_at_ms;
     }
 
-    char session_ms[24];
-    snprintf(session_ms, sizeof session_ms, "%lld", (long long)options->session_ms);
-    const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_ms,
+    char session_timeout_ms[24];
+    snprintf(session_timeout_ms, sizeof session_timeout_ms, "%lld", (long long)options->session_timeout_ms);
+    const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_timeout_ms,
                                        options->logs_json ? "json" : "text"};
     uv_stdio_container_t stdio[] = {
         {.flags = UV_INHERIT_FD, .data.fd = watchdog->read_end},
@@ -125,7 +125,7 @@ static void on_response(void *ctx, const struct transport_response *response)
 }
 
 /* Retries until the member's session would have expired anyway. */
-static bool leave(const struct nodes *nodes, const char *member, int64_t session_ms)
+static bool leave(const struct nodes *nodes, const char *member, int64_t session_timeout_ms)
 {
     bool has_left = false;
     char *path;
@@ -136,7 +136,7 @@ static bool leave(const struct nodes *nodes, const char *member, int64_t session
                                               .is_valid = transport_is_no_content,
                                               .done = on_response,
                                               .ctx = &has_left};
-    int64_t until_ms = clock_boottime_ms() + session_ms;
+    int64_t until_ms = clock_boottime_ms() + session_timeout_ms;
     while (!has_left && clock_boottime_ms() < until_ms) {
         transport_send(transport, &request);
         uv_run(uv_default_loop(), UV_RUN_DEFAULT);

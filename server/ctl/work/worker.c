@@ -36,7 +36,7 @@ void worker_shutdown(struct worker *worker, int status, const char *reason)
     worker->status = status;
     worker->stop_deadline_ms =
         clock_boottime_ms() + worker->options.stop_timeout_ms + WORKER_RELEASE_MS;
-    if (worker->options.back_ms == 0) {
+    if (worker->options.restart_timeout_ms == 0) {
         assignment_revoke(worker); /* each shard moves on as soon as its own command has ended */
     }
 }

@@ -47,8 +47,8 @@ struct worker {
     bool has_hinted_prefix;   /* prefix_missing was logged */
     bool is_disconnected;     /* the lease has expired without an error response */
     bool is_output_blocked;   /* the commands' output is not being read */
-    int64_t stall_ms;         /* the group's threshold; 0: disabled */
-    int64_t max_text_bytes;   /* the cluster's limit for an offset's metadata */
+    int64_t stall_threshold_ms;         /* the group's threshold; 0: disabled */
+    int64_t text_max_bytes;   /* the cluster's limit for an offset's metadata */
     int64_t drain_end_ms;     /* when a drain turns into the shutdown; 0: no drain */
     int64_t stop_deadline_ms; /* shutdown deadline */
     int64_t signalled_at_ms;  /* time of the first signal; 0: there was none */

@@ -53,7 +53,7 @@ class Policy(worker_api.Case):
         self.begin()
         self.request("PUT", "settings", {"health_threshold_ms": 120})
         member = self.join()
-        for body, stall_ms in (
+        for body, stall_threshold_ms in (
             ({"disabled_findings": ["paused"]}, 120),
             ({"disabled_findings": ["paused", "stalled", "failing", "paused"]}, 0),
             ({"health_threshold_ms": 86_400_000}, 0),
@@ -61,7 +61,7 @@ class Policy(worker_api.Case):
             ({"health_threshold_ms": None}, None),
         ):
             self.request("PUT", "settings", body)
-            self.assertEqual(member.send_heartbeat(wait_ms=0).get("stall_ms"), stall_ms)
+            self.assertEqual(member.send_heartbeat(wait_ms=0).get("stall_threshold_ms"), stall_threshold_ms)
 
     def test_health_settings_leave_a_custom_assignor_alone(self):
         self.begin()

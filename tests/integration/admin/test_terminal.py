@@ -68,7 +68,7 @@ class Case(worker_api.Case):
             nonlocal count
             count += 1
             failures = {
-                shard: {"owner_epoch": at["owner_epoch"], "count": count, "error": HOSTILE}
+                shard: {"owner_epoch": at["owner_epoch"], "count": count, "last_error": HOSTILE}
                 for shard, at in member.shards.items()
             }
             member.send_heartbeat(failures=failures)

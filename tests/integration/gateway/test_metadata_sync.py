@@ -171,7 +171,7 @@ class MetadataSync(unittest.TestCase):
         consumers.settle([member], 7)
 
         def send_heartbeat():
-            body = {"version": 0, "topics": ["work"], "session_ms": 600_000, "wait_ms": 0}
+            body = {"version": 0, "topics": ["work"], "session_timeout_ms": 600_000, "wait_ms": 0}
             return http_api.send(
                 WORKERS_PORT + 1, "PUT", f"/v1/groups/w/members/{worker}", body
             ).json
@@ -187,7 +187,7 @@ class MetadataSync(unittest.TestCase):
     def starts(self, group, start, topics=("jobs",)):
         """The offsets that a worker gets. It leaves without saving any."""
         path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
-        body = {"version": 0, "topics": topics, "session_ms": 600_000, "wait_ms": 0, "start": start}
+        body = {"version": 0, "topics": topics, "session_timeout_ms": 600_000, "wait_ms": 0, "start_from": start}
         shards = wait_until(
             lambda: http_api.send(WORKERS_PORT + 1, "PUT", path, body).json.get("shards"),
             20,
@@ -262,7 +262,7 @@ class MetadataSync(unittest.TestCase):
         self.kafka.create_topic("wide", 600)
         wait_until(lambda: "wide" in self.topics(), 20, self.cluster.tails)
         path = f"/v1/groups/g/members/{uuid.uuid4()}"
-        body = {"version": 0, "topics": ["wide"], "wait_ms": 0, "start": "latest"}
+        body = {"version": 0, "topics": ["wide"], "wait_ms": 0, "start_from": "latest"}
 
         def is_blocked():
             self.assertEqual(http_api.send(WORKERS_PORT + 1, "PUT", path, body).status, 503)

@@ -9,7 +9,7 @@ python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
 # The other scenarios have sessions of two seconds, which a stall of the machine ends.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
     killed dns token empty final drain deadline prepare discard pinned stalled resolver virtual pooled ready
-    rebuilt cursor timed behind ended reopened refused careless returned early listing
+    rebuilt cursor timed behind ended reopened rejected careless returned early listing
     progress metrics stranded covered expired occupied held cleanup)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
@@ -20,7 +20,7 @@ set_tests_properties(libraries.page libraries.python libraries.processes librari
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
 # tests/integration/work covers the other rules for `rosterctl work`.
 set(scenarios removed ousted denied proxy failing late killed dns token empty final drain deadline
-    prepare pinned stalled rebuilt finish cursor timed behind ended reopened refused careless returned early listing
+    prepare pinned stalled rebuilt finish cursor timed behind ended reopened rejected careless returned early listing
     progress metrics stranded)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.work COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}

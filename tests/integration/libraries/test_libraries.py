@@ -138,7 +138,7 @@ def test_left_is_logged_only_if_a_node_has_confirmed_it(project):
 
 def test_conformance(project):
     short = "slow", "lossy", "nodes", "stalled", "resolver", "virtual", "pooled", "token", "ready"
-    short += ("rebuilt", "cursor", "timed", "behind", "ended", "reopened", "refused", "listing")
+    short += ("rebuilt", "cursor", "timed", "behind", "ended", "reopened", "rejected", "listing")
     short += ("careless", "returned", "early", "progress", "metrics", "stranded")
     short += ("thawed", "covered", "expired", "occupied", "reserved")
     short += ("held", "cleanup", "thawed_hold")

@@ -12,7 +12,7 @@ from scenarios import SCENARIOS
 from tests.harness.programs import ROOT, ROSTERD
 
 PAGE = (ROOT / "docs/reference/workers.md").read_text()
-VARYING = {"version", "owner_epoch", "behind_ms", "member", "cluster"}
+VARYING = {"version", "owner_epoch", "behind_ms", "member_id", "cluster"}
 
 
 def normalize(text):

@@ -109,7 +109,7 @@ class OutageHandler(Handler):
             return self.respond(503)
         is_heartbeat = self.command == "PUT" and "/members/" in self.path
         if is_heartbeat:
-            body = json.dumps({**json.loads(body), "session_ms": 300000})
+            body = json.dumps({**json.loads(body), "session_timeout_ms": 300000})
         with contextlib.closing(http.client.HTTPConnection(self.server.node)) as node:
             node.request(self.command, self.path, body, {"Content-Type": "application/json"})
             response = node.getresponse()

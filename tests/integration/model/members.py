@@ -26,7 +26,7 @@ class Worker:
             self.node.cluster,
             self.group,
             topics=self.about.topics,
-            start=self.about.start,
+            start_from=self.about.start,
         )
         self.positions = {}
 
@@ -57,11 +57,11 @@ class Worker:
     def cursor_and_time(self, shard):
         """What came with the shard besides its offset. Either may be None."""
         assigned = self.member.shards[shard]
-        return assigned.get("text") or None, assigned.get("time")
+        return assigned.get("text") or None, assigned.get("timestamp_ms")
 
     def save(self, shard, offset, cursor=""):
         """Returns whether the node has accepted the offset."""
-        if "refused" in self._report(offsets=self._offsets(shard, offset, cursor)):
+        if "rejected" in self._report(offsets=self._offsets(shard, offset, cursor)):
             return False
         self.positions[shard] = offset
         return True
@@ -72,7 +72,7 @@ class Worker:
             offsets=self._offsets(shard, *last) if last else {},
             finished={shard: self.member.shards[shard]["owner_epoch"]},
         )
-        assert "refused" not in response, response
+        assert "rejected" not in response, response
 
     def _offsets(self, shard, offset, cursor):
         epoch = self.member.shards[shard]["owner_epoch"]

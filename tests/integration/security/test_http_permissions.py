@@ -109,7 +109,7 @@ class Follower(https_api.Case):
 class Visibility(https_api.Case):
     def join(self, group, topics, who="root"):
         path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
-        heartbeat = {"version": 0, "topics": topics, "session_ms": 600_000, "wait_ms": 0}
+        heartbeat = {"version": 0, "topics": topics, "session_timeout_ms": 600_000, "wait_ms": 0}
 
         def shards():
             response = self.send("PUT", path, heartbeat, bearer(who), listener="workers").json
@@ -334,7 +334,7 @@ class Visibility(https_api.Case):
         }
         why = self.send("PUT", own, {**heartbeat, "offsets": guesses}, ann, listener="workers").json
         self.assertEqual(
-            ["Shard not found" in why["refused"][shard] for shard in guesses], [True, True, False]
+            ["Shard not found" in why["rejected"][shard] for shard in guesses], [True, True, False]
         )
         self.grant(("ann", "describe", "topic", "hidden-topic"))
         owners = self.send("GET", "/v1/groups/large/owners", who=ann, listener="workers").json[

@@ -6,7 +6,7 @@ import uuid
 from tests.harness import groups, https_api
 from tests.harness.https_api import bearer
 
-HEARTBEAT = {"version": 0, "topics": ["t"], "name": "n", "session_ms": 600_000, "wait_ms": 0}
+HEARTBEAT = {"version": 0, "topics": ["t"], "name": "n", "session_timeout_ms": 600_000, "wait_ms": 0}
 GROUP = "/v1/groups/members"  # this name must not confuse the redaction of paths
 GROUP_AUTHORIZATION_FAILED = 30
 
@@ -99,7 +99,7 @@ class Members(https_api.Case):
             self.call("stranger", "DELETE", self.path),
             self.call("eve", "DELETE", self.path),
             self.call("ann", "DELETE", self.path + "0"),
-            self.call("ann", "DELETE", self.path + "?back_ms=/"),
+            self.call("ann", "DELETE", self.path + "?restart_timeout_ms=/"),
             self.call("ann", "DELETE", self.path.replace("-", "%2D")),
         ]
         self.cluster.stop()

@@ -149,7 +149,7 @@ class StreamCase(worker_api.Case):
 
         def shares():
             owners = self.owners()
-            by_member = collections.Counter(owner["member"] for owner in owners.values())
+            by_member = collections.Counter(owner["member_id"] for owner in owners.values())
             return sorted(owners), sorted(by_member.values())
 
         ids = [f"{TOPIC}/{self.name(each)}" for each in self.kinesis.open_shards()]

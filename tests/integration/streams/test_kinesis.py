@@ -163,7 +163,7 @@ class BothConsumers(StreamCase):
         written = []
 
         def shares():
-            members = collections.Counter(owner["member"] for owner in self.owners().values())
+            members = collections.Counter(owner["member_id"] for owner in self.owners().values())
             return list(members.values())
 
         def processed():

@@ -99,7 +99,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
 
         wait_until(is_due, math.inf, "the heartbeat is still held", interval_s=0.01)
         with self.lock:
-            return 200, {**self.update(body["version"]), "refused": rejected, **self.extra}
+            return 200, {**self.update(body["version"]), "rejected": rejected, **self.extra}
 
     def store(self, body):
         rejected = {}
@@ -108,7 +108,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
                 rejected[shard] = self.rejection
             elif at["offset"] >= self.offsets.get(shard, 0):
                 self.offsets[shard], self.texts[shard] = at["offset"], at.get("text", "")
-                self.times[shard] = at.get("time")
+                self.times[shard] = at.get("timestamp_ms")
             else:
                 rejected[shard] = "The offset is below the stored one."
         for shard, epoch in body.get("released", {}).items():
@@ -127,14 +127,14 @@ class Coordinator(http.server.ThreadingHTTPServer):
             "release": {shard: self.held[shard] for shard in self.held.keys() - self.assignment},
         }
         if version == 0:
-            response["max_text_bytes"] = MAX_TEXT_BYTES
+            response["text_max_bytes"] = MAX_TEXT_BYTES
         if version != self.version:
             response["shards"] = {
                 shard: {
                     "owner_epoch": epoch,
                     "offset": self.offsets.get(shard, 0),
                     "text": self.texts.get(shard, ""),
-                    "time": self.times.get(shard),
+                    "timestamp_ms": self.times.get(shard),
                 }
                 for shard, epoch in self.assignment.items()
             }

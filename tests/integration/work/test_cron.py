@@ -69,7 +69,7 @@ class Cron(fixtures.WorkTest):
         self.job(PAST[-1] * 1000 + OVER)
         self.wait(
             lambda: (
-                {"jobs/0": {"owner_epoch": 1, "count": 1, "error": "status=3"}}
+                {"jobs/0": {"owner_epoch": 1, "count": 1, "last_error": "status=3"}}
                 in [event.body.get("failures") for event in self.coordinator.of("heartbeat")]
             ),
             "no report",
@@ -115,7 +115,7 @@ class Cron(fixtures.WorkTest):
         worker.wait_log("revoked")
         worker.wait_log("run_overdue")
         self.assertEqual(self.coordinator.held, {"jobs/0": 1})
-        self.assertGreater(self.coordinator.of("heartbeat")[0].body["release_ms"], 86400_000)
+        self.assertGreater(self.coordinator.of("heartbeat")[0].body["release_timeout_ms"], 86400_000)
         (worker.traces / "go").touch()
         worker.wait_log("released")
         self.assertIn("status=0", self.coordinator.texts["jobs/0"])
@@ -141,7 +141,7 @@ class Cron(fixtures.WorkTest):
         self.runs(worker)
         self.assertEqual(worker.log().count("WARN run_timeout"), 2)
         self.assertIn(
-            {"jobs/0": {"owner_epoch": 1, "count": 2, "error": "status=timeout"}},
+            {"jobs/0": {"owner_epoch": 1, "count": 2, "last_error": "status=timeout"}},
             [event.body.get("failures") for event in self.coordinator.of("heartbeat")],
         )
 

@@ -98,14 +98,14 @@ class Lifecycle(fixtures.WorkTest):
                 "wait_ms": 0,
                 "leaving": False,
                 "topics": ["jobs"],
-                "start": "latest",
+                "start_from": "latest",
                 "address": "a:1",
                 "name": "n",
                 "capacity": 3,
                 "rack": "r",
                 "process": f"{socket.gethostname()}:{worker.process.pid}",
-                "session_ms": self.session_ms,
-                "release_ms": 25000 + self.session_ms,
+                "session_timeout_ms": self.session_ms,
+                "release_timeout_ms": 25000 + self.session_ms,
             },
         )
 
@@ -320,7 +320,7 @@ class Lifecycle(fixtures.WorkTest):
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 77, "jobs/1": 77})
-        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"back_ms=0"})
+        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"restart_timeout_ms=0"})
 
     def test_handing_back_one_after_the_other(self):
         """One shard was given back, and another command still ends. The worker does not take
@@ -347,7 +347,7 @@ class Lifecycle(fixtures.WorkTest):
         worker.signal(signal.SIGINT)
         self.assertEqual(worker.wait(), 0)
         self.wait_dead(watchdog)
-        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"back_ms=45000"})
+        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"restart_timeout_ms=45000"})
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 77})
         for heartbeat in self.coordinator.of("heartbeat"):
             self.assertFalse(heartbeat.body["leaving"] or "released" in heartbeat.body)

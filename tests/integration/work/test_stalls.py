@@ -13,8 +13,8 @@ AWAIT = "until [ -e $T/go ]; do sleep 0.02; done; "
 class Stalls(fixtures.WorkTest):
     session_ms = 600_000
 
-    def start(self, script, *options, stall_ms=STALL_MS, **more):
-        self.coordinator.extra = {"stall_ms": stall_ms}
+    def start(self, script, *options, stall_threshold_ms=STALL_MS, **more):
+        self.coordinator.extra = {"stall_threshold_ms": stall_threshold_ms}
         self.coordinator.hold_s = 0.05
         self.coordinator.assign({"jobs/0": 7})
         return self.work(script, *options, **more)
@@ -58,7 +58,7 @@ class Stalls(fixtures.WorkTest):
         self.assertFalse(any(self.next_reports()))
 
     def test_a_group_can_disable_the_check(self):
-        worker = self.start("echo roster::lag 1; sleep 600", "--restart-stalled", stall_ms=0)
+        worker = self.start("echo roster::lag 1; sleep 600", "--restart-stalled", stall_threshold_ms=0)
         self.wait(lambda: any(self.reports("lag")), "no lag")
         self.assertFalse(any(self.next_reports()))
         self.assertNotIn("restarting", worker.log())
@@ -105,11 +105,11 @@ class Stalls(fixtures.WorkTest):
         for end in ends:
             self.addCleanup(os.close, end)
         worker = self.start(
-            "echo roster::lag 1; yes", "--restart-stalled", stall_ms=0, stdout=ends[1]
+            "echo roster::lag 1; yes", "--restart-stalled", stall_threshold_ms=0, stdout=ends[1]
         )
         self.wait(lambda: any(self.reports("lag")), "no lag")
         self.next_reports()
-        self.coordinator.extra = {"stall_ms": STALL_MS}
+        self.coordinator.extra = {"stall_threshold_ms": STALL_MS}
         self.assertIn("blocked output", self.wait_stalled()["location"])
         self.assertTrue(all(self.next_reports()))
         self.assertNotIn("restarting", worker.log())
@@ -128,11 +128,11 @@ class Stalls(fixtures.WorkTest):
         worker = self.start(
             "[ $ROSTER_OFFSET = 1 ] || echo roster::offset 1; sleep 600",
             "--restart-stalled",
-            stall_ms=600_000,
+            stall_threshold_ms=600_000,
         )
         self.wait(lambda: self.coordinator.offsets, "no offset")
         self.coordinator.extra = {"valid_ms": 1}  # the lease expires
         worker.wait_log("stopped shard")
-        self.coordinator.extra = {"stall_ms": STALL_MS}
+        self.coordinator.extra = {"stall_threshold_ms": STALL_MS}
         worker.wait_log("started shard", 2)
         self.assertFalse(any(self.next_reports()))

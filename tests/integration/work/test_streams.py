@@ -88,7 +88,7 @@ class Streams(fixtures.WorkTest):
         self.assertNotIn("finish_ignored", worker.log())
 
     def test_a_finish_after_the_stop_of_a_stalled_command_is_ignored(self):
-        self.coordinator.extra = {"stall_ms": 100}
+        self.coordinator.extra = {"stall_threshold_ms": 100}
         worker = self.work(
             "trap 'echo roster::finish; exit' TERM; echo roster::alive; " + FOREVER,
             "--restart-stalled",
@@ -135,7 +135,7 @@ class Streams(fixtures.WorkTest):
         for i, (_, reason) in enumerate(cases):
             shard = f"jobs/{i}"
             failure = self.await_heartbeat_with("failures", shard)["failures"][shard]
-            self.assertIn(reason, failure["error"])
+            self.assertIn(reason, failure["last_error"])
             self.assertEqual(self.coordinator.offsets[shard], 5)
             self.assertEqual(self.heartbeats_with("finished", shard), [])
 
@@ -180,7 +180,7 @@ class Streams(fixtures.WorkTest):
         for i, (_, reason) in enumerate(cases):
             shard = f"jobs/{i}"
             failure = self.await_heartbeat_with("failures", shard)["failures"][shard]
-            self.assertIn(reason, failure["error"])
+            self.assertIn(reason, failure["last_error"])
             self.assertEqual(self.coordinator.texts[shard], longest)
             self.assertEqual(self.heartbeats_with("finished", shard), [])
 

@@ -143,7 +143,7 @@ class Supervisor(fixtures.WorkTest):
             "[ -e $T/ok ] || { echo no disk >&2; exit 3; }", "--max-restart-pause=100ms"
         )
         report = self.wait(lambda: [r for r in reports() if r and r["count"] > 1], "no report")[0]
-        self.assertEqual(report["error"], "status=3: no disk")
+        self.assertEqual(report["last_error"], "status=3: no disk")
         (worker.traces / "ok").touch()
         self.wait(lambda: reports()[-1] is None, "it is still reported")
         self.assertEqual(list(filter(None, reports()))[-1]["count"], 0)

@@ -30,7 +30,7 @@ class Warmup(fixtures.WorkTest):
             "not ready",
         )
         self.assertEqual((worker.trace("w"), self.coordinator.offsets), ("7 t", {}))
-        self.assertEqual(self.coordinator.of("heartbeat")[0].body["prepare_ms"], 60000)
+        self.assertEqual(self.coordinator.of("heartbeat")[0].body["prepare_timeout_ms"], 60000)
 
     def test_an_early_assignment_stops_the_warmup_before_the_work_starts(self):
         self.coordinator.prepare = {"jobs/0": {}}

@@ -56,7 +56,7 @@ class Failures(Case):
                 if failing[shard] is not None:
                     offsets |= report(member, [shard], **failing[shard])
             # A worker saves its position before it fails.
-            failures = report(member, broken, count=3, error="cannot parse")
+            failures = report(member, broken, count=3, last_error="cannot parse")
             if member.send_heartbeat(offsets=offsets).get("release") is None:
                 member.send_heartbeat(failures=failures)
 

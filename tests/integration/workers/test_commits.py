@@ -260,7 +260,7 @@ class Harmless(Case):
         def save_out_of_order():
             offset = 2 * next(self.offsets)
             self.save(offset)
-            self.assertIn("refused", self.save(offset - 1).json)
+            self.assertIn("rejected", self.save(offset - 1).json)
 
         self.start_worker()
         self.expect_none(save_out_of_order, times=20)

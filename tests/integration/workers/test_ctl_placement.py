@@ -69,7 +69,7 @@ class Commands(worker_api.Case):
 
     def test_failing_shards_have_that_state_and_their_error_is_shown_once(self):
         for member in self.members:
-            self.report(member, "failures", count=2, error="no database")
+            self.report(member, "failures", count=2, last_error="no database")
         self.wait(lambda: "(failing" in self.ctl("group describe g"), 10, "no finding")
         text = self.ctl("group describe g")
         self.assertEqual([row[-1] for row in rows(text)[1:3]], ["failing"] * 2)

@@ -48,7 +48,7 @@ class Case(worker_api.Case):
         """Where a new worker begins each shard: after a cursor, at a time, or at OLDEST."""
         member = self.join(group, **about)
         member.leave()
-        return [at.get("text") or at.get("time") for _, at in sorted(member.shards.items())]
+        return [at.get("text") or at.get("timestamp_ms") for _, at in sorted(member.shards.items())]
 
     def save(self, **fields):
         member = self.join()
@@ -142,13 +142,13 @@ class Cursors(Case):
         self.assertEqual(member.shards["jobs/0"]["text"], CURSOR)
 
     def test_the_status_of_a_cron_job_and_the_time_of_a_record_are_no_cursors(self):
-        for fields in ({"text": CRON_STATUS, "kind": "cron"}, {"time": TIME_MS}):
+        for fields in ({"text": CRON_STATUS, "kind": "cron"}, {"timestamp_ms": TIME_MS}):
             self.save(**fields)
             self.change("group seek g earliest")
             self.assertEqual(self.positions(), [OLDEST, OLDEST])
 
     def test_operators_see_them(self):
-        self.save(text=CURSOR, time=5)
+        self.save(text=CURSOR, timestamp_ms=5)
         self.change(f"group seek g --start-time {TIME} jobs/1")
         self.assertRegex(self.ctl("group describe g -o wide").stdout, f"(?s){CURSOR}.*{TIME}")
         self.assertRegex(self.ctl("shard describe g jobs/0").stdout, f"Cursor +{CURSOR}")
@@ -156,7 +156,7 @@ class Cursors(Case):
         self.assertRegex(self.ctl("group seek g --cursor next jobs/0").stdout, f"{CURSOR} +next")
 
     def test_a_cursor_may_look_like_a_time(self):
-        for offset, cursor in enumerate(["ts=5", "ts=5 a", "ts=- a", "ts=- "], start=1):
+        for offset, cursor in enumerate(["ts=5", "ts=5 a", "ts=- a", "ts=- "], start_from=1):
             self.save(offset=offset, text=cursor)
             self.assertEqual(self.positions(), [cursor, OLDEST])
         self.change("group seek g --cursor ts=6 jobs/0")
@@ -217,7 +217,7 @@ class Kinds(Case):
         epoch = member.shards["jobs/0"]["owner_epoch"]
         saved = {"owner_epoch": epoch, "offset": 3, "text": "a", "kind": "other"}
         response = member.send_heartbeat(offsets={"jobs/0": saved})
-        self.assertIn("kind must be", response["refused"]["jobs/0"])
+        self.assertIn("kind must be", response["rejected"]["jobs/0"])
 
     def test_each_kind_survives_an_export_an_undo_and_a_restart(self):
         for kind in "offset", "cursor", "cron":
@@ -263,16 +263,16 @@ class FailsOnce(http.server.BaseHTTPRequestHandler):
 class StartTime(Case):
     def start_at_latest(self):
         before_ms = int(time.time() * 1000)
-        first, second = self.positions(start="latest")
+        first, second = self.positions(start_from="latest")
         self.assertEqual(first, second)
         self.assertLessEqual(before_ms, first)
         return first
 
     def test_an_export_carries_it_with_the_cursors(self):
         start_ms = self.start_at_latest()
-        self.save(text=CURSOR, time=5)
+        self.save(text=CURSOR, timestamp_ms=5)
         self.load(self.export(), "copy")
-        self.assertEqual(self.positions("copy", start="latest"), [CURSOR, start_ms])
+        self.assertEqual(self.positions("copy", start_from="latest"), [CURSOR, start_ms])
         self.assertEqual(self.export("copy"), self.export())
         self.ctl("group seek copy earliest", status=REJECTED)
 
@@ -317,7 +317,7 @@ class StartTime(Case):
         self.start_at_latest()
         self.save(text=CURSOR)
         self.ctl("shard create mails a")
-        self.join(topic="mails", count=1, start="latest").leave()
+        self.join(topic="mails", count=1, start_from="latest").leave()
         export = json.loads(self.export())
         for jobs_ms, status in (("invalid", REJECTED), (TIME_MS, UNKNOWN)):
             export["start_times_ms"] = {"jobs": jobs_ms, "mails": "invalid"}
@@ -344,7 +344,7 @@ class StartTime(Case):
 
     def test_a_group_with_a_cursor_gets_none(self):
         self.change(f"group seek g --cursor {CURSOR} jobs/0")
-        self.assertEqual(self.positions(start="latest"), [CURSOR, OLDEST])
+        self.assertEqual(self.positions(start_from="latest"), [CURSOR, OLDEST])
 
     def test_a_finish_without_a_save_is_exported_and_undone_with_it(self):
         start_ms = self.start_at_latest()
@@ -372,7 +372,7 @@ class StartTime(Case):
         self.cluster.kill(1)
         self.cluster.spawn(1)
         self.ctl(f"--timeout 150s backup restore {path}")
-        self.assertEqual(self.positions(start="latest"), [start_ms, start_ms])
+        self.assertEqual(self.positions(start_from="latest"), [start_ms, start_ms])
 
 
 class Streams(Case):
@@ -388,7 +388,7 @@ class Streams(Case):
 
     def test_a_time_or_latest_is_handed_to_the_worker(self):
         self.change(f"group seek g {TIME} events")
-        self.assertEqual(self.positions(topic="events", start="latest"), [TIME_MS, TIME_MS])
+        self.assertEqual(self.positions(topic="events", start_from="latest"), [TIME_MS, TIME_MS])
         before_ms = int(time.time() * 1000)
         self.change("group seek g latest")
         first, second = self.positions(topic="events")
@@ -396,7 +396,7 @@ class Streams(Case):
         self.assertLessEqual(before_ms, first)
 
     def test_the_start_time_is_protected_and_reaches_a_child(self):
-        member = self.join(topic="events", start="latest")
+        member = self.join(topic="events", start_from="latest")
         parent = member.shards["events/a"]
         member.send_heartbeat(finished={"events/a": parent["owner_epoch"]})
         member.leave()
@@ -406,8 +406,8 @@ class Streams(Case):
             self.assertIn("--discard-cursor", rejected.stderr)
         self.load(self.change("group seek g earliest --discard-cursor"))
         shards = self.join(topic="events").shards
-        times = {name: at["time"] for name, at in shards.items()}
-        self.assertEqual(times, {"events/b": parent["time"], "events/c": parent["time"]})
+        times = {name: at["timestamp_ms"] for name, at in shards.items()}
+        self.assertEqual(times, {"events/b": parent["timestamp_ms"], "events/c": parent["timestamp_ms"]})
 
     def test_an_import_can_leave_out_the_shards_that_are_gone(self):
         rows = [{"topic": "events", "name": name, "cursor": CURSOR} for name in ("gone", "b")]

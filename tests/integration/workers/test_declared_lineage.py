@@ -280,7 +280,7 @@ class Start(Case):
         position = {"topic": "t", "name": "read", "offset": 5, "finished": True}
         file = self.file(json.dumps({"offsets": [position]}))
         self.ctl("group", "import", "g", file, "--execute")
-        member = worker_api.Member(self.cluster, "g", topics=["t"], start="latest", capacity=0)
+        member = worker_api.Member(self.cluster, "g", topics=["t"], start_from="latest", capacity=0)
 
         def offsets():
             member.send_heartbeat()

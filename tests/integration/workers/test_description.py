@@ -64,14 +64,14 @@ class Conformance(OpenApiChecks, worker_api.Case):
             "name": "n",
             "capacity": 2,
             "rack": "r",
-            "release_ms": 600_000,
-            "start": "latest",
+            "release_timeout_ms": 600_000,
+            "start_from": "latest",
             "delta": True,
             "leaving": False,
         }
         one = worker_api.Member(self.cluster, **about)
         self.settle([one], [1])
-        at = {**one.shards["bots/a"], "offset": 1, "time": 2}
+        at = {**one.shards["bots/a"], "offset": 1, "timestamp_ms": 2}
         self.request(
             200,
             "PUT",
@@ -87,7 +87,7 @@ class Conformance(OpenApiChecks, worker_api.Case):
         self.assertIn(
             "release", self.request(200, "PUT", MEMBER, one.body(), member=one.secret).json
         )
-        self.request(204, "DELETE", MEMBER, query="?back_ms=0", member=one.secret)
+        self.request(204, "DELETE", MEMBER, query="?restart_timeout_ms=0", member=one.secret)
         self.request(200, "GET", OWNERS, query=f"?version={version}")
         self.request(410, "PUT", MEMBER, one.body(), member=one.secret)
         self.request(404, "PUT", MEMBER, {"topics": ["none"]})

@@ -26,7 +26,7 @@ class EndToEnd(worker_api.Case):
         )
         self.assert_nothing_moves(members, [4, 3, 3])
         response = most.send_heartbeat(finished={parent: most.shards[parent]["owner_epoch"]})
-        self.assertNotIn("refused", response)
+        self.assertNotIn("rejected", response)
         self.wait(
             lambda: most.send_heartbeat() and parent not in most.shards, 10, "the parent stays"
         )
@@ -62,7 +62,7 @@ class EndToEnd(worker_api.Case):
         self.settle([worker], [2])
         worker.send_heartbeat(
             offsets={
-                name: {**at, "offset": 17, "time": 5, "text": "page 4"}
+                name: {**at, "offset": 17, "timestamp_ms": 5, "text": "page 4"}
                 for name, at in worker.shards.items()
             }
         )
@@ -80,7 +80,7 @@ class EndToEnd(worker_api.Case):
             consumer.client().fetch_end(), (0, [("jobs", number, 17, -1, "ts=5 page 4", 0)])
         )
         owners = worker_api.call(cluster, "GET", "/v1/groups/g/owners").json["owners"]
-        self.assertEqual(len({owner["member"] for owner in owners.values()}), 2)
+        self.assertEqual(len({owner["member_id"] for owner in owners.values()}), 2)
 
         self.assertEqual(consumer.commit({("jobs", number): 18}), {("jobs", number): 0})
         self.assertEqual(consumer.leave(), 0)

@@ -9,7 +9,7 @@ from tests.harness.programs import rosterctl
 
 def failures(member, count, error="not found"):
     return {
-        shard: {"owner_epoch": at["owner_epoch"], "count": count, "error": error}
+        shard: {"owner_epoch": at["owner_epoch"], "count": count, "last_error": error}
         for shard, at in member.shards.items()
     }
 
@@ -27,7 +27,7 @@ class FailureReports(worker_api.Case):
     def test_an_operator_sees_the_last_error(self):
         one = worker_api.Member(self.begin(shards=1), process="web-1:42")
         self.settle([one], [1])
-        one.send_heartbeat(failures={"jobs/0": {"owner_epoch": 1, "count": 1, "error": "stale"}})
+        one.send_heartbeat(failures={"jobs/0": {"owner_epoch": 1, "count": 1, "last_error": "stale"}})
         self.assertIsNone(self.last_error())
         for sent, kept in (("x" * 512, 512), ("x" * 513, 512), ("x" * 511 + "é", 511)):
             one.send_heartbeat(failures=failures(one, 1, sent))

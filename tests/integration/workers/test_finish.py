@@ -63,7 +63,7 @@ class Finishing(Case):
         self.begin()
         self.admin("POST", "/v1/topics/files/shards", {"create": ["a", "b"]})
         member = self.join("files/a", "files/b", topics=["files"])
-        self.finish(member, "files/a", offset=7, time=5, text="last")
+        self.finish(member, "files/a", offset=7, timestamp_ms=5, text="last")
         self.expect(member, "files/b")
         self.assertEqual(self.position(), (7, "ts=5 last", True))
         rows = self.admin("GET", "/v1/groups/g/shards")["shards"]
@@ -88,7 +88,7 @@ class Finishing(Case):
     def test_a_shard_that_another_worker_warms_up_is_not_handed_over(self):
         self.begin(shards=2)
         owner = self.join("jobs/0", "jobs/1")
-        successor = worker_api.Member(self.cluster, prepare_ms=600_000)
+        successor = worker_api.Member(self.cluster, prepare_timeout_ms=600_000)
         self.wait(lambda: successor.send_heartbeat().get("prepare"), 10, "nothing is warmed up")
         (shard,) = successor.send_heartbeat(version=0)["prepare"]
         self.finish(owner, shard)
@@ -99,7 +99,7 @@ class Finishing(Case):
         self.begin(settings={"offset.metadata.max.bytes": 4})
         member = self.join("jobs/0")
         response = self.finish(member, "jobs/0", offset=1, text="12345")
-        self.assertIn("offset.metadata.max.bytes", response["refused"]["jobs/0"])
+        self.assertIn("offset.metadata.max.bytes", response["rejected"]["jobs/0"])
         self.assertEqual(self.position(), (None, None, False))
         self.finish(member, "jobs/0", offset=1, text="1234")
         self.assertEqual(self.position(), (1, "1234", True))
@@ -107,8 +107,8 @@ class Finishing(Case):
     def test_a_mark_and_its_offset_count_as_one_offset(self):
         self.begin(settings={"coordinator.max.offsets": 1}, shards=2)
         member = self.join("jobs/0", "jobs/1")
-        self.assertNotIn("refused", self.finish(member, "jobs/0", offset=1))
-        self.assertIn("coordinator.max.offsets", self.finish(member, "jobs/1")["refused"]["jobs/1"])
+        self.assertNotIn("rejected", self.finish(member, "jobs/0", offset=1))
+        self.assertIn("coordinator.max.offsets", self.finish(member, "jobs/1")["rejected"]["jobs/1"])
 
     def test_a_retry_succeeds_although_the_offset_has_become_the_end(self):
         self.begin()
@@ -118,7 +118,7 @@ class Finishing(Case):
         offsets = {"jobs/0": {"owner_epoch": epoch, "offset": 3}}
         for _ in range(2):
             self.assertNotIn(
-                "refused", member.send(offsets=offsets, finished={"jobs/0": epoch}).json
+                "rejected", member.send(offsets=offsets, finished={"jobs/0": epoch}).json
             )
         self.assertEqual(self.position(), (10, "", True))
 
@@ -141,7 +141,7 @@ class Reopening(Case):
         self.assertEqual((result.get("previous_finished"), result.get("finished")), (True, None))
         self.expect(member, "jobs/0")
         self.assertIn(
-            "owner epoch", member.send_heartbeat(finished={"jobs/0": epoch})["refused"]["jobs/0"]
+            "owner epoch", member.send_heartbeat(finished={"jobs/0": epoch})["rejected"]["jobs/0"]
         )
         self.assertEqual(self.position(), (7, "", False))
 

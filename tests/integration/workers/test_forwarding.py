@@ -115,7 +115,7 @@ class Forwarding(Case):
                 for name in names[i : i + 200]
             }
             response = member.hold(self.follower, offsets=offsets, wait_ms=0).read_response()
-            self.assertEqual((response.status, response.json.get("refused")), (200, None))
+            self.assertEqual((response.status, response.json.get("rejected")), (200, None))
         unread = member.hold(self.follower, version=0)
         unread.sock.recv(1, socket.MSG_PEEK)
         shards = member.hold(self.follower, version=0).read_response().json["shards"]
@@ -206,7 +206,7 @@ class Identity(https_api.Case):
             (https_api.bearer("ann"), 403),
             (None, 401),
         ):
-            body = {"topics": ["jobs"], "wait_ms": 0, "session_ms": 600_000}
+            body = {"topics": ["jobs"], "wait_ms": 0, "session_timeout_ms": 600_000}
             response = link.put("PUT", path, body, who, {"X-Forwarded-User": "bob"}).read_response()
             self.assertEqual(response.status, status, response)
         self.assertEqual(['"root"' in line for line in events()], [True])

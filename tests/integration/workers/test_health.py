@@ -571,7 +571,7 @@ class Members(Case):
 
     def test_failures_on_one_member(self):
         bad, _ = self.two_workers()
-        failures = report(bad, bad.shards, count=2, error="disk full")
+        failures = report(bad, bad.shards, count=2, last_error="disk full")
         for _ in range(2):
             bad.send_heartbeat(failures=failures, lag=dict.fromkeys(bad.shards, 30))
         self.wait(lambda: "group drain g bad" in str(self.findings()), 10, "no drain")
@@ -716,7 +716,7 @@ class Workers(Case):
         member.send_heartbeat(
             offsets=report(member, ["jobs/1"], offset=1000, text=text, kind="cron")
         )
-        failures = report(member, ["jobs/0", "jobs/1"], count=1, error="connection reset")
+        failures = report(member, ["jobs/0", "jobs/1"], count=1, last_error="connection reset")
         found = self.until("failing", step=lambda: member.send_heartbeat(failures=failures))
         self.assertEqual(found["shards"], ["jobs/1"])
 
@@ -725,7 +725,7 @@ class Workers(Case):
         self.configure(max_shards=2)
         away, other = (worker_api.Member(self.cluster, name=name) for name in ("away", "other"))
         self.settle([away, other], [2, 2])
-        worker_api.call(self.cluster, "DELETE", f"{away.path}?back_ms=600000")
+        worker_api.call(self.cluster, "DELETE", f"{away.path}?restart_timeout_ms=600000")
         for words in "remove-member", "--max-shards 4":
             self.wait(
                 lambda words=words: words in str(self.until("unowned", step=other.send_heartbeat)),
@@ -751,7 +751,7 @@ class Workers(Case):
 
     def fail_on(self, members, broken, shards=None):
         for member in members:
-            report = {"count": 3, "error": "PermissionError"}
+            report = {"count": 3, "last_error": "PermissionError"}
             failures = {
                 shard: {"owner_epoch": at["owner_epoch"], **report}
                 for shard, at in (shards or member.shards).items()

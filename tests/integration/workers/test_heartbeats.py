@@ -34,20 +34,20 @@ class Alone(worker_api.Case):
 
     def test_a_join_returns_the_text_limit(self):
         member = worker_api.Member(self.begin(settings={"offset.metadata.max.bytes": 50}, shards=1))
-        self.assertEqual(member.send_heartbeat()["max_text_bytes"], 50)
+        self.assertEqual(member.send_heartbeat()["text_max_bytes"], 50)
         self.settle([member], [1])
         ((name, at),) = member.shards.items()
         for size, more, fits in (
             (50, {}, True),
             (51, {}, False),
-            (43, {"time": 123}, True),
-            (44, {"time": 123}, False),
+            (43, {"timestamp_ms": 123}, True),
+            (44, {"timestamp_ms": 123}, False),
         ):
             response = member.send_heartbeat(
                 wait_ms=0, offsets={name: {**at, **more, "text": "x" * size}}
             )
-            self.assertEqual("refused" not in response, fits)
-            self.assertEqual(response.get("max_text_bytes"), None if fits else 50)
+            self.assertEqual("rejected" not in response, fits)
+            self.assertEqual(response.get("text_max_bytes"), None if fits else 50)
 
     def test_a_handover_carries_the_progress(self):
         held = self.one.hold()
@@ -55,9 +55,9 @@ class Alone(worker_api.Case):
         two = worker_api.Member(self.cluster)
         two.send_heartbeat()
         ((name, epoch),) = self.one.take(held.read_response().json)["release"].items()
-        at = {"offset": 2**62, "time": 1234, "text": 'page "5"\\\n\u00e4\U0001f600'}
+        at = {"offset": 2**62, "timestamp_ms": 1234, "text": 'page "5"\\\n\u00e4\U0001f600'}
         self.assertNotIn(
-            "refused", self.one.send_heartbeat(offsets={name: {"owner_epoch": epoch, **at}})
+            "rejected", self.one.send_heartbeat(offsets={name: {"owner_epoch": epoch, **at}})
         )
         self.settle([self.one, two], [1, 1])
         self.assertGreater(two.shards[name].pop("owner_epoch"), epoch)
@@ -73,9 +73,9 @@ class Alone(worker_api.Case):
             ("version", -1),
             ("topics", "jobs"),
             ("topics", [1]),
-            ("session_ms", 1.5),
+            ("session_timeout_ms", 1.5),
             ("address", 80),
-            ("start", "now"),
+            ("start_from", "now"),
             ("delta", 1),
             ("offsets", [1]),
             ("released", ["jobs/0"]),
@@ -111,7 +111,7 @@ class Alone(worker_api.Case):
             finished=[],
             load={"jobs/0": None, "jobs/1": 1e300, "jobs/2": -1},
         )
-        self.assertEqual(list(response["refused"]), ["jobs/0"])
+        self.assertEqual(list(response["rejected"]), ["jobs/0"])
         self.assertEqual(self.one.send_heartbeat(version=0)["shards"]["jobs/1"]["offset"], 8)
 
     def test_a_client_that_hangs_up_keeps_its_shards_but_no_connection(self):

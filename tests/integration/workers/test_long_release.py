@@ -44,9 +44,9 @@ class LongRelease(worker_api.Case):
         self.assertEqual(self.members()[self.slow.id]["rebalance_timeout_ms"], 60_000)
 
     def test_a_timeout_must_be_positive(self):
-        for release_ms in -1, 0:
-            response = worker_api.Member(self.cluster, release_ms=release_ms).send()
-            self.assert_rejected(response, 400, "release_ms")
+        for release_timeout_ms in -1, 0:
+            response = worker_api.Member(self.cluster, release_timeout_ms=release_timeout_ms).send()
+            self.assert_rejected(response, 400, "release_timeout_ms")
 
     def test_only_the_revoked_shard_is_revoking(self):
         expected = dict.fromkeys(self.slow.shards, "stable") | {self.revoked: "revoking"}

@@ -74,7 +74,7 @@ class Names(Case):
         self.request(204, "DELETE", BOTS + "/alice?wait_ms=25000")
         self.assertEqual(self.request(201, "PUT", BOTS + "/alice")["partition"], 1)
         self.settle([member], [1])
-        self.assertIn("bots/alice", member.send_heartbeat(offsets=last)["refused"])
+        self.assertIn("bots/alice", member.send_heartbeat(offsets=last)["rejected"])
         self.assertEqual(member.shards["bots/alice"]["offset"], 0)
         self.assertEqual(json.loads(self.ctl("group", "export", "g", "-o", "json"))["offsets"], [])
 

@@ -28,7 +28,7 @@ class Operator(worker_api.Case):
         self.wait(lambda: post("offsets", {**seek, "id": "once"}) == 200, 10, "the seek waits")
         self.assertEqual(post("resume", {"all": True}), 204)
         response = member.send_heartbeat(offsets={"jobs/0": {"owner_epoch": epoch, "offset": 50}})
-        self.assertEqual(list(response["refused"]), ["jobs/0"])
+        self.assertEqual(list(response["rejected"]), ["jobs/0"])
         self.settle([member], [1])
         self.assertEqual(member.shards["jobs/0"]["offset"], 7)
         self.assertGreater(member.shards["jobs/0"]["owner_epoch"], epoch)

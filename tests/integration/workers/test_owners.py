@@ -40,7 +40,7 @@ def owners_of(members):
     return {
         name: {
             "owner_epoch": at["owner_epoch"],
-            "member": member.id,
+            "member_id": member.id,
             "name": member.about.get("name"),
             "address": member.about.get("address"),
         }

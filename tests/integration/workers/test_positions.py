@@ -70,13 +70,13 @@ class Positions(worker_api.Case):
     def test_a_setting_says_that_it_comes_too_late(self):
         self.ctl("topic end jobs 0=100")
         self.assertEqual(self.ctl("group start g earliest").stderr, "")
-        self.assertEqual(self.starts(1, topic="jobs", start="latest"), {"0": 0})
+        self.assertEqual(self.starts(1, topic="jobs", start_from="latest"), {"0": 0})
         self.assertIn("already started, such as jobs", self.ctl("group start g latest").stderr)
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
 
         # Without any offset, the start is still copied by an export and restored by an undo.
         self.ctl("group import copy - --execute", self.ctl("group export g -o json").stdout)
-        self.assertEqual(self.starts(1, "copy", "jobs", start="latest"), {"0": 0})
+        self.assertEqual(self.starts(1, "copy", "jobs", start_from="latest"), {"0": 0})
         undo = (
             self.ctl("group delete-offsets g jobs --execute").stdout.split("EOF")[1].lstrip("'\n")
         )
@@ -98,7 +98,7 @@ class Positions(worker_api.Case):
         exported = self.ctl("group export g -o json").stdout
         self.assertEqual(self.ctl("group import new - --execute", exported).stderr, "")
         self.ctl("topic end pair 0=30 1=30")
-        self.starts(2, "early", "pair", start="latest")
+        self.starts(2, "early", "pair", start_from="latest")
         imported = self.ctl("group import early - --execute", exported)
         self.assertIn("none in the file: 1, such as pair/1", imported.stderr)
 
@@ -150,7 +150,7 @@ class Positions(worker_api.Case):
         self.split_and_retire_eu()
         self.ctl("topic end bots us=5")
         expected = {"us": 5, "asia": 0, "east": 0, "west": 0}
-        self.assertEqual(self.starts(4, start="latest"), expected)
+        self.assertEqual(self.starts(4, start_from="latest"), expected)
         self.ctl("topic end bots asia=70 east=80")
 
         # No retirement scan may make up for an import that leaves the parent sealed.
@@ -160,7 +160,7 @@ class Positions(worker_api.Case):
         self.ctl("topic import copy - --execute", self.ctl("topic export bots").stdout)
         offsets = self.ctl("group export g -o json").stdout.replace('"bots"', '"copy"')
         self.ctl("group import moved - --execute", offsets)
-        self.assertEqual(self.starts(4, "moved", "copy", start="latest"), expected)
+        self.assertEqual(self.starts(4, "moved", "copy", start_from="latest"), expected)
 
         self.delete_eu()
         self.ctl("topic import later - --execute", self.ctl("topic export bots").stdout)

@@ -25,7 +25,7 @@ class Removal(worker_api.Case):
 
     def owners(self):
         owners = worker_api.call(self.cluster, "GET", "/v1/groups/g/owners").json["owners"]
-        return [owner["member"] for owner in owners.values()]
+        return [owner["member_id"] for owner in owners.values()]
 
     def start_owner(self, **about):
         owner = worker_api.Member(self.begin(shards=1), name="n", **about)
@@ -80,7 +80,7 @@ class Removal(worker_api.Case):
         self.settle([other], [1])
 
     def test_the_command_waits_for_the_lease(self):
-        owner = self.start_owner(session_ms=8000)
+        owner = self.start_owner(session_timeout_ms=8000)
         lease_end = time.monotonic() + owner.send_heartbeat()["valid_ms"] / 1000
         self.assertIn("member n removed", self.remove(owner.id))
         self.assertGreater(time.monotonic(), lease_end)

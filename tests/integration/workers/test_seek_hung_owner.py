@@ -86,7 +86,7 @@ class HungOwner(worker_api.Case):
     def test_an_interrupted_series_prints_the_undo_of_its_finished_seeks(self):
         self.begin(shards=1).create_topic("idle", 500)
         self.seek("5", "idle", "jobs", "--execute")
-        self.settle([worker_api.Member(self.cluster, session_ms=600_000)], [1])
+        self.settle([worker_api.Member(self.cluster, session_timeout_ms=600_000)], [1])
         caller = self.spawn(
             ROSTERCTL, *self.seek_args("6", "idle", "jobs", "--execute", "-o", "json")
         )

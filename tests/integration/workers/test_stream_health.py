@@ -26,7 +26,7 @@ class Case(test_health.Case):
 
     def finish(self, member, *shards, **more):
         epochs = {shard: member.shards[shard]["owner_epoch"] for shard in shards}
-        self.assertNotIn("refused", member.send_heartbeat(finished=epochs, **more))
+        self.assertNotIn("rejected", member.send_heartbeat(finished=epochs, **more))
 
         def is_released():
             member.send_heartbeat()
@@ -55,7 +55,7 @@ class Case(test_health.Case):
 
 
 def old_cursor(member, shard):
-    return report(member, [shard], offset=1, text="c", time=int(time.time() * 1000) - 101_000)
+    return report(member, [shard], offset=1, text="c", timestamp_ms=int(time.time() * 1000) - 101_000)
 
 
 class TimeLag(Case):
@@ -91,7 +91,7 @@ class TimeLag(Case):
 
     def test_a_repeated_zero_grows_while_the_work_fails(self):
         def shown_ms(count):
-            failures = report(member, ["s/a"], count=count, error="throttled")
+            failures = report(member, ["s/a"], count=count, last_error="throttled")
             member.send_heartbeat(time_lag_ms={"s/a": 0}, failures=failures)
             return self.shown("lag_ms")["s/a"]
 

@@ -47,7 +47,7 @@ class Unlisted(Case):
         self.assertEqual(self.sync(names=TENANTS[:1])["unlisted"], TENANTS[1:])
         self.wait(lambda: member.send_heartbeat(released={}).get("release"), 10, "no release")
         last = {name: {"owner_epoch": epoch, "offset": 7} for name, epoch in member.release.items()}
-        self.assertNotIn("refused", member.send_heartbeat(offsets=last))
+        self.assertNotIn("rejected", member.send_heartbeat(offsets=last))
         self.cluster.kill(1)
         self.cluster.spawn(1)
         self.settle([member], [1])

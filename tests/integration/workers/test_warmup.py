@@ -13,11 +13,11 @@ class Warmup(worker_api.Case):
     def pair(self, shards):
         old = worker_api.Member(self.begin(shards=shards), address="old:80")
         self.settle([old], [shards])
-        return old, worker_api.Member(self.cluster, prepare_ms=HOUR_MS)
+        return old, worker_api.Member(self.cluster, prepare_timeout_ms=HOUR_MS)
 
     def test_shards_move_as_they_become_ready_in_one_rebalance(self):
         old, new = self.pair(202)
-        self.assert_rejected(new.send(prepare_ms=HOUR_MS + 1), 400, "prepare_ms")
+        self.assert_rejected(new.send(prepare_timeout_ms=HOUR_MS + 1), 400, "prepare_timeout_ms")
         self.assert_rejected(new.send(ready=[1]), 400, "ready")
         for listed, moved in (100, 100), (1, 101):
             prepare = self.prepare(new)

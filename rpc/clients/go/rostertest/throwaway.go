@@ -50,6 +50,6 @@ func Start(t testing.TB) *Throwaway {
 }
 
 // Expire ends a member's session now, without regard to its lease. Client.Owner names the member.
-func (t *Throwaway) Expire(ctx context.Context, member string) error {
-	return t.Client.Call(ctx, "POST", "/v1/expire/"+member, nil, nil)
+func (t *Throwaway) Expire(ctx context.Context, memberID string) error {
+	return t.Client.Call(ctx, "POST", "/v1/expire/"+memberID, nil, nil)
 }

@@ -105,7 +105,7 @@ function hasOwners(body) {
 function decodeOwner(entry) {
   return Object.freeze({
     ownerEpoch: entry.owner_epoch,
-    member: entry.member,
+    memberId: entry.member_id,
     name: entry.name ?? undefined,
     address: entry.address ?? undefined,
   });

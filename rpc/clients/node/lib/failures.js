@@ -62,7 +62,7 @@ class Failures {
     const text = describe(error)
       .slice(0, MAX_ERROR_LENGTH)
       .replace(/[\0\p{Surrogate}]/gu, '?');
-    this.#report = { count, error: text };
+    this.#report = { count, last_error: text };
     return Math.min(BACKOFF_MS * 2 ** (count - 1), MAX_BACKOFF_MS);
   }
 
@@ -83,7 +83,7 @@ class Failures {
 
   #reset() {
     if (this.#report) {
-      this.#report = { count: 0, error: '' };
+      this.#report = { count: 0, last_error: '' };
     }
   }
 }

@@ -27,7 +27,7 @@ function buildHeartbeat(member, offsets, waitMs) {
     lag: bounded(shards.map((shard) => [shard.id, shard.lag])),
     time_lag_ms: bounded(shards.map((shard) => [shard.id, shard.timeLagMs])),
     failures: failureReports(shards),
-    stalled: bounded(stallReports(member.execution.working, member.events, member.latest.stallMs)),
+    stalled: bounded(stallReports(member.execution.working, member.events, member.latest.stallThresholdMs)),
     ready: member.warmup.readyIds(),
   };
 }
@@ -40,10 +40,10 @@ function settings(options) {
     name: options.name,
     rack: options.rack,
     capacity: options.capacity,
-    start: options.startPosition,
-    session_ms: options.sessionTimeoutMs,
-    release_ms: options.releaseTimeoutMs,
-    prepare_ms: options.prepare ? options.prepareTimeoutMs : undefined,
+    start_from: options.startPosition,
+    session_timeout_ms: options.sessionTimeoutMs,
+    release_timeout_ms: options.releaseTimeoutMs,
+    prepare_timeout_ms: options.prepare ? options.prepareTimeoutMs : undefined,
   };
 }
 

@@ -41,7 +41,7 @@ export interface Owner {
   /** Send it with a call, for {@link Worker.hold}. */
   readonly ownerEpoch: number;
   /** The member's public id. */
-  readonly member: string;
+  readonly memberId: string;
   readonly name?: string | undefined;
   readonly address?: string | undefined;
 }

@@ -35,7 +35,7 @@ class Member extends EventEmitter {
   deadlines = new Deadlines(this);
   watchdog = new Watchdog();
   lease = new Lease(0, 0); // from the last response
-  maxTextBytes = DEFAULT_MAX_TEXT_BYTES;
+  textMaxBytes = DEFAULT_MAX_TEXT_BYTES;
   hasJoined = false; // as this member or an earlier one
   formerCluster; // the last cluster on which the group had offsets
   isDraining = false;
@@ -105,7 +105,7 @@ class Member extends EventEmitter {
       leaseValid: this.lease.permitsWork(),
       shards: shards.length,
       shardsFailing: shards.filter((shard) => shard.failures.isFailing()).length,
-      shardsStalled: stalledShards(this.execution.working, this.latest.stallMs).length,
+      shardsStalled: stalledShards(this.execution.working, this.latest.stallThresholdMs).length,
     };
   }
 
@@ -340,11 +340,11 @@ class Member extends EventEmitter {
 
     // A shard is forgotten only after its offset is acknowledged, and can start under a new epoch
     // only after it is forgotten.
-    const { refused = {}, prepare = {} } = response;
+    const { rejected = {}, prepare = {} } = response;
     this.pending.remove(batch);
     for (const shard of this.shards.values()) {
       const sent = { seq: batch.seqs.get(shard), hasFinish: shard.id in finished };
-      shard.acknowledge(sent, refused[shard.id]);
+      shard.acknowledge(sent, rejected[shard.id]);
     }
     this.#stopLostShards(finished);
     this.warmup.update(this.isLeaving ? {} : prepare, this.assignment());
@@ -357,8 +357,8 @@ class Member extends EventEmitter {
   #remember(response) {
     // A response has `shards` only if they have changed.
     const { version, shards = this.latest.shards, release = {} } = response;
-    this.latest = { version, shards, release, stallMs: response.stall_ms };
-    this.maxTextBytes = response.max_text_bytes ?? this.maxTextBytes;
+    this.latest = { version, shards, release, stallThresholdMs: response.stall_threshold_ms };
+    this.textMaxBytes = response.text_max_bytes ?? this.textMaxBytes;
     if (response.has_offsets) {
       this.formerCluster = response.cluster;
     }

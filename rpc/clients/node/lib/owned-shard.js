@@ -27,7 +27,7 @@ class OwnedShard {
     this.#member = member;
     this.id = id;
     this.ownerEpoch = start.owner_epoch;
-    this.saved = { offset: start.offset, text: start.text, timeMs: start.time };
+    this.saved = { offset: start.offset, text: start.text, timeMs: start.timestamp_ms };
     this.lease = member.lease;
   }
 
@@ -67,7 +67,7 @@ class OwnedShard {
 
   save(run, offset, metadata) {
     const member = this.#member;
-    const next = checkSave(offset, metadata, member.maxTextBytes);
+    const next = checkSave(offset, metadata, member.textMaxBytes);
     // A hold that saves must not hide work that keeps failing.
     if (run === this.work && offset > this.saved.offset) {
       member.events.hasSucceeded = true;
@@ -123,35 +123,35 @@ class OwnedShard {
 
   encodeOffset() {
     const { offset, text, timeMs } = this.saved;
-    return { owner_epoch: this.ownerEpoch, offset, text: text || undefined, time: timeMs };
+    return { owner_epoch: this.ownerEpoch, offset, text: text || undefined, timestamp_ms: timeMs };
   }
 
   // Applies a successful heartbeat. `seq` is the save that it carried, if any, and `hasFinish` says
-  // whether it carried a finish. `refusal` is the cluster's reason to reject these, or undefined.
-  acknowledge({ seq, hasFinish }, refusal) {
+  // whether it carried a finish. `rejection` is the cluster's reason to reject these, or undefined.
+  acknowledge({ seq, hasFinish }, rejection) {
     const { events } = this.#member;
     this.#ackedSeq = seq ?? this.#ackedSeq;
     this.failures.acknowledged();
     if (this.failures.hasRecovered()) {
       events.hasSucceeded = true;
     }
-    if (!refusal) {
+    if (!rejection) {
       return;
     }
 
     if (seq !== undefined) {
-      const message = `the offset of ${this.id} was rejected: ${refusal}`;
+      const message = `the offset of ${this.id} was rejected: ${rejection}`;
       events.warn({ shard: this.id }, message);
       const Rejection = this.isCovered() ? OffsetRejectedError : ShardLostError;
       this.#rejection = { seq, error: new Rejection(message) };
     }
     if (hasFinish) {
-      this.#rejectFinish(refusal);
+      this.#rejectFinish(rejection);
     }
   }
 
-  #rejectFinish(refusal) {
-    const error = new OffsetRejectedError(`the finish of ${this.id} was rejected: ${refusal}`);
+  #rejectFinish(rejection) {
+    const error = new OffsetRejectedError(`the finish of ${this.id} was rejected: ${rejection}`);
     this.#member.events.reportError(
       { shard: this.id, err: error },
       `the work on ${this.id} cannot finish`,

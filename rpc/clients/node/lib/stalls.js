@@ -46,18 +46,18 @@ class Activity {
   }
 }
 
-function stalledShards(working, stallMs = DEFAULT_STALL_MS) {
-  if (stallMs === 0) {
+function stalledShards(working, stallThresholdMs = DEFAULT_STALL_MS) {
+  if (stallThresholdMs === 0) {
     return []; // The group has turned the check off.
   }
-  return [...working].filter((shard) => shard.work.activity.silentMs() > stallMs);
+  return [...working].filter((shard) => shard.work.activity.silentMs() > stallThresholdMs);
 }
 
 // Returns the entries of a heartbeat's field `stalled`, and logs the stalls that are new.
-function stallReports(working, events, stallMs = DEFAULT_STALL_MS) {
+function stallReports(working, events, stallThresholdMs = DEFAULT_STALL_MS) {
   const entries = [];
   const started = new Map(); // a description for each id
-  for (const { id, work, ownerEpoch } of stalledShards(working, stallMs)) {
+  for (const { id, work, ownerEpoch } of stalledShards(working, stallThresholdMs)) {
     const { activity } = work;
     const silentMs = activity.silentMs();
     const location = activity.location();
@@ -68,7 +68,7 @@ function stallReports(working, events, stallMs = DEFAULT_STALL_MS) {
     }
   }
   if (started.size > 0) {
-    const message = `stalled for more than ${stallMs} ms: ${summarize([...started.values()])}`;
+    const message = `stalled for more than ${stallThresholdMs} ms: ${summarize([...started.values()])}`;
     events.warn(shardFields([...started.keys()]), message);
   }
   return entries;

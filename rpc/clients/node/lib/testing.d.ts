@@ -73,7 +73,7 @@ export class Throwaway implements AsyncDisposable {
   /** The address of the Kafka port. */
   readonly kafka: string;
   /** Ends a member's session now, without regard to its lease. Client.owner() names it. */
-  expire(member: string): Promise<void>;
+  expire(memberId: string): Promise<void>;
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }

@@ -27,8 +27,8 @@ exports.Throwaway = class Throwaway {
     this.client = new Client({ nodes: [workers] });
   }
 
-  async expire(member) {
-    await this.client.call('POST', pathOf('expire', member));
+  async expire(memberId) {
+    await this.client.call('POST', pathOf('expire', memberId));
   }
 
   async close() {

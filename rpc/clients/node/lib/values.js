@@ -4,7 +4,7 @@
 
 const DEFAULT_MAX_TEXT_BYTES = 4096; // until the cluster reports its limit
 
-function checkSave(offset, metadata, maxTextBytes) {
+function checkSave(offset, metadata, textMaxBytes) {
   if (!Number.isSafeInteger(offset) || offset < 0) {
     throw new TypeError('offset must be a non-negative integer below 2^53');
   }
@@ -21,7 +21,7 @@ function checkSave(offset, metadata, maxTextBytes) {
 
   // The cluster stores the time in front of the text.
   const prefix = timeMs >= 0 ? `ts=${timeMs} ` : '';
-  const limit = maxTextBytes - prefix.length;
+  const limit = textMaxBytes - prefix.length;
   if (Buffer.byteLength(text) > limit) {
     throw new RangeError(`text must have at most ${limit} bytes`);
   }

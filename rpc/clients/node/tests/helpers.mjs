@@ -68,7 +68,7 @@ export async function whileRunning(worker, action) {
 export function joinByHand(client, address) {
   const path = `/v1/groups/${encodeURIComponent(GROUP)}/members/${randomUUID()}`;
   return client.call('PUT', path, {
-    body: { version: 0, topics: ['bots'], session_ms: 300000, address },
+    body: { version: 0, topics: ['bots'], session_timeout_ms: 300000, address },
   });
 }
 
@@ -171,7 +171,7 @@ export async function runScripted(t, { count = 1, respond, logger, ...options },
   const ids = Array.from({ length: count }, (_, i) => `bots/${i}`);
   const forAll = (value) => Object.fromEntries(ids.map((id) => [id, value]));
   const usualResponse = ({ leaving }) => {
-    const body = { version: 1, valid_ms: 300000, max_text_bytes: 8000 };
+    const body = { version: 1, valid_ms: 300000, text_max_bytes: 8000 };
     if (leaving) {
       body.release = forAll(1);
     } else {

@@ -36,7 +36,7 @@ async function countAfter(t, secondCall) {
   const report = () =>
     proxy.requests
       .map(({ failures }) => failures?.['bots/alice'])
-      .find((failure) => failure?.error === 'Error: call 2');
+      .find((failure) => failure?.last_error === 'Error: call 2');
   await whileRunning(worker, () => until(report));
   return report().count;
 }
@@ -108,7 +108,7 @@ test('a lease that is renewed too late is one loss of contact', async (t) => {
 
 test('stalled work is counted until its next call', async (t) => {
   const shards = { 'bots/0': { owner_epoch: 1 } };
-  const body = { version: 1, valid_ms: 300000, stall_ms: 60000, shards };
+  const body = { version: 1, valid_ms: 300000, stall_threshold_ms: 60000, shards };
   const stalled = [];
   const respond = () => ({ status: 200, body });
   await runScripted(t, { respond, logger: SILENT }, (shard, worker) => {

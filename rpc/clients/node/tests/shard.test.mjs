@@ -72,8 +72,8 @@ test("a hold's shard behaves like that of the work", async (t) => {
     await until(() => worker.shards().includes('bots/alice'));
     await worker.hold('bots/alice', (shard) =>
       checkShard(shard, async () => {
-        const { member } = await node.client.owner(GROUP, shard.id);
-        await node.expire(member);
+        const { memberId } = await node.client.owner(GROUP, shard.id);
+        await node.expire(memberId);
         await idle(shard);
       }),
     );
@@ -108,8 +108,8 @@ test('a flushed offset outlasts a session', async (t) => {
   await whileRunning(worker, async () => {
     const first = await nextAlice();
     await commit(first, 7, { text, timeMs: 1700 });
-    const { member } = await node.client.owner(GROUP, first.id);
-    await node.expire(member);
+    const { memberId } = await node.client.owner(GROUP, first.id);
+    await node.expire(memberId);
     assert.equal(await idle(first), false);
 
     const second = await nextAlice();

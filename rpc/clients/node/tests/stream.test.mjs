@@ -6,7 +6,7 @@ import { runInNewContext } from 'node:vm';
 import { FakeShard } from 'roster-client/testing';
 import { SILENT, idle, newWorker, runScripted, start, until, whileRunning } from './helpers.mjs';
 
-const ASSIGNED = { 'bots/0': { owner_epoch: 1, offset: 0, text: '', time: 1700 } };
+const ASSIGNED = { 'bots/0': { owner_epoch: 1, offset: 0, text: '', timestamp_ms: 1700 } };
 
 function streamShard(name, ...parents) {
   return { name, parents };
@@ -57,7 +57,7 @@ test('rejected finishes count as consecutive failures', async (t) => {
   const reports = [];
   const respond = ({ finished, failures }) => {
     reports.push(...Object.values(failures));
-    return accepted({ refused: finished['bots/0'] && { 'bots/0': 'no space' } });
+    return accepted({ rejected: finished['bots/0'] && { 'bots/0': 'no space' } });
   };
   const calls = [];
   await runScripted(t, { respond, logger: SILENT }, (shard, worker) => {
@@ -67,7 +67,7 @@ test('rejected finishes count as consecutive failures', async (t) => {
   assert.ok(calls[2] - calls[1] > 1900, 'the back-off doubles');
   const second = reports.find(({ count }) => count !== 1);
   assert.equal(second?.count, 2);
-  assert.match(second.error, /finish of bots.0 was rejected: no space/);
+  assert.match(second.last_error, /finish of bots.0 was rejected: no space/);
 });
 
 test('the fake shard ignores a finish after the stop', (t) => {

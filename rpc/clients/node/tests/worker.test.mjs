@@ -122,7 +122,7 @@ test('a worker reports events and failures, and outlasts 403 and 502', async (t)
 
   await whileRunning(worker, async () => {
     await until(() => failureReports(proxy).at(-1)?.count === 0);
-    assert.equal(failureReports(proxy)[0].error, 'Error: bad ?; caused by Error: refused');
+    assert.equal(failureReports(proxy)[0].last_error, 'Error: bad ?; caused by Error: refused');
     assert.equal(worker.status().healthy, true);
     assert.deepEqual(worker.shards(), ['bots/alice', 'bots/bob']);
 

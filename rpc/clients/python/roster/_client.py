@@ -25,7 +25,7 @@ class Owner:
 
     owner_epoch: int
     """Send it with a routed call, so that the callee can pass it to `Worker.hold`."""
-    member: str
+    member_id: str
     """Its member id in the group."""
     name: str | None
     """The worker's `name` option."""
@@ -237,6 +237,6 @@ def updated_owners(previous: dict[str, Owner], body: Json) -> dict[str, Owner]:
             owners.pop(shard_id, None)
         else:
             owners[shard_id] = Owner(
-                entry["owner_epoch"], entry["member"], entry.get("name"), entry.get("address")
+                entry["owner_epoch"], entry["member_id"], entry.get("name"), entry.get("address")
             )
     return owners

@@ -40,9 +40,9 @@ class Events:
             log.info("revoked: %s", summary(shards))
             self.pending.put(lambda: self.call(self.on_revoked, sorted(shards)))
 
-    def stalled(self, shards: list[str], stall_ms: int) -> None:
+    def stalled(self, shards: list[str], stall_threshold_ms: int) -> None:
         if shards:
-            log.warning("stalled for more than %d ms: %s", stall_ms, summary(shards))
+            log.warning("stalled for more than %d ms: %s", stall_threshold_ms, summary(shards))
 
     def leader_lost(self) -> None:
         log.warning("lost the leader; work pauses unless the lease is renewed in time")

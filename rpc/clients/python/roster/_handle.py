@@ -51,7 +51,7 @@ class Handle(BaseShard):
     def save(self, offset: int, text: str = "", *, timestamp: float | None = None) -> None:
         self.check_process()
         self.called_at = now()
-        position = checked_position(offset, text, timestamp, self.member.max_text_bytes)
+        position = checked_position(offset, text, timestamp, self.member.text_max_bytes)
         with self.member.changed:
             # A hold that saves must not hide work that keeps failing.
             is_work = self is self.shard.work

@@ -24,7 +24,7 @@ class Health:
 
     def __init__(self, member: Member) -> None:
         self.member = member
-        self.stall_ms = DEFAULT_STALL_MS  # 0 turns the reports of stalls off
+        self.stall_threshold_ms = DEFAULT_STALL_MS  # 0 turns the reports of stalls off
         self.probed_at = 0.0  # 0 once the event loop has run the probe
 
     def report(self) -> Json:
@@ -42,7 +42,7 @@ class Health:
     def stalls(self) -> Json:
         blocked_ms = self.loop_blocked_ms()
         self.probe_loop()
-        is_loop_blocked = blocked_ms > self.stall_ms / 2
+        is_loop_blocked = blocked_ms > self.stall_threshold_ms / 2
         # Collecting the stacks is costly, so it happens at most once, and only for a stall.
         current_frames = functools.cache(sys._current_frames)
         stalls: Json = {}
@@ -66,7 +66,7 @@ class Health:
             stalls[shard.id] = {"owner_epoch": shard.owner_epoch, "silent_ms": silent_ms}
             if execution.location:
                 stalls[shard.id]["location"] = execution.location
-        self.member.events.stalled(new_stalls, self.stall_ms)
+        self.member.events.stalled(new_stalls, self.stall_threshold_ms)
         return stalls
 
     def count_stalled(self) -> int:
@@ -75,7 +75,7 @@ class Health:
         return sum(self.is_stall(silence_ms(each.handle, blocked_ms)) for each in executions)
 
     def is_stall(self, silent_ms: int) -> bool:
-        return 0 < self.stall_ms < silent_ms
+        return 0 < self.stall_threshold_ms < silent_ms
 
     def loop_blocked_ms(self) -> int:
         """Returns for how long the event loop has been blocked, so that no sleep can end."""

@@ -82,7 +82,7 @@ def failures(member: Member) -> Json:
         shard.id: {
             "owner_epoch": shard.owner_epoch,
             "count": shard.failures,
-            "error": shard.last_failure[:size].decode(errors="ignore"),
+            "last_error": shard.last_failure[:size].decode(errors="ignore"),
         }
         for shard in reported
     }

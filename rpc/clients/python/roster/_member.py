@@ -87,7 +87,7 @@ class Member:
         self.version = 0
         self.assignment: dict[str, Json] = {}
         self.release: dict[str, int] = {}  # the owner epochs of the shards to give up
-        self.max_text_bytes = DEFAULT_MAX_TEXT_BYTES
+        self.text_max_bytes = DEFAULT_MAX_TEXT_BYTES
         self.valid_s = 0.0
         self.lease = Lease()  # Each shard has its own, which may be older.
         self.has_lost_contact = False
@@ -158,8 +158,8 @@ class Member:
         is_reserving = self.is_leaving and self.config.back_ms > 0
         if not is_reserving or not self.busy:
             return False
-        release_ms: int = self.config.join_fields.get("release_ms", DEFAULT_SHUTDOWN_MS)
-        return now() >= self.leaving_since + release_ms / 1000
+        release_timeout_ms: int = self.config.join_fields.get("release_timeout_ms", DEFAULT_SHUTDOWN_MS)
+        return now() >= self.leaving_since + release_timeout_ms / 1000
 
     def is_fatal(self, rejection: Response) -> bool:
         if rejection.status == HTTPStatus.GONE:
@@ -340,7 +340,7 @@ class Member:
         if self.drain_end and body.get("drained"):
             self.leave()
         # Commits come before revocations, since a shard stays until its last offset is sent.
-        self.acknowledge_offsets(body.get("refused", {}))
+        self.acknowledge_offsets(body.get("rejected", {}))
         revoked = self.revoke_shards()
 
         assigned = []
@@ -376,10 +376,10 @@ class Member:
         self.acked_seq = self.sent_seq
         self.version = body["version"]
         self.release = body.get("release", {})
-        self.health.stall_ms = body.get("stall_ms", DEFAULT_STALL_MS)
+        self.health.stall_threshold_ms = body.get("stall_threshold_ms", DEFAULT_STALL_MS)
         # A response leaves these two out if the member knows them.
         self.assignment = body.get("shards", self.assignment)
-        self.max_text_bytes = body.get("max_text_bytes", self.max_text_bytes)
+        self.text_max_bytes = body.get("text_max_bytes", self.text_max_bytes)
 
     def renew_lease(self, sent_at: float, valid_s: float) -> None:
         self.note_contact_loss()  # The monitor misses a short one.

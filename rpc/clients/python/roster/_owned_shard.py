@@ -19,7 +19,7 @@ class OwnedShard:
     """The member's lock guards it. The fields that end in _seq are numbers of heartbeats."""
 
     def __init__(self, member: Member, shard_id: str, start: Json) -> None:
-        time_ms = start.get("time")
+        time_ms = start.get("timestamp_ms")
         timestamp = None if time_ms is None else time_ms / 1000
         self.id = shard_id
         self.owner_epoch: int = start["owner_epoch"]
@@ -99,7 +99,7 @@ class OwnedShard:
         if position.text:
             entry["text"] = position.text
         if position.timestamp is not None:
-            entry["time"] = to_ms("timestamp", position.timestamp)
+            entry["timestamp_ms"] = to_ms("timestamp", position.timestamp)
         return entry
 
     def fail_commit(self, seq: int) -> None:

@@ -95,7 +95,7 @@ class Warmup:
         return True
 
     def start(self, shard_id: str, entry: Json) -> None:
-        time_ms = entry.get("time")
+        time_ms = entry.get("timestamp_ms")
         shard = IncomingShard(
             shard_id,
             offset=entry.get("offset", 0),

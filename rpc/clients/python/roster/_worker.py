@@ -118,15 +118,15 @@ class Worker:
             "address": address,
             "rack": rack,
             "capacity": capacity,
-            "start": start_from,
+            "start_from": start_from,
         }
         join_fields: Json = {key: value for key, value in options.items() if value is not None}
         if session_timeout is not None:
-            join_fields["session_ms"] = to_ms("session_timeout", session_timeout)
+            join_fields["session_timeout_ms"] = to_ms("session_timeout", session_timeout)
         if release_timeout is not None:
-            join_fields["release_ms"] = to_ms("release_timeout", release_timeout)
+            join_fields["release_timeout_ms"] = to_ms("release_timeout", release_timeout)
         if prepare is not None:
-            join_fields["prepare_ms"] = to_ms("prepare_timeout", prepare_timeout)
+            join_fields["prepare_timeout_ms"] = to_ms("prepare_timeout", prepare_timeout)
 
         self._synced_topics = dict(sync_shards or {})
         if not all(map(callable, self._synced_topics.values())):

@@ -263,13 +263,13 @@ class Throwaway:
         self.kafka = addresses["kafka"]
         self.client = Client(self.workers)
 
-    def expire(self, member: str) -> None:
+    def expire(self, member_id: str) -> None:
         """Ends a member's session now, without regard to its lease.
 
         Args:
-            member: The value of `roster.Owner.member`.
+            member_id: The value of `roster.Owner.member_id`.
         """
-        self.client.call("POST", f"/v1/expire/{member}")
+        self.client.call("POST", f"/v1/expire/{member_id}")
 
     def close(self) -> None:
         """Stops the node, and waits until it has exited. A second call does nothing."""

@@ -25,7 +25,7 @@ def idle(shard):
 
 def save_rejected_offset(shard):
     """As if the cluster's limit had been lowered since the join."""
-    with shard.member.changed, mock.patch.object(shard.member, "max_text_bytes", 5000):
+    with shard.member.changed, mock.patch.object(shard.member, "text_max_bytes", 5000):
         shard.save(shard.offset, "x" * 5000)
 
 

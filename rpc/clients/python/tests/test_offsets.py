@@ -32,7 +32,7 @@ def test_a_flushed_position_outlasts_the_session(node, holder):
     shard.report_load(1.5)
     shard.flush()
 
-    node.expire(node.client.owner(GROUP, shard.id).member)
+    node.expire(node.client.owner(GROUP, shard.id).member_id)
     shard = holder.take("alice")
     assert (shard.offset, shard.text, shard.timestamp) == (7, TEXT, 1700000000.123)
 
@@ -176,7 +176,7 @@ def test_a_bad_value_fails_only_its_call(holder):
 
 
 def test_the_text_limit_is_the_clusters(client):
-    limits = iter([{"max_text_bytes": 9}])
+    limits = iter([{"text_max_bytes": 9}])
 
     def limit_first_response(response):
         return decode(response) | next(limits, {})

@@ -86,7 +86,7 @@ class Routing(unittest.TestCase):
     def test_a_watch_follows_its_group_to_a_cluster_with_lower_versions(self):
         def join(node, address):
             node.client.create_shards("bots", ["alice"])
-            heartbeat = {"version": 0, "topics": ["bots"], "session_ms": LONG_S * 1000}
+            heartbeat = {"version": 0, "topics": ["bots"], "session_timeout_ms": LONG_S * 1000}
             path = f"/v1/groups/{GROUP}/members/{uuid.uuid4()}"
             node.client.call("PUT", path, {**heartbeat, "address": address})
 

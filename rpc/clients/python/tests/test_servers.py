@@ -68,7 +68,7 @@ def serve(node, request, tmp_path, monkeypatch):
 
 
 def members(client, group):
-    return {owner.member for owner in next(client.watch(group)).values()}
+    return {owner.member_id for owner in next(client.watch(group)).values()}
 
 
 def is_draining(node, group):

@@ -45,7 +45,7 @@ class Stalls(unittest.TestCase):
             self.heartbeats.put(heartbeat)
             body = json.dumps({**heartbeat, "wait_ms": 50})
             status, result = forward(method, path, body, *arguments, **options)
-            return Response(status, {**result, "stall_ms": 200})
+            return Response(status, {**result, "stall_threshold_ms": 200})
 
         with Throwaway() as node:
             node.client.create_shards("bots", map(str, range(count)))

@@ -28,7 +28,7 @@ def test_durations_are_in_seconds(client):
         wait_until(worker.shards)
         worker.close()
     join = heartbeats(requests)[0]
-    assert (join["session_ms"], join["release_ms"], join["prepare_ms"]) == (300000, 90500, 7000)
+    assert (join["session_timeout_ms"], join["release_timeout_ms"], join["prepare_timeout_ms"]) == (300000, 90500, 7000)
 
 
 @pytest.mark.parametrize(

@@ -73,15 +73,15 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
     const struct coordinator_limits *limits = &hb->c->limits;
-    if (request->session_ms < limits->worker_session_min_ms ||
-        request->session_ms > limits->session_timeout_max_ms) {
+    if (request->session_timeout_ms < limits->worker_session_min_ms ||
+        request->session_timeout_ms > limits->session_timeout_max_ms) {
         return response_format_error(hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
-                                     "session_ms must be from %d (workers.min.session.ms) to %d "
+                                     "session_timeout_ms must be from %d (workers.min.session.ms) to %d "
                                      "(group.max.session.timeout.ms).",
                                      limits->worker_session_min_ms, limits->session_timeout_max_ms);
     }
 
-    int32_t release_ms = request->release_ms == MEMBER_NO_TIMEOUT ? INT32_MAX : request->release_ms;
+    int32_t release_timeout_ms = request->release_timeout_ms == MEMBER_NO_TIMEOUT ? INT32_MAX : request->release_timeout_ms;
     const struct bound bounds[] = {
         {"The number of topics", request->topics_count, 1, LIMIT_WORKER_TOPICS},
         {"The length of the address", (int64_t)request->address.len, 0, LIMIT_ADDRESS_BYTES},
@@ -91,8 +91,8 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
          LIMIT_FORMER_CLUSTER_BYTES},
         {"The length of the rack", (int64_t)request->rack.len, 0, LIMIT_RACK_ID_BYTES},
         {"The capacity", request->capacity, 0, LIMIT_CAPACITY},
-        {"release_ms", release_ms, 1, INT32_MAX},
-        {"prepare_ms", request->prepare_ms, 0, LIMIT_PREPARE_MS},
+        {"release_timeout_ms", release_timeout_ms, 1, INT32_MAX},
+        {"prepare_timeout_ms", request->prepare_timeout_ms, 0, LIMIT_PREPARE_MS},
     };
     struct request_error failure = check_bounds(hb, bounds, sizeof bounds / sizeof bounds[0]);
     if (failure.error != KAFKA_NONE) {

@@ -28,8 +28,8 @@ static struct record_consumer_member record_of(const struct worker_heartbeat *hb
         .rack_id = null_if_empty(request->rack),
         .client_id = hb->req->client_id,
         .client_host = hb->req->client_host,
-        .session_timeout_ms = request->session_ms,
-        .rebalance_timeout_ms = request->release_ms,
+        .session_timeout_ms = request->session_timeout_ms,
+        .rebalance_timeout_ms = request->release_timeout_ms,
         .topics = request->topics,
         .topics_count = request->topics_count,
         .is_worker = true,
@@ -38,7 +38,7 @@ static struct record_consumer_member record_of(const struct worker_heartbeat *hb
         .process = null_if_empty(request->process),
         .user = user,
         .starts_latest = request->starts_latest,
-        .prepare_ms = request->prepare_ms,
+        .prepare_ms = request->prepare_timeout_ms,
     };
 }
 

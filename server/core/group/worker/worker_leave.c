@@ -60,7 +60,7 @@ static void leave_temporarily(struct coordinator *c,
         .group = session->runtime->slot->committed->id,
         .member = member->id,
         .is_step = true,
-        .back_ms = request->back_ms,
+        .back_ms = request->restart_timeout_ms,
     };
     if (batch_add(c, session->runtime, req, session, RECORD_WORKER_HEARTBEAT, &record)) {
         report_leave(c, session, request, /*comes_back=*/true);
@@ -78,7 +78,7 @@ static void leave(struct coordinator *c,
      * target left. */
     bool can_reserve =
         !span_is_null(member->instance_id) && member->consumer->subscription->topics_count > 0;
-    if (request->back_ms > 0 && can_reserve) {
+    if (request->restart_timeout_ms > 0 && can_reserve) {
         leave_temporarily(c, session, member, req);
         return;
     }
@@ -103,17 +103,17 @@ static bool has_left(const struct coordinator *c,
     if (departed_by_restore(c, member)) {
         return true;
     }
-    /* A leave without back_ms also ends a reservation. */
-    return member->consumer->is_away && request->back_ms > 0;
+    /* A leave without restart_timeout_ms also ends a reservation. */
+    return member->consumer->is_away && request->restart_timeout_ms > 0;
 }
 
 void worker_leave_handle(struct coordinator *c, struct request *req)
 {
     const struct worker_leave_request *request = req->body;
-    if (request->back_ms < 0 || request->back_ms > c->limits.session_timeout_max_ms) {
+    if (request->restart_timeout_ms < 0 || request->restart_timeout_ms > c->limits.session_timeout_max_ms) {
         struct worker_leave_response *response = worker_leave_error(req, KAFKA_INVALID_REQUEST);
         response->error_message =
-            response_text(req, "back_ms must be from 0 to %d (group.max.session.timeout.ms).",
+            response_text(req, "restart_timeout_ms must be from 0 to %d (group.max.session.timeout.ms).",
                           c->limits.session_timeout_max_ms);
         response_send(c, req, response);
         return;

@@ -18,7 +18,7 @@ struct collector {
     int64_t new_rows;
     /* The held shards for which the heartbeat has an offset, by its outcome. */
     struct range_set accepted;
-    struct range_set refused;
+    struct range_set rejected;
 };
 
 /* Why an entry of the heartbeat is rejected. */
@@ -220,7 +220,7 @@ static const char *add_mark(struct collector *collector, struct shard_id id, int
     return NULL;
 }
 
-static void refuse(struct worker_heartbeat *hb, struct span shard, const char *why)
+static void reject_entry(struct worker_heartbeat *hb, struct span shard, const char *why)
 {
     struct worker_heartbeat_response *response = hb->response;
     if (response->rejected == NULL) {
@@ -251,7 +251,7 @@ static void reject_offset(struct worker_heartbeat *hb,
                           struct shard_id id,
                           const struct reason *why)
 {
-    refuse(hb, entry->shard, why->text);
+    reject_entry(hb, entry->shard, why->text);
 
     struct rejected_commit rejected = {
         .fault = why->fault, .is_from_worker = true, .member = hb->member->id};
@@ -295,9 +295,9 @@ static void collect_offsets(struct collector *collector)
     struct worker_heartbeat *hb = collector->hb;
     size_t size = (size_t)hb->request->offsets_count * sizeof(struct range);
     struct range *accepted = arena_alloc_raw(hb->scratch, size);
-    struct range *refused = arena_alloc_raw(hb->scratch, size);
+    struct range *rejected = arena_alloc_raw(hb->scratch, size);
     int32_t accepted_count = 0;
-    int32_t refused_count = 0;
+    int32_t rejected_count = 0;
     for (int32_t i = 0; i < hb->request->offsets_count; i++) {
         const struct worker_offset *entry = &hb->request->offsets[i];
         struct shard_id id;
@@ -311,7 +311,7 @@ static void collect_offsets(struct collector *collector)
         if (why == NULL) {
             accepted[accepted_count++] = range;
         } else {
-            refused[refused_count++] = range;
+            rejected[rejected_count++] = range;
             reject_offset(hb, entry, id, why);
         }
     }
@@ -319,7 +319,7 @@ static void collect_offsets(struct collector *collector)
     /* Only collect_marks() needs the sets, so a routine heartbeat sorts nothing. */
     if (hb->request->finished_count > 0) {
         collector->accepted = range_set_of_unsorted(hb->scratch, accepted, accepted_count);
-        collector->refused = range_set_of_unsorted(hb->scratch, refused, refused_count);
+        collector->rejected = range_set_of_unsorted(hb->scratch, rejected, rejected_count);
     }
 }
 
@@ -331,16 +331,16 @@ static void collect_marks(struct collector *collector)
         struct shard_id id;
         const struct reason *unresolved = resolve(hb, shard, &id);
         if (unresolved != NULL) {
-            refuse(hb, shard.shard, unresolved->text);
+            reject_entry(hb, shard.shard, unresolved->text);
             continue;
         }
         /* A shard is not finished without its last offset. The response already has the reason. */
-        if (contains(&collector->refused, id)) {
+        if (contains(&collector->rejected, id)) {
             continue;
         }
         const char *why = add_mark(collector, id, shard.owner_epoch);
         if (why != NULL) {
-            refuse(hb, shard.shard, why);
+            reject_entry(hb, shard.shard, why);
         }
     }
 }

@@ -70,7 +70,7 @@ struct consumer_worker {
     struct span user;    /* the authenticated user; null: anonymous */
     struct span process; /* "HOST:PID"; null: not given */
     int32_t capacity;    /* 0: it gets only pinned shards */
-    bool starts_latest;  /* its `start`: group/group_start.h */
+    bool starts_latest;  /* its `start_from`: group/group_start.h */
     bool is_replaced;    /* fenced because another worker took its name */
     int32_t back_ms;     /* how long it may be away */
     int32_t prepare_ms;  /* how long a move to it may wait for its warm-up */

@@ -27,7 +27,7 @@ const char *group_start_name(enum group_start start);
 /* The operator's setting. [group] may be NULL. */
 enum group_start group_start_setting(const struct group *group);
 /* Where the group starts in a topic that a worker is the first to subscribe to. The operator's
- * setting wins over the worker's `start`. [group] may be NULL. */
+ * setting wins over the worker's `start_from`. [group] may be NULL. */
 enum group_start group_start_for_worker(const struct group *group, bool worker_starts_latest);
 
 /* The start is fixed for the topic's partitions from this one on. 0: the topic is started.

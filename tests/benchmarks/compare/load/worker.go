@@ -94,7 +94,7 @@ func (w *worker) sendOffsets(
 // read asks for the full assignment, which also joins.
 func (w *worker) read(ctx context.Context) (offsets []int64, err error) {
 	w.body = fmt.Appendf(w.body[:0],
-		`{"version":0,"wait_ms":0,"topics":["tenants"],"session_ms":%d}`, session.Milliseconds())
+		`{"version":0,"wait_ms":0,"topics":["tenants"],"session_timeout_ms":%d}`, session.Milliseconds())
 	w.state.Shards = nil
 	err = w.heartbeat(ctx)
 	for _, shard := range w.state.Shards {

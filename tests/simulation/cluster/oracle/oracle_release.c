@@ -18,7 +18,7 @@ static void key_of(char key[KEY_BYTES], struct span member_id)
 
 void oracle_release_sent(struct sim *sim, const struct worker_heartbeat_request *request)
 {
-    bool has_own_timeout = request->release_ms != MEMBER_NO_TIMEOUT;
+    bool has_own_timeout = request->release_timeout_ms != MEMBER_NO_TIMEOUT;
     if (!has_own_timeout && !request->leaving) {
         return;
     }
@@ -29,7 +29,7 @@ void oracle_release_sent(struct sim *sim, const struct worker_heartbeat_request 
     }
 
     /* The leader's clock may run fast, and its times are rounded down to milliseconds. */
-    int64_t timeout_ms = has_own_timeout ? request->release_ms : LEAVING_MS;
+    int64_t timeout_ms = has_own_timeout ? request->release_timeout_ms : LEAVING_MS;
     int64_t error_ms = timeout_ms * NODE_DRIFT_MAX / 1000000 + 2;
     dict_set_number(sim->oracle->dict, key, sim->now_ms + timeout_ms - error_ms);
 }

@@ -64,7 +64,7 @@ void worker_crash(struct sim *sim, struct worker *worker, bool has_watchdog)
     struct worker_leave_request request = {.group_id = WORKER_SET_GROUP,
                                            .member_id = worker_member_id(worker, id)};
     request.cause = worker->is_leaving ? CAUSE_NONE : CAUSE_CRASH;
-    request.back_ms = rng_per_mille(&sim->rng, 500) ? sim->options.session_ms : 0;
+    request.restart_timeout_ms = rng_per_mille(&sim->rng, 500) ? sim->options.session_ms : 0;
     sim_trace(sim, "%s ends, watchdog=%d", id, has_watchdog);
     if (has_watchdog) {
         lossy_rpc_send(sim,
@@ -264,17 +264,17 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
         .failures = (struct worker_failure[WORKER_SET_SHARDS]){{.count = 0}},
         .topics = (struct span[]){worker_set_topic(0), worker_set_topic(WORKER_SET_NAMES)},
         .topics_count = WORKER_SET_TOPICS,
-        .session_ms = sim->options.session_ms,
+        .session_timeout_ms = sim->options.session_ms,
         .name = worker->has_name ? worker_set_name((int)(worker - sim->worker_set->workers))
                                  : SPAN_EMPTY,
         .capacity = 1,
-        .release_ms = worker->has_release_timeout ? RELEASE_MS : MEMBER_NO_TIMEOUT,
+        .release_timeout_ms = worker->has_release_timeout ? RELEASE_MS : MEMBER_NO_TIMEOUT,
         .offsets = (struct worker_offset[WORKER_SET_SHARDS]){{.offset = 0}},
         .released = (struct worker_shard[WORKER_SET_SHARDS]){{.owner_epoch = 0}},
         .load = (struct worker_load[WORKER_SET_SHARDS]){{.load = 0}},
         .leaving = worker->is_leaving,
         .draining = worker->is_draining,
-        .prepare_ms = sim->options.has_policies && worker->number % 3 == 0 ? PREPARE_MS : 0,
+        .prepare_timeout_ms = sim->options.has_policies && worker->number % 3 == 0 ? PREPARE_MS : 0,
         .ready = (struct span[WORKER_SET_SHARDS]){{.len = 0}},
         .wall_ms = sim->wall_ms_max,
         .delta = worker->reports_delta,
@@ -285,7 +285,7 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
     report(sim, worker, &request);
     oracle_release_sent(sim, &request);
     bool is_patient = sim->stage == STAGE_CHAOS && rng_per_mille(&sim->rng, 100);
-    schedule(sim, worker, is_patient ? 2 * request.session_ms : request.session_ms / 4 + 200,
+    schedule(sim, worker, is_patient ? 2 * request.session_timeout_ms : request.session_timeout_ms / 4 + 200,
              try_another);
     worker->sent_ms = sim->now_ms;
     lossy_rpc_send(sim,

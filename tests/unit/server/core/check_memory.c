@@ -120,7 +120,7 @@ static void add_synced(struct span name, int32_t count)
 /* ---- Members of consumer groups ---- */
 
 static struct span topic_name = {(const uint8_t *)"jobs", 4};
-static int32_t prepare_ms;
+static int32_t prepare_timeout_ms;
 
 /* The consumer acknowledges its whole assignment. */
 static void heartbeat_as_consumer(const struct group *group, const struct member *member)
@@ -167,10 +167,10 @@ static struct worker_heartbeat_request *new_heartbeat(struct span group, struct 
     request->member_id = id;
     request->topics = &topic_name;
     request->topics_count = 1;
-    request->session_ms = 1800000;
+    request->session_timeout_ms = 1800000;
     request->wait_ms = 0;
-    request->prepare_ms = prepare_ms;
-    if (prepare_ms > 0) {
+    request->prepare_timeout_ms = prepare_timeout_ms;
+    if (prepare_timeout_ms > 0) {
         request->load = arena_alloc(&arena, sizeof *request->load);
         request->load[request->load_count++] = (struct worker_load){SPAN_LITERAL("jobs/0"), 1000};
     }
@@ -244,9 +244,9 @@ static void add_workers(struct span name, int32_t count)
 static void add_warming_workers(struct span name, int32_t count)
 {
     harness.core->limits.balance_interval_ms = 1800000;
-    prepare_ms = 1;
+    prepare_timeout_ms = 1;
     add_workers(name, count);
-    prepare_ms = 0;
+    prepare_timeout_ms = 0;
 }
 
 /* ---- Measurements ---- */

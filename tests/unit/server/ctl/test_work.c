@@ -433,7 +433,7 @@ Test(options, whole)
     cr_assert_str_eq(options.start, "latest");
     cr_assert(options.is_quiet);
     cr_assert_eq(options.stop_timeout_ms, 10000);
-    cr_assert_eq(options.session_ms, 10000);
+    cr_assert_eq(options.session_timeout_ms, 10000);
 }
 
 Test(duration, units_and_range)

@@ -13,7 +13,7 @@ import (
 const DefaultMaxTextBytes = 4096
 
 // Validate fails if the cluster could not store the values.
-func Validate(offset int64, text string, at time.Time, maxTextBytes int) error {
+func Validate(offset int64, text string, at time.Time, textMaxBytes int) error {
 	if offset < 0 {
 		return errors.New("the offset must not be negative")
 	}
@@ -21,10 +21,10 @@ func Validate(offset int64, text string, at time.Time, maxTextBytes int) error {
 		return errors.New("the text must be UTF-8 without NUL")
 	}
 	if ms := at.UnixMilli(); ms >= 0 { // The time is stored in front of the text.
-		maxTextBytes -= len(fmt.Sprintf("ts=%d ", ms))
+		textMaxBytes -= len(fmt.Sprintf("ts=%d ", ms))
 	}
-	if len(text) > maxTextBytes {
-		return fmt.Errorf("the text must have at most %d bytes", maxTextBytes)
+	if len(text) > textMaxBytes {
+		return fmt.Errorf("the text must have at most %d bytes", textMaxBytes)
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
 /* Steps 3 and 16 of placement_steps.h: a move between running members stays out of the target
- * until the new owner is ready, or its prepare_ms has passed. */
+ * until the new owner is ready, or its prepare timeout has passed. */
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"

@@ -145,7 +145,7 @@ static void for_updates(void)
     request.group_id = name_of(0);
     request.topics = &topic;
     request.topics_count = 1;
-    request.session_ms = LONG_MS;
+    request.session_timeout_ms = LONG_MS;
     for (int32_t i = 0; i < 3 * CALLS; i++) {
         bool waits = i >= 2 * CALLS;
         request.member_id = name_of(i % CALLS);

@@ -172,7 +172,7 @@ static void send_heartbeat(int worker)
     request.name = fixture.workers[worker].is_named ? request.member_id : request.name;
     request.topics = &topic;
     request.topics_count = 1;
-    request.session_ms = MINUTE_MS;
+    request.session_timeout_ms = MINUTE_MS;
     request.capacity = fixture.workers[worker].capacity < 0 ? 0 : fixture.workers[worker].capacity;
     request.draining = fixture.workers[worker].is_draining;
     request.wall_ms = fixture.harness.now_ms;

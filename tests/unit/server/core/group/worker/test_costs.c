@@ -146,7 +146,7 @@ static struct worker_heartbeat_request *new_heartbeat(int32_t group, const char 
     request->member_id = span_from_cstr(member);
     request->topics = arena_alloc(&fixture.arena, sizeof *request->topics);
     request->topics[request->topics_count++] = TOPIC;
-    request->session_ms = 30 * MINUTE_MS;
+    request->session_timeout_ms = 30 * MINUTE_MS;
     request->wait_ms = 0;
     return request;
 }

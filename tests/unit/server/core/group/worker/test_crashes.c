@@ -18,7 +18,7 @@ static struct worker_heartbeat_request request_of(const char *id, struct span *t
     request.member_id = span_from_cstr(id);
     request.topics = topic;
     request.topics_count = 1;
-    request.session_ms = 10 * MINUTE_MS;
+    request.session_timeout_ms = 10 * MINUTE_MS;
     request.wait_ms = 0;
     return request;
 }

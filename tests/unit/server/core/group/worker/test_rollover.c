@@ -86,7 +86,7 @@ static const struct worker_heartbeat_response *heartbeat(struct worker_shard *fi
     request.member_id = SPAN_LITERAL("A");
     request.topics = &name;
     request.topics_count = 1;
-    request.session_ms = HOUR_MS / 2;
+    request.session_timeout_ms = HOUR_MS / 2;
     request.wall_ms = fixture.harness.now_ms;
     request.wait_ms = 0;
     request.finished = finished;

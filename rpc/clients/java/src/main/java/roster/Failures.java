@@ -84,7 +84,7 @@ final class Failures {
       lastError = "";
       resetSeq = seq;
     }
-    return Map.of("owner_epoch", ownerEpoch, "count", count, "error", lastError);
+    return Map.of("owner_epoch", ownerEpoch, "count", count, "last_error", lastError);
   }
 
   void acknowledged(long seq) {

@@ -50,7 +50,7 @@ public final class IncomingShard {
     if (cursor().isPresent()) {
       return Optional.empty();
     }
-    return Optional.ofNullable((Long) entry.get("time")).map(Instant::ofEpochMilli);
+    return Optional.ofNullable((Long) entry.get("timestamp_ms")).map(Instant::ofEpochMilli);
   }
 
   /** Returns the address of the current owner, if it has one. */

@@ -166,7 +166,7 @@ final class Member {
   }
 
   private long stallThresholdMs() {
-    return (Long) lastResponse.getOrDefault("stall_ms", Stalls.DEFAULT_THRESHOLD_MS);
+    return (Long) lastResponse.getOrDefault("stall_threshold_ms", Stalls.DEFAULT_THRESHOLD_MS);
   }
 
   private Status.State state() {
@@ -512,7 +512,7 @@ final class Member {
     if (shard.work.failures.hasRecovered()) {
       context.hasSucceeded = true;
     }
-    var reason = (String) Json.object(lastResponse.get("refused")).get(shard.id);
+    var reason = (String) Json.object(lastResponse.get("rejected")).get(shard.id);
     if (reason == null) {
       return;
     }

@@ -195,7 +195,7 @@ final class OwnedShard {
     if (!checkpoint.text().isEmpty()) {
       entry.put("text", checkpoint.text());
     }
-    checkpoint.time().ifPresent(time -> entry.put("time", time.toEpochMilli()));
+    checkpoint.time().ifPresent(time -> entry.put("timestamp_ms", time.toEpochMilli()));
 
     saved = entry;
     savedSeq = member.nextSeq();

@@ -53,7 +53,7 @@ abstract class ShardHandle implements Shard {
 
   @Override
   public Optional<Instant> time() {
-    return Optional.ofNullable((Long) shard.offsetEntry().get("time")).map(Instant::ofEpochMilli);
+    return Optional.ofNullable((Long) shard.offsetEntry().get("timestamp_ms")).map(Instant::ofEpochMilli);
   }
 
   @Override

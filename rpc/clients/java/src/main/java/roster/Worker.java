@@ -419,7 +419,7 @@ public final class Worker implements Holder, AutoCloseable {
      * default is {@link StartPosition#EARLIEST}.
      */
     public Builder startPosition(StartPosition position) {
-      return joinField("start", position.name().toLowerCase(Locale.ROOT));
+      return joinField("start_from", position.name().toLowerCase(Locale.ROOT));
     }
 
     /**
@@ -427,7 +427,7 @@ public final class Worker implements Holder, AutoCloseable {
      * work has a little under a third of it to stop.
      */
     public Builder sessionTimeout(Duration timeout) {
-      return joinField("session_ms", toMs("sessionTimeout", timeout));
+      return joinField("session_timeout_ms", toMs("sessionTimeout", timeout));
     }
 
     /**
@@ -436,7 +436,7 @@ public final class Worker implements Holder, AutoCloseable {
      * handover waits without a limit, except that a worker that is shutting down has 60 seconds.
      */
     public Builder releaseTimeout(Duration timeout) {
-      return joinField("release_ms", toMs("releaseTimeout", timeout));
+      return joinField("release_timeout_ms", toMs("releaseTimeout", timeout));
     }
 
     /**

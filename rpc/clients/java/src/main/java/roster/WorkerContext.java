@@ -47,11 +47,11 @@ final class WorkerContext {
     group = builder.group;
     joinFields = new HashMap<>(builder.joinFields);
     if (builder.prepare != null) {
-      joinFields.put("prepare_ms", builder.prepareTimeoutMs);
+      joinFields.put("prepare_timeout_ms", builder.prepareTimeoutMs);
     }
     drainTimeoutMs = builder.drainTimeoutMs;
     restartTimeoutMs = builder.restartTimeoutMs;
-    leaveTimeoutMs = (Long) joinFields.getOrDefault("release_ms", DEFAULT_LEAVE_TIMEOUT_MS);
+    leaveTimeoutMs = (Long) joinFields.getOrDefault("release_timeout_ms", DEFAULT_LEAVE_TIMEOUT_MS);
     work = builder.work;
     prepare = builder.prepare;
     discard = builder.discard;
@@ -62,7 +62,7 @@ final class WorkerContext {
   void heartbeatAccepted(Map<String, Object> response) {
     heartbeats.increment();
     hasJoined = true;
-    if (response.get("max_text_bytes") instanceof Long limit) {
+    if (response.get("text_max_bytes") instanceof Long limit) {
       maxMetadataBytes = limit;
     }
     if (Boolean.TRUE.equals(response.get("has_offsets"))) {

@@ -60,7 +60,7 @@ final class FaultyProxy implements AutoCloseable {
 
   /** Tells the worker that a millisecond of silence is a stall. */
   void hastenStalls() {
-    editsResponses = response -> response.put("stall_ms", 1);
+    editsResponses = response -> response.put("stall_threshold_ms", 1);
   }
 
   @Override

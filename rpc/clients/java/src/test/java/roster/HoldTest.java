@@ -173,7 +173,7 @@ class HoldTest extends ServerFixture {
     var worker = start(worker(proxied, serves));
     var work = started.get();
     try (var hold = worker.hold(ALICE)) {
-      node.expire(client.owner(GROUP, ALICE).orElseThrow().member());
+      node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
       assertFalse(work.sleep(FOREVER));
       assertFalse(hold.isMine());
       await(() -> transcript.contains("has not ended; the process will be killed"));
@@ -278,7 +278,7 @@ class HoldTest extends ServerFixture {
         };
     var worker = start(workerWithoutWork(client).prepare(prepares).prepareTimeout(LONG_SESSION));
     isPreparing.await();
-    node.expire(client.owner(GROUP, ALICE).orElseThrow().member());
+    node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
     try {
       await(() -> worker.status().shards() == 1);
       assertRejected("being prepared", () -> worker.hold(ALICE));

@@ -74,7 +74,7 @@ class MetricsTest extends ServerFixture {
     assertEquals(1, failing.failures());
     assertTrue(failing.heartbeats() > 1);
 
-    node.expire(client.owner(GROUP, ALICE).orElseThrow().member());
+    node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
     await(() -> worker.status().starts() == 5);
     assertEquals(0, worker.status().shardsFailing());
     assertEquals(1, worker.status().failures());

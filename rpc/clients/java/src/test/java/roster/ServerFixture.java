@@ -99,7 +99,7 @@ abstract class ServerFixture {
     var heartbeat = new HashMap<String, Object>();
     heartbeat.put("version", 0);
     heartbeat.put("topics", List.of("bots"));
-    heartbeat.put("session_ms", LONG_SESSION.toMillis());
+    heartbeat.put("session_timeout_ms", LONG_SESSION.toMillis());
     heartbeat.put("address", address);
     var path = "/v1/groups/" + Nodes.quote(GROUP) + "/members/" + UUID.randomUUID();
     return client.call("PUT", path, heartbeat);

@@ -34,7 +34,7 @@ class ShardTest extends ServerFixture {
             }));
     assertEquals(Checkpoint.of(0), starts.take());
 
-    node.expire(client.owner(GROUP, ALICE).orElseThrow().member());
+    node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
     assertEquals(checkpoint, starts.take());
   }
 

@@ -66,8 +66,8 @@ public final class Throwaway implements AutoCloseable {
   }
 
   /** Ends a member's session now, without regard to its lease. {@link Client#owner} names it. */
-  public void expire(String member) {
-    client.call("POST", "/v1/expire/" + member, null);
+  public void expire(String memberId) {
+    client.call("POST", "/v1/expire/" + memberId, null);
   }
 
   /** Stops the server, which deletes its data. */
