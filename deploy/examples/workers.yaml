@@ -20,7 +20,7 @@ spec:
     metadata:
       labels: {app: crew}
     spec:
-      terminationGracePeriodSeconds: 100  # more than --drain and --stop-timeout together
+      terminationGracePeriodSeconds: 100  # more than --drain-timeout and --stop-timeout together
       serviceAccountName: crew
       volumes:
         - name: roster
@@ -38,7 +38,7 @@ spec:
             - --group=crew
             - --topic=bots
             - --name=$(POD_NAME)
-            - --drain=80s  # more than the rebalance delay
+            - --drain-timeout=80s  # more than the rebalance delay
             - --session-timeout=45s  # more than DNS takes to return a replaced node's address
             - --metrics-address=:9096
             - --

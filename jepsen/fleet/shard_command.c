@@ -53,8 +53,8 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     /* With --cron, the command runs once for each time. */
-    if (getenv("ROSTER_TIME") != NULL) {
-        note("run", strtoll(required_env("ROSTER_TIME"), NULL, 10));
+    if (getenv("ROSTER_SCHEDULED_TIMESTAMP_SECONDS") != NULL) {
+        note("run", strtoll(required_env("ROSTER_SCHEDULED_TIMESTAMP_SECONDS"), NULL, 10));
         return nanosleep(&item_time, NULL);
     }
     note("begin", offset);

@@ -29,8 +29,8 @@ METRICS = {
     "roster_work_ready": "gauge",
     "roster_work_lease_valid": "gauge",
     "roster_work_shards": "gauge",
-    "roster_work_shards_failing": "gauge",
-    "roster_work_shards_stalled": "gauge",
+    "roster_work_failing_shards": "gauge",
+    "roster_work_stalled_shards": "gauge",
     "roster_work_starts_total": "counter",
     "roster_work_failures_total": "counter",
     "roster_work_heartbeats_total": "counter",
@@ -998,7 +998,7 @@ def metrics(harness):
     a.proxy.intercept = Request.forward
     await_metrics(harness, "After the join", ready=1, lease_valid=1, shards=4, heartbeats_total=1)
     fail_once(harness, "carol")
-    found = await_metrics(harness, "After a failure", shards_failing=1, starts_total=5)
+    found = await_metrics(harness, "After a failure", failing_shards=1, starts_total=5)
     expected = {"starts_total": 5, "failures_total": 1, "contact_losses_total": 0}
     if not expected.items() <= found.items():
         raise Violation("metrics", f"After one failure, the metrics are {found}.")

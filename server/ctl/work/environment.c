@@ -18,20 +18,20 @@ enum {
     TOPIC,
     SHARD,
     OFFSET,
-    METADATA,
+    TEXT,
     OWNER_EPOCH,
-    TIME,
+    SCHEDULED_TIMESTAMP,
     OWNER_ADDRESS,
     CURSOR,
-    START_TIME
+    START_TIMESTAMP
 };
 
 static const char *const names[ENVIRONMENT_OWN] = {
     [GROUP] = "ROSTER_GROUP",       [TOPIC] = "ROSTER_TOPIC",
     [SHARD] = "ROSTER_SHARD",       [OFFSET] = "ROSTER_OFFSET",
-    [METADATA] = "ROSTER_METADATA", [OWNER_EPOCH] = "ROSTER_OWNER_EPOCH",
-    [TIME] = "ROSTER_TIME",         [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
-    [CURSOR] = "ROSTER_CURSOR",     [START_TIME] = "ROSTER_START_TIME_MS",
+    [TEXT] = "ROSTER_TEXT", [OWNER_EPOCH] = "ROSTER_OWNER_EPOCH",
+    [SCHEDULED_TIMESTAMP] = "ROSTER_SCHEDULED_TIMESTAMP_SECONDS",         [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
+    [CURSOR] = "ROSTER_CURSOR",     [START_TIMESTAMP] = "ROSTER_START_TIMESTAMP_MS",
 };
 
 static char **inherited;
@@ -96,7 +96,7 @@ static void set_stream_position(char **own, struct span metadata)
     if (position.cursor.len > 0) {
         own[CURSOR] = span_entry(names[CURSOR], position.cursor);
     } else if (position.time_ms >= 0) {
-        own[START_TIME] = number_entry(names[START_TIME], position.time_ms);
+        own[START_TIMESTAMP] = number_entry(names[START_TIMESTAMP], position.time_ms);
     }
 }
 
@@ -114,7 +114,7 @@ void environment_init(struct environment *environment,
     own[TOPIC] = span_entry(names[TOPIC], span_of(task->shard, (size_t)(slash - task->shard)));
     own[SHARD] = entry(names[SHARD], slash + 1);
     own[OFFSET] = number_entry(names[OFFSET], task->offset);
-    own[METADATA] = span_entry(names[METADATA], buf_span(&task->metadata));
+    own[TEXT] = span_entry(names[TEXT], buf_span(&task->metadata));
     if (options->schedule == NULL) {
         set_stream_position(own, buf_span(&task->metadata));
     }
@@ -123,7 +123,7 @@ void environment_init(struct environment *environment,
     } else {
         own[OWNER_EPOCH] = number_entry(names[OWNER_EPOCH], task->owner_epoch);
         if (options->schedule != NULL) {
-            own[TIME] = number_entry(names[TIME], cron_job_time_s(task));
+            own[SCHEDULED_TIMESTAMP] = number_entry(names[SCHEDULED_TIMESTAMP], cron_job_time_s(task));
         }
     }
 

@@ -310,7 +310,7 @@ static json_t *join_request(const struct worker *worker)
     set_if_given(body, "address", options->address);
     set_if_given(body, "name", options->name);
     set_if_given(body, "rack", options->rack);
-    set_if_given(body, "start_from", options->start);
+    set_if_given(body, "start_from", options->start_from);
     json_object_set_new(body, "process", json_sprintf("%s:%d", host, (int)getpid()));
     if (options->prepare != NULL) {
         json_object_set_new(body, "prepare_timeout_ms", json_integer(options->prepare_timeout_ms));
@@ -359,7 +359,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_t *body = member->version == 0 ? join_request(worker) : json_object();
     json_object_set_new(body, "version", json_integer(member->version));
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
-    /* "leaving" would give away the shards that --back is to reserve. */
+    /* "leaving" would give away the shards that --restart-timeout is to reserve. */
     json_object_set_new(body, "leaving",
                         json_boolean(worker->is_stopping && options->restart_timeout_ms == 0));
     member->is_draining = worker->drain_end_ms != 0;

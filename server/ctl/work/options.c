@@ -13,7 +13,7 @@
 
 enum {
     STOP_TIMEOUT_MS = 10000,
-    RESTART_PAUSE_MAX_MS = 10000,
+    RESTART_BACKOFF_MAX_MS = 10000,
     COMMIT_INTERVAL_MS = 200,
     SESSION_MS = 10000,
     PREPARE_MS = 60000,
@@ -126,20 +126,20 @@ static const char *parse_option(struct options *options, int option)
             return parse_text(&options->address);
         case OPTIONS_KEY_NAME:
             return parse_text(&options->name);
-        case OPTIONS_KEY_BACK:
+        case OPTIONS_KEY_RESTART_TIMEOUT:
             return duration_parse(optarg, 0, DAY_MS, &options->restart_timeout_ms);
         case OPTIONS_KEY_CAPACITY:
             return parse_capacity(&options->capacity);
-        case OPTIONS_KEY_DRAIN:
-            return duration_parse(optarg, 0, DAY_MS, &options->drain_ms);
+        case OPTIONS_KEY_DRAIN_TIMEOUT:
+            return duration_parse(optarg, 0, DAY_MS, &options->drain_timeout_ms);
         case OPTIONS_KEY_PREPARE:
             return parse_text(&options->prepare);
         case OPTIONS_KEY_PREPARE_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->prepare_timeout_ms);
         case OPTIONS_KEY_RACK:
             return parse_text(&options->rack);
-        case OPTIONS_KEY_START:
-            options->start = optarg;
+        case OPTIONS_KEY_START_FROM:
+            options->start_from = optarg;
             return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
         case OPTIONS_KEY_STOP_TIMEOUT:
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
@@ -148,8 +148,8 @@ static const char *parse_option(struct options *options, int option)
         case OPTIONS_KEY_FORWARD_SIGHUP:
             options->forwards_sighup = true;
             return NULL;
-        case OPTIONS_KEY_MAX_RESTART_PAUSE:
-            return duration_parse(optarg, 1, DAY_MS, &options->restart_pause_max_ms);
+        case OPTIONS_KEY_RESTART_BACKOFF_MAX:
+            return duration_parse(optarg, 1, DAY_MS, &options->restart_backoff_max_ms);
         case OPTIONS_KEY_COMMIT_INTERVAL:
             return duration_parse(optarg, 0, DAY_MS, &options->commit_interval_ms);
         case OPTIONS_KEY_SESSION_TIMEOUT:
@@ -188,7 +188,7 @@ static const char *complete(struct options *options)
         return "--group and --topic are required, or --single";
     }
     if (options->restart_timeout_ms > 0 && options->name == NULL) {
-        return "--back requires --name";
+        return "--restart-timeout requires --name";
     }
     if (options->prepare == NULL && options->prepare_timeout_ms > 0) {
         return "--prepare-timeout requires --prepare";
@@ -229,7 +229,7 @@ enum options_result options_parse(struct options *options, int argc, char **argv
         .bootstrap = nodes != NULL ? nodes : "localhost",
         .capacity = 1,
         .stop_timeout_ms = STOP_TIMEOUT_MS,
-        .restart_pause_max_ms = RESTART_PAUSE_MAX_MS,
+        .restart_backoff_max_ms = RESTART_BACKOFF_MAX_MS,
         .commit_interval_ms = COMMIT_INTERVAL_MS,
         .session_timeout_ms = SESSION_MS,
     };

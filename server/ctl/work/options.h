@@ -33,16 +33,16 @@ struct options {
     const char *name;
     const char *address;
     const char *rack;
-    const char *start;
+    const char *start_from;
     char **argv;                     /* the command; ends with NULL */
     struct endpoint metrics_address; /* port 0: none */
     int64_t capacity;
     int64_t restart_timeout_ms;
-    int64_t drain_ms;
+    int64_t drain_timeout_ms;
     const char *prepare; /* a shell command */
     int64_t prepare_timeout_ms;  /* 0 without --prepare */
     int64_t stop_timeout_ms;
-    int64_t restart_pause_max_ms;
+    int64_t restart_backoff_max_ms;
     int64_t commit_interval_ms;
     int64_t session_timeout_ms;
     enum shim_kill_mode kill_mode;

@@ -40,7 +40,7 @@ struct work_task *task_new(struct worker *worker, const char *shard, int64_t own
         .load = -1,
         .lag = -1,
         .time_lag_ms = -1,
-        .restarts = {.first_ms = RESTART_FIRST_MS, .max_ms = worker->options.restart_pause_max_ms},
+        .restarts = {.first_ms = RESTART_FIRST_MS, .max_ms = worker->options.restart_backoff_max_ms},
     };
     return task;
 }

@@ -16,14 +16,14 @@ void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
 
 void worker_drain(struct worker *worker, const char *reason)
 {
-    bool needs_drain = worker->options.drain_ms != 0 && worker->tasks != NULL;
+    bool needs_drain = worker->options.drain_timeout_ms != 0 && worker->tasks != NULL;
     if (!needs_drain || worker->is_stopping) {
         worker_shutdown(worker, EXIT_SUCCESS, reason);
         return;
     }
     log_event(LOG_LEVEL_INFO, "draining group=%s reason=%s timeout_ms=%lld", worker->options.group,
-              reason, (long long)worker->options.drain_ms);
-    worker->drain_end_ms = clock_boottime_ms() + worker->options.drain_ms;
+              reason, (long long)worker->options.drain_timeout_ms);
+    worker->drain_end_ms = clock_boottime_ms() + worker->options.drain_timeout_ms;
 }
 
 void worker_shutdown(struct worker *worker, int status, const char *reason)

@@ -59,7 +59,7 @@ struct worker {
  * assignment_apply() passes it on to the tasks that it covers. */
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
 
-/* Keeps working while the cluster moves the shards, for at most --drain. Then it shuts down. */
+/* Keeps working while the cluster moves the shards, for at most --drain-timeout. Then it shuts down. */
 void worker_drain(struct worker *worker, const char *reason);
 
 /* Begins a graceful shutdown that ends with the exit status [status]. */

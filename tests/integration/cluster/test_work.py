@@ -20,7 +20,7 @@ COMMITTED_S = 1.0 * timing.TIMEOUT_FACTOR
 SINGLE = """#!/bin/sh
 [ $NAME = w1 ] && text='ts=5 more' || text=$(printf %05000d 0)
 trap 'echo roster::offset $((ROSTER_OFFSET + 7)) $text; exit' TERM
-echo $ROSTER_OWNER_EPOCH $NAME $ROSTER_SHARD $ROSTER_OFFSET $ROSTER_METADATA >>$J/journal
+echo $ROSTER_OWNER_EPOCH $NAME $ROSTER_SHARD $ROSTER_OFFSET $ROSTER_TEXT >>$J/journal
 while :; do sleep 0.1; done
 """
 
@@ -183,13 +183,13 @@ class Work(Copies, base.ClusterTest):
         return name
 
     def test_failing_work_moves(self):
-        self.start_single("[ $NAME = w2 ] && exec sleep 600; /none", "--max-restart-pause=100ms")
+        self.start_single("[ $NAME = w2 ] && exec sleep 600; /none", "--restart-backoff-max=100ms")
         healthy = self.start_copy(work=("--single", "one"))
         self.wait(lambda: self.running(healthy), 30, "the failing worker keeps the job")
 
     def test_a_worker_whose_name_is_taken_exits(self):
-        first = self.start_single("exec sleep 600", "--name=i", "--back=45s")
-        second = self.start_copy("--name=i", "--back=45s", work=("--single", "one"))
+        first = self.start_single("exec sleep 600", "--name=i", "--restart-timeout=45s")
+        second = self.start_copy("--name=i", "--restart-timeout=45s", work=("--single", "one"))
         self.wait(lambda: self.copies[first].poll() == 1, 10, "the first worker goes on")
         self.assertIn("ERROR name_taken", self.output(first))
         self.wait(lambda: self.running(second), 10, "no takeover")

@@ -116,7 +116,7 @@ def _start_daily_job(group, script):
 
 def daily_job_fails(group):
     group.inject("error", "no such bucket\n")
-    due_s = _start_daily_job(group, "! cat error >&2 && echo $ROSTER_TIME >>journal")
+    due_s = _start_daily_job(group, "! cat error >&2 && echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>journal")
     finding = group.diagnose("failing", "no such bucket")
     group.repair("error")
     group.run_command(finding)
@@ -127,7 +127,7 @@ def daily_job_is_interrupted(group):
     due_s = _start_daily_job(group, "touch started; exec sleep 86400")
     group.day.poll((group.directory / "started").exists)
     group.stop()
-    group.command("echo $ROSTER_TIME >>journal", "--cron", _daily_at(due_s))
+    group.command("echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>journal", "--cron", _daily_at(due_s))
     group.run_command(group.diagnose("cron_interrupted"))
     assert group.day.poll(group.processed) == {str(due_s)}
 

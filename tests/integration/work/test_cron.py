@@ -9,7 +9,7 @@ import time
 
 from tests.integration.work import fixtures
 
-NOTE = "echo $ROSTER_TIME >>$T/runs; "
+NOTE = "echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>$T/runs; "
 LAST = time.gmtime(time.time() - 180 * 86400)
 YEARLY = f"0 0 1 {LAST.tm_mon} *"
 PAST = [calendar.timegm((LAST.tm_year - years, LAST.tm_mon, 1, 0, 0, 0)) for years in (3, 2, 1, 0)]
@@ -149,7 +149,7 @@ class Cron(fixtures.WorkTest):
         self.job(
             PAST[1] * 1000 + OVER,
             "--missed=all",
-            script=f"[ $ROSTER_TIME = {PAST[-1]} ] || exit 3; sleep 600",
+            script=f"[ $ROSTER_SCHEDULED_TIMESTAMP_SECONDS = {PAST[-1]} ] || exit 3; sleep 600",
         )
         self.wait(
             lambda: (
@@ -163,7 +163,7 @@ class Cron(fixtures.WorkTest):
         worker = self.job(
             PAST[-2] * 1000 + OVER,
             cron=f"CRON_TZ=Asia/Tokyo {YEARLY}",
-            script="echo $ROSTER_TIME,$TZ >$T/run",
+            script="echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS,$TZ >$T/run",
         )
         self.assertEqual(
             worker.wait_trace("run"), f"{PAST[-1] - 9 * 3600},{fixtures.ENVIRONMENT.get('TZ', '')}"

@@ -44,7 +44,7 @@ class Lifecycle(fixtures.WorkTest):
             [
                 "ROSTER_CURSOR=half of it",
                 "ROSTER_GROUP=g",
-                "ROSTER_METADATA=half of it",
+                "ROSTER_TEXT=half of it",
                 "ROSTER_OFFSET=40",
                 "ROSTER_OWNER_EPOCH=17",
                 "ROSTER_SHARD=3",
@@ -78,7 +78,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.assign({"jobs/alice": 1})
         worker = self.work(
             "echo roster::load 2.5; " + FOREVER,
-            "--start=latest",
+            "--start-from=latest",
             "--address=a:1",
             "--name=n",
             "--capacity=3",
@@ -205,7 +205,7 @@ class Lifecycle(fixtures.WorkTest):
         worker = self.work(
             "date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
             "[ $(wc -l <$T/starts) != 5 ] || echo roster::offset 8; exit 3",
-            "--max-restart-pause",
+            "--restart-backoff-max",
             "1500ms",
         )
         worker.wait_log("ended shard=jobs/0 status=3", 7, seconds=20)
@@ -339,9 +339,9 @@ class Lifecycle(fixtures.WorkTest):
         self.assertEqual(worker.log().count("assigned shard=jobs/0"), 1)
 
     def test_handing_back_of_a_static_member(self):
-        """With --back the worker saves, gives nothing away, and says that it comes back."""
+        """With --restart-timeout the worker saves, gives nothing away, and says that it comes back."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work(FAREWELL, "--name=i", "--back=45s")
+        worker = self.work(FAREWELL, "--name=i", "--restart-timeout=45s")
         worker.wait_trace("started0")
         watchdog = self.wait(worker.watchdog, "no watchdog")
         worker.signal(signal.SIGINT)
@@ -398,7 +398,7 @@ class Lifecycle(fixtures.WorkTest):
     def test_exit_statuses(self):
         """The status is 2 for a wrong command line, 1 if the cluster rejects, and 4 if progress is
         lost."""
-        worker = self.work("true", "--start", "somewhere", name="usage")
+        worker = self.work("true", "--start-from", "somewhere", name="usage")
         self.assertEqual(worker.wait(), 2)
         self.coordinator.deny = 400
         self.coordinator.message = "You may not join this group. " * 3 + "Ask somebody."
@@ -407,7 +407,7 @@ class Lifecycle(fixtures.WorkTest):
         self.assertIn(f'status=400 reason="{self.coordinator.message}"', worker.log())
         self.coordinator.deny, self.coordinator.rejection = 0, "the state is full"
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work(FAREWELL, "--name=i", "--back=45s", name="lost")
+        worker = self.work(FAREWELL, "--name=i", "--restart-timeout=45s", name="lost")
         worker.wait_trace("started0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 4)

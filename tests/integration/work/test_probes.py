@@ -78,7 +78,7 @@ class Probes(fixtures.WorkTest):
         worker = self.start("echo roster::alive; echo roster::offset $ROSTER_OFFSET; exit 1")
         worker.wait_log("ended shard")
         self.check(503, "never succeeded")
-        self.assertEqual((self.metric("shards"), self.metric("shards_failing")), (1, 1))
+        self.assertEqual((self.metric("shards"), self.metric("failing_shards")), (1, 1))
         self.coordinator.assign({})
         self.wait(lambda: not self.metric("shards"), "the shard stays")
         self.check(503, "never succeeded")
@@ -94,7 +94,7 @@ class Probes(fixtures.WorkTest):
     def check_success(self, script, *options, seconds=fixtures.SECONDS):
         self.coordinator.assign({"jobs/0": 1})
         worker = self.start(
-            f"[ $ROSTER_SHARD = 1 ] || exit 1; {script}", "--max-restart-pause=200ms", *options
+            f"[ $ROSTER_SHARD = 1 ] || exit 1; {script}", "--restart-backoff-max=200ms", *options
         )
         worker.wait_log("ended shard")
         self.check(503, "never succeeded")

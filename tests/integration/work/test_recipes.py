@@ -138,7 +138,7 @@ class Recipes(unittest.TestCase):
         )
 
     def test_cron(self):
-        self.script("report", "echo $ROSTER_TIME >>runs")
+        self.script("report", "echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>runs")
         for _ in range(3):
             self.start(LISTINGS["Cron"][0])
         self.wait_succeeds("rosterctl cron list | grep '^report .* ago  *status=0'")

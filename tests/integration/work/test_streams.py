@@ -150,7 +150,7 @@ class Streams(fixtures.WorkTest):
     def test_a_restarted_command_gets_its_cursor_instead_of_the_start_time(self):
         self.coordinator.times[SHARD] = 5
         worker = self.work(
-            "echo ${ROSTER_CURSOR-none}/${ROSTER_START_TIME_MS-none} >$T/$ROSTER_OFFSET; "
+            "echo ${ROSTER_CURSOR-none}/${ROSTER_START_TIMESTAMP_MS-none} >$T/$ROSTER_OFFSET; "
             "echo roster::cursor ts=9 page 2"
         )
         self.assertEqual(worker.wait_trace("0"), "none/5")

@@ -140,7 +140,7 @@ class Supervisor(fixtures.WorkTest):
             ]
 
         worker = self.work(
-            "[ -e $T/ok ] || { echo no disk >&2; exit 3; }", "--max-restart-pause=100ms"
+            "[ -e $T/ok ] || { echo no disk >&2; exit 3; }", "--restart-backoff-max=100ms"
         )
         report = self.wait(lambda: [r for r in reports() if r and r["count"] > 1], "no report")[0]
         self.assertEqual(report["last_error"], "status=3: no disk")

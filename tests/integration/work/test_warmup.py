@@ -1,4 +1,4 @@
-"""--prepare and --drain, where the conformance scenarios do not reach."""
+"""--prepare and --drain-timeout, where the conformance scenarios do not reach."""
 
 import signal
 
@@ -17,7 +17,7 @@ class Warmup(fixtures.WorkTest):
             "--cron=@daily",
             "--prepare",
             "echo roster::offset 9; "
-            "echo $ROSTER_OFFSET $ROSTER_METADATA $ROSTER_OWNER_EPOCH >>$T/w; false",
+            "echo $ROSTER_OFFSET $ROSTER_TEXT $ROSTER_OWNER_EPOCH >>$T/w; false",
         )
         self.wait(
             lambda: (
@@ -48,7 +48,7 @@ class Warmup(fixtures.WorkTest):
 
     def test_a_fenced_worker_ends_its_drain(self):
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("echo >$T/started; " + FOREVER, "--drain=3600s")
+        worker = self.work("echo >$T/started; " + FOREVER, "--drain-timeout=3600s")
         worker.wait_trace("started")
         worker.signal(signal.SIGTERM)
         self.wait(lambda: self.coordinator.of("heartbeat")[-1].body.get("draining"), "no drain")

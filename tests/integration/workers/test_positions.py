@@ -51,7 +51,7 @@ class Positions(worker_api.Case):
 
         def run_until_started(name):
             command = f'echo "{name} $ROSTER_OFFSET" >>{record}; exit 1'
-            options = f"-b {self.cluster.workers(1)} --group g --topic jobs --start latest"
+            options = f"-b {self.cluster.workers(1)} --group g --topic jobs --start-from latest"
             with subprocess.Popen(
                 [ROSTERCTL, "work", *options.split(), "--", "sh", "-c", command],
                 stderr=subprocess.DEVNULL,

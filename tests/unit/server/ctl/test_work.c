@@ -414,7 +414,7 @@ Test(options, whole)
 {
     struct options options;
     struct arguments arguments = begin("a:1,b,[fd00::1]:65535,[::1],10.0.0.1:92");
-    const char *const more[] = {"--topic", "x",      "--topic", "y",  "--start=latest",
+    const char *const more[] = {"--topic", "x",      "--topic", "y",  "--start-from=latest",
                                 "--quiet", "--rack", "cellar",  "--", "sh",
                                 "-c",      "exit 1"};
     for (size_t i = 0; i < sizeof more / sizeof more[0]; i++) {
@@ -430,7 +430,7 @@ Test(options, whole)
     cr_assert_str_eq(options.topics[1], "y");
     cr_assert_str_eq(options.argv[1], "-c");
     cr_assert_null(options.argv[3]);
-    cr_assert_str_eq(options.start, "latest");
+    cr_assert_str_eq(options.start_from, "latest");
     cr_assert(options.is_quiet);
     cr_assert_eq(options.stop_timeout_ms, 10000);
     cr_assert_eq(options.session_timeout_ms, 10000);
@@ -478,13 +478,13 @@ Test(options, error, .init = silence_output)
         cr_assert_eq(parse(&options, &arguments), OPTIONS_INVALID, "%s", bootstraps[i]);
     }
     const char *const extras[] = {"--topic=",
-                                  "--start=now",
+                                  "--start-from=now",
                                   "--stop-timeout=-1s",
                                   "--stop-timeout=1",
                                   "--commit-interval=86400001ms",
                                   "--session-timeout=0s",
                                   "--single=s",
-                                  "--back=5ms",
+                                  "--restart-timeout=5ms",
                                   "--missed=all",
                                   "--run-timeout=5ms",
                                   "--prepare-timeout=5ms",

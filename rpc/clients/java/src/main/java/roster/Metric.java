@@ -23,9 +23,9 @@ public final class Metric {
           flag("roster_work_lease_valid", "1 if the lease permits work.", Status::leaseValid),
           gauge("roster_work_shards", "Shards that the worker holds.", Status::shards),
           gauge(
-              "roster_work_shards_failing", "Shards whose work is failing.", Status::shardsFailing),
+              "roster_work_failing_shards", "Shards whose work is failing.", Status::shardsFailing),
           gauge(
-              "roster_work_shards_stalled", "Shards whose work is stalled.", Status::shardsStalled),
+              "roster_work_stalled_shards", "Shards whose work is stalled.", Status::shardsStalled),
           counter(
               "roster_work_starts_total",
               "Times that work on a shard was started.",
