@@ -212,8 +212,11 @@ bool query_parse(struct query *query,
                  const char **error,
                  struct span *name)
 {
-    *query = (struct query){
-        .limit = HTTP_PAGE_ITEMS, .at_ms = -1, .version = -1, .wait_ms = -1, .restart_timeout_ms = -1};
+    *query = (struct query){.limit = HTTP_PAGE_ITEMS,
+                            .at_ms = -1,
+                            .version = -1,
+                            .wait_ms = -1,
+                            .restart_timeout_ms = -1};
     while (text.len > 0) {
         struct span item = span_take_until(&text, '&');
         *name = span_take_until(&item, '=');

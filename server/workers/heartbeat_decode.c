@@ -10,9 +10,9 @@
 #include "server/system/clock.h"
 #include "server/system/worker_id.h"
 
-#define FIELDS \
+#define FIELDS                                                                                    \
     "version topics session_timeout_ms address name capacity rack release_timeout_ms start_from " \
-    "offsets released finished load leaving draining delta wait_ms process failures rejoin " \
+    "offsets released finished load leaving draining delta wait_ms process failures rejoin "      \
     "prepare_timeout_ms ready stalled lag time_lag_ms former_cluster"
 
 enum {

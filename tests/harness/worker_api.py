@@ -72,7 +72,11 @@ class Member:
         self.cluster, self.group, self.secret = cluster, group, str(uuid.uuid4())
         self.id = hashlib.sha256(self.secret.encode()).hexdigest()[:32]
         self.path = f"/v1/groups/{http_api.quote(group)}/members/{self.secret}"
-        self.about = {"topics": ["jobs"], "session_timeout_ms": SESSION_MS, **about}  # in every heartbeat
+        self.about = {
+            "topics": ["jobs"],
+            "session_timeout_ms": SESSION_MS,
+            **about,
+        }  # in every heartbeat
         self.version = 0  # of the assignment
         self.shards = {}  # {"TOPIC/NAME": the shard as a response has described it}
         self.release = {}  # what the last response asked it to release

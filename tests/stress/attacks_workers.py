@@ -59,7 +59,9 @@ class Worker:
     def __init__(self, e, topics, count, group=None):
         self.e, self.version, self.shards = e, 0, {}
         self.who = {"group": group or e.new_name(), "member": str(uuid.uuid4())}
-        self.send_heartbeat(topics=topics, session_timeout_ms=LONG_MS, delta=True, address="a" * 200)
+        self.send_heartbeat(
+            topics=topics, session_timeout_ms=LONG_MS, delta=True, address="a" * 200
+        )
         self.gather(count)
 
     def gather(self, count):
@@ -494,7 +496,13 @@ def _(e, measured):
 def join_without_capacity(e, group, topic):
     """Returns the member's path."""
     path = MEMBER.format(group=group, member=uuid.uuid4())
-    body = {"version": 0, "wait_ms": 0, "topics": [topic], "session_timeout_ms": LONG_MS, "capacity": 0}
+    body = {
+        "version": 0,
+        "wait_ms": 0,
+        "topics": [topic],
+        "session_timeout_ms": LONG_MS,
+        "capacity": 0,
+    }
     ask(e, "PUT", path, body)
     return path
 
@@ -604,7 +612,12 @@ def _(e, measured):
 @attack("workers", f"PUT {MEMBER}, of 2,000 new members of one group")
 def _(e, measured):
     def join(path):
-        ask(e, "PUT", path, {"version": 0, "wait_ms": 0, "topics": [topic], "session_timeout_ms": LONG_MS})
+        ask(
+            e,
+            "PUT",
+            path,
+            {"version": 0, "wait_ms": 0, "topics": [topic], "session_timeout_ms": LONG_MS},
+        )
 
     topic, group = e.new_name(), e.new_name()
     e.add_topics([topic], e.part(10_000))

@@ -145,7 +145,7 @@ class Workload:
                     wait_ms=0,
                     offsets=report(offset=self.round, text=member.id),
                     load=dict.fromkeys(member.shards, 1 + self.round % 5),
-                    failures=report(count=failures, error=member.id) if failures else None,
+                    failures=report(count=failures, last_error=member.id) if failures else None,
                 ),
             )
         )

@@ -289,8 +289,9 @@ static void load_offset(struct work_task *task, const json_t *entry)
     task->offset = number_of(entry, "offset");
     if (json_is_integer(json_object_get(entry, "timestamp_ms"))) {
         char time[32];
-        int len = snprintf(time, sizeof time, "ts=%lld%s", (long long)number_of(entry, "timestamp_ms"),
-                           json_string_length(text) > 0 ? " " : "");
+        int len =
+            snprintf(time, sizeof time, "ts=%lld%s", (long long)number_of(entry, "timestamp_ms"),
+                     json_string_length(text) > 0 ? " " : "");
         buf_append(&task->metadata, time, (size_t)len);
     } else if (is_ambiguous) {
         buf_append(&task->metadata, OFFSET_METADATA_NO_TIME, strlen(OFFSET_METADATA_NO_TIME));
@@ -431,7 +432,8 @@ void assignment_apply(struct worker *worker, json_t *response)
 {
     json_t *busy = json_object(); /* the shards that have a task */
     const json_t *stall_threshold_ms = json_object_get(response, "stall_threshold_ms");
-    worker->stall_threshold_ms = stall_threshold_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_threshold_ms);
+    worker->stall_threshold_ms =
+        stall_threshold_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_threshold_ms);
     if (json_object_get(response, "text_max_bytes") != NULL) {
         worker->text_max_bytes = number_of(response, "text_max_bytes");
     }

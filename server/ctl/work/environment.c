@@ -27,11 +27,16 @@ enum {
 };
 
 static const char *const names[ENVIRONMENT_OWN] = {
-    [GROUP] = "ROSTER_GROUP",       [TOPIC] = "ROSTER_TOPIC",
-    [SHARD] = "ROSTER_SHARD",       [OFFSET] = "ROSTER_OFFSET",
-    [TEXT] = "ROSTER_TEXT", [OWNER_EPOCH] = "ROSTER_OWNER_EPOCH",
-    [SCHEDULED_TIMESTAMP] = "ROSTER_SCHEDULED_TIMESTAMP_SECONDS",         [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
-    [CURSOR] = "ROSTER_CURSOR",     [START_TIMESTAMP] = "ROSTER_START_TIMESTAMP_MS",
+    [GROUP] = "ROSTER_GROUP",
+    [TOPIC] = "ROSTER_TOPIC",
+    [SHARD] = "ROSTER_SHARD",
+    [OFFSET] = "ROSTER_OFFSET",
+    [TEXT] = "ROSTER_TEXT",
+    [OWNER_EPOCH] = "ROSTER_OWNER_EPOCH",
+    [SCHEDULED_TIMESTAMP] = "ROSTER_SCHEDULED_TIMESTAMP_SECONDS",
+    [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
+    [CURSOR] = "ROSTER_CURSOR",
+    [START_TIMESTAMP] = "ROSTER_START_TIMESTAMP_MS",
 };
 
 static char **inherited;
@@ -123,7 +128,8 @@ void environment_init(struct environment *environment,
     } else {
         own[OWNER_EPOCH] = number_entry(names[OWNER_EPOCH], task->owner_epoch);
         if (options->schedule != NULL) {
-            own[SCHEDULED_TIMESTAMP] = number_entry(names[SCHEDULED_TIMESTAMP], cron_job_time_s(task));
+            own[SCHEDULED_TIMESTAMP] =
+                number_entry(names[SCHEDULED_TIMESTAMP], cron_job_time_s(task));
         }
     }
 

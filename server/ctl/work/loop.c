@@ -245,9 +245,9 @@ static void open_worker(struct worker *worker)
                                     .stop = on_stop_signal,
                                     .forward = forward_signal,
                                 });
-    worker->transport =
-        transport_new(&worker->loop, &worker->options.nodes,
-                      max(TIMEOUT_MIN_MS, min(worker->options.session_timeout_ms / 10, TIMEOUT_MAX_MS)));
+    worker->transport = transport_new(
+        &worker->loop, &worker->options.nodes,
+        max(TIMEOUT_MIN_MS, min(worker->options.session_timeout_ms / 10, TIMEOUT_MAX_MS)));
     watchdog_init(&worker->watchdog);
     member_init(worker);
     output_init(&worker->outputs[WORKER_STDOUT], STDOUT_FILENO);

@@ -298,8 +298,8 @@ static json_t *join_request(const struct worker *worker)
 
     /* A release may have to wait for a cron run, then for the command to stop, and then for a
      * heartbeat to get through. */
-    json_int_t release_timeout_ms = options->run_timeout_ms + options->stop_timeout_ms + WORKER_RELEASE_MS +
-                            options->session_timeout_ms;
+    json_int_t release_timeout_ms = options->run_timeout_ms + options->stop_timeout_ms +
+                                    WORKER_RELEASE_MS + options->session_timeout_ms;
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof host - 1);
     json_t *body = json_object();

@@ -39,8 +39,8 @@ struct options {
     int64_t capacity;
     int64_t restart_timeout_ms;
     int64_t drain_timeout_ms;
-    const char *prepare; /* a shell command */
-    int64_t prepare_timeout_ms;  /* 0 without --prepare */
+    const char *prepare;        /* a shell command */
+    int64_t prepare_timeout_ms; /* 0 without --prepare */
     int64_t stop_timeout_ms;
     int64_t restart_backoff_max_ms;
     int64_t commit_interval_ms;

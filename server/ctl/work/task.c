@@ -40,7 +40,8 @@ struct work_task *task_new(struct worker *worker, const char *shard, int64_t own
         .load = -1,
         .lag = -1,
         .time_lag_ms = -1,
-        .restarts = {.first_ms = RESTART_FIRST_MS, .max_ms = worker->options.restart_backoff_max_ms},
+        .restarts = {.first_ms = RESTART_FIRST_MS,
+                     .max_ms = worker->options.restart_backoff_max_ms},
     };
     return task;
 }
@@ -260,8 +261,8 @@ static bool handle_control(struct work_task *task, struct span line, enum line_p
     task->worker->stats.has_succeeded |= task->offset > old_offset;
     if (task->state == TASK_RUNNING) { /* a hung command may still report on SIGTERM */
         int64_t now_ms = clock_boottime_ms();
-        bool has_recovered =
-            task->offset > old_offset || now_ms - task->started_ms >= task->worker->stall_threshold_ms;
+        bool has_recovered = task->offset > old_offset ||
+                             now_ms - task->started_ms >= task->worker->stall_threshold_ms;
         stall_note_report(&task->stall, has_recovered, now_ms);
     }
     return true;
@@ -644,7 +645,8 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
     const struct worker *worker = task->worker;
     struct stall *stall = &task->stall;
     bool was_stalled = stall_is_detected(stall, worker->stall_threshold_ms);
-    int64_t due_ms = stall_tick(stall, worker->stall_threshold_ms, !worker->is_output_blocked, now_ms);
+    int64_t due_ms =
+        stall_tick(stall, worker->stall_threshold_ms, !worker->is_output_blocked, now_ms);
     bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_threshold_ms);
     if (is_new_stall && !worker->is_output_blocked) {
         log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld hint=\"%s\"",

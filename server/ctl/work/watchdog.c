@@ -74,7 +74,8 @@ int64_t watchdog_tick(struct watchdog *watchdog,
     }
 
     char session_timeout_ms[24];
-    snprintf(session_timeout_ms, sizeof session_timeout_ms, "%lld", (long long)options->session_timeout_ms);
+    snprintf(session_timeout_ms, sizeof session_timeout_ms, "%lld",
+             (long long)options->session_timeout_ms);
     const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_timeout_ms,
                                        options->logs_json ? "json" : "text"};
     uv_stdio_container_t stdio[] = {

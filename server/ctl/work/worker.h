@@ -39,27 +39,28 @@ struct worker {
     json_t *assignment;                    /* "shards" of the last response */
     json_t *former_cluster;                /* the last "cluster" that had offsets; NULL: none */
     struct work_task *tasks;
-    bool has_ever_joined;     /* a heartbeat was accepted */
-    bool is_stopping;         /* graceful shutdown has begun */
-    bool is_over;             /* the loop ends */
-    bool has_lost_offset;     /* a last report could not be saved */
-    bool has_checked_offsets; /* a command has reported an offset, or a warning was logged */
-    bool has_hinted_prefix;   /* prefix_missing was logged */
-    bool is_disconnected;     /* the lease has expired without an error response */
-    bool is_output_blocked;   /* the commands' output is not being read */
-    int64_t stall_threshold_ms;         /* the group's threshold; 0: disabled */
-    int64_t text_max_bytes;   /* the cluster's limit for an offset's metadata */
-    int64_t drain_end_ms;     /* when a drain turns into the shutdown; 0: no drain */
-    int64_t stop_deadline_ms; /* shutdown deadline */
-    int64_t signalled_at_ms;  /* time of the first signal; 0: there was none */
-    int status;               /* the exit status, if nothing fails from now on */
+    bool has_ever_joined;       /* a heartbeat was accepted */
+    bool is_stopping;           /* graceful shutdown has begun */
+    bool is_over;               /* the loop ends */
+    bool has_lost_offset;       /* a last report could not be saved */
+    bool has_checked_offsets;   /* a command has reported an offset, or a warning was logged */
+    bool has_hinted_prefix;     /* prefix_missing was logged */
+    bool is_disconnected;       /* the lease has expired without an error response */
+    bool is_output_blocked;     /* the commands' output is not being read */
+    int64_t stall_threshold_ms; /* the group's threshold; 0: disabled */
+    int64_t text_max_bytes;     /* the cluster's limit for an offset's metadata */
+    int64_t drain_end_ms;       /* when a drain turns into the shutdown; 0: no drain */
+    int64_t stop_deadline_ms;   /* shutdown deadline */
+    int64_t signalled_at_ms;    /* time of the first signal; 0: there was none */
+    int status;                 /* the exit status, if nothing fails from now on */
 };
 
 /* Renews the member's lease after the leader has accepted a heartbeat sent at [sent_ms].
  * assignment_apply() passes it on to the tasks that it covers. */
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
 
-/* Keeps working while the cluster moves the shards, for at most --drain-timeout. Then it shuts down. */
+/* Keeps working while the cluster moves the shards, for at most --drain-timeout. Then it shuts
+ * down. */
 void worker_drain(struct worker *worker, const char *reason);
 
 /* Begins a graceful shutdown that ends with the exit status [status]. */

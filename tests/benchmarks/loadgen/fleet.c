@@ -324,7 +324,8 @@ bool fleet_run(const char *nodes, unsigned session_ms)
         return false;
     }
     snprintf(fleet.about, sizeof fleet.about,
-             "\"topics\":[\"bots\"],\"address\":\"10.0.0.7:8080\",\"session_timeout_ms\":%u,", session_ms);
+             "\"topics\":[\"bots\"],\"address\":\"10.0.0.7:8080\",\"session_timeout_ms\":%u,",
+             session_ms);
     console_open(loop, obey, loop);
     uv_run(loop, UV_RUN_DEFAULT);
     return true;

@@ -61,7 +61,9 @@ class Policy(worker_api.Case):
             ({"health_threshold_ms": None}, None),
         ):
             self.request("PUT", "settings", body)
-            self.assertEqual(member.send_heartbeat(wait_ms=0).get("stall_threshold_ms"), stall_threshold_ms)
+            self.assertEqual(
+                member.send_heartbeat(wait_ms=0).get("stall_threshold_ms"), stall_threshold_ms
+            )
 
     def test_health_settings_leave_a_custom_assignor_alone(self):
         self.begin()

@@ -116,7 +116,9 @@ def _start_daily_job(group, script):
 
 def daily_job_fails(group):
     group.inject("error", "no such bucket\n")
-    due_s = _start_daily_job(group, "! cat error >&2 && echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>journal")
+    due_s = _start_daily_job(
+        group, "! cat error >&2 && echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>journal"
+    )
     finding = group.diagnose("failing", "no such bucket")
     group.repair("error")
     group.run_command(finding)

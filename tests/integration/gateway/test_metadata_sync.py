@@ -187,7 +187,13 @@ class MetadataSync(unittest.TestCase):
     def starts(self, group, start, topics=("jobs",)):
         """The offsets that a worker gets. It leaves without saving any."""
         path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
-        body = {"version": 0, "topics": topics, "session_timeout_ms": 600_000, "wait_ms": 0, "start_from": start}
+        body = {
+            "version": 0,
+            "topics": topics,
+            "session_timeout_ms": 600_000,
+            "wait_ms": 0,
+            "start_from": start,
+        }
         shards = wait_until(
             lambda: http_api.send(WORKERS_PORT + 1, "PUT", path, body).json.get("shards"),
             20,

@@ -16,7 +16,9 @@ def join_and_route(client):
     secret = uuid.uuid4()
     version, shards = 0, {}
     while not shards:
-        body = Heartbeat(version=version, topics=["jobs"], session_timeout_ms=600_000, address="h:80")
+        body = Heartbeat(
+            version=version, topics=["jobs"], session_timeout_ms=600_000, address="h:80"
+        )
         assignment = heartbeat.sync("g", secret, client=client, body=body)
         version = assignment.version
         shards = assignment.shards.additional_properties if assignment.shards else {}

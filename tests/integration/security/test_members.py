@@ -6,7 +6,13 @@ import uuid
 from tests.harness import groups, https_api
 from tests.harness.https_api import bearer
 
-HEARTBEAT = {"version": 0, "topics": ["t"], "name": "n", "session_timeout_ms": 600_000, "wait_ms": 0}
+HEARTBEAT = {
+    "version": 0,
+    "topics": ["t"],
+    "name": "n",
+    "session_timeout_ms": 600_000,
+    "wait_ms": 0,
+}
 GROUP = "/v1/groups/members"  # this name must not confuse the redaction of paths
 GROUP_AUTHORIZATION_FAILED = 30
 

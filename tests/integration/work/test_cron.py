@@ -115,7 +115,9 @@ class Cron(fixtures.WorkTest):
         worker.wait_log("revoked")
         worker.wait_log("run_overdue")
         self.assertEqual(self.coordinator.held, {"jobs/0": 1})
-        self.assertGreater(self.coordinator.of("heartbeat")[0].body["release_timeout_ms"], 86400_000)
+        self.assertGreater(
+            self.coordinator.of("heartbeat")[0].body["release_timeout_ms"], 86400_000
+        )
         (worker.traces / "go").touch()
         worker.wait_log("released")
         self.assertIn("status=0", self.coordinator.texts["jobs/0"])

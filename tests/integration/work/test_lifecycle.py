@@ -339,7 +339,7 @@ class Lifecycle(fixtures.WorkTest):
         self.assertEqual(worker.log().count("assigned shard=jobs/0"), 1)
 
     def test_handing_back_of_a_static_member(self):
-        """With --restart-timeout the worker saves, gives nothing away, and says that it comes back."""
+        """With --restart-timeout the worker saves, gives nothing away, and says that it returns."""
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(FAREWELL, "--name=i", "--restart-timeout=45s")
         worker.wait_trace("started0")
@@ -347,7 +347,9 @@ class Lifecycle(fixtures.WorkTest):
         worker.signal(signal.SIGINT)
         self.assertEqual(worker.wait(), 0)
         self.wait_dead(watchdog)
-        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"restart_timeout_ms=45000"})
+        self.assertEqual(
+            {e.query for e in self.coordinator.of("leave")}, {"restart_timeout_ms=45000"}
+        )
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 77})
         for heartbeat in self.coordinator.of("heartbeat"):
             self.assertFalse(heartbeat.body["leaving"] or "released" in heartbeat.body)

@@ -58,7 +58,9 @@ class Stalls(fixtures.WorkTest):
         self.assertFalse(any(self.next_reports()))
 
     def test_a_group_can_disable_the_check(self):
-        worker = self.start("echo roster::lag 1; sleep 600", "--restart-stalled", stall_threshold_ms=0)
+        worker = self.start(
+            "echo roster::lag 1; sleep 600", "--restart-stalled", stall_threshold_ms=0
+        )
         self.wait(lambda: any(self.reports("lag")), "no lag")
         self.assertFalse(any(self.next_reports()))
         self.assertNotIn("restarting", worker.log())

@@ -43,7 +43,9 @@ class Case(test_health.Case):
         """Starts a worker. Its runs fail while the file `broken` exists."""
         command = [ROSTERCTL, "work", "-b", self.cluster.workers(1), "--group=g", "--topic=jobs"]
         command += ["--cron", YEARLY, *options, "--", "sh", "-c"]
-        command += ["echo $ROSTER_SHARD $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>runs; ! test -e broken"]
+        command += [
+            "echo $ROSTER_SHARD $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>runs; ! test -e broken"
+        ]
         worker = self.enterContext(subprocess.Popen(command, cwd=self.folder))
         self.addCleanup(worker.kill)
 

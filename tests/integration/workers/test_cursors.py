@@ -407,7 +407,9 @@ class Streams(Case):
         self.load(self.change("group seek g earliest --discard-cursor"))
         shards = self.join(topic="events").shards
         times = {name: at["timestamp_ms"] for name, at in shards.items()}
-        self.assertEqual(times, {"events/b": parent["timestamp_ms"], "events/c": parent["timestamp_ms"]})
+        self.assertEqual(
+            times, {"events/b": parent["timestamp_ms"], "events/c": parent["timestamp_ms"]}
+        )
 
     def test_an_import_can_leave_out_the_shards_that_are_gone(self):
         rows = [{"topic": "events", "name": name, "cursor": CURSOR} for name in ("gone", "b")]

@@ -27,7 +27,9 @@ class FailureReports(worker_api.Case):
     def test_an_operator_sees_the_last_error(self):
         one = worker_api.Member(self.begin(shards=1), process="web-1:42")
         self.settle([one], [1])
-        one.send_heartbeat(failures={"jobs/0": {"owner_epoch": 1, "count": 1, "last_error": "stale"}})
+        one.send_heartbeat(
+            failures={"jobs/0": {"owner_epoch": 1, "count": 1, "last_error": "stale"}}
+        )
         self.assertIsNone(self.last_error())
         for sent, kept in (("x" * 512, 512), ("x" * 513, 512), ("x" * 511 + "é", 511)):
             one.send_heartbeat(failures=failures(one, 1, sent))

@@ -108,7 +108,9 @@ class Finishing(Case):
         self.begin(settings={"coordinator.max.offsets": 1}, shards=2)
         member = self.join("jobs/0", "jobs/1")
         self.assertNotIn("rejected", self.finish(member, "jobs/0", offset=1))
-        self.assertIn("coordinator.max.offsets", self.finish(member, "jobs/1")["rejected"]["jobs/1"])
+        self.assertIn(
+            "coordinator.max.offsets", self.finish(member, "jobs/1")["rejected"]["jobs/1"]
+        )
 
     def test_a_retry_succeeds_although_the_offset_has_become_the_end(self):
         self.begin()

@@ -55,7 +55,9 @@ class Case(test_health.Case):
 
 
 def old_cursor(member, shard):
-    return report(member, [shard], offset=1, text="c", timestamp_ms=int(time.time() * 1000) - 101_000)
+    return report(
+        member, [shard], offset=1, text="c", timestamp_ms=int(time.time() * 1000) - 101_000
+    )
 
 
 class TimeLag(Case):

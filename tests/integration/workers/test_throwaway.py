@@ -32,9 +32,13 @@ class Throwaway(worker_api.Case):
                 5,
                 "the topic is not made",
             )
-            self.assertEqual(worker_api.Member(node, "short", session_timeout_ms=199).send().status, 400)
+            self.assertEqual(
+                worker_api.Member(node, "short", session_timeout_ms=199).send().status, 400
+            )
             self.wait(
-                lambda: worker_api.Member(node, "short", session_timeout_ms=200).send().status == 200,
+                lambda: (
+                    worker_api.Member(node, "short", session_timeout_ms=200).send().status == 200
+                ),
                 5,
                 "a session of 200 ms is rejected",
             )

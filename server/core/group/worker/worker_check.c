@@ -75,13 +75,15 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
     const struct coordinator_limits *limits = &hb->c->limits;
     if (request->session_timeout_ms < limits->worker_session_min_ms ||
         request->session_timeout_ms > limits->session_timeout_max_ms) {
-        return response_format_error(hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
-                                     "session_timeout_ms must be from %d (workers.min.session.ms) to %d "
-                                     "(group.max.session.timeout.ms).",
-                                     limits->worker_session_min_ms, limits->session_timeout_max_ms);
+        return response_format_error(
+            hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
+            "session_timeout_ms must be from %d (workers.min.session.ms) to %d "
+            "(group.max.session.timeout.ms).",
+            limits->worker_session_min_ms, limits->session_timeout_max_ms);
     }
 
-    int32_t release_timeout_ms = request->release_timeout_ms == MEMBER_NO_TIMEOUT ? INT32_MAX : request->release_timeout_ms;
+    int32_t release_timeout_ms =
+        request->release_timeout_ms == MEMBER_NO_TIMEOUT ? INT32_MAX : request->release_timeout_ms;
     const struct bound bounds[] = {
         {"The number of topics", request->topics_count, 1, LIMIT_WORKER_TOPICS},
         {"The length of the address", (int64_t)request->address.len, 0, LIMIT_ADDRESS_BYTES},

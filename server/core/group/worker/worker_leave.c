@@ -110,11 +110,12 @@ static bool has_left(const struct coordinator *c,
 void worker_leave_handle(struct coordinator *c, struct request *req)
 {
     const struct worker_leave_request *request = req->body;
-    if (request->restart_timeout_ms < 0 || request->restart_timeout_ms > c->limits.session_timeout_max_ms) {
+    if (request->restart_timeout_ms < 0 ||
+        request->restart_timeout_ms > c->limits.session_timeout_max_ms) {
         struct worker_leave_response *response = worker_leave_error(req, KAFKA_INVALID_REQUEST);
-        response->error_message =
-            response_text(req, "restart_timeout_ms must be from 0 to %d (group.max.session.timeout.ms).",
-                          c->limits.session_timeout_max_ms);
+        response->error_message = response_text(
+            req, "restart_timeout_ms must be from 0 to %d (group.max.session.timeout.ms).",
+            c->limits.session_timeout_max_ms);
         response_send(c, req, response);
         return;
     }

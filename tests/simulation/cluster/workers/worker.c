@@ -285,7 +285,8 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
     report(sim, worker, &request);
     oracle_release_sent(sim, &request);
     bool is_patient = sim->stage == STAGE_CHAOS && rng_per_mille(&sim->rng, 100);
-    schedule(sim, worker, is_patient ? 2 * request.session_timeout_ms : request.session_timeout_ms / 4 + 200,
+    schedule(sim, worker,
+             is_patient ? 2 * request.session_timeout_ms : request.session_timeout_ms / 4 + 200,
              try_another);
     worker->sent_ms = sim->now_ms;
     lossy_rpc_send(sim,

@@ -531,7 +531,8 @@ static void check_confirmed_responses(void)
 static void check_away(void)
 {
     add_worker(LIMIT_HEARTBEAT_SHARDS);
-    struct worker_leave_request leave = {worker->group_id, worker->member_id, .restart_timeout_ms = 1000};
+    struct worker_leave_request leave = {worker->group_id, worker->member_id,
+                                         .restart_timeout_ms = 1000};
     round_trip(WORKER_REQUEST_WorkerLeave, 0, &leave);
     ensure(committed_bytes < 64 && group("g")->members[0]->consumer->current == NULL);
     ensure(consumer_owner(group("g"), topic(), 0) == NULL);

@@ -431,10 +431,10 @@ static void begin_with_b_away(int workers, int32_t delay_ms)
 {
     fixture.workers[B].is_named = true;
     begin(workers, delay_ms);
-    fixture_request(
-        WORKER_REQUEST_WorkerLeave, 0,
-        &(struct worker_leave_request){
-            .group_id = SPAN_LITERAL("g"), .member_id = id_of(B), .restart_timeout_ms = 10 * MINUTE_MS});
+    fixture_request(WORKER_REQUEST_WorkerLeave, 0,
+                    &(struct worker_leave_request){.group_id = SPAN_LITERAL("g"),
+                                                   .member_id = id_of(B),
+                                                   .restart_timeout_ms = 10 * MINUTE_MS});
     fixture.workers[B].capacity = 0;
 }
 
