@@ -900,7 +900,8 @@ def failing(harness):
             not failures
             or failures - {1, 2}
             or not all(
-                reports[n].get("last_error") and reports[n].get("owner_epoch") == epoch for n in failures
+                reports[n].get("last_error") and reports[n].get("owner_epoch") == epoch
+                for n in failures
             )
         ):
             raise Violation("report", f"{shard} failed twice, but the reports are {reports}.")
@@ -1121,7 +1122,9 @@ def stalled(harness):
         raise Violation("report", f"{ownership} was released, or has the wrong epoch in {report}.")
     await_heartbeat(lambda h: h.get("lag") == {shard: 7}, f"A reports the lag of {shard}")
     settings["stall_threshold_ms"] = 0
-    await_heartbeat(lambda h: "stalled" not in h, "A omits `stalled`, since `stall_threshold_ms` is 0")
+    await_heartbeat(
+        lambda h: "stalled" not in h, "A omits `stalled`, since `stall_threshold_ms` is 0"
+    )
     settings["stall_threshold_ms"] = 300
     await_stall(3000)
     (harness.folder / "resume").touch()

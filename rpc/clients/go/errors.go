@@ -8,41 +8,51 @@ import (
 	"reflect"
 )
 
+// Error is the root of the library's errors: [errors.As] finds one in each of them. Mistakes in a
+// configuration, and the errors of a context, are outside of it.
+type Error string
+
+// Error returns the message.
+func (e Error) Error() string { return string(e) }
+
 // These errors may be wrapped, so test for them with [errors.Is].
-var (
+const (
 	// ErrShardLost means that the work must stop, because the shard or the lease is lost.
 	// Work that returns it, even wrapped, is not reported as failing.
-	ErrShardLost = errors.New("roster: the shard is lost")
+	ErrShardLost Error = "roster: the shard is lost"
 
-	// ErrInvalidOffset means that Save got a value that the cluster cannot store.
-	ErrInvalidOffset = errors.New("roster: invalid offset")
+	// ErrInvalidPosition means that Save got a value that the cluster cannot store.
+	ErrInvalidPosition Error = "roster: invalid position"
 
 	// ErrOffsetRejected means that the cluster has rejected a saved offset, for example because it
-	// is below the committed one.
-	ErrOffsetRejected = errors.New("roster: the offset was rejected")
+	// is below the committed one. A rejected finish wraps it too.
+	ErrOffsetRejected Error = "roster: the offset was rejected"
 
 	// ErrNameTaken means that another worker has joined with the same Name.
-	ErrNameTaken = errors.New("roster: another worker has taken this worker's name")
+	ErrNameTaken Error = "roster: another worker has taken this worker's name"
 
 	// ErrNoOwner means that a lookup has found no owner.
-	ErrNoOwner = errors.New("roster: the shard has no owner")
+	ErrNoOwner Error = "roster: the shard has no owner"
 
 	// ErrNotOwner means that a hold has failed, or that a routed call has not reached the owner.
 	// It has had no effect.
-	ErrNotOwner = errors.New("roster: not the owner")
+	ErrNotOwner Error = "roster: not the owner"
 
 	// ErrSyncConflict means that the topic's shards changed during each attempt of SyncShards.
-	ErrSyncConflict = errors.New("roster: the shards have changed meanwhile")
+	ErrSyncConflict Error = "roster: the shards have changed meanwhile"
 
 	// ErrUnavailable means that no leader has responded. The outcome of the request is unknown.
-	ErrUnavailable = errors.New("roster: no leader has responded")
+	ErrUnavailable Error = "roster: no leader has responded"
 
-	// ErrUnauthenticated means that the credentials are missing, wrong or unreadable.
-	ErrUnauthenticated = errors.New("roster: not authenticated")
+	// ErrAuthentication means that the credentials are missing, wrong or unreadable.
+	ErrAuthentication Error = "roster: not authenticated"
 
-	// ErrPermissionDenied means that the credentials do not permit the request.
-	ErrPermissionDenied = errors.New("roster: permission denied")
+	// ErrAuthorization means that the credentials do not permit the request.
+	ErrAuthorization Error = "roster: not authorized"
 )
+
+// errRequestFailed is the root of each RequestError that has no more specific one.
+const errRequestFailed Error = "roster: the request has failed"
 
 // isInterruption reports whether the work's error only says that it had to stop. Unlike errors.Is,
 // it requires that of each joined error, so that a lost shard does not hide another failure.
@@ -63,31 +73,33 @@ func isInterruption(ctx context.Context, err error) bool {
 // joinType tells errors.Join from fmt.Errorf("%w: %w", kind, cause), which is a single error.
 var joinType = reflect.TypeOf(errors.Join(ErrShardLost, ErrShardLost))
 
-// Error describes a request that has failed. Get it with [errors.As].
-type Error struct {
+// RequestError describes a request that has failed. Get it with [errors.As].
+type RequestError struct {
 	StatusCode int    // the HTTP status
-	Name       string // Roster's name for the error, such as "UNKNOWN_MEMBER_ID"; may be empty
+	ErrorName  string // Kafka's name for the error, such as "UNKNOWN_MEMBER_ID"; may be empty
 	Message    string
 }
 
 // Error returns the status and the message.
-func (e *Error) Error() string {
+func (e *RequestError) Error() string {
 	return fmt.Sprintf("%d: %s", e.StatusCode, e.Message)
 }
 
-// Is lets [errors.Is] match this package's error variables.
-func (e *Error) Is(target error) bool {
-	switch target {
-	case ErrUnavailable:
-		return e.StatusCode == http.StatusServiceUnavailable
-	case ErrUnauthenticated:
-		return e.StatusCode == http.StatusUnauthorized
-	case ErrPermissionDenied:
-		return e.StatusCode == http.StatusForbidden
-	case ErrNameTaken:
-		return e.Name == "FENCED_INSTANCE_ID"
-	case ErrSyncConflict:
-		return e.Name == "INVALID_UPDATE_VERSION"
+// Unwrap returns the [Error] that matches the error's name, or else its status.
+func (e *RequestError) Unwrap() error {
+	switch e.ErrorName {
+	case "FENCED_INSTANCE_ID":
+		return ErrNameTaken
+	case "INVALID_UPDATE_VERSION":
+		return ErrSyncConflict
 	}
-	return false
+	switch e.StatusCode {
+	case http.StatusUnauthorized:
+		return ErrAuthentication
+	case http.StatusForbidden:
+		return ErrAuthorization
+	case http.StatusServiceUnavailable:
+		return ErrUnavailable
+	}
+	return errRequestFailed
 }

@@ -51,8 +51,8 @@ func ExampleWorker() {
 func ExampleWorkFunc() {
 	work := func(ctx context.Context, shard roster.Shard) error {
 		for shard.IsMine() {
-			invoice := shard.Saved().Offset
-			if err := shard.Save(roster.OffsetAndMetadata{Offset: invoice + 1}); err != nil {
+			invoice := shard.Position().Offset
+			if err := shard.Save(roster.Position{Offset: invoice + 1}); err != nil {
 				return err
 			}
 			if err := shard.Flush(ctx); err != nil {

@@ -15,7 +15,7 @@ func afterThreeFailures(age time.Duration) (*member, *handle) {
 	m, s := working(never)
 	for i := 0; i < 3; i++ {
 		s.failures.started(int64(i))
-		s.Save(OffsetAndMetadata{Offset: 10})
+		s.Save(Position{Offset: 10})
 		s.failures.ended(errWork)
 	}
 	s.failures.started(10)
@@ -40,7 +40,7 @@ func TestProgressOrAMinuteEndsARunOfFailures(t *testing.T) {
 		call := func() (*member, *handle) {
 			m, s := afterThreeFailures(test.age)
 			for _, offset := range test.saves {
-				s.Save(OffsetAndMetadata{Offset: offset})
+				s.Save(Position{Offset: offset})
 			}
 			return m, s
 		}

@@ -83,7 +83,7 @@ func (h *handle) Sleep(ctx context.Context, duration time.Duration) error {
 	return ctx.Err()
 }
 
-func (h *handle) Save(next OffsetAndMetadata) error {
+func (h *handle) Save(next Position) error {
 	h.member.Lock()
 	defer h.endCall()
 	return h.saveProgress(next)
@@ -91,15 +91,15 @@ func (h *handle) Save(next OffsetAndMetadata) error {
 
 func (h *handle) SaveCursor(cursor string) error {
 	if cursor == "" {
-		return fmt.Errorf("%w for %s: the cursor must not be empty", ErrInvalidOffset, h.id)
+		return fmt.Errorf("%w for %s: the cursor must not be empty", ErrInvalidPosition, h.id)
 	}
 	h.member.Lock()
 	defer h.endCall()
-	return h.saveProgress(OffsetAndMetadata{Offset: h.saved.Offset + 1, Text: cursor})
+	return h.saveProgress(Position{Offset: h.saved.Offset + 1, Text: cursor})
 }
 
 // saveProgress saves the offset. Only the work's own saves say that the work succeeds.
-func (h *handle) saveProgress(next OffsetAndMetadata) error {
+func (h *handle) saveProgress(next Position) error {
 	isHigher := next.Offset > h.saved.Offset
 	if err := h.save(next); err != nil {
 		return err

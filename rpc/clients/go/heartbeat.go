@@ -99,24 +99,24 @@ func (m *member) nextHeartbeat() *heartbeatRequest {
 		m.lastResponse.Version = 0
 	}
 	body := &heartbeatRequest{
-		Topics:        m.Topics,
-		Process:       m.process,
-		Address:       m.Address,
-		Name:          m.Name,
-		Rack:          m.Rack,
-		StartFrom: m.StartPosition,
-		SessionTimeoutMs:     m.SessionTimeout.Milliseconds(),
-		ReleaseTimeoutMs:     m.ReleaseTimeout.Milliseconds(),
-		Version:       m.lastResponse.Version,
-		Rejoin:        m.hasJoined,
-		FormerCluster: m.formerCluster,
-		Leaving:       m.isLeaving() && m.RestartTimeout == 0, // Otherwise the shards must not move.
-		Draining:      m.isDraining,
-		Load:          m.loads(),
-		Failures:      m.failureReports(),
-		Stalled:       m.stallReports(),
-		Lag:           m.lags(func(s *ownedShard) int64 { return s.lag }),
-		TimeLagMs:     m.lags(func(s *ownedShard) int64 { return s.timeLagMs }),
+		Topics:           m.Topics,
+		Process:          m.process,
+		Address:          m.Address,
+		Name:             m.Name,
+		Rack:             m.Rack,
+		StartFrom:        m.StartFrom,
+		SessionTimeoutMs: m.SessionTimeout.Milliseconds(),
+		ReleaseTimeoutMs: m.ReleaseTimeout.Milliseconds(),
+		Version:          m.lastResponse.Version,
+		Rejoin:           m.hasJoined,
+		FormerCluster:    m.formerCluster,
+		Leaving:          m.isLeaving() && m.RestartTimeout == 0, // Otherwise the shards must not move.
+		Draining:         m.isDraining,
+		Load:             m.loads(),
+		Failures:         m.failureReports(),
+		Stalled:          m.stallReports(),
+		Lag:              m.lags(func(s *ownedShard) int64 { return s.lag }),
+		TimeLagMs:        m.lags(func(s *ownedShard) int64 { return s.timeLagMs }),
 	}
 	if m.Capacity == PinnedOnly {
 		body.Capacity = new(int)

@@ -77,7 +77,7 @@ func TestManyLastOffsetsOutlastFailuresAndPrecedeTheRelease(t *testing.T) {
 		runScripted(t, roster.Config{}, node, func(ctx context.Context, shard roster.Shard) {
 			started.Add(1)
 			expectError(t, idle(ctx, shard), roster.ErrShardLost)
-			expect(t, shard.Save(roster.OffsetAndMetadata{Text: strings.Repeat("\x01", 4096)}), nil)
+			expect(t, shard.Save(roster.Position{Text: strings.Repeat("\x01", 4096)}), nil)
 		})
 		expect(t, len(committed), count)
 	}

@@ -109,10 +109,10 @@ func run(t *testing.T, worker *roster.Worker) (stop func()) {
 // joinByHand adds a member that never releases a shard, and returns how many it has got.
 func joinByHand(t *testing.T, client *roster.Client, address string) int {
 	body := map[string]any{
-		"version":    0,
-		"topics":     []string{"bots"},
+		"version":            0,
+		"topics":             []string{"bots"},
 		"session_timeout_ms": 300000,
-		"address":    address,
+		"address":            address,
 	}
 	var response struct{ Shards map[string]any }
 	expect(t, client.Call(background, "PUT", memberPath, body, &response), nil)
@@ -134,7 +134,7 @@ func flushOften(ctx context.Context, shard roster.Shard) error {
 }
 
 func commit(ctx context.Context, shard roster.Shard, offset int64) error {
-	if err := shard.Save(roster.OffsetAndMetadata{Offset: offset}); err != nil {
+	if err := shard.Save(roster.Position{Offset: offset}); err != nil {
 		return err
 	}
 	return shard.Flush(ctx)

@@ -28,7 +28,7 @@ func TestTheFakeWorkerHoldsLikeARealOne(t *testing.T) {
 	expect(t, worker.Status().Ready, true)
 	revoke := func() { expect(t, node.Client.DeleteShards(background, "bots", "alice"), nil) }
 	t.Run("real", func(t *testing.T) { checkHolder(t, worker, revoke) })
-	expect(t, worker.Status().Failures, int64(0))
+	expect(t, worker.Status().FailureCount, int64(0))
 
 	alice := rostertest.NewFakeShard(rostertest.FakeShardConfig{ID: "bots/alice"})
 	fake := rostertest.NewFakeWorker(alice)
@@ -50,7 +50,7 @@ func checkHolder(t *testing.T, holder roster.Holder, revoke func()) {
 	call, cancel := context.WithCancel(background)
 	defer cancel()
 	err = holder.Hold(call, "bots/alice", epoch, func(ctx context.Context, shard roster.Shard) error {
-		expect(t, shard.Saved().Offset, int64(7))
+		expect(t, shard.Position().Offset, int64(7))
 		cancel()
 		return shard.Sleep(ctx, time.Hour)
 	})
@@ -87,7 +87,7 @@ func TestAShutdownWaitsForAHoldAndLogsItsOrigin(t *testing.T) {
 		go stop()
 		until(func() bool { return matches(proxy, "a hold has not ended") })
 		expect(t, matches(proxy, `DELETE|"released":{"bots/alice`), false)
-		return shard.Save(roster.OffsetAndMetadata{Offset: 7})
+		return shard.Save(roster.Position{Offset: 7})
 	})
 	expect(t, err, nil)
 	stop()

@@ -98,7 +98,7 @@ func (m *member) runSession(ctx context.Context) error {
 		return err
 	}
 	m.path = pathOf("groups", m.Group, "members", id)
-	leavePath := fmt.Sprintf("%s?back_ms=%d", m.path, m.RestartTimeout.Milliseconds())
+	leavePath := fmt.Sprintf("%s?restart_timeout_ms=%d", m.path, m.RestartTimeout.Milliseconds())
 	if err := m.watchdog.start(leavePath, &m.Client.credentials); err != nil {
 		return fmt.Errorf("roster: the watchdog did not start: %w", err)
 	}

@@ -31,16 +31,16 @@ func (w *Worker) Metrics() []Metric {
 	return []Metric{
 		gauge("roster_work_ready", "1 if /readyz succeeds.", oneIf(status.Ready)),
 		gauge("roster_work_lease_valid", "1 if the lease permits work.", oneIf(status.LeaseValid)),
-		gauge("roster_work_shards", "Shards that the worker holds.", status.Shards),
-		gauge("roster_work_failing_shards", "Shards whose work is failing.", status.ShardsFailing),
-		gauge("roster_work_stalled_shards", "Shards whose work is stalled.", status.ShardsStalled),
-		counter("roster_work_starts_total", "Times that work on a shard was started.", status.Starts),
-		counter("roster_work_failures_total", "Times that work on a shard failed.", status.Failures),
-		counter("roster_work_heartbeats_total", "Accepted heartbeats.", status.Heartbeats),
+		gauge("roster_work_shards", "Shards that the worker holds.", status.ShardCount),
+		gauge("roster_work_failing_shards", "Shards whose work is failing.", status.FailingShardCount),
+		gauge("roster_work_stalled_shards", "Shards whose work is stalled.", status.StalledShardCount),
+		counter("roster_work_starts_total", "Times that work on a shard was started.", status.StartCount),
+		counter("roster_work_failures_total", "Times that work on a shard failed.", status.FailureCount),
+		counter("roster_work_heartbeats_total", "Accepted heartbeats.", status.HeartbeatCount),
 		counter("roster_work_request_failures_total", "Heartbeats without a successful response.",
-			status.RequestFailures),
+			status.RequestFailureCount),
 		counter("roster_work_contact_losses_total", "Times that the lease was not renewed in time.",
-			status.ContactLosses),
+			status.ContactLossCount),
 	}
 }
 

@@ -60,20 +60,20 @@ func TestMetricsCountWork(t *testing.T) {
 
 	stop := run(t, worker)
 	until(func() bool { return metric(worker, "starts_total") == 4 })
-	until(func() bool { return metric(worker, "shards_stalled") == 1 })
+	until(func() bool { return metric(worker, "stalled_shards") == 1 })
 	expect(t, metric(worker, "shards"), 3)
-	expect(t, metric(worker, "shards_failing"), 1)
+	expect(t, metric(worker, "failing_shards"), 1)
 	expect(t, metric(worker, "ready"), 0)
 	stop()
 
 	status := worker.Status()
-	expect(t, status.Heartbeats > 1, true)
+	expect(t, status.HeartbeatCount > 1, true)
 	expect(t, status, roster.Status{
-		State:      roster.StateStopped,
-		LastError:  errors.New("a test"),
-		Starts:     4,
-		Failures:   1,
-		Heartbeats: int64(metric(worker, "heartbeats_total")),
+		State:          roster.StateStopped,
+		LastError:      errors.New("a test"),
+		StartCount:     4,
+		FailureCount:   1,
+		HeartbeatCount: int64(metric(worker, "heartbeats_total")),
 	})
 }
 

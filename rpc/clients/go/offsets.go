@@ -101,7 +101,7 @@ func (m *member) rejectFinish(s *ownedShard, reason string) {
 	if !m.isAssigned(s) {
 		return
 	}
-	err := fmt.Errorf("roster: the finish of %s was rejected: %s", s.id, reason)
+	err := fmt.Errorf("%w: the finish of %s: %s", ErrOffsetRejected, s.id, reason)
 	if m.Work == nil {
 		// No call of the work would ever clear a failure.
 		m.setLastError(err)

@@ -21,7 +21,7 @@ type ownedShard struct {
 	isWorking bool    // A call of the work runs.
 	holds     map[*handle]struct{}
 
-	saved       OffsetAndMetadata
+	saved       Position
 	savedSeq    int   // the first heartbeat that can carry the last save
 	queuedSeq   int   // the first that could have carried an unacknowledged offset
 	sentSeq     int   // the last that has carried an offset of this shard
@@ -75,23 +75,23 @@ func (s *ownedShard) Topic() string     { return s.topic }
 func (s *ownedShard) Name() string      { return s.name }
 func (s *ownedShard) OwnerEpoch() int64 { return s.ownerEpoch }
 
-func (s *ownedShard) Saved() OffsetAndMetadata {
+func (s *ownedShard) Position() Position {
 	s.member.Lock()
 	defer s.member.Unlock()
 	return s.saved
 }
 
-func (s *ownedShard) Cursor() string       { return s.Saved().Text }
-func (s *ownedShard) StartTime() time.Time { return s.Saved().StartTime() }
+func (s *ownedShard) Cursor() string            { return s.Position().Text }
+func (s *ownedShard) StartTimestamp() time.Time { return s.Position().StartTimestamp() }
 
-func (s *ownedShard) save(next OffsetAndMetadata) error {
+func (s *ownedShard) save(next Position) error {
 	m := s.member
-	textMaxBytes := offsets.DefaultMaxTextBytes
+	textMaxBytes := offsets.DefaultTextMaxBytes
 	if limit := m.textMaxBytes.Load(); limit != nil {
 		textMaxBytes = *limit
 	}
-	if err := offsets.Validate(next.Offset, next.Text, next.Time, textMaxBytes); err != nil {
-		return fmt.Errorf("%w for %s: %w", ErrInvalidOffset, s.id, err)
+	if err := offsets.Validate(next.Offset, next.Text, next.Timestamp, textMaxBytes); err != nil {
+		return fmt.Errorf("%w for %s: %w", ErrInvalidPosition, s.id, err)
 	}
 
 	if !s.isUnacked() {

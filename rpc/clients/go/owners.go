@@ -15,7 +15,7 @@ const watchWait = 5 * time.Second // Bounds how long a watch stays at an unrespo
 // Owner is the member that has a shard.
 type Owner struct {
 	OwnerEpoch int64  `json:"owner_epoch"` // Send it with a call, for [Worker.Hold].
-	MemberID string `json:"member_id"`      // the member's public id
+	MemberID   string `json:"member_id"`   // the member's public id
 	Name       string `json:"name"`        // the worker's Name, if it has one
 	Address    string `json:"address"`     // the worker's Address, if it has one
 }

@@ -6,16 +6,16 @@ import "time"
 
 type heartbeatRequest struct {
 	// The worker's settings.
-	Topics    []string      `json:"topics"`
-	Process   string        `json:"process"`
-	Address   string        `json:"address,omitempty"`
-	Name      string        `json:"name,omitempty"`
-	Rack      string        `json:"rack,omitempty"`
-	Capacity  *int          `json:"capacity,omitempty"`
-	StartFrom StartPosition `json:"start_from,omitempty"`
-	SessionTimeoutMs int64         `json:"session_timeout_ms,omitempty"`
-	ReleaseTimeoutMs int64         `json:"release_timeout_ms,omitempty"`
-	PrepareTimeoutMs int64         `json:"prepare_timeout_ms,omitempty"`
+	Topics           []string  `json:"topics"`
+	Process          string    `json:"process"`
+	Address          string    `json:"address,omitempty"`
+	Name             string    `json:"name,omitempty"`
+	Rack             string    `json:"rack,omitempty"`
+	Capacity         *int      `json:"capacity,omitempty"`
+	StartFrom        StartFrom `json:"start_from,omitempty"`
+	SessionTimeoutMs int64     `json:"session_timeout_ms,omitempty"`
+	ReleaseTimeoutMs int64     `json:"release_timeout_ms,omitempty"`
+	PrepareTimeoutMs int64     `json:"prepare_timeout_ms,omitempty"`
 
 	// The state of the member.
 	Version       int64  `json:"version"`
@@ -38,17 +38,17 @@ type heartbeatRequest struct {
 }
 
 type heartbeatResponse struct {
-	Version      int64                   `json:"version"`
-	ValidMs      *int64                  `json:"valid_ms"`
-	TextMaxBytes *int                    `json:"text_max_bytes"`
-	StallThresholdMs      *int64                  `json:"stall_threshold_ms"`
-	Shards       map[string]shardOffset  `json:"shards"` // nil if they have not changed
-	Release      map[string]int64        `json:"release"`
-	Rejected      map[string]string       `json:"rejected"`
-	Prepare      map[string]announcement `json:"prepare"`
-	Drained      bool                    `json:"drained"`
-	Cluster      string                  `json:"cluster"`
-	HasOffsets   bool                    `json:"has_offsets"`
+	Version          int64                   `json:"version"`
+	ValidMs          *int64                  `json:"valid_ms"`
+	TextMaxBytes     *int                    `json:"text_max_bytes"`
+	StallThresholdMs *int64                  `json:"stall_threshold_ms"`
+	Shards           map[string]shardOffset  `json:"shards"` // nil if they have not changed
+	Release          map[string]int64        `json:"release"`
+	Rejected         map[string]string       `json:"rejected"`
+	Prepare          map[string]announcement `json:"prepare"`
+	Drained          bool                    `json:"drained"`
+	Cluster          string                  `json:"cluster"`
+	HasOffsets       bool                    `json:"has_offsets"`
 }
 
 func (r *heartbeatResponse) isFromRoster() bool { return r.ValidMs != nil }
@@ -56,7 +56,7 @@ func (r *heartbeatResponse) isFromRoster() bool { return r.ValidMs != nil }
 type failureReport struct {
 	OwnerEpoch int64  `json:"owner_epoch"`
 	Count      int    `json:"count"`
-	LastError string `json:"last_error"`
+	LastError  string `json:"last_error"`
 }
 
 type stallReport struct {
@@ -66,10 +66,10 @@ type stallReport struct {
 }
 
 type shardOffset struct {
-	OwnerEpoch int64  `json:"owner_epoch"`
-	Offset     int64  `json:"offset"`
-	Text       string `json:"text,omitempty"`
-	TimestampMs     *int64 `json:"timestamp_ms,omitempty"`
+	OwnerEpoch  int64  `json:"owner_epoch"`
+	Offset      int64  `json:"offset"`
+	Text        string `json:"text,omitempty"`
+	TimestampMs *int64 `json:"timestamp_ms,omitempty"`
 }
 
 type announcement struct {
@@ -77,19 +77,19 @@ type announcement struct {
 	Address string `json:"address"`
 }
 
-func encodeOffset(ownerEpoch int64, saved OffsetAndMetadata) shardOffset {
+func encodeOffset(ownerEpoch int64, saved Position) shardOffset {
 	encoded := shardOffset{OwnerEpoch: ownerEpoch, Offset: saved.Offset, Text: saved.Text}
-	if !saved.Time.IsZero() {
-		ms := saved.Time.UnixMilli()
+	if !saved.Timestamp.IsZero() {
+		ms := saved.Timestamp.UnixMilli()
 		encoded.TimestampMs = &ms
 	}
 	return encoded
 }
 
-func decodeOffset(encoded shardOffset) OffsetAndMetadata {
-	saved := OffsetAndMetadata{Offset: encoded.Offset, Text: encoded.Text}
+func decodeOffset(encoded shardOffset) Position {
+	saved := Position{Offset: encoded.Offset, Text: encoded.Text}
 	if encoded.TimestampMs != nil {
-		saved.Time = time.UnixMilli(*encoded.TimestampMs)
+		saved.Timestamp = time.UnixMilli(*encoded.TimestampMs)
 	}
 	return saved
 }

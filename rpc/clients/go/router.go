@@ -60,13 +60,13 @@ func (r *Router) Call(ctx context.Context, shardID string,
 }
 
 // ShardFor returns "topic/N", where N is the partition that Kafka's Java producer chooses for the
-// key. It panics unless count is positive.
-func ShardFor[Key ~string | ~[]byte](topic string, key Key, count int) string {
-	if count < 1 {
-		panic("roster: count must be positive")
+// key. It panics unless shardCount is positive.
+func ShardFor[Key ~string | ~[]byte](topic string, key Key, shardCount int) string {
+	if shardCount < 1 {
+		panic("roster: shardCount must be positive")
 	}
 	hash := int(murmur2([]byte(key)) & 0x7fffffff)
-	return fmt.Sprintf("%s/%d", topic, hash%count)
+	return fmt.Sprintf("%s/%d", topic, hash%shardCount)
 }
 
 // murmur2 is the 32-bit MurmurHash2, with Kafka's seed.

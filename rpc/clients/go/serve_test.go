@@ -133,7 +133,7 @@ func TestAFailedWorkerStopsTheOthersAndThenTheServer(t *testing.T) {
 	denied := newWorker(newClient(t, roster.Config{}, serveScript(t, deny)))
 
 	err := roster.Serve(background, new(http.Server), listener, other, denied)
-	expectError(t, err, roster.ErrPermissionDenied)
+	expectError(t, err, roster.ErrAuthorization)
 	expect(t, other.Status().State, roster.StateStopped)
 	expect(t, wasOpen.Load(), true)
 	expect(t, isOpen(listener), false)

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// OffsetAndMetadata is where work on a shard resumes.
-type OffsetAndMetadata struct {
-	Offset int64     // It must not be negative, nor below the committed one.
-	Text   string    // optional, such as a cursor; at most 4,096 bytes by default
-	Time   time.Time // optional: the time of the record at Offset, stored in milliseconds
+// Position is where work on a shard resumes.
+type Position struct {
+	Offset    int64     // It must not be negative, nor below the committed one.
+	Text      string    // optional, such as a cursor; at most 4,096 bytes by default
+	Timestamp time.Time // optional: the time of the record at Offset, stored in milliseconds
 }
 
-// StartTime returns Time if there is no Text, and otherwise the zero time. See [Shard].
-func (o OffsetAndMetadata) StartTime() time.Time {
-	if o.Text != "" {
+// StartTimestamp returns Timestamp if there is no Text, and otherwise the zero time. See [Shard].
+func (p Position) StartTimestamp() time.Time {
+	if p.Text != "" {
 		return time.Time{}
 	}
-	return o.Time
+	return p.Timestamp
 }
 
 // Shard is a shard under one owner epoch. It is safe for concurrent use.
@@ -47,23 +47,24 @@ type Shard interface {
 	// shard, any other long wait is reported as a stall.
 	Sleep(ctx context.Context, duration time.Duration) error
 
-	// Saved returns what was saved last, here or by an earlier owner.
-	Saved() OffsetAndMetadata
+	// Position returns what was saved last, here or by an earlier owner.
+	Position() Position
 
 	// Save sets the offset to resume from, and does not wait. A heartbeat commits it, before any
-	// handover. If it fails with ErrInvalidOffset, nothing has changed.
+	// handover. If it fails with ErrInvalidPosition, nothing has changed.
 	//
 	// A save says that everything before it is done. Goroutines that work on one shard concurrently
 	// must therefore save only the finished prefix. If each saves after its own record, a crash
 	// skips the records that were still in progress. See the recipe in docs/guides/records.md.
-	Save(OffsetAndMetadata) error
+	Save(Position) error
 
 	// Cursor returns the cursor after which to resume, or "". It is the saved text.
 	Cursor() string
 
-	// StartTime returns where to start if there is no cursor, or the zero time. It comes from a seek,
-	// or from StartLatest. With neither a cursor nor a start time, start at the oldest record.
-	StartTime() time.Time
+	// StartTimestamp returns where to start if there is no cursor, or the zero time. It comes
+	// from a seek, or from StartLatest. With neither a cursor nor a start time, start at the oldest
+	// record.
+	StartTimestamp() time.Time
 
 	// SaveCursor is like Save, for a stream whose positions are not integers. It saves the cursor,
 	// which must not be empty, and raises the offset by one.

@@ -36,21 +36,21 @@ func TestTheFakeShardBehavesLikeARealOne(t *testing.T) {
 
 func checkShard(t *testing.T, shard roster.Shard, lose func()) {
 	expect(t, shard.Topic()+"/"+shard.Name(), "bots/alice")
-	expect(t, shard.Saved(), roster.OffsetAndMetadata{})
+	expect(t, shard.Position(), roster.Position{})
 	expect(t, shard.Flush(background), nil)
 
 	longest := strings.Repeat("x", 4096)
-	expect(t, shard.Save(roster.OffsetAndMetadata{Offset: 1, Text: longest}), nil)
-	for _, invalid := range []roster.OffsetAndMetadata{
+	expect(t, shard.Save(roster.Position{Offset: 1, Text: longest}), nil)
+	for _, invalid := range []roster.Position{
 		{Offset: -1},
 		{Text: "\x00"},
 		{Text: "\xff"},
 		{Text: longest + "x"},
-		{Text: longest[4:], Time: time.UnixMilli(1)},
+		{Text: longest[4:], Timestamp: time.UnixMilli(1)},
 	} {
-		expectError(t, shard.Save(invalid), roster.ErrInvalidOffset)
+		expectError(t, shard.Save(invalid), roster.ErrInvalidPosition)
 	}
-	expect(t, shard.Saved().Text, longest)
+	expect(t, shard.Position().Text, longest)
 
 	shard.ReportLoad(math.NaN())
 	expect(t, commit(background, shard, 7), nil)
@@ -73,7 +73,7 @@ func TestAFlushedOffsetOutlastsASession(t *testing.T) {
 	node, worker := start(t)
 	shards := exposeAlice(worker)
 	run(t, worker)
-	saved := roster.OffsetAndMetadata{Offset: 7, Text: "page \"4\"\n\\ é", Time: time.UnixMilli(1700)}
+	saved := roster.Position{Offset: 7, Text: "page \"4\"\n\\ é", Timestamp: time.UnixMilli(1700)}
 	first := <-shards
 	expect(t, first.Save(saved), nil)
 	expect(t, first.Flush(background), nil)
@@ -81,7 +81,7 @@ func TestAFlushedOffsetOutlastsASession(t *testing.T) {
 	owner, err := node.Client.Owner(background, group, "bots/alice")
 	expect(t, err, nil)
 	expect(t, node.Expire(background, owner.MemberID), nil)
-	expect(t, (<-shards).Saved(), saved)
+	expect(t, (<-shards).Position(), saved)
 }
 
 func TestWhatIsSavedAfterAReleaseIsNotFlushed(t *testing.T) {
@@ -132,9 +132,9 @@ func TestSaveKeepsTheClustersLimit(t *testing.T) {
 		return 200, assignment()
 	}
 	runScripted(t, roster.Config{}, node, func(ctx context.Context, shard roster.Shard) {
-		expect(t, shard.Save(roster.OffsetAndMetadata{Text: "éé"}), nil)
+		expect(t, shard.Save(roster.Position{Text: "éé"}), nil)
 		expect(t, shard.Flush(ctx), nil)
-		expectError(t, shard.Save(roster.OffsetAndMetadata{Text: "ééx"}), roster.ErrInvalidOffset)
+		expectError(t, shard.Save(roster.Position{Text: "ééx"}), roster.ErrInvalidPosition)
 	})
 }
 

@@ -25,17 +25,17 @@ type Status struct {
 	State     State
 	LastError error // of a heartbeat, a sync or the work; it is kept after recovery
 
-	LeaseValid    bool // The lease permits work.
-	Shards        int  // that the worker owns, including those that it is releasing
-	ShardsFailing int  // whose work has failed, and has not recovered since
-	ShardsStalled int  // whose work has not called its shard for the group's threshold
+	LeaseValid        bool // The lease permits work.
+	ShardCount        int  // that the worker owns, including those that it is releasing
+	FailingShardCount int  // whose work has failed, and has not recovered since
+	StalledShardCount int  // whose work has not called its shard for the group's threshold
 
 	// These count since the worker was created, across memberships.
-	Starts          int64 // calls of Work
-	Failures        int64 // of Work, including rejected finishes
-	Heartbeats      int64 // that the cluster has accepted
-	RequestFailures int64 // heartbeats without a successful response
-	ContactLosses   int64 // times that the lease was not renewed in time
+	StartCount          int64 // calls of Work
+	FailureCount        int64 // of Work, including rejected finishes
+	HeartbeatCount      int64 // that the cluster has accepted
+	RequestFailureCount int64 // heartbeats without a successful response
+	ContactLossCount    int64 // times that the lease was not renewed in time
 }
 
 type counters struct {
@@ -56,12 +56,12 @@ func (r *readiness) isReady() bool {
 // Status returns the worker's current status. See also [Worker.HealthHandler].
 func (w *Worker) Status() Status {
 	status := Status{
-		State:           StateJoining,
-		Starts:          w.counters.starts.Load(),
-		Failures:        w.counters.failures.Load(),
-		Heartbeats:      w.counters.heartbeats.Load(),
-		RequestFailures: w.counters.requestFailures.Load(),
-		ContactLosses:   w.counters.contactLosses.Load(),
+		State:               StateJoining,
+		StartCount:          w.counters.starts.Load(),
+		FailureCount:        w.counters.failures.Load(),
+		HeartbeatCount:      w.counters.heartbeats.Load(),
+		RequestFailureCount: w.counters.requestFailures.Load(),
+		ContactLossCount:    w.counters.contactLosses.Load(),
 	}
 	if state := w.endState.Load(); state != nil {
 		status.State = *state
@@ -100,11 +100,11 @@ func (m *member) describe(status *Status) {
 	defer m.Unlock()
 	status.State = m.state()
 	status.LeaseValid = m.lease.permitsWork()
-	status.Shards = len(m.shards)
-	status.ShardsStalled = len(m.stalledWork())
+	status.ShardCount = len(m.shards)
+	status.StalledShardCount = len(m.stalledWork())
 	for _, s := range m.shards {
 		if s.failures.isFailing() {
-			status.ShardsFailing++
+			status.FailingShardCount++
 		}
 	}
 }

@@ -100,8 +100,8 @@ type ShardSync struct {
 //
 // Any number of processes may call it at once. If the shards change while list runs, it begins
 // again, and fails with [ErrSyncConflict] after five attempts. Nothing changes if list fails. Nor
-// does it after an [Error] with status 400: the list is empty, too long, or an invalid listing of
-// a stream.
+// does it after a [RequestError] with status 400: the list is empty, too long, or an invalid
+// listing of a stream.
 func (c *Client) SyncShards(ctx context.Context, topic string, list ListFunc) (SyncResult, error) {
 	for attempt := 1; ; attempt++ {
 		result, err := c.trySync(ctx, topic, list)
@@ -188,7 +188,7 @@ func (c *Client) logSync(topic string, result SyncResult) {
 	logChange("relisted shards", result.Relisted)
 	logChange("unlisted shards", result.Unlisted)
 	if len(result.Invalid) > 0 {
-		c.log.Warn("skipped invalid shard names", "topic", topic, "names", summarize(result.Invalid))
+		c.log.Warn("skipped invalid shard names", "topic", topic, "shards", summarize(result.Invalid))
 	}
 }
 
@@ -210,7 +210,7 @@ func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
 			retryDelay = minSyncBackoff
 		} else if ctx.Err() == nil {
 			w.setLastError(err)
-			w.Client.log.Warn("the shards were not synced", "topic", config.Topic, "error", err)
+			w.Client.log.Warn("could not sync the shards", "topic", config.Topic, "error", err)
 			// The worker cannot join until a sync has created its topic.
 			delay = min(retryDelay, config.Interval)
 			retryDelay = min(2*retryDelay, maxSyncBackoff)

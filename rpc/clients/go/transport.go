@@ -34,12 +34,12 @@ type outcome struct {
 	redirect string // the leader's URL, or the https URL of a port with TLS
 
 	Message   string `json:"message"`
-	Name      string `json:"error"`
+	ErrorName string `json:"error"`
 	KafkaCode *int   `json:"code"`
 }
 
 func (o outcome) asError() error {
-	return &Error{StatusCode: o.status, Name: o.Name, Message: o.Message}
+	return &RequestError{StatusCode: o.status, ErrorName: o.ErrorName, Message: o.Message}
 }
 
 func unavailable(message string) outcome {

@@ -14,24 +14,26 @@ const defaultPrepareTimeout = time.Minute
 
 // IncomingShard is planned to move here. Another worker still owns it, so only read.
 type IncomingShard struct {
-	ID           string // "topic/name"
-	Topic, Name  string
-	Offset       int64     // as committed when it was announced; the work may begin at a later one
-	Text         string    // It is also the cursor.
-	StartTime    time.Time // as for a Shard
-	OwnerAddress string
+	ID             string // "topic/name"
+	Topic, Name    string
+	Offset         int64     // as committed when it was announced; the work may begin at a later one
+	Text           string    // that was committed with the offset
+	Cursor         string    // as for a Shard
+	StartTimestamp time.Time // as for a Shard
+	OwnerAddress   string
 }
 
 func newIncomingShard(id string, entry announcement) IncomingShard {
 	topic, name, _ := strings.Cut(id, "/")
 	return IncomingShard{
-		ID:           id,
-		Topic:        topic,
-		Name:         name,
-		Offset:       entry.Offset,
-		Text:         entry.Text,
-		StartTime:    decodeOffset(entry.shardOffset).StartTime(),
-		OwnerAddress: entry.Address,
+		ID:             id,
+		Topic:          topic,
+		Name:           name,
+		Offset:         entry.Offset,
+		Text:           entry.Text,
+		Cursor:         entry.Text,
+		StartTimestamp: decodeOffset(entry.shardOffset).StartTimestamp(),
+		OwnerAddress:   entry.Address,
 	}
 }
 

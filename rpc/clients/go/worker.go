@@ -16,13 +16,13 @@ const PinnedOnly = -1
 // that arrives while the port closes is reset, and callers cannot know whether it had an effect.
 const lingerTime = time.Second
 
-// StartPosition says where a group starts in a topic that is new to it.
-type StartPosition string
+// StartFrom says where a group starts in a topic that is new to it.
+type StartFrom string
 
 // The start positions.
 const (
-	StartEarliest StartPosition = "earliest" // at offset 0
-	StartLatest   StartPosition = "latest"   // at the reported ends, or in a stream at that time
+	StartEarliest StartFrom = "earliest" // at offset 0
+	StartLatest   StartFrom = "latest"   // at the reported ends, or in a stream at that time
 )
 
 // WorkFunc works on one shard. It must return soon after its context has ended. If it runs past the
@@ -56,8 +56,8 @@ type Worker struct {
 	// Capacity is how much load this worker takes, compared with the others, or [PinnedOnly].
 	Capacity int
 
-	// StartPosition is [StartEarliest] by default.
-	StartPosition StartPosition
+	// StartFrom is [StartEarliest] by default.
+	StartFrom StartFrom
 
 	// SessionTimeout is how long an unresponsive worker keeps its shards.
 	SessionTimeout time.Duration

@@ -108,7 +108,7 @@ func TestAWorkerReportsEventsAndFailuresAndOutlasts403And502(t *testing.T) {
 	expect(t, worker.Shards(), []string{"bots/alice", "bots/bob"})
 
 	proxy.status.Store(403)
-	until(func() bool { return errors.Is(worker.Status().LastError, roster.ErrPermissionDenied) })
+	until(func() bool { return errors.Is(worker.Status().LastError, roster.ErrAuthorization) })
 	proxy.status.Store(502)
 	until(func() bool { return errors.Is(worker.Status().LastError, roster.ErrUnavailable) })
 	expect(t, probe(worker, "/readyz"), 200)
@@ -117,7 +117,7 @@ func TestAWorkerReportsEventsAndFailuresAndOutlasts403And502(t *testing.T) {
 
 	expect(t, []int{assigned, revoked, lost}, []int{2, 2, 1})
 	// The watchdog leaves with "Bearer " and the provider's token.
-	expectMatch(t, proxy, `(?s)joined.*assigned.*lost the.*revoked.*DELETE back_ms=0 10007`)
+	expectMatch(t, proxy, `(?s)joined.*assigned.*lost the.*revoked.*DELETE restart_timeout_ms=0 10007`)
 }
 
 func TestAPanicInACallbackIsLogged(t *testing.T) {
@@ -170,7 +170,7 @@ func TestAWorkerWhoseNameIsTakenEnds(t *testing.T) {
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
 	worker.SessionTimeout = time.Millisecond
-	var rejected *roster.Error
+	var rejected *roster.RequestError
 	if err := worker.Run(background); !errors.As(err, &rejected) {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import roster.Client;
 import roster.Shard;
-import roster.StartPosition;
+import roster.StartFrom;
 import roster.Worker;
 
 /**
@@ -118,7 +118,7 @@ public class KafkaExample {
     try (var client = Client.create(args[0].split(","))) {
       Worker.builder(client, args[2])
           .topics(args[3])
-          .startPosition(StartPosition.valueOf(start.toUpperCase(Locale.ROOT)))
+          .startFrom(StartFrom.valueOf(start.toUpperCase(Locale.ROOT)))
           .work(KafkaExample::work)
           .build()
           .run();

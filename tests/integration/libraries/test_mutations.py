@@ -78,7 +78,14 @@ BUGS = [
     ("finish", "finish", "Timed out", HEARTBEAT, "shard.is_finished", "False"),
     ("cursor", "cursor", "has started at", BASE_SHARD, "self._last_saved().text or None", "None"),
     ("cursor", "cursor", "do not count", COUNTER, "{shard.offset + 1:056}", "{shard.offset:056}"),
-    ("timed", "cursor", "'time 0'", COUNTER, "shard.start_time is not None", "shard.start_time"),
+    (
+        "timed",
+        "cursor",
+        "'time 0'",
+        COUNTER,
+        "shard.start_timestamp is not None",
+        "shard.start_timestamp",
+    ),
     ("behind", "report", "time lags", HEALTH, "each.time_lag_ms is not None", "each.time_lag_ms"),
     (
         "ended",
@@ -211,7 +218,7 @@ BUGS = [
         "succeeded |= False",
     ),
     ("ready", "ready", "told to stop", MEMBER, "failed |= ended_by_itself", "failed = True"),
-    ("ousted", "gone", "joined again", MEMBER, '"FENCED_INSTANCE_ID"', '""'),
+    ("ousted", "gone", "joined again", MEMBER, "rejection.error(), NameTakenError", "None, int"),
     ("denied", "contract", "has exited", MEMBER, " HTTPStatus.FORBIDDEN", ""),
     (
         "proxy",
@@ -250,7 +257,7 @@ BUGS = [
     ("final", "save", "final offsets", MEMBER, "DENIED + TEMPORARY", "(401, 403, 429)"),
     ("drain", "drain", "says `draining`", HEARTBEAT, "member.drain_end", "False"),
     ("drain", "drain", "has exited", MEMBER, 'body.get("drained")', "False"),
-    ("deadline", "drain", "has exited", MEMBER, "timeout_ms / 1000", "timeout_ms"),
+    ("deadline", "drain", "has exited", MEMBER, "= timeout_ms / 1000", "= timeout_ms"),
     ("pinned", "join", "capacity", COUNTER, '{"capacity": 0}', "{}"),
     ("prepare", "prepare", "too early", WARMUP, "shard._is_ready and ", ""),
     ("discard", "prepare", "discards", WARMUP, "events.call(events.discard, shard)", "pass"),

@@ -15,9 +15,9 @@ import (
 )
 
 func work(ctx context.Context, shard roster.Shard) error {
-	for offset := shard.Saved().Offset; shard.IsMine(); offset++ {
+	for offset := shard.Position().Offset; shard.IsMine(); offset++ {
 		fmt.Println(shard.Name(), "is at", offset)
-		if err := shard.Save(roster.OffsetAndMetadata{Offset: offset + 1}); err != nil {
+		if err := shard.Save(roster.Position{Offset: offset + 1}); err != nil {
 			return err
 		}
 		if err := shard.Sleep(ctx, time.Second); err != nil {

@@ -10,11 +10,13 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"roster"
 )
 
 // ErrMalformedAggregate says that a record begins like an aggregate, but cannot be unpacked.
 // None of it was processed, and the cursor stays before it.
-var ErrMalformedAggregate = errors.New("kinesis: an aggregate is malformed")
+const ErrMalformedAggregate roster.Error = "kinesis: an aggregate is malformed"
 
 const magic = "\xf3\x89\x9a\xc2"
 

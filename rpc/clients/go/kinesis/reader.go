@@ -68,7 +68,7 @@ type Record struct {
 	PartitionKey      string    // empty if the producer gave none
 	SequenceNumber    string    // the same for all records of an aggregate
 	SubSequenceNumber int       // the index within an aggregate, or else 0
-	ArrivalTime       time.Time // when Kinesis stored the record
+	ArrivalTimestamp  time.Time // when Kinesis stored the record
 	Stream            string    // the name of its stream
 
 	// Shard is for OwnerEpoch, IsMine and Sleep. Only the reader may save or finish it.

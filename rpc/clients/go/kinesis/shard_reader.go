@@ -82,8 +82,8 @@ func (s *shardReader) isOfDeletedStream() bool {
 
 func (s *shardReader) processStored(ctx context.Context, stored types.Record) error {
 	sequenceNumber := *stored.SequenceNumber
-	arrivalTime := *stored.ApproximateArrivalTimestamp
-	s.shard.ReportTimeLag(time.Since(arrivalTime))
+	arrivalTimestamp := *stored.ApproximateArrivalTimestamp
+	s.shard.ReportTimeLag(time.Since(arrivalTimestamp))
 
 	records := []Record{{PartitionKey: aws.ToString(stored.PartitionKey), Data: stored.Data}}
 	if !s.reader.config.DisableDeaggregation && isAggregate(stored.Data) {
@@ -99,7 +99,7 @@ func (s *shardReader) processStored(ctx context.Context, stored types.Record) er
 		record := records[index]
 		record.SequenceNumber = sequenceNumber
 		record.SubSequenceNumber = index
-		record.ArrivalTime = arrivalTime
+		record.ArrivalTimestamp = arrivalTimestamp
 		record.Stream = s.reader.config.Stream
 		record.Shard = s.shard
 		if err := s.process(ctx, record); err != nil {
@@ -108,7 +108,7 @@ func (s *shardReader) processStored(ctx context.Context, stored types.Record) er
 		if err := s.shard.SaveCursor(cursorAfter(sequenceNumber, index, len(records))); err != nil {
 			return err
 		}
-		s.shard.ReportTimeLag(time.Since(arrivalTime))
+		s.shard.ReportTimeLag(time.Since(arrivalTimestamp))
 	}
 	return nil
 }
@@ -192,7 +192,7 @@ func (s *shardReader) renewIterator(ctx context.Context) error {
 func (s *shardReader) iteratorRequest() *sdk.GetShardIteratorInput {
 	request := &sdk.GetShardIteratorInput{StreamName: &s.reader.config.Stream, ShardId: &s.shardID}
 	start := s.iteratorStart
-	startTime := s.shard.StartTime()
+	startTimestamp := s.shard.StartTimestamp()
 	switch {
 	case start.isComplete:
 		request.ShardIteratorType = types.ShardIteratorTypeAfterSequenceNumber
@@ -200,9 +200,9 @@ func (s *shardReader) iteratorRequest() *sdk.GetShardIteratorInput {
 	case start.sequenceNumber != "":
 		request.ShardIteratorType = types.ShardIteratorTypeAtSequenceNumber
 		request.StartingSequenceNumber = &start.sequenceNumber
-	case !startTime.IsZero():
+	case !startTimestamp.IsZero():
 		request.ShardIteratorType = types.ShardIteratorTypeAtTimestamp
-		request.Timestamp = &startTime
+		request.Timestamp = &startTimestamp
 	default:
 		request.ShardIteratorType = types.ShardIteratorTypeTrimHorizon
 	}

@@ -12,7 +12,7 @@ import (
 func ExampleFakeShard() {
 	work := func(ctx context.Context, shard roster.Shard) error {
 		for {
-			next := roster.OffsetAndMetadata{Offset: shard.Saved().Offset + 1}
+			next := roster.Position{Offset: shard.Position().Offset + 1}
 			if err := shard.Save(next); err != nil {
 				return err
 			}
@@ -23,14 +23,14 @@ func ExampleFakeShard() {
 	}
 
 	shard := rostertest.NewFakeShard(rostertest.FakeShardConfig{
-		Saved:             roster.OffsetAndMetadata{Offset: 40},
+		Position:          roster.Position{Offset: 40},
 		RevokeAfterSleeps: 2,
 	})
 	fmt.Println(work(shard.Context(), shard))
-	for _, save := range shard.Record().Saves {
+	for _, save := range shard.Recording().Saves {
 		fmt.Println("saved", save.Offset)
 	}
-	fmt.Println("slept", shard.Record().Sleeps)
+	fmt.Println("slept", shard.Recording().Sleeps)
 	// Output:
 	// roster: the shard is lost
 	// saved 41
@@ -40,13 +40,13 @@ func ExampleFakeShard() {
 
 func ExampleFakeShard_SaveCursor() {
 	shard := rostertest.NewFakeShard(rostertest.FakeShardConfig{
-		Saved: roster.OffsetAndMetadata{Time: time.Unix(1700000000, 0)},
+		Position: roster.Position{Timestamp: time.Unix(1700000000, 0)},
 	})
-	fmt.Println("starts at", shard.StartTime().Unix())
+	fmt.Println("starts at", shard.StartTimestamp().Unix())
 	fmt.Println(shard.SaveCursor(""))
 	fmt.Println(shard.SaveCursor("4959"))
 	shard.ReportTimeLag(time.Minute)
-	fmt.Println(shard.Saved().Offset, shard.Cursor(), shard.Record().TimeLag)
+	fmt.Println(shard.Position().Offset, shard.Cursor(), shard.Recording().TimeLag)
 	// Output:
 	// starts at 1700000000
 	// roster: invalid offset for test/0: the cursor must not be empty
@@ -63,6 +63,6 @@ func ExampleFakeShard_Finish() {
 	late := rostertest.NewFakeShard(rostertest.FakeShardConfig{})
 	late.Revoke()
 	late.Finish()
-	fmt.Println(early.Record().Finished, late.Record().Finished)
+	fmt.Println(early.Recording().Finished, late.Recording().Finished)
 	// Output: true false
 }

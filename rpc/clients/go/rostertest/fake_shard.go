@@ -15,19 +15,19 @@ import (
 
 // FakeShardConfig configures a [FakeShard]. All fields are optional.
 type FakeShardConfig struct {
-	ID         string                   // "test/0" by default
-	OwnerEpoch int64                    // 1 by default
-	Saved      roster.OffsetAndMetadata // what the previous owner has committed
+	ID         string          // "test/0" by default
+	OwnerEpoch int64           // 1 by default
+	Position   roster.Position // what the previous owner has committed
 
 	// These end a work loop: the shard is revoked by that call of Save or Sleep, counted from 1.
 	RevokeAfterSaves  int
 	RevokeAfterSleeps int
 }
 
-// Record is what the work has done with a [FakeShard].
-type Record struct {
-	Saves    []roster.OffsetAndMetadata
-	Flushed  roster.OffsetAndMetadata // as of the last successful Flush, or the start
+// Recording is what the work has done with a [FakeShard].
+type Recording struct {
+	Saves    []roster.Position
+	Flushed  roster.Position // as of the last successful Flush, or the start
 	Sleeps   []time.Duration
 	Finished bool
 	Load     float64
@@ -43,11 +43,11 @@ type FakeShard struct {
 	ctx         context.Context
 	cancel      context.CancelFunc
 
-	mu     sync.Mutex
-	saved  roster.OffsetAndMetadata
-	isLost bool
-	record Record
-	holds  []context.CancelFunc
+	mu        sync.Mutex
+	saved     roster.Position
+	isLost    bool
+	recording Recording
+	holds     []context.CancelFunc
 }
 
 var _ roster.Shard = (*FakeShard)(nil)
@@ -60,7 +60,8 @@ func NewFakeShard(config FakeShardConfig) *FakeShard {
 	if config.OwnerEpoch == 0 {
 		config.OwnerEpoch = 1
 	}
-	s := &FakeShard{config: config, saved: config.Saved, record: Record{Flushed: config.Saved}}
+	s := &FakeShard{config: config, saved: config.Position}
+	s.recording.Flushed = config.Position
 	s.topic, s.name, _ = strings.Cut(config.ID, "/")
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -91,14 +92,14 @@ func (s *FakeShard) Lose() {
 	s.revoke()
 }
 
-// Record returns a copy of what has been recorded so far.
-func (s *FakeShard) Record() Record {
+// Recording returns a copy of what has been recorded so far.
+func (s *FakeShard) Recording() Recording {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	record := s.record
-	record.Saves = slices.Clone(record.Saves)
-	record.Sleeps = slices.Clone(record.Sleeps)
-	return record
+	recording := s.recording
+	recording.Saves = slices.Clone(recording.Saves)
+	recording.Sleeps = slices.Clone(recording.Sleeps)
+	return recording
 }
 
 // ID returns "topic/name".
@@ -117,14 +118,14 @@ func (s *FakeShard) OwnerEpoch() int64 { return s.config.OwnerEpoch }
 func (s *FakeShard) IsMine() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ctx.Err() == nil && !s.record.Finished
+	return s.ctx.Err() == nil && !s.recording.Finished
 }
 
 // Sleep records the duration, and returns at once.
 func (s *FakeShard) Sleep(ctx context.Context, duration time.Duration) error {
 	s.mu.Lock()
-	s.record.Sleeps = append(s.record.Sleeps, duration)
-	if len(s.record.Sleeps) == s.config.RevokeAfterSleeps {
+	s.recording.Sleeps = append(s.recording.Sleeps, duration)
+	if len(s.recording.Sleeps) == s.config.RevokeAfterSleeps {
 		s.revoke()
 	}
 	s.mu.Unlock()
@@ -135,21 +136,21 @@ func (s *FakeShard) Sleep(ctx context.Context, duration time.Duration) error {
 	return ctx.Err()
 }
 
-// Saved returns what was saved last.
-func (s *FakeShard) Saved() roster.OffsetAndMetadata {
+// Position returns what was saved last.
+func (s *FakeShard) Position() roster.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.saved
 }
 
 // Cursor returns the saved text.
-func (s *FakeShard) Cursor() string { return s.Saved().Text }
+func (s *FakeShard) Cursor() string { return s.Position().Text }
 
-// StartTime returns the saved time, unless there is a cursor.
-func (s *FakeShard) StartTime() time.Time { return s.Saved().StartTime() }
+// StartTimestamp returns the saved time, unless there is a cursor.
+func (s *FakeShard) StartTimestamp() time.Time { return s.Position().StartTimestamp() }
 
 // Save records the offset. It rejects what a real shard rejects with the default limits.
-func (s *FakeShard) Save(next roster.OffsetAndMetadata) error {
+func (s *FakeShard) Save(next roster.Position) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.save(next)
@@ -158,21 +159,21 @@ func (s *FakeShard) Save(next roster.OffsetAndMetadata) error {
 // SaveCursor records a save of the next offset, with the cursor as its text.
 func (s *FakeShard) SaveCursor(cursor string) error {
 	if cursor == "" {
-		return fmt.Errorf("%w for %s: the cursor must not be empty", roster.ErrInvalidOffset, s.ID())
+		return fmt.Errorf("%w for %s: the cursor must not be empty", roster.ErrInvalidPosition, s.ID())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.save(roster.OffsetAndMetadata{Offset: s.saved.Offset + 1, Text: cursor})
+	return s.save(roster.Position{Offset: s.saved.Offset + 1, Text: cursor})
 }
 
-func (s *FakeShard) save(next roster.OffsetAndMetadata) error {
-	err := offsets.Validate(next.Offset, next.Text, next.Time, offsets.DefaultMaxTextBytes)
+func (s *FakeShard) save(next roster.Position) error {
+	err := offsets.Validate(next.Offset, next.Text, next.Timestamp, offsets.DefaultTextMaxBytes)
 	if err != nil {
-		return fmt.Errorf("%w for %s: %w", roster.ErrInvalidOffset, s.ID(), err)
+		return fmt.Errorf("%w for %s: %w", roster.ErrInvalidPosition, s.ID(), err)
 	}
 	s.saved = next
-	s.record.Saves = append(s.record.Saves, next)
-	if len(s.record.Saves) == s.config.RevokeAfterSaves {
+	s.recording.Saves = append(s.recording.Saves, next)
+	if len(s.recording.Saves) == s.config.RevokeAfterSaves {
 		s.revoke()
 	}
 	return nil
@@ -188,10 +189,10 @@ func (s *FakeShard) Flush(ctx context.Context) error {
 	if err := ctx.Err(); err != nil && err != s.ctx.Err() {
 		return err
 	}
-	if s.saved.Offset < s.record.Flushed.Offset {
+	if s.saved.Offset < s.recording.Flushed.Offset {
 		return fmt.Errorf("%w: it is below the committed one", roster.ErrOffsetRejected)
 	}
-	s.record.Flushed = s.saved
+	s.recording.Flushed = s.saved
 	return nil
 }
 
@@ -200,8 +201,8 @@ func (s *FakeShard) Finish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() == nil {
-		s.record.Finished = true
-	} else if !s.record.Finished {
+		s.recording.Finished = true
+	} else if !s.recording.Finished {
 		slog.Warn("the finish is ignored: its work was told to stop", "shard", s.ID())
 	}
 }
@@ -210,19 +211,19 @@ func (s *FakeShard) Finish() {
 func (s *FakeShard) ReportLoad(load float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.record.Load = load
+	s.recording.Load = load
 }
 
 // ReportLag records the lag.
 func (s *FakeShard) ReportLag(lag int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.record.Lag = max(lag, 0)
+	s.recording.Lag = max(lag, 0)
 }
 
 // ReportTimeLag records the time lag.
 func (s *FakeShard) ReportTimeLag(lag time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.record.TimeLag = max(lag, 0)
+	s.recording.TimeLag = max(lag, 0)
 }

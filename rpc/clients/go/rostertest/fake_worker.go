@@ -55,7 +55,7 @@ func (s *FakeShard) reasonAgainstHold(ownerEpoch int64) string {
 	switch {
 	case ownerEpoch != roster.AnyOwnerEpoch && ownerEpoch != s.OwnerEpoch():
 		return fmt.Sprintf("has the owner epoch %d, not %d", s.OwnerEpoch(), ownerEpoch)
-	case s.record.Finished:
+	case s.recording.Finished:
 		return "is finished"
 	case s.isLost:
 		return "is paused for lack of a lease"

@@ -1,7 +1,7 @@
 'use strict';
 // The public client: shard management and owner lookup.
 
-const { RosterError } = require('./errors');
+const { requestError } = require('./errors');
 const { Router } = require('./router');
 const { syncShards } = require('./sync');
 const { Topic, toNames } = require('./topic');
@@ -68,7 +68,7 @@ class Client {
         continue;
       }
       if (status !== 200) {
-        throw new RosterError(status, body);
+        throw requestError(status, body);
       }
       // A version has a meaning only within its cluster.
       if (body.cluster !== last.cluster || body.version !== last.version) {

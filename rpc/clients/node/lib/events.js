@@ -17,7 +17,13 @@ class Events {
   hasFailed = false;
   hasSucceeded = false;
 
-  counters = { starts: 0, failures: 0, heartbeats: 0, requestFailures: 0, contactLosses: 0 };
+  counters = {
+    startCount: 0,
+    failureCount: 0,
+    heartbeatCount: 0,
+    requestFailureCount: 0,
+    contactLossCount: 0,
+  };
 
   constructor(logger, options) {
     this.#logger = logger;

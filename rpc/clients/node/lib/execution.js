@@ -98,7 +98,7 @@ class Execution {
     try {
       await this.#guard(shard);
       if (run.mayContinue()) {
-        events.counters.starts++;
+        events.counters.startCount++;
         await options.work(new Shard(run));
       }
     } catch (thrown) {
@@ -117,7 +117,7 @@ class Execution {
     const failure = isInterruption(error, run.signal) ? undefined : error;
     const fields = { shard: shard.id, err: error };
     if (failure) {
-      events.counters.failures++;
+      events.counters.failureCount++;
       events.reportError(fields, `the work on ${shard.id} failed`);
     } else if (error && run.mayContinue()) {
       // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.

@@ -4,7 +4,7 @@
 const { setImmediate: nextTurn } = require('node:timers/promises');
 const { OffsetRejectedError, ShardLostError } = require('./errors');
 const {
-  DEFAULT_MAX_TEXT_BYTES,
+  DEFAULT_TEXT_MAX_BYTES,
   checkCursor,
   checkLag,
   checkLoad,
@@ -25,9 +25,9 @@ class FakeShard {
   #stopper = new AbortController();
 
   constructor(options = {}) {
-    const { id = 'test/0', ownerEpoch = 1, offset = 0, text, timeMs } = options;
+    const { id = 'test/0', ownerEpoch = 1, offset = 0, text, timestampMs } = options;
     this.#options = options;
-    this.#saved = checkSave(offset, { text, timeMs }, DEFAULT_MAX_TEXT_BYTES);
+    this.#saved = checkSave(offset, { text, timestampMs }, DEFAULT_TEXT_MAX_BYTES);
     this.flushed = this.#saved;
     this.id = id;
     [this.topic, this.name] = id.split('/');
@@ -42,16 +42,16 @@ class FakeShard {
     return this.#saved.text;
   }
 
-  get timeMs() {
-    return this.#saved.timeMs;
+  get timestampMs() {
+    return this.#saved.timestampMs;
   }
 
   get cursor() {
     return this.text || undefined;
   }
 
-  get startTimeMs() {
-    return this.cursor ? undefined : this.timeMs;
+  get startTimestampMs() {
+    return this.cursor ? undefined : this.timestampMs;
   }
 
   get signal() {
@@ -80,16 +80,16 @@ class FakeShard {
     return this.isMine();
   }
 
-  save(offset, metadata = {}) {
-    this.#saved = checkSave(offset, metadata, DEFAULT_MAX_TEXT_BYTES);
+  save(offset, options = {}) {
+    this.#saved = checkSave(offset, options, DEFAULT_TEXT_MAX_BYTES);
     this.saves.push(this.#saved);
     if (this.saves.length === this.#options.revokeAfterSaves) {
       this.revoke();
     }
   }
 
-  saveCursor(cursor, metadata = {}) {
-    this.save(this.offset + 1, checkCursor(cursor, metadata));
+  saveCursor(cursor, options = {}) {
+    this.save(this.offset + 1, checkCursor(cursor, options));
   }
 
   async flush({ signal } = {}) {

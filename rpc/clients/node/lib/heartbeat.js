@@ -27,7 +27,9 @@ function buildHeartbeat(member, offsets, waitMs) {
     lag: bounded(shards.map((shard) => [shard.id, shard.lag])),
     time_lag_ms: bounded(shards.map((shard) => [shard.id, shard.timeLagMs])),
     failures: failureReports(shards),
-    stalled: bounded(stallReports(member.execution.working, member.events, member.latest.stallThresholdMs)),
+    stalled: bounded(
+      stallReports(member.execution.working, member.events, member.latest.stallThresholdMs),
+    ),
     ready: member.warmup.readyIds(),
   };
 }
@@ -40,7 +42,7 @@ function settings(options) {
     name: options.name,
     rack: options.rack,
     capacity: options.capacity,
-    start_from: options.startPosition,
+    start_from: options.startFrom,
     session_timeout_ms: options.sessionTimeoutMs,
     release_timeout_ms: options.releaseTimeoutMs,
     prepare_timeout_ms: options.prepare ? options.prepareTimeoutMs : undefined,

@@ -9,26 +9,44 @@
 /// <reference lib="esnext.disposable" />
 /// <reference types="node" />
 
-/** A request has failed. */
-export class RosterError extends Error {
+/** The base class of the library's errors. */
+export class RosterError extends Error {}
+
+/** The cluster has rejected a request, or could not be reached. */
+export class RequestError extends RosterError {
   constructor(status: number, body?: { message?: string | undefined; error?: string | undefined });
-  /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
+  /** The HTTP status. */
   readonly status: number;
-  /** Roster's name for the error, such as "FENCED_INSTANCE_ID". */
-  readonly code?: string | undefined;
+  /** Kafka's name for the error, such as "FENCED_INSTANCE_ID". */
+  readonly errorName?: string | undefined;
 }
+
+/** No leader has responded. The outcome of the request is unknown. */
+export class UnavailableError extends RequestError {}
+
+/** The credentials are missing, wrong or unreadable. */
+export class AuthenticationError extends RequestError {}
+
+/** The credentials do not permit the request. */
+export class AuthorizationError extends RequestError {}
+
+/** Another worker has joined with this worker's name. */
+export class NameTakenError extends RequestError {}
+
+/** A sync has given up, since others kept changing the topic's shards. */
+export class SyncConflictError extends RequestError {}
 
 /**
  * The shard or the lease is lost. Work that throws this, even as the `cause` of another error, is
  * not reported as failing.
  */
-export class ShardLostError extends Error {}
+export class ShardLostError extends RosterError {}
 
 /** The cluster has rejected a saved offset, for example because it is below the committed one. */
-export class OffsetRejectedError extends Error {}
+export class OffsetRejectedError extends RosterError {}
 
 /** A call has not reached the shard's owner, or a hold was not granted. Nothing has been done. */
-export class NotOwnerError extends Error {}
+export class NotOwnerError extends RosterError {}
 
 /** The options of a call that waits. */
 export interface Abortable {
@@ -84,7 +102,7 @@ export interface ShardSync {
 }
 
 /** Returns "topic/N", where N is the partition that Kafka's Java producer chooses for the key. */
-export function shardFor(topic: string, key: string | Uint8Array, count: number): string;
+export function shardFor(topic: string, key: string | Uint8Array, shardCount: number): string;
 
 /** Caches the owners of a group with a watch, which keeps the process alive until close(). */
 export interface Router extends AsyncDisposable {
@@ -171,7 +189,7 @@ export class Client implements AsyncDisposable {
    *
    * Any number of processes may call it at once. If the shards change while `list` runs, it begins
    * again, and rejects with the code "INVALID_UPDATE_VERSION" after five attempts. Nothing changes
-   * if `list` throws. Nor does it after a `RosterError` with status 400: the list is empty, too
+   * if `list` throws. Nor does it after a `RequestError` with status 400: the list is empty, too
    * long, or an invalid listing of a stream.
    */
   syncShards(topic: string, list: ListShards, options?: Abortable): Promise<SyncResult>;
@@ -192,12 +210,14 @@ export class Client implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** What is stored with an offset. */
-export interface OffsetMetadata {
+/** Where the work on a shard resumes. */
+export interface Position {
+  /** It must not be negative, nor below the committed one. */
+  offset: number;
   /** Any text, such as a cursor. */
   text?: string | undefined;
   /** The time of the record at the offset, as from Date.now(). */
-  timeMs?: number | undefined;
+  timestampMs?: number | undefined;
 }
 
 /** A shard under one owner epoch, as the work or a hold sees it. Each has its own signal. */
@@ -211,11 +231,11 @@ export interface Shard {
   /** The last offset saved by this or an earlier owner. */
   readonly offset: number;
   readonly text: string;
-  readonly timeMs?: number | undefined;
+  readonly timestampMs?: number | undefined;
   /** The text, unless it is empty. A reader of a stream continues after it. */
   readonly cursor?: string | undefined;
   /** Where a reader begins if there is no cursor. Without either, it begins at the oldest record. */
-  readonly startTimeMs?: number | undefined;
+  readonly startTimestampMs?: number | undefined;
   /** It is aborted when the work or the hold must stop, or has ended. */
   readonly signal: AbortSignal;
   /** Check before each unit of work. If it is false, save and return. */
@@ -230,7 +250,7 @@ export interface Shard {
    * their own record, a crash skips the records of the slower ones. Save only the finished prefix,
    * as docs/guides/records.md shows.
    */
-  save(offset: number, metadata?: OffsetMetadata): void;
+  save(offset: number, options?: Omit<Position, 'offset'>): void;
   /**
    * Saves the cursor of the last processed record as the text, and raises the offset by one.
    * Throws if the cursor is empty, or too long for {@link save}.
@@ -238,7 +258,7 @@ export interface Shard {
    * This says that ALL EARLIER RECORDS are done, too. With concurrent tasks, save only the cursor
    * of the finished prefix, as docs/guides/records.md shows.
    */
-  saveCursor(cursor: string, metadata?: Pick<OffsetMetadata, 'timeMs'>): void;
+  saveCursor(cursor: string, options?: Pick<Position, 'timestampMs'>): void;
   /**
    * Waits until the saved offset is committed, even during a handover. The shard's own signal
    * therefore does not end the wait.
@@ -266,7 +286,7 @@ export interface Shard {
 
 /** A shard that is planned to move here. Another worker still owns it, so only read. */
 export interface IncomingShard
-  extends Pick<Shard, 'id' | 'topic' | 'name' | 'cursor' | 'startTimeMs'> {
+  extends Pick<Shard, 'id' | 'topic' | 'name' | 'cursor' | 'startTimestampMs'> {
   /** As committed when the shard was announced. The work may begin at a later offset. */
   readonly offset: number;
   readonly text: string;
@@ -310,7 +330,7 @@ export interface WorkerOptions {
    */
   releaseTimeoutMs?: number | undefined;
   /** Where the group starts in a topic that is new to it; "earliest" by default. */
-  startPosition?: 'earliest' | 'latest' | undefined;
+  startFrom?: 'earliest' | 'latest' | undefined;
   /** As for a Kafka consumer. */
   rack?: string | undefined;
   /** A static name that is stable across restarts. */
@@ -354,21 +374,21 @@ export interface Status {
   /** The lease permits work. Unlike `healthy`, this stays true while the worker leaves. */
   leaseValid: boolean;
   /** How many shards the worker owns. */
-  shards: number;
+  shardCount: number;
   /** How many of them have work that has failed, and has not recovered since. */
-  shardsFailing: number;
+  failingShardCount: number;
   /** How many of them have stalled work. */
-  shardsStalled: number;
+  stalledShardCount: number;
   /** How often `work` was called. */
-  starts: number;
+  startCount: number;
   /** How often `work` has failed. A rejected finish counts, too. */
-  failures: number;
+  failureCount: number;
   /** How many heartbeats the cluster has accepted. */
-  heartbeats: number;
+  heartbeatCount: number;
   /** How many heartbeats have got an error, or no response. */
-  requestFailures: number;
+  requestFailureCount: number;
   /** How often the lease was not renewed in time, so that all work had to stop. */
-  contactLosses: number;
+  contactLossCount: number;
 }
 
 /** A value of the {@link Status} as a metric for Prometheus. */
@@ -401,7 +421,7 @@ export class Worker implements AsyncDisposable {
    * Works until the signal or {@link stop}, and resolves when all shards are handed over. It retries
    * through outages. A worker runs only once.
    *
-   * @throws {@link RosterError} if the worker's settings or first credentials are rejected, or if
+   * @throws {@link RequestError} if the worker's settings or first credentials are rejected, or if
    * another worker takes its name.
    */
   run(options?: { signal?: AbortSignal | undefined }): Promise<void>;

@@ -4,7 +4,7 @@
 
 const { Console } = require('node:console');
 const { debuglog, inspect } = require('node:util');
-const { RosterError } = require('./errors');
+const { RequestError } = require('./errors');
 
 const DEFAULT_OUTPUT = {
   info: debuglog('roster'),
@@ -34,7 +34,7 @@ function toText({ group, shard, err }, message) {
     return text;
   }
   // The stack of the library's own request would tell the reader nothing.
-  const isOwnRequest = err instanceof RosterError && shard === undefined;
+  const isOwnRequest = err instanceof RequestError && shard === undefined;
   return `${text}: ${isOwnRequest ? err.message : inspect(err)}`;
 }
 

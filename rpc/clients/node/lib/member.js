@@ -5,7 +5,7 @@ const { randomUUID } = require('node:crypto');
 const { EventEmitter, once } = require('node:events');
 const { setImmediate: nextTurn } = require('node:timers/promises');
 const { Deadlines } = require('./deadlines');
-const { RosterError } = require('./errors');
+const { NameTakenError, requestError } = require('./errors');
 const { shardFields, summarize } = require('./events');
 const { Execution } = require('./execution');
 const { BACKOFF_MS } = require('./failures');
@@ -16,7 +16,7 @@ const { OwnedShard } = require('./owned-shard');
 const { stalledShards } = require('./stalls');
 const { MAX_TIMER_MS, now, runAt, sleep } = require('./time');
 const { MAX_WAIT_MS, RETRY_MS, TIMEOUT_MS, pathOf } = require('./transport');
-const { DEFAULT_MAX_TEXT_BYTES } = require('./values');
+const { DEFAULT_TEXT_MAX_BYTES } = require('./values');
 const { Warmup } = require('./warmup');
 const { Watchdog } = require('./watchdog');
 
@@ -35,7 +35,7 @@ class Member extends EventEmitter {
   deadlines = new Deadlines(this);
   watchdog = new Watchdog();
   lease = new Lease(0, 0); // from the last response
-  textMaxBytes = DEFAULT_MAX_TEXT_BYTES;
+  textMaxBytes = DEFAULT_TEXT_MAX_BYTES;
   hasJoined = false; // as this member or an earlier one
   formerCluster; // the last cluster on which the group had offsets
   isDraining = false;
@@ -72,7 +72,7 @@ class Member extends EventEmitter {
 
   // Settles when the membership and all its work have ended.
   async runSession() {
-    const leavePath = `${this.#path}?back_ms=${this.options.restartTimeoutMs}`;
+    const leavePath = `${this.#path}?restart_timeout_ms=${this.options.restartTimeoutMs}`;
     await this.watchdog.start(leavePath, this.#transport.credentials);
     try {
       // The watchdog needs the nodes before a heartbeat can create the member.
@@ -103,9 +103,9 @@ class Member extends EventEmitter {
     const shards = [...this.shards.values()];
     return {
       leaseValid: this.lease.permitsWork(),
-      shards: shards.length,
-      shardsFailing: shards.filter((shard) => shard.failures.isFailing()).length,
-      shardsStalled: stalledShards(this.execution.working, this.latest.stallThresholdMs).length,
+      shardCount: shards.length,
+      failingShardCount: shards.filter((shard) => shard.failures.isFailing()).length,
+      stalledShardCount: stalledShards(this.execution.working, this.latest.stallThresholdMs).length,
     };
   }
 
@@ -163,11 +163,11 @@ class Member extends EventEmitter {
         continue;
       }
 
-      const error = new RosterError(status, body);
+      const error = requestError(status, body);
       const isRemoved = status === 410;
       const canRecover = isRemoved || this.#isRetriable(status);
       // Two workers with one name would take it from each other for ever.
-      if (!canRecover || error.code === 'FENCED_INSTANCE_ID') {
+      if (!canRecover || error instanceof NameTakenError) {
         throw error;
       }
       if (mayLackTopic && status === 404) {
@@ -305,7 +305,7 @@ class Member extends EventEmitter {
       this.#transport.attempt('PUT', this.#path, options).then(resolve, reject);
     });
     if (response.status === 200) {
-      this.events.counters.heartbeats++;
+      this.events.counters.heartbeatCount++;
       this.#applyResponse(response.body, sentAt, batch, body.finished);
       // New work begins first, so that what it reports at once need not wait for a long poll.
       await nextTurn();
@@ -315,9 +315,9 @@ class Member extends EventEmitter {
     if (response === ABANDONED) {
       return response;
     }
-    this.events.counters.requestFailures++;
+    this.events.counters.requestFailureCount++;
     if (response.status === 503) {
-      this.#loseLeader(new RosterError(response.status, response.body));
+      this.#loseLeader(requestError(response.status, response.body));
     }
     return response;
   }
@@ -435,7 +435,7 @@ class Member extends EventEmitter {
   // The lease was not renewed in time. Both the timer and the late renewal may notice that.
   #lapse() {
     if (!this.lease.isPaused()) {
-      this.events.counters.contactLosses++;
+      this.events.counters.contactLossCount++;
       this.#pause();
     }
   }

@@ -12,7 +12,7 @@ const TYPES = {
   name: 'string',
   rack: 'string',
   capacity: 'number',
-  startPosition: 'string',
+  startFrom: 'string',
   sessionTimeoutMs: 'number',
   releaseTimeoutMs: 'number',
   restartTimeoutMs: 'number',

@@ -27,7 +27,7 @@ class OwnedShard {
     this.#member = member;
     this.id = id;
     this.ownerEpoch = start.owner_epoch;
-    this.saved = { offset: start.offset, text: start.text, timeMs: start.timestamp_ms };
+    this.saved = { offset: start.offset, text: start.text, timestampMs: start.timestamp_ms };
     this.lease = member.lease;
   }
 
@@ -65,9 +65,9 @@ class OwnedShard {
     }
   }
 
-  save(run, offset, metadata) {
+  save(run, offset, options) {
     const member = this.#member;
-    const next = checkSave(offset, metadata, member.textMaxBytes);
+    const next = checkSave(offset, options, member.textMaxBytes);
     // A hold that saves must not hide work that keeps failing.
     if (run === this.work && offset > this.saved.offset) {
       member.events.hasSucceeded = true;
@@ -122,8 +122,13 @@ class OwnedShard {
   }
 
   encodeOffset() {
-    const { offset, text, timeMs } = this.saved;
-    return { owner_epoch: this.ownerEpoch, offset, text: text || undefined, timestamp_ms: timeMs };
+    const { offset, text, timestampMs } = this.saved;
+    return {
+      owner_epoch: this.ownerEpoch,
+      offset,
+      text: text || undefined,
+      timestamp_ms: timestampMs,
+    };
   }
 
   // Applies a successful heartbeat. `seq` is the save that it carried, if any, and `hasFinish` says
@@ -159,7 +164,7 @@ class OwnedShard {
     this.isFinished = false;
     // If the shard has left, that is no fault of the work, and the next owner finds the end again.
     if (this.isAssigned() && this.#member.options.work) {
-      this.#member.events.counters.failures++;
+      this.#member.events.counters.failureCount++;
       this.restartAt = now() + this.failures.ended(error);
       this.#member.wakeup();
     }

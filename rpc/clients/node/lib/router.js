@@ -88,11 +88,11 @@ function murmur2(data) {
   return state ^ (state >>> 15);
 }
 
-function shardFor(topic, key, count) {
-  if (!Number.isInteger(count) || count < 1) {
-    throw new RangeError('count must be a positive integer');
+function shardFor(topic, key, shardCount) {
+  if (!Number.isInteger(shardCount) || shardCount < 1) {
+    throw new RangeError('shardCount must be a positive integer');
   }
-  return `${topic}/${(murmur2(Buffer.from(key)) & 0x7fffffff) % count}`;
+  return `${topic}/${(murmur2(Buffer.from(key)) & 0x7fffffff) % shardCount}`;
 }
 
 module.exports = { Router, shardFor };

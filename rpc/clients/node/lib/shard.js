@@ -26,16 +26,16 @@ class Shard {
     return this.#owned.saved.text;
   }
 
-  get timeMs() {
-    return this.#owned.saved.timeMs;
+  get timestampMs() {
+    return this.#owned.saved.timestampMs;
   }
 
   get cursor() {
     return this.text || undefined;
   }
 
-  get startTimeMs() {
-    return this.cursor ? undefined : this.timeMs;
+  get startTimestampMs() {
+    return this.cursor ? undefined : this.timestampMs;
   }
 
   get signal() {
@@ -56,14 +56,14 @@ class Shard {
     return this.#run.mayContinue();
   }
 
-  save(offset, metadata = {}) {
+  save(offset, options = {}) {
     this.#run.activity.called(Shard.prototype.save);
-    this.#owned.save(this.#run, offset, metadata);
+    this.#owned.save(this.#run, offset, options);
   }
 
-  saveCursor(cursor, metadata = {}) {
+  saveCursor(cursor, options = {}) {
     this.#run.activity.called(Shard.prototype.saveCursor);
-    this.#owned.save(this.#run, this.offset + 1, checkCursor(cursor, metadata));
+    this.#owned.save(this.#run, this.offset + 1, checkCursor(cursor, options));
   }
 
   async flush({ signal } = {}) {

@@ -68,7 +68,8 @@ function stallReports(working, events, stallThresholdMs = DEFAULT_STALL_MS) {
     }
   }
   if (started.size > 0) {
-    const message = `stalled for more than ${stallThresholdMs} ms: ${summarize([...started.values()])}`;
+    const summary = summarize([...started.values()]);
+    const message = `stalled for more than ${stallThresholdMs} ms: ${summary}`;
     events.warn(shardFields([...started.keys()]), message);
   }
   return entries;

@@ -1,7 +1,7 @@
 'use strict';
 // Keeps a topic's shards equal to a list.
 
-const { toError } = require('./errors');
+const { SyncConflictError, toError } = require('./errors');
 const { summarize } = require('./events');
 const { abortable, sleep } = require('./time');
 const { toArray } = require('./topic');
@@ -20,7 +20,7 @@ async function syncShards(topic, list, logger) {
     try {
       return await trySync(topic, list, logger);
     } catch (error) {
-      if (error?.code !== 'INVALID_UPDATE_VERSION' || attempt === MAX_ATTEMPTS) {
+      if (!(error instanceof SyncConflictError) || attempt === MAX_ATTEMPTS) {
         throw error;
       }
     }
@@ -85,7 +85,7 @@ async function syncRepeatedly(client, entry, events, signal) {
       if (signal.aborted) {
         return;
       }
-      events.reportError({ topic, err: toError(thrown) }, `the shards of ${topic} were not synced`);
+      events.reportError({ topic, err: toError(thrown) }, `could not sync the shards of ${topic}`);
       // The worker cannot join until a sync has created its topic.
       delayMs = Math.min(backoffMs, intervalMs);
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);

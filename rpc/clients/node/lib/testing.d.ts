@@ -4,15 +4,12 @@
  * @module roster-client/testing
  */
 
-import type { Client, Holder, OffsetMetadata, Shard } from './index.js';
+import type { Client, Holder, Position, Shard } from './index.js';
 
-/** What one call of save() or saveCursor() has saved. */
-export interface SavedOffset extends OffsetMetadata {
-  offset: number;
-}
-
-/** The settings of a {@link FakeShard}. `text` is its cursor, or else `timeMs` its start time. */
-export interface FakeShardOptions extends OffsetMetadata {
+/**
+ * The settings of a {@link FakeShard}. `text` is its cursor, or else `timestampMs` its start time.
+ */
+export interface FakeShardOptions extends Omit<Position, 'offset'> {
   /** "test/0" by default. */
   id?: string | undefined;
   /** 1 by default. */
@@ -34,9 +31,9 @@ export interface FakeShard extends Shard {}
 export class FakeShard {
   constructor(options?: FakeShardOptions);
   /** All saves, in order. */
-  readonly saves: readonly SavedOffset[];
+  readonly saves: readonly Position[];
   /** What was saved at the last successful flush(), or at the start. */
-  readonly flushed: SavedOffset;
+  readonly flushed: Position;
   /** The milliseconds of each sleep(). */
   readonly sleeps: readonly number[];
   /** Whether the work has called finish() before the shard was revoked or lost. */

@@ -83,7 +83,7 @@ class Topic {
       });
       return response.body;
     } catch (error) {
-      if (error?.code === 'UNKNOWN_TOPIC_OR_PARTITION') {
+      if (error?.errorName === 'UNKNOWN_TOPIC_OR_PARTITION') {
         return { version: 0, shards: [] };
       }
       throw error;

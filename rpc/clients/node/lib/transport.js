@@ -3,7 +3,7 @@
 
 const { Credentials, CredentialsError } = require('./credentials');
 const { Endpoint } = require('./endpoint');
-const { RosterError } = require('./errors');
+const { requestError } = require('./errors');
 const { toLogger } = require('./logger');
 const { sleep } = require('./time');
 
@@ -45,7 +45,7 @@ class Transport {
       }
       signal?.throwIfAborted();
       if (status !== 503 || performance.now() > deadline) {
-        throw new RosterError(status, body);
+        throw requestError(status, body);
       }
     }
   }
@@ -107,7 +107,7 @@ class Transport {
     this.#failures++;
     // A few failures are normal during an election, and a long outage must not flood the log.
     if (this.#failures % 100 === 10) {
-      this.logger.warn({ err: new RosterError(503, { message }) }, 'cannot reach a leader');
+      this.logger.warn({ err: requestError(503, { message }) }, 'cannot reach a leader');
     }
     await sleep(delayMs, signal);
   }

@@ -2,41 +2,41 @@
 // Checks the arguments of a shard's methods, for both the real shard and the fake one.
 // Each function throws, or returns the value to keep.
 
-const DEFAULT_MAX_TEXT_BYTES = 4096; // until the cluster reports its limit
+const DEFAULT_TEXT_MAX_BYTES = 4096; // until the cluster reports its limit
 
-function checkSave(offset, metadata, textMaxBytes) {
+function checkSave(offset, options, textMaxBytes) {
   if (!Number.isSafeInteger(offset) || offset < 0) {
     throw new TypeError('offset must be a non-negative integer below 2^53');
   }
-  if (typeof metadata !== 'object') {
-    throw new TypeError('metadata must be an object like { text, timeMs }');
+  if (typeof options !== 'object') {
+    throw new TypeError('options must be an object like { text, timestampMs }');
   }
-  const { text = '', timeMs } = metadata;
+  const { text = '', timestampMs } = options;
   if (typeof text !== 'string' || /[\0\p{Surrogate}]/u.test(text)) {
     throw new TypeError('text must be a string without NUL or unpaired surrogates');
   }
-  if (timeMs !== undefined && !Number.isSafeInteger(timeMs)) {
-    throw new TypeError('timeMs must be an integer, such as Date.now()');
+  if (timestampMs !== undefined && !Number.isSafeInteger(timestampMs)) {
+    throw new TypeError('timestampMs must be an integer, such as Date.now()');
   }
 
   // The cluster stores the time in front of the text.
-  const prefix = timeMs >= 0 ? `ts=${timeMs} ` : '';
+  const prefix = timestampMs >= 0 ? `ts=${timestampMs} ` : '';
   const limit = textMaxBytes - prefix.length;
   if (Buffer.byteLength(text) > limit) {
     throw new RangeError(`text must have at most ${limit} bytes`);
   }
-  return { offset, text, timeMs };
+  return { offset, text, timestampMs };
 }
 
-function checkCursor(cursor, metadata) {
+function checkCursor(cursor, options) {
   // An empty text would make the next owner start over.
   if (typeof cursor !== 'string' || cursor === '') {
     throw new TypeError('cursor must be a string that is not empty');
   }
-  if (typeof metadata !== 'object') {
-    throw new TypeError('metadata must be an object like { timeMs }');
+  if (typeof options !== 'object') {
+    throw new TypeError('options must be an object like { timestampMs }');
   }
-  return { text: cursor, timeMs: metadata.timeMs };
+  return { text: cursor, timestampMs: options.timestampMs };
 }
 
 function checkLoad(load) {
@@ -62,7 +62,7 @@ function checkTimeLag(ms) {
 }
 
 module.exports = {
-  DEFAULT_MAX_TEXT_BYTES,
+  DEFAULT_TEXT_MAX_BYTES,
   checkCursor,
   checkLag,
   checkLoad,

@@ -50,7 +50,7 @@ exports.Warmup = class Warmup {
     await Promise.all([...this.#incoming.values()].map((move) => move.discarded));
   }
 
-  #prepare(id, { offset = 0, text = '', timestamp_ms: timeMs, address }) {
+  #prepare(id, { offset = 0, text = '', timestamp_ms: timestampMs, address }) {
     const [topic, name] = id.split('/');
     const pending = new AbortController();
     const shard = {
@@ -60,7 +60,7 @@ exports.Warmup = class Warmup {
       offset,
       text,
       cursor: text || undefined,
-      startTimeMs: text ? undefined : timeMs,
+      startTimestampMs: text ? undefined : timestampMs,
       ownerAddress: address ?? undefined,
       signal: pending.signal,
     };

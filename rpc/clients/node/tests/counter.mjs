@@ -109,11 +109,11 @@ async function prepare(shard) {
   }
 }
 
-function describeStart({ cursor, startTimeMs }) {
+function describeStart({ cursor, startTimestampMs }) {
   if (cursor !== undefined) {
     return `cursor ${cursor}`;
   }
-  return startTimeMs === undefined ? 'oldest' : `time ${startTimeMs}`;
+  return startTimestampMs === undefined ? 'oldest' : `time ${startTimestampMs}`;
 }
 
 async function readStream(shard) {

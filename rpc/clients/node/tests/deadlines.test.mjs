@@ -67,7 +67,7 @@ for (const [change, body] of Object.entries({
       node.body = body;
       assert.equal(await isRenewed(node, messages), false);
       assert.equal(messages.at(-1).shards, ALICE);
-      assert.equal(worker.status().starts, 2);
+      assert.equal(worker.status().startCount, 2);
     });
   });
 }

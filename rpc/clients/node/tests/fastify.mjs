@@ -128,7 +128,7 @@ test('a worker that fails closes the application, and ends the process', async (
     await app.listen({ port: 0 });
   `;
   const running = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program]);
-  await assert.rejects(running, { code: 1, stdout: 'stopped\n', stderr: /RosterError: 400/ });
+  await assert.rejects(running, { code: 1, stdout: 'stopped\n', stderr: /RequestError: 400/ });
 });
 
 test('the workers are required', async () => {

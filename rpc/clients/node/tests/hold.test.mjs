@@ -72,7 +72,7 @@ test('a hold checks its shard, and its error is no failure of the work', async (
   await withAlice(t, {}, async (worker, node) => {
     await checkHolder(worker);
     await until(() => node.heartbeats.at(-1).finished[ALICE] === 1);
-    assert.equal(worker.status().failures, 0);
+    assert.equal(worker.status().failureCount, 0);
   });
 });
 
@@ -102,7 +102,7 @@ test('a worker without work hands a shard over when its hold ends', async (t) =>
     shard.save(7);
   });
   await running;
-  assert.equal(first.status().starts, 0);
+  assert.equal(first.status().startCount, 0);
 
   await whileRunning(second, async () => {
     await until(() => second.shards().includes(ALICE));
@@ -189,7 +189,7 @@ test('a hold does not begin if the lease lapses while it is taken', async (t) =>
 test('a hold is granted during a back-off and a drain, and is void after its end', async (t) => {
   const work = () => assert.fail('a test');
   await withAlice(t, { work, drainTimeoutMs: Infinity }, async (worker, node) => {
-    await until(() => worker.status().failures > 0);
+    await until(() => worker.status().failureCount > 0);
     worker.stop();
     await node.roundTrip();
     const ended = await worker.hold(ALICE, (shard) => shard);
@@ -241,16 +241,16 @@ test('a hold neither stalls, nor hides a stall of the work', async (t) => {
     worker.hold(ALICE, (shard) => {
       shard.isMine();
       const clock = t.mock.method(performance, 'now', () => later);
-      const { shardsStalled } = worker.status();
+      const { stalledShardCount } = worker.status();
       clock.mock.restore();
-      assert.equal(shardsStalled, 0);
+      assert.equal(stalledShardCount, 0);
     }),
   );
   await withAlice(t, { work: (shard) => shard.isMine() && resumed }, async (worker) => {
     t.mock.method(performance, 'now', () => later);
     await worker.hold(ALICE, (shard) => shard.isMine());
     resumed.open();
-    assert.equal(worker.status().shardsStalled, 1);
+    assert.equal(worker.status().stalledShardCount, 1);
   });
 });
 
@@ -263,15 +263,15 @@ test('the save of a hold is no success of the work', async (t) => {
   }
   const work = t.mock.fn(recovered, fail, { times: 1 });
   await withAlice(t, { work }, async (worker) => {
-    await until(() => worker.status().failures > 0);
+    await until(() => worker.status().failureCount > 0);
     skip(1);
     await until(() => recovered.shard);
     await worker.hold(ALICE, (shard) => shard.save(1));
     skip(5);
-    assert.deepEqual([worker.status().ready, worker.status().shardsFailing], [false, 1]);
+    assert.deepEqual([worker.status().ready, worker.status().failingShardCount], [false, 1]);
 
     recovered.shard.save(2);
-    assert.deepEqual([worker.status().ready, worker.status().shardsFailing], [true, 0]);
+    assert.deepEqual([worker.status().ready, worker.status().failingShardCount], [true, 0]);
   });
 });
 

@@ -81,7 +81,7 @@ test('the errors of a warm-up and of a sync are fields', async (t) => {
   const node = await start(t);
   const syncShards = [{ topic: 'bots', list: fail }];
   const syncing = newWorker(new Client({ nodes: [node.workers], logger }), { syncShards });
-  const message = 'the shards of bots were not synced';
+  const message = 'could not sync the shards of bots';
   await whileRunning(syncing, () => until(() => log.has(message)));
   assert.deepEqual(log.get(message), { group: GROUP, topic: 'bots', err: error });
 });

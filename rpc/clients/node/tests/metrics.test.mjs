@@ -44,10 +44,10 @@ async function countAfter(t, secondCall) {
 test('progress for five seconds ends a run of failures', async (t) => {
   const failing = [];
   const count = await countAfter(t, (shard, skip, worker) => {
-    failing.push(worker.status().shardsFailing);
+    failing.push(worker.status().failingShardCount);
     shard.save(11);
     skip(5.1);
-    failing.push(worker.status().shardsFailing);
+    failing.push(worker.status().failingShardCount);
   });
   assert.equal(count, 1);
   assert.deepEqual(failing, [1, 0]);
@@ -81,10 +81,10 @@ test('the counters outlast a membership', async (t) => {
       worker.stop();
     }
   });
-  assert.equal(status.starts, 2);
-  assert.equal(status.heartbeats, accepted);
-  assert.equal(status.requestFailures, 1);
-  assert.equal(status.contactLosses, 0);
+  assert.equal(status.startCount, 2);
+  assert.equal(status.heartbeatCount, accepted);
+  assert.equal(status.requestFailureCount, 1);
+  assert.equal(status.contactLossCount, 0);
 });
 
 test('a lease that is renewed too late is one loss of contact', async (t) => {
@@ -97,12 +97,12 @@ test('a lease that is renewed too late is one loss of contact', async (t) => {
       await shard.flush(); // A long poll that this abandons is no failure.
       worker.stop();
     }
-    const { leaseValid, contactLosses, requestFailures } = worker.status();
-    seen.push({ leaseValid, contactLosses, requestFailures });
+    const { leaseValid, contactLossCount, requestFailureCount } = worker.status();
+    seen.push({ leaseValid, contactLossCount, requestFailureCount });
   });
   assert.deepEqual(seen, [
-    { leaseValid: false, contactLosses: 0, requestFailures: 0 },
-    { leaseValid: true, contactLosses: 1, requestFailures: 0 },
+    { leaseValid: false, contactLossCount: 0, requestFailureCount: 0 },
+    { leaseValid: true, contactLossCount: 1, requestFailureCount: 0 },
   ]);
 });
 
@@ -115,9 +115,9 @@ test('stalled work is counted until its next call', async (t) => {
     shard.isMine();
     const later = performance.now() + 61000;
     t.mock.method(performance, 'now', () => later);
-    stalled.push(worker.status().shardsStalled);
+    stalled.push(worker.status().stalledShardCount);
     shard.isMine();
-    stalled.push(worker.status().shardsStalled);
+    stalled.push(worker.status().stalledShardCount);
     worker.stop();
   });
   assert.deepEqual(stalled, [1, 0]);

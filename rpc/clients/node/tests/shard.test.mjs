@@ -4,8 +4,8 @@ import { OffsetRejectedError, ShardLostError } from 'roster-client';
 import { FakeShard } from 'roster-client/testing';
 import { GROUP, idle, newWorker, runScripted, start, until, whileRunning } from './helpers.mjs';
 
-function commit(shard, offset, metadata) {
-  shard.save(offset, metadata);
+function commit(shard, offset, options) {
+  shard.save(offset, options);
   return shard.flush();
 }
 
@@ -24,13 +24,13 @@ function workerOfAlice(client, options) {
 
 async function checkShard(shard, lose) {
   assert.deepEqual([shard.topic, shard.name], ['bots', 'alice']);
-  assert.deepEqual([shard.offset, shard.text, shard.timeMs], [0, '', undefined]);
+  assert.deepEqual([shard.offset, shard.text, shard.timestampMs], [0, '', undefined]);
   await shard.flush();
 
   const longest = 'é'.repeat(2048);
   assert.throws(() => shard.save(-1), TypeError);
   assert.throws(() => shard.save(1, 'text'), TypeError);
-  assert.throws(() => shard.save(1, { timeMs: 1700n }), TypeError);
+  assert.throws(() => shard.save(1, { timestampMs: 1700n }), TypeError);
   for (const text of [new Date(), '\ud83d', '\0', `${longest}x`]) {
     assert.throws(() => shard.save(1, { text }), /text must/);
   }
@@ -107,13 +107,13 @@ test('a flushed offset outlasts a session', async (t) => {
   const text = 'page "4"\n\\ é';
   await whileRunning(worker, async () => {
     const first = await nextAlice();
-    await commit(first, 7, { text, timeMs: 1700 });
+    await commit(first, 7, { text, timestampMs: 1700 });
     const { memberId } = await node.client.owner(GROUP, first.id);
     await node.expire(memberId);
     assert.equal(await idle(first), false);
 
     const second = await nextAlice();
-    assert.deepEqual([second.offset, second.text, second.timeMs], [7, text, 1700]);
+    assert.deepEqual([second.offset, second.text, second.timestampMs], [7, text, 1700]);
   });
 });
 
@@ -166,8 +166,8 @@ test('the limit of a text comes from the cluster', async (t) => {
   await runScripted(t, {}, (shard, worker) => {
     shard.save(1, { text: 'x'.repeat(8000) });
     assert.throws(() => shard.save(1, { text: 'x'.repeat(8001) }), /8000 bytes/);
-    shard.save(1, { text: 'x'.repeat(7992), timeMs: 1700 });
-    assert.throws(() => shard.save(1, { text: 'x'.repeat(7993), timeMs: 1700 }), /7992 bytes/);
+    shard.save(1, { text: 'x'.repeat(7992), timestampMs: 1700 });
+    assert.throws(() => shard.save(1, { text: 'x'.repeat(7993), timestampMs: 1700 }), /7992 bytes/);
     worker.stop();
   });
 });

@@ -21,21 +21,21 @@ function accepted(fields) {
 }
 
 function checkCursors(shard) {
-  assert.deepEqual([shard.cursor, shard.startTimeMs], [undefined, 1700]);
+  assert.deepEqual([shard.cursor, shard.startTimestampMs], [undefined, 1700]);
   for (const cursor of ['', undefined, 7]) {
     assert.throws(() => shard.saveCursor(cursor), /cursor must/);
   }
-  assert.throws(() => shard.saveCursor('a', 1800), /metadata must/);
+  assert.throws(() => shard.saveCursor('a', 1800), /options must/);
   assert.throws(() => shard.saveCursor('x'.repeat(4097)), RangeError);
 
   shard.saveCursor('x'.repeat(4096));
-  shard.saveCursor('b', { timeMs: 1800 });
-  assert.deepEqual([shard.offset, shard.cursor, shard.timeMs], [2, 'b', 1800]);
-  assert.equal(shard.startTimeMs, undefined);
+  shard.saveCursor('b', { timestampMs: 1800 });
+  assert.deepEqual([shard.offset, shard.cursor, shard.timestampMs], [2, 'b', 1800]);
+  assert.equal(shard.startTimestampMs, undefined);
 }
 
 test('a cursor raises the offset and replaces the start time', async (t) => {
-  checkCursors(new FakeShard({ timeMs: 1700 }));
+  checkCursors(new FakeShard({ timestampMs: 1700 }));
   await runScripted(t, { respond: () => accepted() }, (shard, worker) => {
     checkCursors(shard);
     worker.stop();

@@ -21,7 +21,7 @@ test('sync gives up after five conflicts', async (t) => {
     await client.createShards('bots', [`s${calls}`]);
     return ['bob'];
   });
-  await assert.rejects(syncing, { code: 'INVALID_UPDATE_VERSION' });
+  await assert.rejects(syncing, { name: 'SyncConflictError' });
   assert.equal(calls, 5);
 });
 

@@ -9,7 +9,7 @@ async function work(shard: Shard) {
   await shard.flush({ signal: AbortSignal.timeout(1000) });
   // @ts-expect-error An offset is a number.
   shard.save(shard.text);
-  shard.saveCursor(shard.cursor ?? 'first', { timeMs: shard.startTimeMs });
+  shard.saveCursor(shard.cursor ?? 'first', { timestampMs: shard.startTimestampMs });
   shard.reportTimeLag(0);
 }
 

@@ -178,7 +178,10 @@ test('a worker whose name is taken ends', async (t) => {
   const { client } = await start(t);
   const first = newWorker(client, { name: 'a', work: flushOften });
   const second = newWorker(client, { name: 'a' });
-  const ousted = assert.rejects(first.run(), { name: 'RosterError', code: 'FENCED_INSTANCE_ID' });
+  const ousted = assert.rejects(first.run(), {
+    name: 'NameTakenError',
+    errorName: 'FENCED_INSTANCE_ID',
+  });
   await until(() => first.status().healthy);
   await whileRunning(second, () => ousted);
   assert.equal(first.status().state, 'failed');

@@ -21,12 +21,16 @@ seconds.
 
 from ._client import Client, Owner
 from ._errors import (
+    AuthenticationError,
+    AuthorizationError,
+    NameTakenError,
     NotOwnerError,
     OffsetRejectedError,
     RequestError,
     RosterError,
     ShardLostError,
     SyncConflictError,
+    UnavailableError,
 )
 from ._hold import Hold, Holder
 from ._router import Router, shard_for
@@ -56,8 +60,12 @@ __all__ = [
     "shard_for",
     "RosterError",
     "RequestError",
+    "UnavailableError",
+    "AuthenticationError",
+    "AuthorizationError",
+    "NameTakenError",
+    "SyncConflictError",
     "ShardLostError",
     "OffsetRejectedError",
-    "SyncConflictError",
     "NotOwnerError",
 ]

@@ -124,7 +124,7 @@ class Client:
         """
         return sorted(Topic(self._transport, topic).live_names())
 
-    def sync_shards(self, topic: str, list_names: Callable[[], ShardList]) -> SyncResult:
+    def sync_shards(self, topic: str, list_shards: Callable[[], ShardList]) -> SyncResult:
         """Makes a topic's shards follow a list, once.
 
         A shard that leaves the list is unlisted. It stops, and keeps its offsets for a week by
@@ -139,7 +139,7 @@ class Client:
 
         Args:
             topic: The topic, which is created if needed.
-            list_names: Returns all names, or all stream shards. It must read them anew, and not
+            list_shards: Returns all names, or all stream shards. It must read them anew, and not
                 from a cache. It is called again if the shards change meanwhile. If it raises an
                 exception, nothing changes. Invalid names are skipped, with a warning.
 
@@ -152,9 +152,9 @@ class Client:
             SyncConflictError: The shards have changed during each of five attempts.
             TypeError: The list mixes names and stream shards.
         """
-        if not callable(list_names):
-            raise TypeError("list_names must be a function that returns the names")
-        return Topic(self._transport, topic).sync(list_names)
+        if not callable(list_shards):
+            raise TypeError("list_shards must be a function that returns the names")
+        return Topic(self._transport, topic).sync(list_shards)
 
     def owner(self, group: str, shard_id: str) -> Owner | None:
         """Returns a shard's owner, or None if it has none.

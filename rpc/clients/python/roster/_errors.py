@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from http import HTTPStatus
 
 MAX_WRAPPING_DEPTH = 32  # A chain of causes can be a cycle.
 
@@ -15,22 +16,42 @@ class RequestError(RosterError):
     """The cluster has rejected a request, or could not be reached."""
 
     status: int
-    """The HTTP status. With 503 no leader responded, and the outcome is unknown."""
+    """The HTTP status."""
     message: str
     """What is wrong, for people to read."""
-    code: str | None
-    """The error's name, such as `"FENCED_INSTANCE_ID"`, if the cluster has sent one."""
+    error_name: str | None
+    """Kafka's name for the error, such as `"FENCED_INSTANCE_ID"`, if the cluster has sent one."""
 
-    def __init__(self, status: int, message: str, code: str | None = None) -> None:
-        super().__init__(status, message, code)
+    def __init__(self, status: int, message: str, error_name: str | None = None) -> None:
+        super().__init__(status, message, error_name)
         self.status = status
         self.message = message
-        self.code = code
+        self.error_name = error_name
 
     def __str__(self) -> str:
-        if self.code:
-            return f"{self.status}: {self.message} ({self.code})"
+        if self.error_name:
+            return f"{self.status}: {self.message} ({self.error_name})"
         return f"{self.status}: {self.message}"
+
+
+class UnavailableError(RequestError):
+    """No leader has responded. The outcome of the request is unknown."""
+
+
+class AuthenticationError(RequestError):
+    """The credentials are missing, wrong or unreadable."""
+
+
+class AuthorizationError(RequestError):
+    """The credentials do not permit the request."""
+
+
+class NameTakenError(RequestError):
+    """Another worker has joined with this worker's name."""
+
+
+class SyncConflictError(RequestError):
+    """A sync has given up, since others kept changing the topic's shards."""
 
 
 class ShardLostError(RosterError):
@@ -45,12 +66,27 @@ class OffsetRejectedError(RosterError):
     """The cluster has rejected a saved offset, for example one below the stored offset."""
 
 
-class SyncConflictError(RosterError):
-    """A sync has given up, since others kept changing the topic's shards."""
-
-
 class NotOwnerError(RosterError):
     """A hold has failed, or a routed call has not reached the owner. Neither has had an effect."""
+
+
+ERRORS_BY_NAME: dict[str | None, type[RequestError]] = {
+    "FENCED_INSTANCE_ID": NameTakenError,
+    "INVALID_UPDATE_VERSION": SyncConflictError,
+}
+ERRORS_BY_STATUS: dict[int, type[RequestError]] = {
+    HTTPStatus.UNAUTHORIZED: AuthenticationError,
+    HTTPStatus.FORBIDDEN: AuthorizationError,
+    HTTPStatus.SERVICE_UNAVAILABLE: UnavailableError,
+}
+
+
+def request_error(status: int, message: str, error_name: object) -> RequestError:
+    """Chooses the class by the error's name, or else by the status."""
+    # A proxy's JSON may have anything in the field "error".
+    name = error_name if isinstance(error_name, str) else None
+    error_class = ERRORS_BY_NAME.get(name) or ERRORS_BY_STATUS.get(status, RequestError)
+    return error_class(status, message, name)
 
 
 def is_shard_lost(error: BaseException | None, depth: int = 0) -> bool:

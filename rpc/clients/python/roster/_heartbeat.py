@@ -53,7 +53,7 @@ def build(member: Member, sent_at: float, wait_s: float, deferred: set[str]) -> 
         "version": 0 if resyncs else member.version,
         "wait_ms": int(wait_s * 1000),
         # The shards of a worker that will be back must not move.
-        "leaving": member.is_leaving and not member.config.back_ms,
+        "leaving": member.is_leaving and not member.config.restart_timeout_ms,
         "offsets": {shard.id: shard.commit_entry() for shard in member.batch},
         "released": released,
         "finished": {shard.id: shard.owner_epoch for shard in finished},

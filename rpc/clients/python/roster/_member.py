@@ -18,7 +18,7 @@ from typing import Any
 from urllib.parse import quote
 
 from . import _heartbeat
-from ._errors import OffsetRejectedError, is_shard_lost
+from ._errors import NameTakenError, OffsetRejectedError, is_shard_lost
 from ._events import MAX_LOGGED_SHARDS, Events, summary
 from ._execution import Execution
 from ._handle import Handle
@@ -28,7 +28,7 @@ from ._monitor import Monitor
 from ._owned_shard import OwnedShard
 from ._priority import Priority
 from ._runtime import log, now, spawn
-from ._shard import DEFAULT_MAX_TEXT_BYTES
+from ._shard import DEFAULT_TEXT_MAX_BYTES
 from ._status import Counters
 from ._transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Json, Response, Transport
 from ._warmup import Warmup
@@ -50,7 +50,7 @@ class Config:
     group: str
     join_fields: Json
     work: Callable[[Any], Any] | None
-    back_ms: int
+    restart_timeout_ms: int
 
 
 @dataclasses.dataclass
@@ -87,7 +87,7 @@ class Member:
         self.version = 0
         self.assignment: dict[str, Json] = {}
         self.release: dict[str, int] = {}  # the owner epochs of the shards to give up
-        self.text_max_bytes = DEFAULT_MAX_TEXT_BYTES
+        self.text_max_bytes = DEFAULT_TEXT_MAX_BYTES
         self.valid_s = 0.0
         self.lease = Lease()  # Each shard has its own, which may be older.
         self.has_lost_contact = False
@@ -118,7 +118,7 @@ class Member:
         self.process = f"{socket.gethostname()}:{os.getpid()}"
         self.loop = loop
         self.is_rejoin = is_rejoin
-        self.watchdog = Watchdog(f"{self.path}?back_ms={self.config.back_ms}")
+        self.watchdog = Watchdog(f"{self.path}?restart_timeout_ms={self.config.restart_timeout_ms}")
         try:
             self.update_watchdog()
             spawn("monitor", Monitor(self).run)
@@ -155,16 +155,18 @@ class Member:
 
     def is_shutdown_overdue(self) -> bool:
         """A worker that will be back sends no `leaving`, so the cluster cannot time it out."""
-        is_reserving = self.is_leaving and self.config.back_ms > 0
+        is_reserving = self.is_leaving and self.config.restart_timeout_ms > 0
         if not is_reserving or not self.busy:
             return False
-        release_timeout_ms: int = self.config.join_fields.get("release_timeout_ms", DEFAULT_SHUTDOWN_MS)
+        release_timeout_ms: int = self.config.join_fields.get(
+            "release_timeout_ms", DEFAULT_SHUTDOWN_MS
+        )
         return now() >= self.leaving_since + release_timeout_ms / 1000
 
     def is_fatal(self, rejection: Response) -> bool:
         if rejection.status == HTTPStatus.GONE:
             # Another worker has taken this one's name. A rejoin would remove that one in turn.
-            return rejection.error().code == "FENCED_INSTANCE_ID"
+            return isinstance(rejection.error(), NameTakenError)
         if rejection.status in DENIED:
             # Credentials that have worked once are probably being rotated.
             return not self.is_rejoin
@@ -193,7 +195,9 @@ class Member:
         if self.acked_seq and has_left:
             log.info("left the group %s", self.config.group)
         elif self.acked_seq:
-            log.info("stopped, but no node has confirmed leaving the group %s", self.config.group)
+            log.info(
+                "stopped, but no node has confirmed the leave of the group %s", self.config.group
+            )
 
     def commit_last_offsets(self) -> None:
         """Retries for RETRY_S, within the lease."""
@@ -290,7 +294,7 @@ class Member:
                 self.update_watchdog()  # The token may have changed.
         if response is not ABANDONED:
             if response.status != HTTPStatus.OK:
-                self.history.counters.request_failures += 1
+                self.history.counters.request_failure_count += 1
                 self.history.last_error = response.error()
             took_s = now() - sent_at
             log.debug(
@@ -356,7 +360,7 @@ class Member:
         self.events.assigned(assigned)
         for shard in starting:
             self.running[shard.id] = Execution(self, shard)
-        self.history.counters.starts += len(starting)
+        self.history.counters.start_count += len(starting)
         self.wake_flushes()
 
     def note_ownership(self) -> None:
@@ -372,7 +376,7 @@ class Member:
         if body.get("has_offsets"):
             self.history.former_cluster = body["cluster"]
 
-        self.history.counters.heartbeats += 1
+        self.history.counters.heartbeat_count += 1
         self.acked_seq = self.sent_seq
         self.version = body["version"]
         self.release = body.get("release", {})
@@ -405,7 +409,7 @@ class Member:
         is_paused = 0 < self.lease.stop_at <= now()
         if is_paused and not self.has_lost_contact and not self.is_leaving:
             self.has_lost_contact = True
-            self.history.counters.contact_losses += 1
+            self.history.counters.contact_loss_count += 1
 
     def is_assigned(self, shard: OwnedShard) -> bool:
         entry = self.assignment.get(shard.id)
@@ -545,7 +549,7 @@ class Member:
         text = "".join(traceback.format_exception_only(type(error), error)).strip()
         shard.last_failure = text.replace("\0", " ").encode(errors="replace")
         shard.failures += 1
-        self.history.counters.failures += 1
+        self.history.counters.failure_count += 1
 
     def clear_failures(self, shard: OwnedShard) -> None:
         if shard.failures:

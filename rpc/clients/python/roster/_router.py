@@ -116,20 +116,20 @@ class Router:
                 self._closed.wait(WATCH_BACKOFF_S)
 
 
-def shard_for(topic: str, key: str | bytes, count: int) -> str:
+def shard_for(topic: str, key: str | bytes, shard_count: int) -> str:
     """Returns the id of the numbered shard for a key, as Kafka's Java producer chooses it.
 
     Args:
         topic: A numbered topic.
         key: What to hash. A string is encoded as UTF-8.
-        count: The topic's number of shards.
+        shard_count: The topic's number of shards.
     """
     if not isinstance(key, (str, bytes)):
         raise TypeError(f"key must be a str or bytes, not {type(key).__name__}")
-    if count < 1:
-        raise ValueError(f"count must be positive, not {count}")
+    if shard_count < 1:
+        raise ValueError(f"shard_count must be positive, not {shard_count}")
     data = key.encode() if isinstance(key, str) else key
-    return f"{topic}/{(murmur2(data) & 0x7FFFFFFF) % count}"
+    return f"{topic}/{(murmur2(data) & 0x7FFFFFFF) % shard_count}"
 
 
 def murmur2(data: bytes) -> int:

@@ -8,7 +8,7 @@ import operator
 
 from ._runtime import log, to_ms
 
-DEFAULT_MAX_TEXT_BYTES = 4096
+DEFAULT_TEXT_MAX_BYTES = 4096
 TIME_FRAMING_BYTES = 4  # A time is stored with the text, as its digits and this many bytes.
 
 
@@ -68,7 +68,7 @@ class BaseShard(abc.ABC):
         return self._last_saved().text or None
 
     @property
-    def start_time(self) -> float | None:
+    def start_timestamp(self) -> float | None:
         """Where to start if there is no cursor, in seconds since the Unix epoch.
 
         It comes from a seek, or from `start_from="latest"`. With neither a cursor nor a start time,

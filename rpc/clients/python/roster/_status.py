@@ -23,21 +23,21 @@ class Status:
     """The latest error of a heartbeat, a sync or the work. It is kept after recovery."""
     lease_valid: bool = False
     """The lease permits work. Unlike `healthy`, it is also true while the worker leaves."""
-    shards: int = 0
+    shard_count: int = 0
     """The number of shards that the worker holds, without those that it only warms up."""
-    shards_failing: int = 0
+    failing_shard_count: int = 0
     """The number of shards whose work has failed, and has not recovered since."""
-    shards_stalled: int = 0
+    stalled_shard_count: int = 0
     """The number of shards whose work is stalled."""
-    starts: int = 0
+    start_count: int = 0
     """How often work on a shard was started."""
-    failures: int = 0
+    failure_count: int = 0
     """How often work on a shard has failed."""
-    heartbeats: int = 0
+    heartbeat_count: int = 0
     """How many heartbeats the cluster has accepted."""
-    request_failures: int = 0
+    request_failure_count: int = 0
     """How many heartbeats got no successful response."""
-    contact_losses: int = 0
+    contact_loss_count: int = 0
     """How often the lease was not renewed in time, so that the work had to pause."""
 
 
@@ -61,11 +61,11 @@ class Metric:
 class Counters:
     """The fields of `Status` that only grow."""
 
-    starts: int = 0
-    failures: int = 0
-    heartbeats: int = 0
-    request_failures: int = 0
-    contact_losses: int = 0
+    start_count: int = 0
+    failure_count: int = 0
+    heartbeat_count: int = 0
+    request_failure_count: int = 0
+    contact_loss_count: int = 0
 
 
 def to_metrics(status: Status, group: str) -> list[Metric]:
@@ -80,16 +80,20 @@ def to_metrics(status: Status, group: str) -> list[Metric]:
     return [
         gauge("ready", status.ready, "1 if /readyz succeeds."),
         gauge("lease_valid", status.lease_valid, "1 if the lease permits work."),
-        gauge("shards", status.shards, "Shards that the worker holds."),
-        gauge("failing_shards", status.shards_failing, "Shards whose work is failing."),
-        gauge("stalled_shards", status.shards_stalled, "Shards whose work is stalled."),
-        counter("starts", status.starts, "Times that work on a shard was started."),
-        counter("failures", status.failures, "Times that work on a shard failed."),
-        counter("heartbeats", status.heartbeats, "Accepted heartbeats."),
+        gauge("shards", status.shard_count, "Shards that the worker holds."),
+        gauge("failing_shards", status.failing_shard_count, "Shards whose work is failing."),
+        gauge("stalled_shards", status.stalled_shard_count, "Shards whose work is stalled."),
+        counter("starts", status.start_count, "Times that work on a shard was started."),
+        counter("failures", status.failure_count, "Times that work on a shard failed."),
+        counter("heartbeats", status.heartbeat_count, "Accepted heartbeats."),
         counter(
-            "request_failures", status.request_failures, "Heartbeats without a successful response."
+            "request_failures",
+            status.request_failure_count,
+            "Heartbeats without a successful response.",
         ),
         counter(
-            "contact_losses", status.contact_losses, "Times that the lease was not renewed in time."
+            "contact_losses",
+            status.contact_loss_count,
+            "Times that the lease was not renewed in time.",
         ),
     ]

@@ -61,7 +61,7 @@ class Topic:
             path = self.path + query
             return self.transport.call("GET", path, required=("shards", "version")).body
         except RequestError as error:
-            if error.code == "UNKNOWN_TOPIC_OR_PARTITION":
+            if error.error_name == "UNKNOWN_TOPIC_OR_PARTITION":
                 return {"version": 0, "shards": [], "next": None}
             raise
 
@@ -94,22 +94,20 @@ class Topic:
                 return
         raise TimeoutError(f"{self.name}/{name} is deleted, but its owner may still work on it")
 
-    def sync(self, list_names: Callable[[], ShardList]) -> SyncResult:
-        for attempt in range(1, MAX_SYNC_ATTEMPTS + 1):
+    def sync(self, list_shards: Callable[[], ShardList]) -> SyncResult:
+        for attempt in range(1, MAX_SYNC_ATTEMPTS):
             try:
-                return self.try_sync(list_names)
-            except RequestError as error:
-                if error.code != "INVALID_UPDATE_VERSION":
-                    raise
-            # The jitter keeps two workers from conflicting again.
-            time.sleep(random.uniform(0, SYNC_BACKOFF_S * 2**attempt))
-        raise SyncConflictError(f"the shards of {self.name} changed during each attempt to sync")
+                return self.try_sync(list_shards)
+            except SyncConflictError:
+                # The jitter keeps two workers from conflicting again.
+                time.sleep(random.uniform(0, SYNC_BACKOFF_S * 2**attempt))
+        return self.try_sync(list_shards)
 
-    def try_sync(self, list_names: Callable[[], ShardList]) -> SyncResult:
+    def try_sync(self, list_shards: Callable[[], ShardList]) -> SyncResult:
         # The version comes before the names. A shard that is newer than the names has then changed
         # the version, and cannot be unlisted for being absent from them.
         version = self.read_page("?limit=1")["version"]
-        request = {"if_version": version, **encode_list(list_names())}
+        request = {"if_version": version, **encode_list(list_shards())}
         fields = tuple(field.name for field in dataclasses.fields(SyncResult))
         body = self.transport.call("PUT", self.path, request, MAX_WAIT_S, required=fields).body
 

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from . import _forks
 from ._credentials import Credentials, CredentialsError
 from ._dialer import Dialer
-from ._errors import RequestError
+from ._errors import RequestError, request_error
 from ._runtime import log
 
 RETRY_S = 10  # A request is retried for this long.
@@ -34,7 +34,7 @@ class Response(NamedTuple):
     body: Json
 
     def error(self) -> RequestError:
-        return RequestError(int(self.status), self.body.get("message", ""), self.body.get("error"))
+        return request_error(int(self.status), self.body.get("message", ""), self.body.get("error"))
 
 
 class Transport:

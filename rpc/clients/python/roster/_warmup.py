@@ -31,8 +31,8 @@ class IncomingShard:
     """The text that was saved with that offset."""
     cursor: str | None
     """Like `BaseShard.cursor`, when the move was announced."""
-    start_time: float | None
-    """Like `BaseShard.start_time`, when the move was announced."""
+    start_timestamp: float | None
+    """Like `BaseShard.start_timestamp`, when the move was announced."""
     owner_address: str | None
     """The `address` of the current owner, from which state can be copied."""
 
@@ -50,7 +50,7 @@ class IncomingShard:
         self.offset = offset
         self.text = text
         self.cursor = text or None
-        self.start_time = None if text else timestamp
+        self.start_timestamp = None if text else timestamp
         self.owner_address = owner_address
         self._is_pending = True
         self._is_ready = False  # `prepare` has returned.

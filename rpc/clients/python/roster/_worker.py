@@ -29,7 +29,7 @@ from ._status import Metric, State, Status, to_metrics
 from ._topics import ShardList, name_list
 from ._transport import Json
 
-ListNames = Callable[[], Union[ShardList, Awaitable[ShardList]]]
+ListShards = Callable[[], Union[ShardList, Awaitable[ShardList]]]
 SIGNAL_POLL_S = 0.5
 LINGER_S = 1  # Routers learn of a handover within this time.
 
@@ -105,7 +105,7 @@ class Worker:
         prepare: WarmupCallback | None = None,
         discard: WarmupCallback | None = None,
         prepare_timeout: float = 60,
-        sync_shards: Mapping[str, ListNames] | None = None,
+        sync_shards: Mapping[str, ListShards] | None = None,
         sync_interval: float = 30,
         on_assigned: ShardsCallback | None = None,
         on_revoked: ShardsCallback | None = None,
@@ -153,7 +153,8 @@ class Worker:
         """Works until SIGTERM, SIGINT or `stop`, and hands over. It needs the main thread.
 
         Raises:
-            RequestError: The cluster has rejected the worker, or another one has taken its name.
+            NameTakenError: Another worker has taken its name.
+            RequestError: The cluster has rejected the worker.
         """
         with _signals.handled_by(lambda *_: _signals.call_outside_handler(self.stop)), self:
             while self._thread and self._thread.is_alive():
@@ -285,9 +286,9 @@ class Worker:
             state=state,
             last_error=self._error or self._history.last_error,
             lease_valid=member.lease.permits_work(),
-            shards=len(shards),
-            shards_failing=sum(shard.failures > 0 for shard in shards),
-            shards_stalled=member.health.count_stalled(),
+            shard_count=len(shards),
+            failing_shard_count=sum(shard.failures > 0 for shard in shards),
+            stalled_shard_count=member.health.count_stalled(),
             **dataclasses.asdict(self._history.counters),
         )
 
@@ -418,9 +419,9 @@ class Worker:
         work_loop = self._events.loop if is_async(self._config.work) else None
         try:
             # Nothing waits for these threads, so a hung database delays no handover.
-            for topic, list_names in self._synced_topics.items():
+            for topic, list_shards in self._synced_topics.items():
                 spawn(
-                    f"sync-{topic}", partial(self._keep_synced, topic, list_names, self._stopping)
+                    f"sync-{topic}", partial(self._keep_synced, topic, list_shards, self._stopping)
                 )
             is_rejoin = False
             while not self._stopping.is_set():
@@ -432,7 +433,7 @@ class Worker:
                 self._stopping.wait(BACKOFF_S)
             self._linger()
         except Exception as error:
-            log.error("the worker stopped: %s", error)
+            log.error("the worker has failed: %s", error)
             self._error = error
             self._stopping.set()
         self._events.close()
@@ -447,11 +448,11 @@ class Worker:
         if "address" in self._config.join_fields and owned_at is not None:
             time.sleep(max(owned_at + LINGER_S - now(), 0))
 
-    def _keep_synced(self, topic: str, list_names: ListNames, stopping: threading.Event) -> None:
+    def _keep_synced(self, topic: str, list_shards: ListShards, stopping: threading.Event) -> None:
         backoff_s = BACKOFF_S
         while not stopping.is_set():
             try:
-                self._client.sync_shards(topic, lambda: self._events.result_of(list_names))
+                self._client.sync_shards(topic, lambda: self._events.result_of(list_shards))
             except Exception as error:
                 if stopping.is_set():
                     return  # The application may have closed its database or event loop.

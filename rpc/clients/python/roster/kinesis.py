@@ -64,7 +64,7 @@ class Record:
     """The position in the shard. All records of an aggregate have the same one."""
     sub_sequence_number: int
     """The index within an aggregate, or else 0."""
-    arrival_time: float
+    arrival_timestamp: float
     """When Kinesis stored the record, in seconds since the Unix epoch."""
     stream: str
     """The name of its stream."""
@@ -278,18 +278,20 @@ class _ShardReader:
 
     def process_stored(self, stored: Json) -> None:
         sequence_number = stored["SequenceNumber"]
-        arrival_time = stored["ApproximateArrivalTimestamp"].timestamp()
-        self.shard.report_time_lag(time.time() - arrival_time)
+        arrival_timestamp = stored["ApproximateArrivalTimestamp"].timestamp()
+        self.shard.report_time_lag(time.time() - arrival_timestamp)
         stream = self.reader._stream
         unpacked = self.unpack(stored)
         for index in range(self.first_unprocessed(stored), len(unpacked)):
             self.check_ownership()
             key, data = unpacked[index]
-            record = Record(data, key, sequence_number, index, arrival_time, stream, self.shard)
+            record = Record(
+                data, key, sequence_number, index, arrival_timestamp, stream, self.shard
+            )
             if inspect.isawaitable(self.process(record)):
                 raise TypeError("process must not be asynchronous: nothing would await it")
             self.shard.save_cursor(_kinesis_cursor.after(sequence_number, index, len(unpacked)))
-            self.shard.report_time_lag(time.time() - arrival_time)
+            self.shard.report_time_lag(time.time() - arrival_timestamp)
 
     def first_unprocessed(self, stored: Json) -> int:
         """Returns a sub-sequence number. An iterator can only start at a whole aggregate."""
@@ -359,9 +361,9 @@ class _ShardReader:
                 request["ShardIteratorType"] = "AFTER_SEQUENCE_NUMBER"
             else:
                 request["ShardIteratorType"] = "AT_SEQUENCE_NUMBER"
-        elif self.shard.start_time is not None:
+        elif self.shard.start_timestamp is not None:
             request["ShardIteratorType"] = "AT_TIMESTAMP"
-            request["Timestamp"] = self.shard.start_time
+            request["Timestamp"] = self.shard.start_timestamp
         else:
             request["ShardIteratorType"] = "TRIM_HORIZON"
         return str(self.reader._api.get_shard_iterator(**request)["ShardIterator"])

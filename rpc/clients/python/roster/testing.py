@@ -21,7 +21,7 @@ from ._client import Client
 from ._errors import NotOwnerError, OffsetRejectedError, ShardLostError
 from ._hold import Hold, check_owner_epoch
 from ._shard import (
-    DEFAULT_MAX_TEXT_BYTES,
+    DEFAULT_TEXT_MAX_BYTES,
     AsyncShard,
     BaseShard,
     Position,
@@ -44,7 +44,7 @@ class BaseFakeShard(BaseShard):
         shard_id: The topic and the name.
         offset: The offset that an earlier owner has saved.
         text: The text that was saved with it, which is also the `cursor`.
-        timestamp: The timestamp that was saved with it. Without a text, it is the `start_time`.
+        timestamp: The time that was saved with it. Without a text, it is the `start_timestamp`.
         owner_epoch: The fencing token.
         revoke_after_saves: Revokes the shard after this many saves, to end the work's loop.
         revoke_after_sleeps: Revokes the shard after this many sleeps.
@@ -54,7 +54,7 @@ class BaseFakeShard(BaseShard):
     """All saves, in order."""
     sleeps: list[float]
     """The seconds of all sleeps, in order."""
-    committed: Position
+    flushed: Position
     """The position at the last successful flush, or at the start."""
     is_finished: bool
     """Whether the work has called `finish` before the shard was revoked or lost."""
@@ -67,7 +67,7 @@ class BaseFakeShard(BaseShard):
 
     def __init__(
         self,
-        shard_id: str = "topic/shard",
+        shard_id: str = "test/0",
         *,
         offset: int = 0,
         text: str = "",
@@ -82,7 +82,7 @@ class BaseFakeShard(BaseShard):
         self._position = Position(offset, text, timestamp)
         self.saves = []
         self.sleeps = []
-        self.committed = self._position
+        self.flushed = self._position
         self.is_finished = False
         self.load = None
         self.lag = None
@@ -108,7 +108,7 @@ class BaseFakeShard(BaseShard):
 
     def save(self, offset: int, text: str = "", *, timestamp: float | None = None) -> None:
         """Sets the position, and adds it to `saves`."""
-        self._position = checked_position(offset, text, timestamp, DEFAULT_MAX_TEXT_BYTES)
+        self._position = checked_position(offset, text, timestamp, DEFAULT_TEXT_MAX_BYTES)
         self.saves.append(self._position)
         self._revoke_if_due()
 
@@ -146,13 +146,13 @@ class BaseFakeShard(BaseShard):
         return self.is_mine()
 
     def _flush(self) -> None:
-        if self.committed is self._position:
+        if self.flushed is self._position:
             return
         if self._is_lost:
             raise ShardLostError(f"{self.id} was lost before the offset was confirmed")
-        if self.offset < self.committed.offset:
+        if self.offset < self.flushed.offset:
             raise OffsetRejectedError(f"the offset of {self.id} is below the stored one")
-        self.committed = self._position
+        self.flushed = self._position
 
 
 class FakeShard(BaseFakeShard, Shard):
@@ -163,7 +163,7 @@ class FakeShard(BaseFakeShard, Shard):
         return self._sleep(seconds)
 
     def flush(self) -> None:
-        """Sets `committed`, or raises like a real shard."""
+        """Sets `flushed`, or raises like a real shard."""
         self._flush()
 
 
@@ -176,7 +176,7 @@ class FakeAsyncShard(BaseFakeShard, AsyncShard):
         return self._sleep(seconds)
 
     async def flush(self) -> None:
-        """Lets other tasks run. Then it sets `committed`, or raises like a real shard."""
+        """Lets other tasks run. Then it sets `flushed`, or raises like a real shard."""
         await asyncio.sleep(0)
         self._flush()
 

@@ -162,8 +162,8 @@ def describe_start(shard):
     """Where the reader of a stream would begin."""
     if shard.cursor:
         return f"cursor {shard.cursor}"
-    if shard.start_time is not None:
-        return f"time {round(shard.start_time * 1000)}"
+    if shard.start_timestamp is not None:
+        return f"time {round(shard.start_timestamp * 1000)}"
     return "oldest"
 
 

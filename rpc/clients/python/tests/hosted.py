@@ -28,7 +28,7 @@ async def lifespan(_app):
     try:
         async with workers[0].lifespan(), workers[1].lifespan():
             yield
-            held = sum(worker.status().shards for worker in workers)
+            held = sum(worker.status().shard_count for worker in workers)
             print(f"the port is closed, with {held} shards", flush=True)
     finally:
         print("the resources are closed", flush=True)
@@ -44,4 +44,4 @@ async def states():
 
 @app.get("/shards")
 async def shards():
-    return [worker.status().shards for worker in workers]
+    return [worker.status().shard_count for worker in workers]

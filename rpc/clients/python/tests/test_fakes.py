@@ -27,7 +27,7 @@ def test_an_async_fake_is_revoked_after_its_sleeps():
     shard = FakeAsyncShard(revoke_after_sleeps=3)
     assert isinstance(shard, roster.AsyncShard)
     asyncio.run(work(shard))
-    assert shard.committed.offset == 2
+    assert shard.flushed.offset == 2
 
 
 def test_a_revoked_fake_flushes_and_a_lost_one_does_not():
@@ -41,7 +41,7 @@ def test_a_revoked_fake_flushes_and_a_lost_one_does_not():
     shard.save(2)
     with pytest.raises(roster.ShardLostError):
         shard.flush()
-    assert shard.committed.offset == 1
+    assert shard.flushed.offset == 1
 
 
 def test_a_fake_rejects_what_a_real_shard_does():
@@ -66,9 +66,9 @@ def test_a_fake_has_a_start_time_until_it_has_a_cursor():
     shard = FakeShard(offset=7, timestamp=1700000000)
     with pytest.raises(ValueError):
         shard.save_cursor("")
-    assert (shard.cursor, shard.start_time) == (None, 1700000000)
+    assert (shard.cursor, shard.start_timestamp) == (None, 1700000000)
     shard.save_cursor("c", timestamp=1700000001)
-    assert (shard.offset, shard.cursor, shard.start_time) == (8, "c", None)
+    assert (shard.offset, shard.cursor, shard.start_timestamp) == (8, "c", None)
 
 
 def test_a_fake_records_the_time_lag():

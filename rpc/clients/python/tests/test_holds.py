@@ -57,7 +57,7 @@ def test_a_hold_needs_the_shard_and_its_epoch(client):
         expect_rejection(worker, "owner epoch", owner_epoch=epoch - 1)
         expect_rejection(worker, "owner epoch", owner_epoch=0)
         expect_rejection(worker, "not assigned", "bots/nobody")
-        assert worker.status().ready and worker.status().starts == 0
+        assert worker.status().ready and worker.status().start_count == 0
     expect_rejection(worker, "not assigned")
 
 
@@ -155,7 +155,7 @@ def test_a_hold_waits_for_no_work_but_for_the_warm_up(client):
         may_end.wait()
 
     with new_worker(client, lambda _: 1 / 0) as first:
-        wait_until(lambda: first.status().failures)
+        wait_until(lambda: first.status().failure_count)
         assert can_hold(first)
     with new_worker(client, None) as first:
         wait_until(first.shards)
@@ -193,7 +193,7 @@ def test_a_rejected_finish_is_no_failure_without_a_work_function(client):
             shard.finish()
         wait_until(lambda: can_hold(worker))
         status = worker.status()
-        assert (status.failures, status.shards_failing) == (0, 0)
+        assert (status.failure_count, status.failing_shard_count) == (0, 0)
         assert isinstance(status.last_error, roster.OffsetRejectedError)
 
 
@@ -209,17 +209,17 @@ def test_the_save_of_a_hold_is_no_success_of_the_work(client):
         holder(shard)
 
     with new_worker(client, work) as worker:
-        wait_until(lambda: worker.status().shards_failing == 2)
+        wait_until(lambda: worker.status().failing_shard_count == 2)
         may_idle.set()
         work_shard = holder.take("alice")
         with worker.hold(ALICE) as shard:
             shard.save(1)
             shard.flush()
-        assert (worker.status().ready, worker.status().shards_failing) == (False, 2)
+        assert (worker.status().ready, worker.status().failing_shard_count) == (False, 2)
 
         work_shard.save(2)
         work_shard.flush()
-        assert (worker.status().ready, worker.status().shards_failing) == (True, 1)
+        assert (worker.status().ready, worker.status().failing_shard_count) == (True, 1)
 
 
 def test_a_cancelled_task_ends_its_hold(client):

@@ -54,15 +54,25 @@ def test_the_probes_and_the_readmes_collector_agree(client):
 
 
 def test_each_metric_has_the_value_of_its_field(client):
-    fields = "ready lease_valid shards shards_failing shards_stalled starts failures heartbeats"
-    fields += " request_failures contact_losses"
-    values = {name: value for value, name in enumerate(fields.split())}
+    metric_of_field = {
+        "ready": "ready",
+        "lease_valid": "lease_valid",
+        "shard_count": "shards",
+        "failing_shard_count": "failing_shards",
+        "stalled_shard_count": "stalled_shards",
+        "start_count": "starts",
+        "failure_count": "failures",
+        "heartbeat_count": "heartbeats",
+        "request_failure_count": "request_failures",
+        "contact_loss_count": "contact_losses",
+    }
+    values = {field: value for value, field in enumerate(metric_of_field)}
     worker = new_worker(client)
     status = roster.Status(healthy=True, state="active", last_error=None, **values)
     with mock.patch.object(worker, "status", return_value=status):
         metrics = worker.metrics()
     names = [each.name.removeprefix("roster_work_").removesuffix("_total") for each in metrics]
-    assert names == list(values)
+    assert names == list(metric_of_field.values())
     assert [each.value for each in metrics] == list(values.values())
 
 
@@ -78,15 +88,15 @@ def test_failing_and_stalled_shards_are_counted(client):
 
     with new_worker(client, work) as worker:
         try:
-            wait_until(lambda: worker.status().failures)
+            wait_until(lambda: worker.status().failure_count)
             with mock.patch("roster._health.Health.is_stall", lambda _, silent_ms: silent_ms > 0):
-                wait_until(lambda: worker.status().shards_stalled == 1)
+                wait_until(lambda: worker.status().stalled_shard_count == 1)
                 status = worker.status()
                 may_go_on.set()
-                wait_until(lambda: worker.status().shards_stalled == 0)
+                wait_until(lambda: worker.status().stalled_shard_count == 0)
         finally:
             may_go_on.set()
-    assert (status.lease_valid, status.shards, status.shards_failing) == (True, 2, 1)
+    assert (status.lease_valid, status.shard_count, status.failing_shard_count) == (True, 2, 1)
 
 
 def test_an_abandoned_long_poll_is_no_failed_request(client):
@@ -96,8 +106,8 @@ def test_an_abandoned_long_poll_is_no_failed_request(client):
         wait_until(lambda: worker._member.long_poll)
         shard.save(1)
         shard.flush()
-    assert 0 < worker.status().heartbeats < requests.call_count
-    assert worker.status().request_failures == 0
+    assert 0 < worker.status().heartbeat_count < requests.call_count
+    assert worker.status().request_failure_count == 0
 
 
 def test_an_outage_is_one_contact_loss_and_counters_outlast_the_membership(node, client):
@@ -105,22 +115,24 @@ def test_an_outage_is_one_contact_loss_and_counters_outlast_the_membership(node,
         wait_until(worker.shards)
         node._process.send_signal(signal.SIGSTOP)
         try:
-            wait_until(lambda: not worker.status().lease_valid and worker.status().contact_losses)
+            wait_until(
+                lambda: not worker.status().lease_valid and worker.status().contact_loss_count
+            )
             before = worker.status()
-            wait_until(lambda: worker.status().request_failures > before.request_failures)
-            assert worker.status().contact_losses - before.contact_losses <= 1
+            wait_until(lambda: worker.status().request_failure_count > before.request_failure_count)
+            assert worker.status().contact_loss_count - before.contact_loss_count <= 1
         finally:
             node._process.send_signal(signal.SIGCONT)
-        wait_until(lambda: worker.status().starts >= before.starts + 2)
-    assert worker.status().heartbeats > before.heartbeats
+        wait_until(lambda: worker.status().start_count >= before.start_count + 2)
+    assert worker.status().heartbeat_count > before.heartbeat_count
 
 
 def test_a_failed_worker_holds_no_shards(client):
     worker = new_worker(client, name="only")
-    with pytest.raises(roster.RequestError, match="FENCED_INSTANCE_ID"), worker:
+    with pytest.raises(roster.NameTakenError, match="FENCED_INSTANCE_ID"), worker:
         wait_until(worker.shards)
         with new_worker(client, name="only"):
             wait_until(lambda: worker.status().state == "failed")
     status = worker.status()
-    assert (status.shards, status.lease_valid) == (0, False)
-    assert status.request_failures > 0
+    assert (status.shard_count, status.lease_valid) == (0, False)
+    assert status.request_failure_count > 0

@@ -42,7 +42,7 @@ def test_probes_follow_the_worker(client, get):
     assert get(worker, "/other") == 404
     assert (get(worker, "/livez"), get(worker, "/readyz")) == (200, 503)
 
-    with pytest.raises(roster.RequestError, match="FENCED_INSTANCE_ID"), worker:
+    with pytest.raises(roster.NameTakenError, match="FENCED_INSTANCE_ID"), worker:
         wait_until(worker.shards)
         assert (get(worker, "/livez"), get(worker, "/readyz")) == (200, 200)
         with new_worker(client, name="only"):

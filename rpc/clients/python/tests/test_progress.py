@@ -45,7 +45,7 @@ def test_the_count_after_a_second_failure(node, clock, advance, lasted_s, count)
     with spy_on_requests(node.client) as requests, new_worker(node.client, work) as worker:
         has_failed_twice.wait()
         assert reported_counts(requests)[-1] == count
-        assert worker.status().failures == 2
+        assert worker.status().failure_count == 2
 
 
 def test_the_next_heartbeat_reports_the_recovery_of_running_work(node, clock):
@@ -65,7 +65,7 @@ def test_the_next_heartbeat_reports_the_recovery_of_running_work(node, clock):
     with spy_on_requests(node.client) as requests, new_worker(node.client, work) as worker:
         wait_until(lambda: counts)
         assert counts == [0]
-        assert worker.status().shards_failing == 0
+        assert worker.status().failing_shard_count == 0
 
 
 def test_progress_ends_a_run_of_rejected_finishes(client, clock):

@@ -165,7 +165,7 @@ def test_each_test_client_starts_the_worker_and_stops_it_without_a_drain(client)
             assert browser.get("/roster/readyz").status_code == 200
             with pytest.raises(RuntimeError, match="already running"):
                 worker.start()
-        assert (worker.status().state, worker.status().starts) == ("stopped", starts)
+        assert (worker.status().state, worker.status().start_count) == ("stopped", starts)
         wait_until(lambda: not members(client, GROUP))
 
 

@@ -37,12 +37,12 @@ def test_a_name_that_is_null_or_not_unicode_is_only_invalid(client):
 
 
 def test_a_worker_does_not_warn_before_its_first_sync(client, caplog):
-    def list_names():
+    def list_shards():
         wait_until(lambda: caplog.records)
         return ["eve"]
 
     caplog.set_level("INFO", "roster")
-    with new_worker(client, topic="new", sync_shards={"new": list_names}) as worker:
+    with new_worker(client, topic="new", sync_shards={"new": list_shards}) as worker:
         wait_until(lambda: worker.shards() == ["new/eve"])
         assert {each.levelname for each in caplog.records} == {"INFO"}
 

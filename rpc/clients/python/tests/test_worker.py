@@ -28,7 +28,11 @@ def test_durations_are_in_seconds(client):
         wait_until(worker.shards)
         worker.close()
     join = heartbeats(requests)[0]
-    assert (join["session_timeout_ms"], join["release_timeout_ms"], join["prepare_timeout_ms"]) == (300000, 90500, 7000)
+    assert (join["session_timeout_ms"], join["release_timeout_ms"], join["prepare_timeout_ms"]) == (
+        300000,
+        90500,
+        7000,
+    )
 
 
 @pytest.mark.parametrize(
@@ -49,7 +53,7 @@ def test_a_bad_option_is_an_error_at_once(option, value):
 def test_a_rejected_join_ends_the_worker(client, caplog):
     with pytest.raises(roster.RequestError, match="^400: .*session"):
         new_worker(client, session_timeout=0.001).run()
-    assert "the worker stopped" in caplog.text
+    assert "the worker has failed" in caplog.text
 
 
 def test_shards_wait_for_the_next_worker_of_a_name(client):

@@ -24,9 +24,9 @@ func must(err error) {
 }
 
 func step(shard roster.Shard) {
-	offset := shard.Saved().Offset + 1
+	offset := shard.Position().Offset + 1
 	fmt.Println(shard.ID(), shard.OwnerEpoch(), offset)
-	must(shard.Save(roster.OffsetAndMetadata{Offset: offset}))
+	must(shard.Save(roster.Position{Offset: offset}))
 	time.Sleep(10 * time.Millisecond)
 }
 
@@ -39,7 +39,7 @@ func hang(ctx context.Context, shard roster.Shard) error {
 			return nil
 		}
 		must(worker.Hold(ctx, shard.ID(), shard.OwnerEpoch(), stepOnce))
-	} else if shard.Name() != "carol" && shard.Saved().Offset == 0 {
+	} else if shard.Name() != "carol" && shard.Position().Offset == 0 {
 		step(shard)
 		switch shard.Name() {
 		case "dave":
@@ -86,7 +86,7 @@ func work(ctx context.Context, shard roster.Shard) error {
 	isStubborn := mode == "stubborn" || mode == "reserving" || mode == "clinging"
 	isSlow := mode == "slow" || mode == "holding" || mode == "serving"
 	if mode == "probed" && shard.Name() != "alice" {
-		must(shard.Save(shard.Saved()))
+		must(shard.Save(shard.Position()))
 		switch shard.Name() {
 		case "aborted":
 			shard.Sleep(ctx, time.Hour)
@@ -105,7 +105,7 @@ func work(ctx context.Context, shard roster.Shard) error {
 	}
 	for ctx.Err() == nil || isStubborn {
 		step(shard)
-		if offset := shard.Saved().Offset; mode == "failing" && offset < 3 {
+		if offset := shard.Position().Offset; mode == "failing" && offset < 3 {
 			return fmt.Errorf("step %d fails", offset)
 		} else if mode == "failing" && offset == 3 {
 			return nil
@@ -153,12 +153,12 @@ func cleanUp(ctx context.Context, shard roster.Shard) error {
 		shard.Sleep(ctx, time.Hour)
 	}
 	file := fmt.Sprintf("%s/%s.%d.cleaned", os.Getenv("SCENARIO"), shard.Name(), shard.OwnerEpoch())
-	return os.WriteFile(file, fmt.Append(nil, shard.Saved().Offset), 0o600)
+	return os.WriteFile(file, fmt.Append(nil, shard.Position().Offset), 0o600)
 }
 
 func failOnRequest(ctx context.Context, shard roster.Shard) error {
 	if shard.Name() == "carol" {
-		must(shard.Save(shard.Saved()))
+		must(shard.Save(shard.Position()))
 	} else {
 		step(shard)
 	}
@@ -174,7 +174,7 @@ func readStream(_ context.Context, shard roster.Shard) error {
 	start := "oldest"
 	if cursor := shard.Cursor(); cursor != "" {
 		start = "cursor " + cursor
-	} else if at := shard.StartTime(); !at.IsZero() {
+	} else if at := shard.StartTimestamp(); !at.IsZero() {
 		start = fmt.Sprint("time ", at.UnixMilli())
 	}
 	prefix := os.Getenv("SCENARIO") + "/" + shard.Name()
@@ -185,7 +185,7 @@ func readStream(_ context.Context, shard roster.Shard) error {
 		shard.ReportTimeLag(68 * time.Second)
 	}
 	for shard.IsMine() {
-		offset := shard.Saved().Offset + 1
+		offset := shard.Position().Offset + 1
 		fmt.Println(shard.ID(), shard.OwnerEpoch(), offset)
 		must(shard.SaveCursor(fmt.Sprintf("%056d", offset)))
 		if _, err := os.Stat(prefix + ".end"); err == nil {

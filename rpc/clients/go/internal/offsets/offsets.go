@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// DefaultMaxTextBytes is the default of the cluster's offset.metadata.max.bytes.
-const DefaultMaxTextBytes = 4096
+// DefaultTextMaxBytes is the default of the cluster's offset.metadata.max.bytes.
+const DefaultTextMaxBytes = 4096
 
 // Validate fails if the cluster could not store the values.
 func Validate(offset int64, text string, at time.Time, textMaxBytes int) error {

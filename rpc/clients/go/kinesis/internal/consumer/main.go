@@ -56,7 +56,7 @@ func main() {
 	check(err)
 	worker, err := kinesis.NewWorker(client, group, readers, process)
 	check(err)
-	worker.StartPosition = roster.StartPosition(start)
+	worker.StartFrom = roster.StartFrom(start)
 	check(worker.Run(ctx))
 }
 

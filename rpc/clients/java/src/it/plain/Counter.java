@@ -130,7 +130,7 @@ public class Counter {
     if (shard.cursor().isPresent()) {
       return "cursor " + shard.cursor().get();
     }
-    return shard.startTime().map(time -> "time " + time.toEpochMilli()).orElse("oldest");
+    return shard.startTimestamp().map(time -> "time " + time.toEpochMilli()).orElse("oldest");
   }
 
   static void readStream(Shard shard) throws Exception {

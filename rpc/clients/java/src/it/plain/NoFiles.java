@@ -1,17 +1,17 @@
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.util.ArrayList;
-import roster.ApiException;
 import roster.Client;
+import roster.RequestException;
 
 /** A lack of open files passes. This needs ROSTER_TOKEN_FILE=/dev/null, and a low limit. */
 public class NoFiles {
-  static ApiException failure() {
+  static RequestException failure() {
     Thread.currentThread().interrupt(); // So there is only one attempt.
     try {
       Client.create("http://127.0.0.1:1").call("GET", "/leaderz", null);
       throw new AssertionError("somebody has responded");
-    } catch (ApiException error) {
+    } catch (RequestException error) {
       return error;
     }
   }

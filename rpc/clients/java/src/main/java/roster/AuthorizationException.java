@@ -1,7 +1,7 @@
 package roster;
 
 /** The user lacks a permission that the request needs. */
-public final class AuthorizationException extends ApiException {
+public final class AuthorizationException extends RequestException {
   private static final long serialVersionUID = 1;
 
   AuthorizationException(Response response) {

@@ -18,8 +18,8 @@ import roster.Authenticator.Setting;
  * {@linkplain Worker workers} may share it.
  *
  * <p>The client connects on demand, and follows the leader. A request that fails throws an {@link
- * ApiException}. That is an {@link UnavailableException} if no leader responds for ten seconds. An
- * interrupt ends the retries sooner, and remains set.
+ * RequestException}. That is an {@link UnavailableException} if no leader responds for ten seconds.
+ * An interrupt ends the retries sooner, and remains set.
  */
 public final class Client implements AutoCloseable {
   /** Bounds how long a watch stays at an unresponsive node. */
@@ -83,30 +83,31 @@ public final class Client implements AutoCloseable {
    * tenant. The descendants and the unretired ancestors of a listed shard are kept. Invalid names
    * are skipped, with a warning.
    *
-   * <p>Any number of processes may do this at once. If the shards change after the source was
-   * called, the cluster rejects the outdated list, and the source is called again.
+   * <p>Any number of processes may do this at once. If the shards change after the lister was
+   * called, the cluster rejects the outdated list, and the lister is called again.
    *
-   * @throws E if the source throws it, in which case nothing is changed
-   * @throws ApiException with status 400 if the list is empty or too long, which changes nothing
-   * @throws VersionConflictException if the list was outdated five times in a row
+   * @throws E if the lister throws it, in which case nothing is changed
+   * @throws RequestException with status 400 if the list is empty or too long, which changes
+   *     nothing
+   * @throws SyncConflictException if the list was outdated five times in a row
    * @see Worker.Builder#syncShards
    */
-  public <E extends Exception> SyncResult syncShards(String topic, ShardSource<String, E> source)
+  public <E extends Exception> SyncResult syncShards(String topic, ShardLister<String, E> lister)
       throws E {
-    return new ShardSync(new TopicShards(nodes, topic)).syncNames(source);
+    return new ShardSync(new TopicShards(nodes, topic)).syncNames(lister);
   }
 
   /**
    * Like {@link #syncShards}, for the complete listing of a stream in any order. A stream shard
    * that leaves the listing is read until every group has finished it.
    *
-   * @throws E if the source throws it, in which case nothing is changed
-   * @throws ApiException with status 400 if the listing is invalid, which changes nothing
+   * @throws E if the lister throws it, in which case nothing is changed
+   * @throws RequestException with status 400 if the listing is invalid, which changes nothing
    * @see Worker.Builder#syncStreamShards
    */
   public <E extends Exception> SyncResult syncStreamShards(
-      String topic, ShardSource<StreamShard, E> source) throws E {
-    return new ShardSync(new TopicShards(nodes, topic)).syncStream(source);
+      String topic, ShardLister<StreamShard, E> lister) throws E {
+    return new ShardSync(new TopicShards(nodes, topic)).syncStream(lister);
   }
 
   /** Returns the owner of the shard with the id {@code topic/name}, if it has one. */

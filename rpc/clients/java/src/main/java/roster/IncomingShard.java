@@ -45,8 +45,10 @@ public final class IncomingShard {
     return Optional.of(text()).filter(text -> !text.isEmpty());
   }
 
-  /** Returns the {@linkplain Shard#startTime start time}, which is empty if there is a cursor. */
-  public Optional<Instant> startTime() {
+  /**
+   * Returns the {@linkplain Shard#startTimestamp start time}, which is empty if there is a cursor.
+   */
+  public Optional<Instant> startTimestamp() {
     if (cursor().isPresent()) {
       return Optional.empty();
     }

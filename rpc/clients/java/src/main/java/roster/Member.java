@@ -91,7 +91,7 @@ final class Member {
     stalls = new Stalls(context);
     slowStops = new SlowStops(events);
     path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(context.group), UUID.randomUUID());
-    watchdog = new Watchdog(path + "?back_ms=" + context.restartTimeoutMs, context.nodes);
+    watchdog = new Watchdog(path + "?restart_timeout_ms=" + context.restartTimeoutMs, context.nodes);
     deadlines = new Deadlines(watchdog, events);
   }
 
@@ -216,7 +216,7 @@ final class Member {
         continue;
       }
       // A fenced worker does not rejoin, since its replacement has the name now.
-      if (outcome == Outcome.FATAL || response.isFenced()) {
+      if (outcome == Outcome.FATAL || response.isNameTaken()) {
         throw response.toException();
       }
       if (mayLackTopic && response.status() == Response.NOT_FOUND) {
@@ -373,7 +373,7 @@ final class Member {
   private synchronized void countContactLoss() {
     boolean isPaused = state() == Status.State.PAUSED;
     if (isPaused && !hasLostContact) {
-      context.contactLosses.increment();
+      context.contactLossCount.increment();
     }
     hasLostContact = isPaused;
   }
@@ -392,7 +392,7 @@ final class Member {
     if (ABANDONED.equals(response)) {
       return response;
     }
-    context.requestFailures.increment();
+    context.requestFailureCount.increment();
     if (response.status() == Response.UNAVAILABLE) {
       events.lastError = response.toException();
       if (hasLeader) {
@@ -535,7 +535,7 @@ final class Member {
 
   private void finishRejected(OwnedShard shard, String reason) {
     var message = "the finish of %s was rejected: %s".formatted(shard.id, reason);
-    var error = new RosterException(message, null);
+    var error = new OffsetRejectedException(message);
     events.lastError = error;
     events.warn(message);
     shard.isFinished = false;

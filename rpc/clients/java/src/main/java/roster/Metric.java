@@ -21,26 +21,32 @@ public final class Metric {
       List.of(
           flag("roster_work_ready", "1 if /readyz succeeds.", Status::ready),
           flag("roster_work_lease_valid", "1 if the lease permits work.", Status::leaseValid),
-          gauge("roster_work_shards", "Shards that the worker holds.", Status::shards),
+          gauge("roster_work_shards", "Shards that the worker holds.", Status::shardCount),
           gauge(
-              "roster_work_failing_shards", "Shards whose work is failing.", Status::shardsFailing),
+              "roster_work_failing_shards",
+              "Shards whose work is failing.",
+              Status::failingShardCount),
           gauge(
-              "roster_work_stalled_shards", "Shards whose work is stalled.", Status::shardsStalled),
+              "roster_work_stalled_shards",
+              "Shards whose work is stalled.",
+              Status::stalledShardCount),
           counter(
               "roster_work_starts_total",
               "Times that work on a shard was started.",
-              Status::starts),
+              Status::startCount),
           counter(
-              "roster_work_failures_total", "Times that work on a shard failed.", Status::failures),
-          counter("roster_work_heartbeats_total", "Accepted heartbeats.", Status::heartbeats),
+              "roster_work_failures_total",
+              "Times that work on a shard failed.",
+              Status::failureCount),
+          counter("roster_work_heartbeats_total", "Accepted heartbeats.", Status::heartbeatCount),
           counter(
               "roster_work_request_failures_total",
               "Heartbeats without a successful response.",
-              Status::requestFailures),
+              Status::requestFailureCount),
           counter(
               "roster_work_contact_losses_total",
               "Times that the lease was not renewed in time.",
-              Status::contactLosses));
+              Status::contactLossCount));
 
   private final Definition definition;
   private final Supplier<Status> status;

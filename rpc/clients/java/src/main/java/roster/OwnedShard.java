@@ -188,14 +188,14 @@ final class OwnedShard {
     return (Long) saved.getOrDefault("offset", 0L);
   }
 
-  void save(Checkpoint checkpoint) {
+  void save(Position position) {
     var entry = new HashMap<String, Object>();
     entry.put("owner_epoch", ownerEpoch);
-    entry.put("offset", checkpoint.offset());
-    if (!checkpoint.text().isEmpty()) {
-      entry.put("text", checkpoint.text());
+    entry.put("offset", position.offset());
+    if (!position.text().isEmpty()) {
+      entry.put("text", position.text());
     }
-    checkpoint.time().ifPresent(time -> entry.put("timestamp_ms", time.toEpochMilli()));
+    position.timestamp().ifPresent(time -> entry.put("timestamp_ms", time.toEpochMilli()));
 
     saved = entry;
     savedSeq = member.nextSeq();

@@ -4,7 +4,7 @@ import java.util.function.BooleanSupplier;
 
 /** A worker's task of syncing the shards of one topic at an interval. */
 record PeriodicSync(String topic, long intervalMs, Round round) {
-  /** Applies the application's source, which may throw anything. */
+  /** Applies the application's lister, which may throw anything. */
   @FunctionalInterface
   interface Round {
     void run(ShardSync sync) throws Exception;
@@ -16,7 +16,7 @@ record PeriodicSync(String topic, long intervalMs, Round round) {
   /** Runs until the worker shuts down, which also interrupts the thread. */
   void run(WorkerContext context, BooleanSupplier isShutdown) {
     long backoffMs = MIN_BACKOFF_MS;
-    // The interrupt alone would not do, since the source may swallow it.
+    // The interrupt alone would not do, since the lister may swallow it.
     while (!isShutdown.getAsBoolean()) {
       long delayMs = intervalMs;
       try {

@@ -26,13 +26,13 @@ record Response(int status, Map<String, Object> body) {
     return status < 300;
   }
 
-  /** Returns Roster's name for the error, or null. */
-  String errorCode() {
+  /** Returns Kafka's name for the error, or null. */
+  String errorName() {
     return Objects.toString(body.get("error"), null);
   }
 
-  boolean isFenced() {
-    return "FENCED_INSTANCE_ID".equals(errorCode());
+  boolean isNameTaken() {
+    return "FENCED_INSTANCE_ID".equals(errorName());
   }
 
   Map<String, Object> bodyOrThrow() {
@@ -42,18 +42,18 @@ record Response(int status, Map<String, Object> body) {
     return body;
   }
 
-  ApiException toException() {
-    if (isFenced()) {
-      return new FencedException(this);
+  RequestException toException() {
+    if (isNameTaken()) {
+      return new NameTakenException(this);
     }
-    if ("INVALID_UPDATE_VERSION".equals(errorCode())) {
-      return new VersionConflictException(this);
+    if ("INVALID_UPDATE_VERSION".equals(errorName())) {
+      return new SyncConflictException(this);
     }
     return switch (status) {
       case UNAUTHORIZED -> new AuthenticationException(this);
       case FORBIDDEN -> new AuthorizationException(this);
       case UNAVAILABLE -> new UnavailableException(this);
-      default -> new ApiException(this);
+      default -> new RequestException(this);
     };
   }
 

@@ -76,16 +76,16 @@ public final class Router implements AutoCloseable {
   }
 
   /** Returns "topic/N", where N is the partition that Kafka's producer chooses for the key. */
-  public static String shardFor(String topic, byte[] key, int count) {
-    if (count < 1) {
-      throw new IllegalArgumentException("count must be positive");
+  public static String shardFor(String topic, byte[] key, int shardCount) {
+    if (shardCount < 1) {
+      throw new IllegalArgumentException("shardCount must be positive");
     }
-    return topic + "/" + (murmur2(key) & Integer.MAX_VALUE) % count;
+    return topic + "/" + (murmur2(key) & Integer.MAX_VALUE) % shardCount;
   }
 
   /** Like {@link #shardFor(String, byte[], int)}, for the key in UTF-8. */
-  public static String shardFor(String topic, String key, int count) {
-    return shardFor(topic, key.getBytes(StandardCharsets.UTF_8), count);
+  public static String shardFor(String topic, String key, int shardCount) {
+    return shardFor(topic, key.getBytes(StandardCharsets.UTF_8), shardCount);
   }
 
   private static int murmur2(byte[] key) {

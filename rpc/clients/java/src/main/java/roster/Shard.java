@@ -34,7 +34,7 @@ public interface Shard {
   String text();
 
   /** Returns the time that was saved with the offset, if any. */
-  Optional<Instant> time();
+  Optional<Instant> timestamp();
 
   /** Returns the text, unless it is empty. A reader of a stream continues after this cursor. */
   default Optional<String> cursor() {
@@ -45,8 +45,8 @@ public interface Shard {
    * Returns the time at which a reader of a stream begins. It is empty if there is a cursor.
    * Without either, the reader begins at the oldest record.
    */
-  default Optional<Instant> startTime() {
-    return time().filter(time -> cursor().isEmpty());
+  default Optional<Instant> startTimestamp() {
+    return timestamp().filter(time -> cursor().isEmpty());
   }
 
   /**
@@ -65,18 +65,18 @@ public interface Shard {
 
   /**
    * Saves an offset without text or time, which says that everything before it is done. See {@link
-   * #save(Checkpoint)}.
+   * #save(Position)}.
    */
   default void save(long offset) {
-    save(Checkpoint.of(offset));
+    save(Position.of(offset));
   }
 
   /**
    * Saves an offset with a text, which says that everything before it is done. See {@link
-   * #save(Checkpoint)}.
+   * #save(Position)}.
    */
   default void save(long offset, String text) {
-    save(Checkpoint.of(offset).withText(text));
+    save(Position.of(offset).withText(text));
   }
 
   /**
@@ -90,11 +90,11 @@ public interface Shard {
    *
    * @throws IllegalArgumentException if the text exceeds the cluster's limit
    */
-  void save(Checkpoint checkpoint);
+  void save(Position position);
 
   /**
    * Saves the cursor of the last processed record as the text, and raises the offset by one. See
-   * {@link #save(Checkpoint)}.
+   * {@link #save(Position)}.
    *
    * <p><strong>This says that all earlier records are done, too.</strong> With concurrent threads,
    * save only the cursor at the end of the finished prefix, as in {@code docs/guides/records.md}.
@@ -107,7 +107,7 @@ public interface Shard {
    * Saves a cursor with the time of its record, which says that all earlier records are done, too.
    * See {@link #saveCursor(String)}.
    */
-  void saveCursor(String cursor, Instant time);
+  void saveCursor(String cursor, Instant timestamp);
 
   /**
    * Waits until the saved position is committed. This also works during a handover.

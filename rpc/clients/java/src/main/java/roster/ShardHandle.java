@@ -26,7 +26,7 @@ abstract class ShardHandle implements Shard {
   }
 
   /** Sets the position. The caller holds the member's lock. */
-  abstract void store(Checkpoint checkpoint);
+  abstract void store(Position position);
 
   /** Finishes the shard, unless it is too late for that. The caller holds the member's lock. */
   abstract void finishIfRunning();
@@ -52,8 +52,9 @@ abstract class ShardHandle implements Shard {
   }
 
   @Override
-  public Optional<Instant> time() {
-    return Optional.ofNullable((Long) shard.offsetEntry().get("timestamp_ms")).map(Instant::ofEpochMilli);
+  public Optional<Instant> timestamp() {
+    return Optional.ofNullable((Long) shard.offsetEntry().get("timestamp_ms"))
+        .map(Instant::ofEpochMilli);
   }
 
   @Override
@@ -74,28 +75,28 @@ abstract class ShardHandle implements Shard {
   }
 
   @Override
-  public void save(Checkpoint checkpoint) {
+  public void save(Position position) {
     activity.called();
-    long maxBytes = member.context.maxMetadataBytes;
-    if (checkpoint.metadataBytes() > maxBytes) {
-      throw new IllegalArgumentException("text and time must fit into " + maxBytes + " bytes");
+    long maxBytes = member.context.textMaxBytes;
+    if (position.storedTextBytes() > maxBytes) {
+      throw new IllegalArgumentException("text and timestamp must fit into " + maxBytes + " bytes");
     }
     synchronized (member) {
-      store(checkpoint);
+      store(position);
     }
   }
 
   @Override
   public void saveCursor(String cursor) {
     synchronized (member) {
-      save(Checkpoint.of(offset()).next(cursor));
+      save(Position.of(offset()).next(cursor));
     }
   }
 
   @Override
-  public void saveCursor(String cursor, Instant time) {
+  public void saveCursor(String cursor, Instant timestamp) {
     synchronized (member) {
-      save(Checkpoint.of(offset()).next(cursor).withTime(time));
+      save(Position.of(offset()).next(cursor).withTimestamp(timestamp));
     }
   }
 

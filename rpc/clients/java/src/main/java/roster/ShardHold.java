@@ -67,8 +67,8 @@ final class ShardHold extends ShardHandle implements Hold {
 
   /** This is no progress of the work, so it ends none of its failures. */
   @Override
-  void store(Checkpoint checkpoint) {
-    shard.save(checkpoint);
+  void store(Position position) {
+    shard.save(position);
   }
 
   @Override

@@ -19,27 +19,27 @@ final class ShardSync {
     this.shards = shards;
   }
 
-  <E extends Exception> SyncResult syncNames(ShardSource<String, E> source) throws E {
+  <E extends Exception> SyncResult syncNames(ShardLister<String, E> lister) throws E {
     // A NULL in a table of tenants is one invalid name, which must not block the others.
-    return run(source, "names", name -> name == null ? "" : name);
+    return run(lister, "names", name -> name == null ? "" : name);
   }
 
-  <E extends Exception> SyncResult syncStream(ShardSource<StreamShard, E> source) throws E {
+  <E extends Exception> SyncResult syncStream(ShardLister<StreamShard, E> lister) throws E {
     return run(
-        source, "stream_shards", shard -> Map.of("name", shard.name(), "parents", shard.parents()));
+        lister, "stream_shards", shard -> Map.of("name", shard.name(), "parents", shard.parents()));
   }
 
   /** The cluster judges the list, even an empty one, so that its doctor can report it. */
   private <T, E extends Exception> SyncResult run(
-      ShardSource<T, E> source, String field, Function<T, Object> toJson) throws E {
+      ShardLister<T, E> lister, String field, Function<T, Object> toJson) throws E {
     for (int attempt = 1; ; attempt++) {
       // The version must be older than the list. If somebody creates a shard that the list lacks,
       // the cluster then rejects this attempt, which would unlist that shard.
       long version = shards.version();
-      var items = new ArrayList<T>(source.list()).stream().map(toJson).toList();
+      var items = new ArrayList<T>(lister.list()).stream().map(toJson).toList();
       try {
         return report(shards.sync(version, field, items));
-      } catch (VersionConflictException conflict) {
+      } catch (SyncConflictException conflict) {
         if (attempt == MAX_ATTEMPTS || Threads.isInterrupted()) {
           throw conflict;
         }

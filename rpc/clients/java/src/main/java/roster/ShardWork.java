@@ -52,12 +52,12 @@ final class ShardWork extends ShardHandle {
   }
 
   @Override
-  void store(Checkpoint checkpoint) {
-    if (checkpoint.offset() > offset()) {
+  void store(Position position) {
+    if (position.offset() > offset()) {
       context.hasSucceeded = true;
     }
-    failures.saved(checkpoint.offset());
-    shard.save(checkpoint);
+    failures.saved(position.offset());
+    shard.save(position);
   }
 
   @Override

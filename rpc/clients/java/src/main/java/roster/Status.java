@@ -11,28 +11,28 @@ import java.util.Optional;
  *     only ever failed
  * @param lastError the latest error of a heartbeat, a sync or the work; it is kept after a recovery
  * @param leaseValid whether the lease permits work, which it may also do while the worker leaves
- * @param shards how many shards the worker holds, including those that it is handing over
- * @param shardsFailing on how many of them the work has failed and not recovered since
- * @param shardsStalled on how many of them the work is stalled
- * @param starts how often work on a shard was started
- * @param failures how often work on a shard has failed
- * @param heartbeats how many heartbeats the cluster has accepted
- * @param requestFailures how many heartbeats got no successful response
- * @param contactLosses how often the lease was not renewed in time
+ * @param shardCount how many shards the worker holds, including those that it is handing over
+ * @param failingShardCount on how many of them the work has failed and not recovered since
+ * @param stalledShardCount on how many of them the work is stalled
+ * @param startCount how often work on a shard was started
+ * @param failureCount how often work on a shard has failed
+ * @param heartbeatCount how many heartbeats the cluster has accepted
+ * @param requestFailureCount how many heartbeats got no successful response
+ * @param contactLossCount how often the lease was not renewed in time
  */
 public record Status(
     State state,
     boolean ready,
     Optional<Throwable> lastError,
     boolean leaseValid,
-    int shards,
-    int shardsFailing,
-    int shardsStalled,
-    long starts,
-    long failures,
-    long heartbeats,
-    long requestFailures,
-    long contactLosses) {
+    int shardCount,
+    int failingShardCount,
+    int stalledShardCount,
+    long startCount,
+    long failureCount,
+    long heartbeatCount,
+    long requestFailureCount,
+    long contactLossCount) {
   /** The life cycle of a worker. */
   public enum State {
     /** It has not been started. */

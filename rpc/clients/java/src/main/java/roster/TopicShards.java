@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** The requests that list and change the shards of one topic. They throw ApiException. */
+/** The requests that list and change the shards of one topic. They throw RequestException. */
 record TopicShards(Nodes nodes, String topic) {
   /** This many names of the maximum length fit into a request. */
   static final int NAMES_PER_REQUEST = 4000;
@@ -72,7 +72,7 @@ record TopicShards(Nodes nodes, String topic) {
   /** A missing topic has version 0 and no shards. */
   private Map<String, Object> readPage(String query) {
     var response = nodes.request("GET", path() + query, null, 0);
-    if ("UNKNOWN_TOPIC_OR_PARTITION".equals(response.errorCode())) {
+    if ("UNKNOWN_TOPIC_OR_PARTITION".equals(response.errorName())) {
       return Map.of("version", 0L, "shards", List.of());
     }
     return response.bodyOrThrow();

@@ -157,8 +157,8 @@ public final class Worker implements Holder, AutoCloseable {
    * Waits until the worker, its work, its holds and its callbacks have ended. Do not call it from
    * those.
    *
-   * @throws FencedException if another worker has taken this one's name
-   * @throws ApiException if the cluster has rejected the settings or the first credentials
+   * @throws NameTakenException if another worker has taken this one's name
+   * @throws RequestException if the cluster has rejected the settings or the first credentials
    * @throws RosterException if the worker has failed otherwise, as when its watchdog cannot start
    * @throws InterruptedException if the thread is interrupted, which does not affect the worker
    */
@@ -239,8 +239,8 @@ public final class Worker implements Holder, AutoCloseable {
         context.starts.sum(),
         context.failures.sum(),
         context.heartbeats.sum(),
-        context.requestFailures.sum(),
-        context.contactLosses.sum());
+        context.requestFailureCount.sum(),
+        context.contactLossCount.sum());
   }
 
   /**
@@ -416,10 +416,10 @@ public final class Worker implements Holder, AutoCloseable {
 
     /**
      * Sets where the group starts in a topic to which this worker is the first to subscribe. The
-     * default is {@link StartPosition#EARLIEST}.
+     * default is {@link StartFrom#EARLIEST}.
      */
-    public Builder startPosition(StartPosition position) {
-      return joinField("start_from", position.name().toLowerCase(Locale.ROOT));
+    public Builder startFrom(StartFrom startFrom) {
+      return joinField("start_from", startFrom.name().toLowerCase(Locale.ROOT));
     }
 
     /**
@@ -481,19 +481,19 @@ public final class Worker implements Holder, AutoCloseable {
     /**
      * Keeps a topic's shards equal to a list that changes. The worker calls {@link
      * Client#syncShards} at its start, and again after each interval. All members may do so. A
-     * failure is logged, and retried after a back-off. A shutdown interrupts the source. Call this
+     * failure is logged, and retried after a back-off. A shutdown interrupts the lister. Call this
      * method once for each such topic.
      */
-    public Builder syncShards(String topic, Duration interval, ShardSource<String, ?> source) {
-      Objects.requireNonNull(source, "source");
-      return addSync(topic, interval, sync -> sync.syncNames(source));
+    public Builder syncShards(String topic, Duration interval, ShardLister<String, ?> lister) {
+      Objects.requireNonNull(lister, "lister");
+      return addSync(topic, interval, sync -> sync.syncNames(lister));
     }
 
     /** Like {@link #syncShards}, but calls {@link Client#syncStreamShards}. */
     public Builder syncStreamShards(
-        String topic, Duration interval, ShardSource<StreamShard, ?> source) {
-      Objects.requireNonNull(source, "source");
-      return addSync(topic, interval, sync -> sync.syncStream(source));
+        String topic, Duration interval, ShardLister<StreamShard, ?> lister) {
+      Objects.requireNonNull(lister, "lister");
+      return addSync(topic, interval, sync -> sync.syncStream(lister));
     }
 
     private Builder addSync(String topic, Duration interval, PeriodicSync.Round round) {

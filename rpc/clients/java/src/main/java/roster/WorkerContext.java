@@ -28,10 +28,10 @@ final class WorkerContext {
   final LongAdder starts = new LongAdder();
   final LongAdder failures = new LongAdder();
   final LongAdder heartbeats = new LongAdder();
-  final LongAdder requestFailures = new LongAdder();
-  final LongAdder contactLosses = new LongAdder();
+  final LongAdder requestFailureCount = new LongAdder();
+  final LongAdder contactLossCount = new LongAdder();
 
-  volatile long maxMetadataBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
+  volatile long textMaxBytes = Position.DEFAULT_TEXT_MAX_BYTES;
   volatile String formerCluster; // the last one on which the group had offsets, or null
 
   /** The System.nanoTime() at which a shard was last released, or null. */
@@ -63,7 +63,7 @@ final class WorkerContext {
     heartbeats.increment();
     hasJoined = true;
     if (response.get("text_max_bytes") instanceof Long limit) {
-      maxMetadataBytes = limit;
+      textMaxBytes = limit;
     }
     if (Boolean.TRUE.equals(response.get("has_offsets"))) {
       formerCluster = (String) response.get("cluster");

@@ -45,12 +45,12 @@ class ClientTest extends ServerFixture {
   }
 
   @Test
-  void rejectionHasAStatusAndACode() {
+  void rejectionHasAStatusAndAName() {
     var error =
-        assertThrows(ApiException.class, () -> client.createShards("bots", List.of("no name")));
+        assertThrows(RequestException.class, () -> client.createShards("bots", List.of("no name")));
 
     assertEquals(400, error.status());
-    assertTrue(error.errorCode().isPresent());
+    assertTrue(error.errorName().isPresent());
   }
 
   @Test

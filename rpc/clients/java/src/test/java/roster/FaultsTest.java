@@ -93,7 +93,7 @@ class FaultsTest extends ServerFixture {
     await(() -> worker.status().healthy());
     worker.close();
 
-    assertTrue(transcript.contains("back_ms=0 Bearer x{10000} "));
+    assertTrue(transcript.contains("restart_timeout_ms=0 Bearer x{10000} "));
   }
 
   @Test

@@ -71,7 +71,7 @@ class HoldTest extends ServerFixture {
     await(() -> worker.shards().contains(ALICE));
 
     assertTrue(worker.status().ready());
-    assertEquals(0, worker.status().starts());
+    assertEquals(0, worker.status().startCount());
   }
 
   @Test
@@ -159,7 +159,7 @@ class HoldTest extends ServerFixture {
     worker.awaitTermination();
     mayForward.complete(null);
 
-    assertEquals(0, worker.status().requestFailures(), "no long poll has timed out");
+    assertEquals(0, worker.status().requestFailureCount(), "no long poll has timed out");
   }
 
   @Test
@@ -177,7 +177,7 @@ class HoldTest extends ServerFixture {
       assertFalse(work.sleep(FOREVER));
       assertFalse(hold.isMine());
       await(() -> transcript.contains("has not ended; the process will be killed"));
-      assertFalse(transcript.contains("back_ms"), "the member is not deleted");
+      assertFalse(transcript.contains("restart_timeout_ms"), "the member is not deleted");
     }
     awaitHold(worker, ALICE).close();
   }
@@ -218,7 +218,7 @@ class HoldTest extends ServerFixture {
                 shard -> {
                   throw new IOException("a test");
                 }));
-    await(() -> worker.status().failures() > 0);
+    await(() -> worker.status().failureCount() > 0);
 
     try (var hold = worker.hold(ALICE)) {
       saveAndFlush(hold);
@@ -238,9 +238,9 @@ class HoldTest extends ServerFixture {
     var worker = start(worker(proxied, hangs));
     try (var hold = awaitHold(worker, ALICE)) {
       var sleeper = background.submit(() -> hold.sleep(FOREVER));
-      await(() -> worker.status().shardsStalled() == 1);
+      await(() -> worker.status().stalledShardCount() == 1);
       saveAndFlush(hold);
-      assertEquals(1, worker.status().shardsStalled());
+      assertEquals(1, worker.status().stalledShardCount());
       sleeper.cancel(true);
     } finally {
       mayReturn.countDown();
@@ -280,7 +280,7 @@ class HoldTest extends ServerFixture {
     isPreparing.await();
     node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
     try {
-      await(() -> worker.status().shards() == 1);
+      await(() -> worker.status().shardCount() == 1);
       assertRejected("being prepared", () -> worker.hold(ALICE));
     } finally {
       mayReturn.countDown();

@@ -68,17 +68,17 @@ class MetricsTest extends ServerFixture {
 
     var failing = worker.status();
     assertTrue(failing.leaseValid());
-    assertEquals(2, failing.shards());
-    assertEquals(1, failing.shardsFailing());
-    assertEquals(3, failing.starts());
-    assertEquals(1, failing.failures());
-    assertTrue(failing.heartbeats() > 1);
+    assertEquals(2, failing.shardCount());
+    assertEquals(1, failing.failingShardCount());
+    assertEquals(3, failing.startCount());
+    assertEquals(1, failing.failureCount());
+    assertTrue(failing.heartbeatCount() > 1);
 
     node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
-    await(() -> worker.status().starts() == 5);
-    assertEquals(0, worker.status().shardsFailing());
-    assertEquals(1, worker.status().failures());
-    assertTrue(worker.status().requestFailures() > 0);
+    await(() -> worker.status().startCount() == 5);
+    assertEquals(0, worker.status().failingShardCount());
+    assertEquals(1, worker.status().failureCount());
+    assertTrue(worker.status().requestFailureCount() > 0);
   }
 
   @Test
@@ -97,8 +97,8 @@ class MetricsTest extends ServerFixture {
         };
     var worker = start(worker(restartedPromptly(failsOnce)));
 
-    await(() -> calls.get() >= 2 && worker.status().shardsFailing() == 0);
-    assertEquals(1, worker.status().failures());
+    await(() -> calls.get() >= 2 && worker.status().failingShardCount() == 0);
+    assertEquals(1, worker.status().failureCount());
   }
 
   @Test
@@ -113,9 +113,9 @@ class MetricsTest extends ServerFixture {
     proxy.hastenStalls();
     var worker = start(worker(proxied, hangs));
 
-    await(() -> worker.status().shardsStalled() == 1);
+    await(() -> worker.status().stalledShardCount() == 1);
     resumed.countDown();
-    await(() -> worker.status().shardsStalled() == 0);
+    await(() -> worker.status().stalledShardCount() == 0);
   }
 
   @Test
@@ -128,17 +128,17 @@ class MetricsTest extends ServerFixture {
     awaitFailedHeartbeats(worker);
     await(() -> !worker.status().leaseValid());
     awaitFailedHeartbeats(worker);
-    long losses = worker.status().contactLosses();
+    long losses = worker.status().contactLossCount();
     awaitFailedHeartbeats(worker);
 
     assertTrue(losses > 0);
-    assertEquals(losses, worker.status().contactLosses());
+    assertEquals(losses, worker.status().contactLossCount());
     assertTrue(worker.status().ready());
     proxy.status = FaultyProxy.FORWARD;
   }
 
   private static void awaitFailedHeartbeats(Worker worker) throws InterruptedException {
-    long before = worker.status().requestFailures();
-    await(() -> worker.status().requestFailures() >= before + 2);
+    long before = worker.status().requestFailureCount();
+    await(() -> worker.status().requestFailureCount() >= before + 2);
   }
 }

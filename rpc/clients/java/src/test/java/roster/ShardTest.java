@@ -15,27 +15,27 @@ import org.junit.jupiter.api.Test;
 /** Saving and flushing positions. */
 class ShardTest extends ServerFixture {
   @Test
-  void flushedCheckpointOutlastsTheSession() throws Exception {
-    var checkpoint =
-        Checkpoint.of(7)
+  void flushedPositionOutlastsTheSession() throws Exception {
+    var position =
+        Position.of(7)
             .withText("page \"4\"\n\\u0041 \\/ $1 \u0001\u00e9")
-            .withTime(Instant.ofEpochMilli(1700));
-    var starts = new LinkedBlockingQueue<Checkpoint>();
+            .withTimestamp(Instant.ofEpochMilli(1700));
+    var starts = new LinkedBlockingQueue<Position>();
     start(
         worker(
             shard -> {
-              var start = new Checkpoint(shard.offset(), shard.text(), shard.time());
+              var start = new Position(shard.offset(), shard.text(), shard.timestamp());
               shard.flush(); // Nothing is saved yet.
-              shard.save(checkpoint);
+              shard.save(position);
               shard.reportLoad(1.5);
               shard.flush();
               starts.add(start);
               idle(shard);
             }));
-    assertEquals(Checkpoint.of(0), starts.take());
+    assertEquals(Position.of(0), starts.take());
 
     node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
-    assertEquals(checkpoint, starts.take());
+    assertEquals(position, starts.take());
   }
 
   @Test
@@ -82,7 +82,7 @@ class ShardTest extends ServerFixture {
       assertThrows(IllegalArgumentException.class, () -> shard.save(2, text));
     }
     assertThrows(IllegalArgumentException.class, () -> shard.save(-1));
-    var tooLongWithTime = Checkpoint.of(2).withText("x".repeat(4092)).withTime(Instant.EPOCH);
+    var tooLongWithTime = Position.of(2).withText("x".repeat(4092)).withTimestamp(Instant.EPOCH);
     assertThrows(IllegalArgumentException.class, () -> shard.save(tooLongWithTime));
     shard.reportTimeLag(FOREVER);
     shard.flush();

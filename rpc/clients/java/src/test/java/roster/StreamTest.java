@@ -25,9 +25,9 @@ class StreamTest extends ServerFixture {
   void cursorRaisesTheOffsetAndReplacesTheStartTime() throws Exception {
     var time = Instant.ofEpochMilli(1700);
     for (var shard : List.of(acquireShard(client), new FakeShard(ALICE))) {
-      shard.save(Checkpoint.of(0).withTime(time));
+      shard.save(Position.of(0).withTimestamp(time));
       assertEquals(Optional.empty(), shard.cursor());
-      assertEquals(Optional.of(time), shard.startTime());
+      assertEquals(Optional.of(time), shard.startTimestamp());
       assertThrows(IllegalArgumentException.class, () -> shard.saveCursor(""));
       assertThrows(IllegalArgumentException.class, () -> shard.saveCursor("x".repeat(4097)));
 
@@ -36,8 +36,8 @@ class StreamTest extends ServerFixture {
       shard.flush();
       assertEquals(2, shard.offset());
       assertEquals(Optional.of("b"), shard.cursor());
-      assertEquals(Optional.of(time), shard.time());
-      assertEquals(Optional.empty(), shard.startTime());
+      assertEquals(Optional.of(time), shard.timestamp());
+      assertEquals(Optional.empty(), shard.startTimestamp());
     }
   }
 
@@ -90,7 +90,7 @@ class StreamTest extends ServerFixture {
   void cycleChangesNothing() {
     var listing = List.of(StreamShard.of("a", "b"), StreamShard.of("b", "a"), StreamShard.of("c"));
 
-    assertThrows(ApiException.class, () -> syncTo(listing));
+    assertThrows(RequestException.class, () -> syncTo(listing));
     assertEquals(List.of(), client.listShards("orders"));
   }
 

@@ -43,7 +43,7 @@ class SyncShardsTest extends ServerFixture {
   @Test
   void workerDoesNotWarnBeforeItsFirstSync() throws InterruptedException {
     try (var transcript = new Transcript()) {
-      ShardSource<String, InterruptedException> slow =
+      ShardLister<String, InterruptedException> slow =
           () -> {
             await(() -> transcript.contains("first sync|WARNING"));
             return List.of("eve");
@@ -58,7 +58,7 @@ class SyncShardsTest extends ServerFixture {
   @Test
   void outdatedListIsReadAgainAndUnlistsNothing() {
     var calls = new AtomicInteger();
-    ShardSource<String, RuntimeException> overtakenOnce =
+    ShardLister<String, RuntimeException> overtakenOnce =
         () -> {
           if (calls.incrementAndGet() > 1) {
             return List.of("alice", "bob", "carol");
@@ -86,27 +86,27 @@ class SyncShardsTest extends ServerFixture {
   @Test
   void givesUpAfterRepeatedConflicts() {
     var calls = new AtomicInteger();
-    ShardSource<String, RuntimeException> alwaysOvertaken =
+    ShardLister<String, RuntimeException> alwaysOvertaken =
         () -> {
           client.createShards("bots", List.of("other" + calls.incrementAndGet()));
           return List.of("bob");
         };
 
-    assertThrows(VersionConflictException.class, () -> client.syncShards("bots", alwaysOvertaken));
+    assertThrows(SyncConflictException.class, () -> client.syncShards("bots", alwaysOvertaken));
     assertEquals(ShardSync.MAX_ATTEMPTS, calls.get());
     assertTrue(client.listShards("bots").contains("alice"));
   }
 
   @Test
   void errorOrEmptyListOrOnlyInvalidNamesChangeNothing() {
-    ShardSource<String, IOException> failing =
+    ShardLister<String, IOException> failing =
         () -> {
           throw new IOException("the database is down");
         };
 
     assertThrows(IOException.class, () -> client.syncShards("bots", failing));
-    assertThrows(ApiException.class, () -> client.syncShards("bots", List::of));
-    assertThrows(ApiException.class, () -> client.syncShards("bots", () -> List.of("no name")));
+    assertThrows(RequestException.class, () -> client.syncShards("bots", List::of));
+    assertThrows(RequestException.class, () -> client.syncShards("bots", () -> List.of("no name")));
     assertEquals(List.of("alice"), client.listShards("bots"));
   }
 
@@ -114,7 +114,7 @@ class SyncShardsTest extends ServerFixture {
   void workerRepeatsTheSyncDespiteErrorsUntilItIsClosed() throws Exception {
     var tenants = new ConcurrentLinkedQueue<String>();
     var syncThread = new CompletableFuture<Thread>();
-    ShardSource<String, IOException> failsOnce =
+    ShardLister<String, IOException> failsOnce =
         () -> {
           boolean isFirstCall = syncThread.complete(Thread.currentThread());
           if (isFirstCall) {

@@ -39,7 +39,7 @@ class WorkerTest extends ServerFixture {
                 .address("here:80")
                 .rack("east")
                 .capacity(2)
-                .startPosition(StartPosition.EARLIEST)
+                .startFrom(StartFrom.EARLIEST)
                 .releaseTimeout(Duration.ofMinutes(2)));
     await(() -> worker.shards().contains(ALICE));
     var owner = client.owner(GROUP, ALICE).orElseThrow();
@@ -97,7 +97,7 @@ class WorkerTest extends ServerFixture {
             .onFailure(reported::complete)
             .build();
 
-    var error = assertThrows(ApiException.class, worker::run);
+    var error = assertThrows(RequestException.class, worker::run);
     assertTrue(error.getMessage().matches("400: [^{]*session.*"), error.getMessage());
     assertSame(error, reported.getNow(null));
   }
@@ -109,7 +109,7 @@ class WorkerTest extends ServerFixture {
     await(() -> first.status().healthy());
     start(builder);
 
-    assertThrows(FencedException.class, first::awaitTermination);
+    assertThrows(NameTakenException.class, first::awaitTermination);
     assertEquals(Status.State.FAILED, first.status().state());
     assertEquals(503, new HealthHandler(first).statusCode("/livez"));
     assertEquals(503, new HealthHandler(first).statusCode("/readyz"));

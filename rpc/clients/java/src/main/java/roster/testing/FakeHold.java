@@ -3,8 +3,8 @@ package roster.testing;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
-import roster.Checkpoint;
 import roster.Hold;
+import roster.Position;
 
 /** A hold of a {@link FakeWorker}. Its shard records the calls. */
 final class FakeHold implements Hold {
@@ -57,13 +57,13 @@ final class FakeHold implements Hold {
   }
 
   @Override
-  public Optional<Instant> time() {
-    return shard.time();
+  public Optional<Instant> timestamp() {
+    return shard.timestamp();
   }
 
   @Override
-  public void save(Checkpoint checkpoint) {
-    shard.save(checkpoint);
+  public void save(Position position) {
+    shard.save(position);
   }
 
   @Override
@@ -72,8 +72,8 @@ final class FakeHold implements Hold {
   }
 
   @Override
-  public void saveCursor(String cursor, Instant time) {
-    shard.saveCursor(cursor, time);
+  public void saveCursor(String cursor, Instant timestamp) {
+    shard.saveCursor(cursor, timestamp);
   }
 
   @Override

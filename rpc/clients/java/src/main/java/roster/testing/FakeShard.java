@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalLong;
-import roster.Checkpoint;
 import roster.OffsetRejectedException;
+import roster.Position;
 import roster.Shard;
 import roster.ShardLostException;
 
@@ -18,18 +18,18 @@ import roster.ShardLostException;
  * not really sleep. It is thread-safe.
  *
  * <pre>{@code
- * FakeShard shard = new FakeShard("bots/alice").startAt(40).revokeAfterSaves(2);
+ * FakeShard shard = new FakeShard("bots/alice").offset(40).revokeAfterSaves(2);
  * work(shard);
- * assertEquals(List.of(Checkpoint.of(41), Checkpoint.of(42)), shard.saves());
+ * assertEquals(List.of(Position.of(41), Position.of(42)), shard.saves());
  * }</pre>
  */
 public final class FakeShard implements Shard {
   private final String id;
-  private final List<Checkpoint> saves = new ArrayList<>();
+  private final List<Position> saves = new ArrayList<>();
   private final List<Duration> sleeps = new ArrayList<>();
   private long ownerEpoch = 1;
-  private Checkpoint saved = Checkpoint.of(0);
-  private Checkpoint flushed = saved;
+  private Position saved = Position.of(0);
+  private Position flushed = saved;
   private int maxSaves = Integer.MAX_VALUE;
   private int maxSleeps = Integer.MAX_VALUE;
   private boolean isRevoked;
@@ -52,14 +52,14 @@ public final class FakeShard implements Shard {
   }
 
   /** Sets the offset that the previous owner has left, and returns this shard. */
-  public FakeShard startAt(long offset) {
-    return startAt(Checkpoint.of(offset));
+  public FakeShard offset(long offset) {
+    return position(Position.of(offset));
   }
 
   /** Sets the position that the previous owner has left, and returns this shard. */
-  public synchronized FakeShard startAt(Checkpoint checkpoint) {
-    saved = checkpoint;
-    flushed = checkpoint;
+  public synchronized FakeShard position(Position position) {
+    saved = position;
+    flushed = position;
     return this;
   }
 
@@ -91,12 +91,12 @@ public final class FakeShard implements Shard {
   }
 
   /** Returns all saves, in order. */
-  public synchronized List<Checkpoint> saves() {
+  public synchronized List<Position> saves() {
     return List.copyOf(saves);
   }
 
   /** Returns the position at the last successful flush, or else the one at the start. */
-  public synchronized Checkpoint flushed() {
+  public synchronized Position flushed() {
     return flushed;
   }
 
@@ -152,8 +152,8 @@ public final class FakeShard implements Shard {
   }
 
   @Override
-  public synchronized Optional<Instant> time() {
-    return saved.time();
+  public synchronized Optional<Instant> timestamp() {
+    return saved.timestamp();
   }
 
   @Override
@@ -174,13 +174,13 @@ public final class FakeShard implements Shard {
   }
 
   @Override
-  public synchronized void save(Checkpoint checkpoint) {
-    int maxBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
-    if (checkpoint.metadataBytes() > maxBytes) {
-      throw new IllegalArgumentException("text and time must fit into " + maxBytes + " bytes");
+  public synchronized void save(Position position) {
+    int maxBytes = Position.DEFAULT_TEXT_MAX_BYTES;
+    if (position.storedTextBytes() > maxBytes) {
+      throw new IllegalArgumentException("text and timestamp must fit into " + maxBytes + " bytes");
     }
-    saved = checkpoint;
-    saves.add(checkpoint);
+    saved = position;
+    saves.add(position);
   }
 
   @Override
@@ -189,8 +189,8 @@ public final class FakeShard implements Shard {
   }
 
   @Override
-  public synchronized void saveCursor(String cursor, Instant time) {
-    save(saved.next(cursor).withTime(time));
+  public synchronized void saveCursor(String cursor, Instant timestamp) {
+    save(saved.next(cursor).withTimestamp(timestamp));
   }
 
   @Override

@@ -11,15 +11,15 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
-import roster.Checkpoint;
 import roster.OffsetRejectedException;
+import roster.Position;
 import roster.Shard;
 import roster.ShardLostException;
 
 class FakeShardTest {
   private static final Duration DAY = Duration.ofDays(1);
 
-  private final FakeShard shard = new FakeShard("bots/alice").startAt(40);
+  private final FakeShard shard = new FakeShard("bots/alice").offset(40);
 
   private static void countDaily(Shard shard) throws InterruptedException {
     while (shard.isMine()) {
@@ -32,7 +32,7 @@ class FakeShardTest {
   void recordsSavesAndDoesNotSleep() throws Exception {
     countDaily(shard.revokeAfterSaves(2));
 
-    assertEquals(List.of(Checkpoint.of(41), Checkpoint.of(42)), shard.saves());
+    assertEquals(List.of(Position.of(41), Position.of(42)), shard.saves());
     assertEquals(List.of(DAY, DAY), shard.sleeps());
   }
 
@@ -54,7 +54,7 @@ class FakeShardTest {
     shard.lose();
     shard.save(42);
     assertThrows(ShardLostException.class, shard::flush);
-    assertEquals(Checkpoint.of(41), shard.flushed());
+    assertEquals(Position.of(41), shard.flushed());
   }
 
   @Test

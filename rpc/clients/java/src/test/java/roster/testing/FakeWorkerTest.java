@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
-import roster.Checkpoint;
 import roster.Holder;
 import roster.NotOwnerException;
+import roster.Position;
 
 class FakeWorkerTest {
   private final FakeShard alice = new FakeShard("users/alice").ownerEpoch(7);
@@ -29,7 +29,7 @@ class FakeWorkerTest {
     hold.close();
     hold.finish();
 
-    assertEquals(List.of(Checkpoint.of(1)), alice.saves());
+    assertEquals(List.of(Position.of(1)), alice.saves());
     assertFalse(hold.isMine());
     assertTrue(alice.isMine());
   }

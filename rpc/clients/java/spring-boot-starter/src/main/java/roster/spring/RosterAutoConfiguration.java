@@ -75,7 +75,7 @@ public final class RosterAutoConfiguration {
     ifSet(worker.address(), builder::address);
     ifSet(worker.rack(), builder::rack);
     ifSet(worker.capacity(), builder::capacity);
-    ifSet(worker.startPosition(), builder::startPosition);
+    ifSet(worker.startFrom(), builder::startFrom);
     ifSet(worker.sessionTimeout(), builder::sessionTimeout);
     ifSet(worker.releaseTimeout(), builder::releaseTimeout);
     ifSet(worker.drainTimeout(), builder::drainTimeout);

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
-import roster.StartPosition;
+import roster.StartFrom;
 
 /**
  * The properties that begin with {@code roster}. One that is not set is null, and leaves the
@@ -52,7 +52,7 @@ public record RosterProperties(
    * @param address Address that others get when they look up the owner of a shard.
    * @param rack Rack or zone in which the worker runs.
    * @param capacity Relative capacity for load, 1 by default. With 0, only pinned shards come here.
-   * @param startPosition Where the group starts in a new topic, at the earliest offset by default.
+   * @param startFrom Where the group starts in a new topic, at the earliest offset by default.
    * @param sessionTimeout How long a silent worker keeps its shards, 10 seconds by default.
    * @param releaseTimeout How long the work and the holds may take to stop in a handover. By
    *     default there is no limit, except for 60 seconds in a shutdown.
@@ -69,7 +69,7 @@ public record RosterProperties(
       String address,
       String rack,
       Integer capacity,
-      StartPosition startPosition,
+      StartFrom startFrom,
       Duration sessionTimeout,
       Duration releaseTimeout,
       Duration drainTimeout,

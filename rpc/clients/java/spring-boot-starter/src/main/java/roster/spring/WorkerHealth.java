@@ -30,7 +30,7 @@ record WorkerHealth(String status, Map<String, Object> details) {
       description.put("group", worker.group());
       description.put("state", status.state());
       description.put("ready", status.ready());
-      description.put("shards", status.shards());
+      description.put("shardCount", status.shardCount());
       status.lastError().ifPresent(error -> description.put("lastError", error.toString()));
       descriptions.add(description);
     }

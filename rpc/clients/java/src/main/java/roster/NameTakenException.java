@@ -1,10 +1,10 @@
 package roster;
 
 /** Another worker has taken this worker's {@linkplain Worker.Builder#name name}. */
-public final class FencedException extends ApiException {
+public final class NameTakenException extends RequestException {
   private static final long serialVersionUID = 1;
 
-  FencedException(Response response) {
+  NameTakenException(Response response) {
     super(response);
   }
 }

@@ -3,16 +3,16 @@ package roster;
 import java.util.Optional;
 
 /** A request to the cluster has failed. The causes that callers often handle have subclasses. */
-public class ApiException extends RosterException {
+public class RequestException extends RosterException {
   private static final long serialVersionUID = 1;
 
   private final int status;
-  private final String errorCode;
+  private final String errorName;
 
-  ApiException(Response response) {
+  RequestException(Response response) {
     super(response.toString(), null);
     status = response.status();
-    errorCode = response.errorCode();
+    errorName = response.errorName();
   }
 
   /** Returns the HTTP status. */
@@ -20,8 +20,8 @@ public class ApiException extends RosterException {
     return status;
   }
 
-  /** Returns Roster's name for the error, such as {@code INVALID_REQUEST}, if it has sent one. */
-  public Optional<String> errorCode() {
-    return Optional.ofNullable(errorCode);
+  /** Returns Kafka's name for the error, such as {@code INVALID_REQUEST}, if it has sent one. */
+  public Optional<String> errorName() {
+    return Optional.ofNullable(errorName);
   }
 }

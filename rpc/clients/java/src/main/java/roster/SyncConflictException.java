@@ -1,10 +1,10 @@
 package roster;
 
 /** Others have changed the topic's shards during each attempt of {@link Client#syncShards}. */
-public final class VersionConflictException extends ApiException {
+public final class SyncConflictException extends RequestException {
   private static final long serialVersionUID = 1;
 
-  VersionConflictException(Response response) {
+  SyncConflictException(Response response) {
     super(response);
   }
 }
