@@ -211,6 +211,9 @@ func TestTheRejectedFinishOfAHoldIsAFailureIfThereIsWork(t *testing.T) {
 		if h.failures.isFailing() != hasWork {
 			t.Errorf("it has %d failures, and hasWork is %t", h.failures.count, hasWork)
 		}
+		if err := *m.lastError.Load(); !errors.Is(err, ErrOffsetRejected) {
+			t.Errorf("the last error is %v", err)
+		}
 	}
 }
 

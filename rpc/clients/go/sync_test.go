@@ -94,7 +94,7 @@ func TestSyncReportsAndLogsItsChanges(t *testing.T) {
 	expectMatch(t, log, `"created shards" topic=bots shards=eve`)
 	expectMatch(t, log, `"relisted shards" topic=bots shards=alice`)
 	expectMatch(t, log, `"unlisted shards" topic=bots shards=bob`)
-	expectMatch(t, log, `WARN msg="skipped invalid shard names" topic=bots names=a/b`)
+	expectMatch(t, log, `WARN msg="skipped invalid shard names" topic=bots shards=a/b`)
 }
 
 func TestAWorkerDoesNotWarnBeforeItsFirstSync(t *testing.T) {

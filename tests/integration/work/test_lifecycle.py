@@ -44,10 +44,10 @@ class Lifecycle(fixtures.WorkTest):
             [
                 "ROSTER_CURSOR=half of it",
                 "ROSTER_GROUP=g",
-                "ROSTER_TEXT=half of it",
                 "ROSTER_OFFSET=40",
                 "ROSTER_OWNER_EPOCH=17",
                 "ROSTER_SHARD=3",
+                "ROSTER_TEXT=half of it",
                 "ROSTER_TOPIC=jobs",
             ],
         )

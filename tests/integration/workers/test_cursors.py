@@ -156,7 +156,7 @@ class Cursors(Case):
         self.assertRegex(self.ctl("group seek g --cursor next jobs/0").stdout, f"{CURSOR} +next")
 
     def test_a_cursor_may_look_like_a_time(self):
-        for offset, cursor in enumerate(["ts=5", "ts=5 a", "ts=- a", "ts=- "], start_from=1):
+        for offset, cursor in enumerate(["ts=5", "ts=5 a", "ts=- a", "ts=- "], start=1):
             self.save(offset=offset, text=cursor)
             self.assertEqual(self.positions(), [cursor, OLDEST])
         self.change("group seek g --cursor ts=6 jobs/0")

@@ -49,7 +49,7 @@ func ExampleFakeShard_SaveCursor() {
 	fmt.Println(shard.Position().Offset, shard.Cursor(), shard.Recording().TimeLag)
 	// Output:
 	// starts at 1700000000
-	// roster: invalid offset for test/0: the cursor must not be empty
+	// roster: invalid position for test/0: the cursor must not be empty
 	// <nil>
 	// 1 4959 1m0s
 }

@@ -73,7 +73,7 @@ class StreamTest extends ServerFixture {
       worker.close();
 
       assertTrue(callsMs.get(2) - callsMs.get(1) > 1900, "the back-off doubles");
-      assertTrue(transcript.contains("RosterException: the finish of bots/alice was rejected"));
+      assertTrue(transcript.contains("OffsetRejectedException: the finish of bots/alice was rejected"));
       assertTrue(transcript.contains("\"count\":2"));
     }
   }
