@@ -91,7 +91,8 @@ final class Member {
     stalls = new Stalls(context);
     slowStops = new SlowStops(events);
     path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(context.group), UUID.randomUUID());
-    watchdog = new Watchdog(path + "?restart_timeout_ms=" + context.restartTimeoutMs, context.nodes);
+    watchdog =
+        new Watchdog(path + "?restart_timeout_ms=" + context.restartTimeoutMs, context.nodes);
     deadlines = new Deadlines(watchdog, events);
   }
 

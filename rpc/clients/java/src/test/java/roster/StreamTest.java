@@ -73,7 +73,8 @@ class StreamTest extends ServerFixture {
       worker.close();
 
       assertTrue(callsMs.get(2) - callsMs.get(1) > 1900, "the back-off doubles");
-      assertTrue(transcript.contains("OffsetRejectedException: the finish of bots/alice was rejected"));
+      assertTrue(
+          transcript.contains("OffsetRejectedException: the finish of bots/alice was rejected"));
       assertTrue(transcript.contains("\"count\":2"));
     }
   }
