@@ -23,7 +23,11 @@ def send(address, method, path, content=None, content_type="application/json"):
 
 
 def error_response(status, error, code, location=None):
-    body = {"error": error, "code": code, "message": "The conformance suite injected this error."}
+    body = {
+        "error": error,
+        "error_code": code,
+        "message": "The conformance suite injected this error.",
+    }
     return Response(status, body, location)
 
 

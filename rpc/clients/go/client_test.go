@@ -27,7 +27,7 @@ func TestALeaderThatFailsIsNotAskedAgainAtOnce(t *testing.T) {
 			w.WriteHeader(307)
 		}
 		fmt.Fprint(asked, "other ")
-		fmt.Fprint(w, `{"code": 41}`)
+		fmt.Fprint(w, `{"error_code": 41}`)
 	})
 
 	// The list has each node once, however it was spelt.

@@ -14,10 +14,10 @@ import (
 const maxBatch = 4000 // This many names of the maximum length fit into a request.
 
 type shardChangeResponse struct {
-	Created *int
+	CreatedCount *int `json:"created_count"`
 }
 
-func (r *shardChangeResponse) isFromRoster() bool { return r.Created != nil }
+func (r *shardChangeResponse) isFromRoster() bool { return r.CreatedCount != nil }
 
 type shardPage struct {
 	Shards []struct {

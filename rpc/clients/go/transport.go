@@ -35,7 +35,7 @@ type outcome struct {
 
 	Message   string `json:"message"`
 	ErrorName string `json:"error"`
-	KafkaCode *int   `json:"code"`
+	ErrorCode *int   `json:"error_code"`
 }
 
 func (o outcome) asError() error {
@@ -178,7 +178,7 @@ func decode(resp *http.Response, target any) (outcome, error) {
 
 	// Credentials go only where a node sends them, and never from https to http.
 	if to, err := resp.Location(); err == nil {
-		isFromNode := result.KafkaCode != nil
+		isFromNode := result.ErrorCode != nil
 		isDowngrade := resp.TLS != nil && to.Scheme != "https"
 		if isFromNode && !isDowngrade {
 			result.redirect = to.Scheme + "://" + to.Host

@@ -46,7 +46,7 @@ class Topic {
       await this.#transport.send('POST', this.#path, {
         body: { [action]: names.slice(start, start + MAX_NAMES) },
         signal: this.signal,
-        isFromRoster: (result) => 'created' in result,
+        isFromRoster: (result) => 'created_count' in result,
       });
     }
   }

@@ -144,7 +144,7 @@ function parse({ status, text }, isFromRoster = () => true) {
 
 // Credentials go only where a node sends them, and never from https to http.
 function trustedRedirect(node, location, body) {
-  const isFromNode = 'code' in body;
+  const isFromNode = 'error_code' in body;
   if (!location || !isFromNode) {
     return undefined;
   }

@@ -82,7 +82,7 @@ test("a proxy's own 200 creates and lists nothing", async (t) => {
 
 test('many names are created and deleted in batches', async (t) => {
   const proxy = await startProxy(t);
-  proxy.override = { status: 200, body: '{"created": 0, "deleted": 0}' };
+  proxy.override = { status: 200, body: '{"created_count": 0, "deleted_count": 0}' };
   await proxy.client.createShards('bots', Array(4001).fill('a'));
   await proxy.client.deleteShards('bots', Array(4001).fill('a'));
   const sizes = proxy.requests.map((request) => (request.create ?? request.delete).length);

@@ -185,7 +185,7 @@ def check_required(status: int, body: Json, required: tuple[str, ...]) -> None:
 
 def redirect_target(node: str, location: str, body: Json) -> str | None:
     """Credentials go only where a node sends them, and never from https to http."""
-    is_from_node = "code" in body
+    is_from_node = "error_code" in body
     scheme, _, rest = location.partition("://")
     own_scheme = node.partition("://")[0]
     if not is_from_node or scheme not in ("https", own_scheme):

@@ -125,7 +125,7 @@ final class Nodes {
    */
   private static Optional<String> redirectTarget(String from, String location, Response response) {
     var target = location.split("/v1/")[0];
-    boolean isFromRoster = response.body().containsKey("code");
+    boolean isFromRoster = response.body().containsKey("error_code");
     boolean keepsSecurity = target.startsWith("https:") || from.startsWith("http:");
     if (isFromRoster && keepsSecurity) {
       return Optional.of(target);
