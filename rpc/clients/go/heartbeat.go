@@ -99,24 +99,24 @@ func (m *member) nextHeartbeat() *heartbeatRequest {
 		m.lastResponse.Version = 0
 	}
 	body := &heartbeatRequest{
-		Topics:        m.Topics,
-		Process:       m.process,
-		Address:       m.Address,
-		Name:          m.Name,
-		Rack:          m.Rack,
-		Start:         m.StartPosition,
-		SessionMs:     m.SessionTimeout.Milliseconds(),
-		ReleaseMs:     m.ReleaseTimeout.Milliseconds(),
-		Version:       m.lastResponse.Version,
-		Rejoin:        m.hasJoined,
-		FormerCluster: m.formerCluster,
-		Leaving:       m.isLeaving() && m.RestartTimeout == 0, // Otherwise the shards must not move.
-		Draining:      m.isDraining,
-		Load:          m.loads(),
-		Failures:      m.failureReports(),
-		Stalled:       m.stallReports(),
-		Lag:           m.lags(func(s *ownedShard) int64 { return s.lag }),
-		TimeLagMs:     m.lags(func(s *ownedShard) int64 { return s.timeLagMs }),
+		Topics:           m.Topics,
+		Process:          m.process,
+		Address:          m.Address,
+		Name:             m.Name,
+		Rack:             m.Rack,
+		StartFrom:        m.StartFrom,
+		SessionTimeoutMs: m.SessionTimeout.Milliseconds(),
+		ReleaseTimeoutMs: m.ReleaseTimeout.Milliseconds(),
+		Version:          m.lastResponse.Version,
+		Rejoin:           m.hasJoined,
+		FormerCluster:    m.formerCluster,
+		Leaving:          m.isLeaving() && m.RestartTimeout == 0, // Otherwise the shards must not move.
+		Draining:         m.isDraining,
+		Load:             m.loads(),
+		Failures:         m.failureReports(),
+		Stalled:          m.stallReports(),
+		Lag:              m.lags(func(s *ownedShard) int64 { return s.lag }),
+		TimeLagMs:        m.lags(func(s *ownedShard) int64 { return s.timeLagMs }),
 	}
 	if m.Capacity == PinnedOnly {
 		body.Capacity = new(int)
@@ -181,8 +181,8 @@ func (m *member) failureReports() map[string]failureReport {
 
 func (m *member) applyResponse(response heartbeatResponse, sentAt time.Duration) {
 	m.reachLeader()
-	if response.MaxTextBytes != nil {
-		m.maxTextBytes.Store(response.MaxTextBytes)
+	if response.TextMaxBytes != nil {
+		m.textMaxBytes.Store(response.TextMaxBytes)
 	}
 	if response.HasOffsets {
 		m.formerCluster = response.Cluster
@@ -201,7 +201,7 @@ func (m *member) applyResponse(response heartbeatResponse, sentAt time.Duration)
 	// A shard is forgotten only after its offset is acknowledged, and can start under a new epoch
 	// only after it is forgotten.
 	m.ackOffsets(nil)
-	m.recordRefusals()
+	m.recordRejections()
 	m.ackFailures()
 	m.requestStops()
 	m.forgetStoppedShards()

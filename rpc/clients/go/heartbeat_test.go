@@ -34,7 +34,7 @@ func TestAStallNamesTheApplicationsFrameAndIsLoggedOnce(t *testing.T) {
 		if !isHung.Load() {
 			return 200, assignment()
 		}
-		return 200, assignment(`"stall_ms": 500`)
+		return 200, assignment(`"stall_threshold_ms": 500`)
 	}
 
 	log := new(transcript)
@@ -77,7 +77,7 @@ func TestManyLastOffsetsOutlastFailuresAndPrecedeTheRelease(t *testing.T) {
 		runScripted(t, roster.Config{}, node, func(ctx context.Context, shard roster.Shard) {
 			started.Add(1)
 			expectError(t, idle(ctx, shard), roster.ErrShardLost)
-			expect(t, shard.Save(roster.OffsetAndMetadata{Text: strings.Repeat("\x01", 4096)}), nil)
+			expect(t, shard.Save(roster.Position{Text: strings.Repeat("\x01", 4096)}), nil)
 		})
 		expect(t, len(committed), count)
 	}

@@ -42,7 +42,7 @@ func TestMetricsHaveTheTextFormat(t *testing.T) {
 
 func TestMetricsCountWork(t *testing.T) {
 	node := func(heartbeat) (int, string) {
-		return 200, `{"version": 1, "valid_ms": 600000, "stall_ms": 1, "shards": {
+		return 200, `{"version": 1, "valid_ms": 600000, "stall_threshold_ms": 1, "shards": {
 			"t/failing": {"owner_epoch": 1}, "t/hung": {"owner_epoch": 1}, "t/idle": {"owner_epoch": 1}}}`
 	}
 	worker := newWorker(newClient(t, new(transcript).config(), serveScript(t, node)))
@@ -60,20 +60,20 @@ func TestMetricsCountWork(t *testing.T) {
 
 	stop := run(t, worker)
 	until(func() bool { return metric(worker, "starts_total") == 4 })
-	until(func() bool { return metric(worker, "shards_stalled") == 1 })
+	until(func() bool { return metric(worker, "stalled_shards") == 1 })
 	expect(t, metric(worker, "shards"), 3)
-	expect(t, metric(worker, "shards_failing"), 1)
+	expect(t, metric(worker, "failing_shards"), 1)
 	expect(t, metric(worker, "ready"), 0)
 	stop()
 
 	status := worker.Status()
-	expect(t, status.Heartbeats > 1, true)
+	expect(t, status.HeartbeatCount > 1, true)
 	expect(t, status, roster.Status{
-		State:      roster.StateStopped,
-		LastError:  errors.New("a test"),
-		Starts:     4,
-		Failures:   1,
-		Heartbeats: int64(metric(worker, "heartbeats_total")),
+		State:          roster.StateStopped,
+		LastError:      errors.New("a test"),
+		StartCount:     4,
+		FailureCount:   1,
+		HeartbeatCount: int64(metric(worker, "heartbeats_total")),
 	})
 }
 

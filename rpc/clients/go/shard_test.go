@@ -36,21 +36,21 @@ func TestTheFakeShardBehavesLikeARealOne(t *testing.T) {
 
 func checkShard(t *testing.T, shard roster.Shard, lose func()) {
 	expect(t, shard.Topic()+"/"+shard.Name(), "bots/alice")
-	expect(t, shard.Saved(), roster.OffsetAndMetadata{})
+	expect(t, shard.Position(), roster.Position{})
 	expect(t, shard.Flush(background), nil)
 
 	longest := strings.Repeat("x", 4096)
-	expect(t, shard.Save(roster.OffsetAndMetadata{Offset: 1, Text: longest}), nil)
-	for _, invalid := range []roster.OffsetAndMetadata{
+	expect(t, shard.Save(roster.Position{Offset: 1, Text: longest}), nil)
+	for _, invalid := range []roster.Position{
 		{Offset: -1},
 		{Text: "\x00"},
 		{Text: "\xff"},
 		{Text: longest + "x"},
-		{Text: longest[4:], Time: time.UnixMilli(1)},
+		{Text: longest[4:], Timestamp: time.UnixMilli(1)},
 	} {
-		expectError(t, shard.Save(invalid), roster.ErrInvalidOffset)
+		expectError(t, shard.Save(invalid), roster.ErrInvalidPosition)
 	}
-	expect(t, shard.Saved().Text, longest)
+	expect(t, shard.Position().Text, longest)
 
 	shard.ReportLoad(math.NaN())
 	expect(t, commit(background, shard, 7), nil)
@@ -73,15 +73,15 @@ func TestAFlushedOffsetOutlastsASession(t *testing.T) {
 	node, worker := start(t)
 	shards := exposeAlice(worker)
 	run(t, worker)
-	saved := roster.OffsetAndMetadata{Offset: 7, Text: "page \"4\"\n\\ é", Time: time.UnixMilli(1700)}
+	saved := roster.Position{Offset: 7, Text: "page \"4\"\n\\ é", Timestamp: time.UnixMilli(1700)}
 	first := <-shards
 	expect(t, first.Save(saved), nil)
 	expect(t, first.Flush(background), nil)
 
 	owner, err := node.Client.Owner(background, group, "bots/alice")
 	expect(t, err, nil)
-	expect(t, node.Expire(background, owner.Member), nil)
-	expect(t, (<-shards).Saved(), saved)
+	expect(t, node.Expire(background, owner.MemberID), nil)
+	expect(t, (<-shards).Position(), saved)
 }
 
 func TestWhatIsSavedAfterAReleaseIsNotFlushed(t *testing.T) {
@@ -127,14 +127,14 @@ func TestSaveKeepsTheClustersLimit(t *testing.T) {
 	var heartbeats atomic.Int32
 	node := func(heartbeat) (int, string) {
 		if heartbeats.Add(1) == 1 {
-			return 200, assignment(`"max_text_bytes": 4`)
+			return 200, assignment(`"text_max_bytes": 4`)
 		}
 		return 200, assignment()
 	}
 	runScripted(t, roster.Config{}, node, func(ctx context.Context, shard roster.Shard) {
-		expect(t, shard.Save(roster.OffsetAndMetadata{Text: "éé"}), nil)
+		expect(t, shard.Save(roster.Position{Text: "éé"}), nil)
 		expect(t, shard.Flush(ctx), nil)
-		expectError(t, shard.Save(roster.OffsetAndMetadata{Text: "ééx"}), roster.ErrInvalidOffset)
+		expectError(t, shard.Save(roster.Position{Text: "ééx"}), roster.ErrInvalidPosition)
 	})
 }
 
@@ -143,7 +143,7 @@ func TestARejectedOffsetDoesNotUndoAFinish(t *testing.T) {
 		if len(h.Offsets) == 0 {
 			return 200, assignment()
 		}
-		return 200, assignment(`"refused": {"t/a": "too long"}`)
+		return 200, assignment(`"rejected": {"t/a": "too long"}`)
 	}
 	runScripted(t, roster.Config{}, node, func(ctx context.Context, shard roster.Shard) {
 		shard.Finish()

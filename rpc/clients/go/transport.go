@@ -34,12 +34,12 @@ type outcome struct {
 	redirect string // the leader's URL, or the https URL of a port with TLS
 
 	Message   string `json:"message"`
-	Name      string `json:"error"`
-	KafkaCode *int   `json:"code"`
+	ErrorName string `json:"error"`
+	ErrorCode *int   `json:"error_code"`
 }
 
 func (o outcome) asError() error {
-	return &Error{StatusCode: o.status, Name: o.Name, Message: o.Message}
+	return &RequestError{StatusCode: o.status, ErrorName: o.ErrorName, Message: o.Message}
 }
 
 func unavailable(message string) outcome {
@@ -178,7 +178,7 @@ func decode(resp *http.Response, target any) (outcome, error) {
 
 	// Credentials go only where a node sends them, and never from https to http.
 	if to, err := resp.Location(); err == nil {
-		isFromNode := result.KafkaCode != nil
+		isFromNode := result.ErrorCode != nil
 		isDowngrade := resp.TLS != nil && to.Scheme != "https"
 		if isFromNode && !isDowngrade {
 			result.redirect = to.Scheme + "://" + to.Host

@@ -55,7 +55,7 @@ func TestAWrappedErrShardLostIsNoFailure(t *testing.T) {
 	runTwice(t, worker, func(roster.Shard) error {
 		return fmt.Errorf("%w: %w", errors.New("storing a page"), roster.ErrShardLost)
 	})
-	expect(t, matches(proxy, `"error":"storing a page|the work failed`), false)
+	expect(t, matches(proxy, `"last_error":"storing a page|the work failed`), false)
 	expectMatch(t, proxy, "still owns.*storing a page")
 	expect(t, worker.Status().Ready, true)
 }
@@ -65,7 +65,7 @@ func TestErrShardLostDoesNotHideAJoinedFailure(t *testing.T) {
 	runTwice(t, worker, func(roster.Shard) error {
 		return fmt.Errorf("storing a page: %w", errors.Join(roster.ErrShardLost, errors.New("no disk")))
 	})
-	expectMatch(t, proxy, `"error":"storing a page.*no disk`)
+	expectMatch(t, proxy, `"last_error":"storing a page.*no disk`)
 }
 
 func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {
@@ -103,12 +103,12 @@ func TestAWorkerReportsEventsAndFailuresAndOutlasts403And502(t *testing.T) {
 	}
 
 	stop := run(t, worker)
-	until(func() bool { return matches(proxy, `(?s)"count":1,"error":"panic: bad\?.*"count":0`) })
+	until(func() bool { return matches(proxy, `(?s)"count":1,"last_error":"panic: bad\?.*"count":0`) })
 	expect(t, worker.Status().Healthy, true)
 	expect(t, worker.Shards(), []string{"bots/alice", "bots/bob"})
 
 	proxy.status.Store(403)
-	until(func() bool { return errors.Is(worker.Status().LastError, roster.ErrPermissionDenied) })
+	until(func() bool { return errors.Is(worker.Status().LastError, roster.ErrAuthorization) })
 	proxy.status.Store(502)
 	until(func() bool { return errors.Is(worker.Status().LastError, roster.ErrUnavailable) })
 	expect(t, probe(worker, "/readyz"), 200)
@@ -117,7 +117,7 @@ func TestAWorkerReportsEventsAndFailuresAndOutlasts403And502(t *testing.T) {
 
 	expect(t, []int{assigned, revoked, lost}, []int{2, 2, 1})
 	// The watchdog leaves with "Bearer " and the provider's token.
-	expectMatch(t, proxy, `(?s)joined.*assigned.*lost the.*revoked.*DELETE back_ms=0 10007`)
+	expectMatch(t, proxy, `(?s)joined.*assigned.*lost the.*revoked.*DELETE restart_timeout_ms=0 10007`)
 }
 
 func TestAPanicInACallbackIsLogged(t *testing.T) {
@@ -170,7 +170,7 @@ func TestAWorkerWhoseNameIsTakenEnds(t *testing.T) {
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
 	worker.SessionTimeout = time.Millisecond
-	var rejected *roster.Error
+	var rejected *roster.RequestError
 	if err := worker.Run(background); !errors.As(err, &rejected) {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
         if (!task->is_warmup && task->failures.count > 0) {
             failing++;
         }
-        if (stall_is_detected(&task->stall, worker->stall_ms)) {
+        if (stall_is_detected(&task->stall, worker->stall_threshold_ms)) {
             stalled++;
         }
     }
@@ -42,8 +42,8 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
         {"gauge", "roster_work_lease_valid", "1 if the lease permits work.",
          lease_is_valid(&worker->lease, clock_boottime_ms())},
         {"gauge", "roster_work_shards", "Shards that the worker holds.", shards},
-        {"gauge", "roster_work_shards_failing", "Shards whose work is failing.", failing},
-        {"gauge", "roster_work_shards_stalled", "Shards whose work is stalled.", stalled},
+        {"gauge", "roster_work_failing_shards", "Shards whose work is failing.", failing},
+        {"gauge", "roster_work_stalled_shards", "Shards whose work is stalled.", stalled},
         {"counter", "roster_work_starts_total", "Times that work on a shard was started.",
          stats->starts},
         {"counter", "roster_work_failures_total", "Times that work on a shard failed.",

@@ -9,7 +9,7 @@ import time
 
 from tests.integration.work import fixtures
 
-NOTE = "echo $ROSTER_TIME >>$T/runs; "
+NOTE = "echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS >>$T/runs; "
 LAST = time.gmtime(time.time() - 180 * 86400)
 YEARLY = f"0 0 1 {LAST.tm_mon} *"
 PAST = [calendar.timegm((LAST.tm_year - years, LAST.tm_mon, 1, 0, 0, 0)) for years in (3, 2, 1, 0)]
@@ -69,7 +69,7 @@ class Cron(fixtures.WorkTest):
         self.job(PAST[-1] * 1000 + OVER)
         self.wait(
             lambda: (
-                {"jobs/0": {"owner_epoch": 1, "count": 1, "error": "status=3"}}
+                {"jobs/0": {"owner_epoch": 1, "count": 1, "last_error": "status=3"}}
                 in [event.body.get("failures") for event in self.coordinator.of("heartbeat")]
             ),
             "no report",
@@ -115,7 +115,9 @@ class Cron(fixtures.WorkTest):
         worker.wait_log("revoked")
         worker.wait_log("run_overdue")
         self.assertEqual(self.coordinator.held, {"jobs/0": 1})
-        self.assertGreater(self.coordinator.of("heartbeat")[0].body["release_ms"], 86400_000)
+        self.assertGreater(
+            self.coordinator.of("heartbeat")[0].body["release_timeout_ms"], 86400_000
+        )
         (worker.traces / "go").touch()
         worker.wait_log("released")
         self.assertIn("status=0", self.coordinator.texts["jobs/0"])
@@ -141,7 +143,7 @@ class Cron(fixtures.WorkTest):
         self.runs(worker)
         self.assertEqual(worker.log().count("WARN run_timeout"), 2)
         self.assertIn(
-            {"jobs/0": {"owner_epoch": 1, "count": 2, "error": "status=timeout"}},
+            {"jobs/0": {"owner_epoch": 1, "count": 2, "last_error": "status=timeout"}},
             [event.body.get("failures") for event in self.coordinator.of("heartbeat")],
         )
 
@@ -149,7 +151,7 @@ class Cron(fixtures.WorkTest):
         self.job(
             PAST[1] * 1000 + OVER,
             "--missed=all",
-            script=f"[ $ROSTER_TIME = {PAST[-1]} ] || exit 3; sleep 600",
+            script=f"[ $ROSTER_SCHEDULED_TIMESTAMP_SECONDS = {PAST[-1]} ] || exit 3; sleep 600",
         )
         self.wait(
             lambda: (
@@ -163,7 +165,7 @@ class Cron(fixtures.WorkTest):
         worker = self.job(
             PAST[-2] * 1000 + OVER,
             cron=f"CRON_TZ=Asia/Tokyo {YEARLY}",
-            script="echo $ROSTER_TIME,$TZ >$T/run",
+            script="echo $ROSTER_SCHEDULED_TIMESTAMP_SECONDS,$TZ >$T/run",
         )
         self.assertEqual(
             worker.wait_trace("run"), f"{PAST[-1] - 9 * 3600},{fixtures.ENVIRONMENT.get('TZ', '')}"

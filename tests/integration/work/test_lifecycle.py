@@ -44,10 +44,10 @@ class Lifecycle(fixtures.WorkTest):
             [
                 "ROSTER_CURSOR=half of it",
                 "ROSTER_GROUP=g",
-                "ROSTER_METADATA=half of it",
                 "ROSTER_OFFSET=40",
                 "ROSTER_OWNER_EPOCH=17",
                 "ROSTER_SHARD=3",
+                "ROSTER_TEXT=half of it",
                 "ROSTER_TOPIC=jobs",
             ],
         )
@@ -78,7 +78,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.assign({"jobs/alice": 1})
         worker = self.work(
             "echo roster::load 2.5; " + FOREVER,
-            "--start=latest",
+            "--start-from=latest",
             "--address=a:1",
             "--name=n",
             "--capacity=3",
@@ -98,14 +98,14 @@ class Lifecycle(fixtures.WorkTest):
                 "wait_ms": 0,
                 "leaving": False,
                 "topics": ["jobs"],
-                "start": "latest",
+                "start_from": "latest",
                 "address": "a:1",
                 "name": "n",
                 "capacity": 3,
                 "rack": "r",
                 "process": f"{socket.gethostname()}:{worker.process.pid}",
-                "session_ms": self.session_ms,
-                "release_ms": 25000 + self.session_ms,
+                "session_timeout_ms": self.session_ms,
+                "release_timeout_ms": 25000 + self.session_ms,
             },
         )
 
@@ -205,7 +205,7 @@ class Lifecycle(fixtures.WorkTest):
         worker = self.work(
             "date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
             "[ $(wc -l <$T/starts) != 5 ] || echo roster::offset 8; exit 3",
-            "--max-restart-pause",
+            "--restart-backoff-max",
             "1500ms",
         )
         worker.wait_log("ended shard=jobs/0 status=3", 7, seconds=20)
@@ -320,7 +320,7 @@ class Lifecycle(fixtures.WorkTest):
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 77, "jobs/1": 77})
-        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"back_ms=0"})
+        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"restart_timeout_ms=0"})
 
     def test_handing_back_one_after_the_other(self):
         """One shard was given back, and another command still ends. The worker does not take
@@ -339,15 +339,17 @@ class Lifecycle(fixtures.WorkTest):
         self.assertEqual(worker.log().count("assigned shard=jobs/0"), 1)
 
     def test_handing_back_of_a_static_member(self):
-        """With --back the worker saves, gives nothing away, and says that it comes back."""
+        """With --restart-timeout the worker saves, gives nothing away, and says that it returns."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work(FAREWELL, "--name=i", "--back=45s")
+        worker = self.work(FAREWELL, "--name=i", "--restart-timeout=45s")
         worker.wait_trace("started0")
         watchdog = self.wait(worker.watchdog, "no watchdog")
         worker.signal(signal.SIGINT)
         self.assertEqual(worker.wait(), 0)
         self.wait_dead(watchdog)
-        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"back_ms=45000"})
+        self.assertEqual(
+            {e.query for e in self.coordinator.of("leave")}, {"restart_timeout_ms=45000"}
+        )
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 77})
         for heartbeat in self.coordinator.of("heartbeat"):
             self.assertFalse(heartbeat.body["leaving"] or "released" in heartbeat.body)
@@ -398,7 +400,7 @@ class Lifecycle(fixtures.WorkTest):
     def test_exit_statuses(self):
         """The status is 2 for a wrong command line, 1 if the cluster rejects, and 4 if progress is
         lost."""
-        worker = self.work("true", "--start", "somewhere", name="usage")
+        worker = self.work("true", "--start-from", "somewhere", name="usage")
         self.assertEqual(worker.wait(), 2)
         self.coordinator.deny = 400
         self.coordinator.message = "You may not join this group. " * 3 + "Ask somebody."
@@ -407,7 +409,7 @@ class Lifecycle(fixtures.WorkTest):
         self.assertIn(f'status=400 reason="{self.coordinator.message}"', worker.log())
         self.coordinator.deny, self.coordinator.rejection = 0, "the state is full"
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work(FAREWELL, "--name=i", "--back=45s", name="lost")
+        worker = self.work(FAREWELL, "--name=i", "--restart-timeout=45s", name="lost")
         worker.wait_trace("started0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 4)

@@ -88,7 +88,7 @@ class Streams(fixtures.WorkTest):
         self.assertNotIn("finish_ignored", worker.log())
 
     def test_a_finish_after_the_stop_of_a_stalled_command_is_ignored(self):
-        self.coordinator.extra = {"stall_ms": 100}
+        self.coordinator.extra = {"stall_threshold_ms": 100}
         worker = self.work(
             "trap 'echo roster::finish; exit' TERM; echo roster::alive; " + FOREVER,
             "--restart-stalled",
@@ -135,7 +135,7 @@ class Streams(fixtures.WorkTest):
         for i, (_, reason) in enumerate(cases):
             shard = f"jobs/{i}"
             failure = self.await_heartbeat_with("failures", shard)["failures"][shard]
-            self.assertIn(reason, failure["error"])
+            self.assertIn(reason, failure["last_error"])
             self.assertEqual(self.coordinator.offsets[shard], 5)
             self.assertEqual(self.heartbeats_with("finished", shard), [])
 
@@ -150,7 +150,7 @@ class Streams(fixtures.WorkTest):
     def test_a_restarted_command_gets_its_cursor_instead_of_the_start_time(self):
         self.coordinator.times[SHARD] = 5
         worker = self.work(
-            "echo ${ROSTER_CURSOR-none}/${ROSTER_START_TIME_MS-none} >$T/$ROSTER_OFFSET; "
+            "echo ${ROSTER_CURSOR-none}/${ROSTER_START_TIMESTAMP_MS-none} >$T/$ROSTER_OFFSET; "
             "echo roster::cursor ts=9 page 2"
         )
         self.assertEqual(worker.wait_trace("0"), "none/5")
@@ -180,7 +180,7 @@ class Streams(fixtures.WorkTest):
         for i, (_, reason) in enumerate(cases):
             shard = f"jobs/{i}"
             failure = self.await_heartbeat_with("failures", shard)["failures"][shard]
-            self.assertIn(reason, failure["error"])
+            self.assertIn(reason, failure["last_error"])
             self.assertEqual(self.coordinator.texts[shard], longest)
             self.assertEqual(self.heartbeats_with("finished", shard), [])
 

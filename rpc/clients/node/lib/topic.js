@@ -46,7 +46,7 @@ class Topic {
       await this.#transport.send('POST', this.#path, {
         body: { [action]: names.slice(start, start + MAX_NAMES) },
         signal: this.signal,
-        isFromRoster: (result) => 'created' in result,
+        isFromRoster: (result) => 'created_count' in result,
       });
     }
   }
@@ -83,7 +83,7 @@ class Topic {
       });
       return response.body;
     } catch (error) {
-      if (error?.code === 'UNKNOWN_TOPIC_OR_PARTITION') {
+      if (error?.errorName === 'UNKNOWN_TOPIC_OR_PARTITION') {
         return { version: 0, shards: [] };
       }
       throw error;

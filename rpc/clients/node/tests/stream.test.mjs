@@ -6,7 +6,7 @@ import { runInNewContext } from 'node:vm';
 import { FakeShard } from 'roster-client/testing';
 import { SILENT, idle, newWorker, runScripted, start, until, whileRunning } from './helpers.mjs';
 
-const ASSIGNED = { 'bots/0': { owner_epoch: 1, offset: 0, text: '', time: 1700 } };
+const ASSIGNED = { 'bots/0': { owner_epoch: 1, offset: 0, text: '', timestamp_ms: 1700 } };
 
 function streamShard(name, ...parents) {
   return { name, parents };
@@ -21,21 +21,21 @@ function accepted(fields) {
 }
 
 function checkCursors(shard) {
-  assert.deepEqual([shard.cursor, shard.startTimeMs], [undefined, 1700]);
+  assert.deepEqual([shard.cursor, shard.startTimestampMs], [undefined, 1700]);
   for (const cursor of ['', undefined, 7]) {
     assert.throws(() => shard.saveCursor(cursor), /cursor must/);
   }
-  assert.throws(() => shard.saveCursor('a', 1800), /metadata must/);
+  assert.throws(() => shard.saveCursor('a', 1800), /options must/);
   assert.throws(() => shard.saveCursor('x'.repeat(4097)), RangeError);
 
   shard.saveCursor('x'.repeat(4096));
-  shard.saveCursor('b', { timeMs: 1800 });
-  assert.deepEqual([shard.offset, shard.cursor, shard.timeMs], [2, 'b', 1800]);
-  assert.equal(shard.startTimeMs, undefined);
+  shard.saveCursor('b', { timestampMs: 1800 });
+  assert.deepEqual([shard.offset, shard.cursor, shard.timestampMs], [2, 'b', 1800]);
+  assert.equal(shard.startTimestampMs, undefined);
 }
 
 test('a cursor raises the offset and replaces the start time', async (t) => {
-  checkCursors(new FakeShard({ timeMs: 1700 }));
+  checkCursors(new FakeShard({ timestampMs: 1700 }));
   await runScripted(t, { respond: () => accepted() }, (shard, worker) => {
     checkCursors(shard);
     worker.stop();
@@ -57,7 +57,7 @@ test('rejected finishes count as consecutive failures', async (t) => {
   const reports = [];
   const respond = ({ finished, failures }) => {
     reports.push(...Object.values(failures));
-    return accepted({ refused: finished['bots/0'] && { 'bots/0': 'no space' } });
+    return accepted({ rejected: finished['bots/0'] && { 'bots/0': 'no space' } });
   };
   const calls = [];
   await runScripted(t, { respond, logger: SILENT }, (shard, worker) => {
@@ -67,7 +67,7 @@ test('rejected finishes count as consecutive failures', async (t) => {
   assert.ok(calls[2] - calls[1] > 1900, 'the back-off doubles');
   const second = reports.find(({ count }) => count !== 1);
   assert.equal(second?.count, 2);
-  assert.match(second.error, /finish of bots.0 was rejected: no space/);
+  assert.match(second.last_error, /finish of bots.0 was rejected: no space/);
 });
 
 test('the fake shard ignores a finish after the stop', (t) => {

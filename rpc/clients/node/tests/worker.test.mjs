@@ -122,7 +122,7 @@ test('a worker reports events and failures, and outlasts 403 and 502', async (t)
 
   await whileRunning(worker, async () => {
     await until(() => failureReports(proxy).at(-1)?.count === 0);
-    assert.equal(failureReports(proxy)[0].error, 'Error: bad ?; caused by Error: refused');
+    assert.equal(failureReports(proxy)[0].last_error, 'Error: bad ?; caused by Error: refused');
     assert.equal(worker.status().healthy, true);
     assert.deepEqual(worker.shards(), ['bots/alice', 'bots/bob']);
 
@@ -178,7 +178,10 @@ test('a worker whose name is taken ends', async (t) => {
   const { client } = await start(t);
   const first = newWorker(client, { name: 'a', work: flushOften });
   const second = newWorker(client, { name: 'a' });
-  const ousted = assert.rejects(first.run(), { name: 'RosterError', code: 'FENCED_INSTANCE_ID' });
+  const ousted = assert.rejects(first.run(), {
+    name: 'NameTakenError',
+    errorName: 'FENCED_INSTANCE_ID',
+  });
   await until(() => first.status().healthy);
   await whileRunning(second, () => ousted);
   assert.equal(first.status().state, 'failed');

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from . import _forks
 from ._credentials import Credentials, CredentialsError
 from ._dialer import Dialer
-from ._errors import RequestError
+from ._errors import RequestError, request_error
 from ._runtime import log
 
 RETRY_S = 10  # A request is retried for this long.
@@ -34,7 +34,7 @@ class Response(NamedTuple):
     body: Json
 
     def error(self) -> RequestError:
-        return RequestError(int(self.status), self.body.get("message", ""), self.body.get("error"))
+        return request_error(int(self.status), self.body.get("message", ""), self.body.get("error"))
 
 
 class Transport:
@@ -185,7 +185,7 @@ def check_required(status: int, body: Json, required: tuple[str, ...]) -> None:
 
 def redirect_target(node: str, location: str, body: Json) -> str | None:
     """Credentials go only where a node sends them, and never from https to http."""
-    is_from_node = "code" in body
+    is_from_node = "error_code" in body
     scheme, _, rest = location.partition("://")
     own_scheme = node.partition("://")[0]
     if not is_from_node or scheme not in ("https", own_scheme):

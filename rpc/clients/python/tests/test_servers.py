@@ -68,7 +68,7 @@ def serve(node, request, tmp_path, monkeypatch):
 
 
 def members(client, group):
-    return {owner.member for owner in next(client.watch(group)).values()}
+    return {owner.member_id for owner in next(client.watch(group)).values()}
 
 
 def is_draining(node, group):
@@ -165,7 +165,7 @@ def test_each_test_client_starts_the_worker_and_stops_it_without_a_drain(client)
             assert browser.get("/roster/readyz").status_code == 200
             with pytest.raises(RuntimeError, match="already running"):
                 worker.start()
-        assert (worker.status().state, worker.status().starts) == ("stopped", starts)
+        assert (worker.status().state, worker.status().start_count) == ("stopped", starts)
         wait_until(lambda: not members(client, GROUP))
 
 

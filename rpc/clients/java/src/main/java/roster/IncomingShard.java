@@ -45,12 +45,14 @@ public final class IncomingShard {
     return Optional.of(text()).filter(text -> !text.isEmpty());
   }
 
-  /** Returns the {@linkplain Shard#startTime start time}, which is empty if there is a cursor. */
-  public Optional<Instant> startTime() {
+  /**
+   * Returns the {@linkplain Shard#startTimestamp start time}, which is empty if there is a cursor.
+   */
+  public Optional<Instant> startTimestamp() {
     if (cursor().isPresent()) {
       return Optional.empty();
     }
-    return Optional.ofNullable((Long) entry.get("time")).map(Instant::ofEpochMilli);
+    return Optional.ofNullable((Long) entry.get("timestamp_ms")).map(Instant::ofEpochMilli);
   }
 
   /** Returns the address of the current owner, if it has one. */

@@ -28,10 +28,10 @@ final class WorkerContext {
   final LongAdder starts = new LongAdder();
   final LongAdder failures = new LongAdder();
   final LongAdder heartbeats = new LongAdder();
-  final LongAdder requestFailures = new LongAdder();
-  final LongAdder contactLosses = new LongAdder();
+  final LongAdder requestFailureCount = new LongAdder();
+  final LongAdder contactLossCount = new LongAdder();
 
-  volatile long maxMetadataBytes = Checkpoint.DEFAULT_MAX_METADATA_BYTES;
+  volatile long textMaxBytes = Position.DEFAULT_TEXT_MAX_BYTES;
   volatile String formerCluster; // the last one on which the group had offsets, or null
 
   /** The System.nanoTime() at which a shard was last released, or null. */
@@ -47,11 +47,11 @@ final class WorkerContext {
     group = builder.group;
     joinFields = new HashMap<>(builder.joinFields);
     if (builder.prepare != null) {
-      joinFields.put("prepare_ms", builder.prepareTimeoutMs);
+      joinFields.put("prepare_timeout_ms", builder.prepareTimeoutMs);
     }
     drainTimeoutMs = builder.drainTimeoutMs;
     restartTimeoutMs = builder.restartTimeoutMs;
-    leaveTimeoutMs = (Long) joinFields.getOrDefault("release_ms", DEFAULT_LEAVE_TIMEOUT_MS);
+    leaveTimeoutMs = (Long) joinFields.getOrDefault("release_timeout_ms", DEFAULT_LEAVE_TIMEOUT_MS);
     work = builder.work;
     prepare = builder.prepare;
     discard = builder.discard;
@@ -62,8 +62,8 @@ final class WorkerContext {
   void heartbeatAccepted(Map<String, Object> response) {
     heartbeats.increment();
     hasJoined = true;
-    if (response.get("max_text_bytes") instanceof Long limit) {
-      maxMetadataBytes = limit;
+    if (response.get("text_max_bytes") instanceof Long limit) {
+      textMaxBytes = limit;
     }
     if (Boolean.TRUE.equals(response.get("has_offsets"))) {
       formerCluster = (String) response.get("cluster");
