@@ -36,7 +36,7 @@ class Operator(worker_api.Case):
     def test_a_position_is_shown_as_a_worker_gets_it(self):
         cluster = self.begin(shards=2)
         saved = {"topic": "jobs", "partition": 0, "offset": 7, "metadata": "ts=1234 page 5"}
-        response = http_api.post(cluster, 1, "/v1/groups/g/offsets", {"offsets": [saved]})
+        response = http_api.post(cluster, 1, "/v1/groups/g/seek", {"offsets": [saved]})
         self.assertEqual(response.status, 200)
         rows = http_api.get(cluster, 1, "/v1/groups/g/shards?sort=name").json["shards"]
         self.assertEqual(
