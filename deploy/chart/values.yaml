@@ -58,7 +58,8 @@ peerSecret:
   key: peer.secret
 
 # Takes the sections of `rosterctl apply`: topics, groups, acls and quotas. A job applies them after
-# each install, upgrade and rollback.
+# each install, upgrade and rollback. Like all manifests, this is experimental, and may change in
+# any release.
 provisioning:
   # Also removes the undeclared settings, ACLs and quotas of the groups and users that are named.
   prune: false

@@ -22,7 +22,7 @@ groups:
             and on (job, namespace) roster_omitted_groups > 0
             and on (job, namespace) roster_group_finding{code=~"not_observed|not_monitored"}
             unless on (job, namespace) (roster_group_rebalancing == 0
-              unless ignoring (verdict) roster_group_health{verdict!="healthy"}))
+              unless ignoring (health) roster_group_health{health!="healthy"}))
 
       # A rule that includes these keeps firing until its condition is known again.
       - record: roster:alerts_held
@@ -221,7 +221,7 @@ groups:
       - alert: RosterLimitReached
         expr: |-
           sum by (job, namespace, limit) (increase(roster_limit_hits_total{
-            limit!~"admin_.*|.*_(idle|time|unauthenticated_ms|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
+            routine="false", limit!="group.max.rebalances.per.minute"}[10m])) > 0
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterlimitreached
@@ -253,7 +253,7 @@ groups:
       - alert: RosterRebalanceStorm
         expr: |-
           sum by (job, namespace)
-          (increase(roster_limit_hits_total{limit="core_limit_rebalances"}[10m])) > 0
+          (increase(roster_limit_hits_total{limit="group.max.rebalances.per.minute"}[10m])) > 0
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rosterrebalancestorm
@@ -265,7 +265,7 @@ groups:
         expr: |-
           max by (job, namespace, group) (roster_group_rebalancing) == 1
           unless on (job, namespace, group) (changes(roster_group_epoch[2m]) > 1
-            and ignoring (verdict) roster_group_health{verdict="healthy"})
+            and ignoring (health) roster_group_health{health="healthy"})
           or ignoring (alertname) roster:alerts_held{alertname="RosterGroupStuck"}
         for: 10m
         labels: {severity: warning}
@@ -317,7 +317,7 @@ groups:
 
       - alert: RosterKafkaNotSeen
         expr: |-
-          max by (job, namespace) (roster_kafka_refresh_ok) == 0
+          max by (job, namespace) (roster_gateway_refresh_ok) == 0
           or ignoring (alertname) roster:alerts_held{alertname="RosterKafkaNotSeen"}
         for: 2m
         labels: {severity: critical}
@@ -327,7 +327,7 @@ groups:
           summary: "The leader cannot refresh Kafka's metadata."
 
       - alert: RosterBrokerNotServed
-        expr: max by (job, namespace, broker) (roster_kafka_broker_served) == 0
+        expr: max by (job, namespace, broker) (roster_gateway_broker_served) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -336,7 +336,7 @@ groups:
           summary: "Clients cannot reach Kafka's broker {{ $labels.broker }} through any node."
 
       - alert: RosterBrokerNotReached
-        expr: roster_kafka_broker_reachable == 0
+        expr: roster_gateway_broker_reachable == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -346,7 +346,7 @@ groups:
 
       - alert: RosterTopicsHidden
         expr: |-
-          max by (job, namespace) (roster_kafka_hidden_topics) > 0
+          max by (job, namespace) (roster_gateway_hidden_topics) > 0
           or ignoring (alertname) roster:alerts_held{alertname="RosterTopicsHidden"}
         for: 5m
         labels: {severity: warning}
@@ -357,7 +357,7 @@ groups:
 
       - alert: RosterMirrorBehind
         expr: |-
-          max by (job, namespace) (roster_kafka_mirror_lag_seconds) > 60
+          max by (job, namespace) (roster_gateway_mirror_lag_seconds) > 60
           or ignoring (alertname) roster:alerts_held{alertname="RosterMirrorBehind"}
         for: 10m
         labels: {severity: warning}
@@ -368,7 +368,7 @@ groups:
 
       - alert: RosterGatewayBypassed
         expr: |-
-          max by (job, namespace) (roster_kafka_groups_bypassing) > 0
+          max by (job, namespace) (roster_gateway_groups_bypassing) > 0
           or ignoring (alertname) roster:alerts_held{alertname="RosterGatewayBypassed"}
         for: 2m
         labels: {severity: critical}

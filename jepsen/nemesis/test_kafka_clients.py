@@ -158,7 +158,7 @@ class ClientsTest(unittest.TestCase):
         link.request("GET", "/metrics")
         series = metrics.parse(link.getresponse().read().decode())
         link.close()
-        return sum(series["roster_conn_accepted_total"].values())
+        return sum(series["roster_client_connections_accepted_total"].values())
 
 
 class WithoutKafka(ClientsTest):

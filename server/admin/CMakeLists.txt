@@ -53,6 +53,7 @@ add_library(admin STATIC
     metrics/family_kafka.c
     metrics/family_node.c
     metrics/group_scan.c
+    metrics/limit_hits.c
     metrics/metrics.c
     metrics/status.c
     metrics/top_k.c

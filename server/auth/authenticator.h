@@ -21,25 +21,28 @@
 
 struct sasl_session;
 
-/* X(name, help): counters for admin/metrics/. */
-#define AUTHENTICATOR_COUNTERS(X)                                                             \
-    X(accepted, "SASL logins that were accepted")                                             \
-    X(rejected, "SASL logins that were rejected")                                             \
-    X(undecided, "Connections closed because this node could not check their login in time")  \
-    X(out_of_order, "Connections closed for a request that is not allowed before a login")    \
-    X(sessions_ended, "Connections closed because their session or user was no longer valid") \
-    X(checks, "Password and token verifications, for any port")
+/* server/admin/metrics/metrics_expand.h explains the rows. */
+#define AUTHENTICATOR_COUNTERS(X, LIMIT)                                          \
+    X(accepted, EXPERIMENTAL, "SASL logins that were accepted")                   \
+    X(rejected, EXPERIMENTAL, "SASL logins that were rejected")                   \
+    X(undecided, EXPERIMENTAL,                                                    \
+      "Connections closed because this node could not check their login in time") \
+    X(out_of_order, EXPERIMENTAL,                                                 \
+      "Connections closed for a request that is not allowed before a login")      \
+    X(sessions_ended, EXPERIMENTAL,                                               \
+      "Connections closed because their session or user was no longer valid")     \
+    X(checks, EXPERIMENTAL, "Password and token verifications, for any port")
 
 struct authenticator_counters {
-#define X(name, help) uint64_t name;
-    AUTHENTICATOR_COUNTERS(X)
+#define X(name, ...) uint64_t name;
+    AUTHENTICATOR_COUNTERS(X, X)
 #undef X
 };
 
 /* Limits the log lines; each kind has a rate of its own. */
 struct authenticator_rates {
-#define X(name, help) struct log_rate name;
-    AUTHENTICATOR_COUNTERS(X)
+#define X(name, ...) struct log_rate name;
+    AUTHENTICATOR_COUNTERS(X, X)
 #undef X
 };
 

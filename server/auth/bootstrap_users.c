@@ -52,7 +52,7 @@ static void on_responded(struct request *req, const void *response)
     } else if (bootstrap->overwrites) {
         bootstrap->overwrites = false;
         log_event(LOG_LEVEL_WARN,
-                  "bootstrap_users_overwritten hint=\"remove scram.bootstrap.overwrite from the "
+                  "bootstrap_users_overwritten advice=\"remove scram.bootstrap.overwrite from the "
                   "configuration, or each start resets these passwords\"");
     }
 }

@@ -220,7 +220,7 @@ bool jwks_fetcher_open(struct jwks_fetcher *fetcher, char *message, size_t messa
     if (strncmp(fetcher->download.url, "http:", strlen("http:")) == 0) {
         log_event(LOG_LEVEL_WARN,
                   "token_keys_unprotected key=sasl.oauthbearer.jwks.endpoint.url effect=\"anyone "
-                  "who can modify this traffic can log in as any user\" hint=\"use https\"");
+                  "who can modify this traffic can log in as any user\" advice=\"use https\"");
     }
     alarm_schedule(&fetcher->alarm, now_of(fetcher));
     return true;

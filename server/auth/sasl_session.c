@@ -38,12 +38,12 @@ static void log_out_of_order(struct sasl_session *session, const struct conn_req
 {
     struct authenticator *auth = session->auth;
     auth->counters.out_of_order++;
-    log_limited(&auth->rates.out_of_order, LOG_LEVEL_WARN,
-                "login_missing effect=closed client=%s listener=%s api=%s hint=\"set the client's "
-                "security.protocol=%s\"",
-                session->conn->client_host, session->conn->listener->name,
-                request->api != NULL ? request->api->name : "none",
-                session->conn->listener->protocol);
+    log_limited(
+        &auth->rates.out_of_order, LOG_LEVEL_WARN,
+        "login_missing effect=closed client=%s listener=%s api=%s advice=\"set the client's "
+        "security.protocol=%s\"",
+        session->conn->client_host, session->conn->listener->name,
+        request->api != NULL ? request->api->name : "none", session->conn->listener->protocol);
 }
 
 static void log_session_end(struct sasl_session *session, const char *why)

@@ -12,6 +12,7 @@
 
 const struct config_row config_rows[] = {
 #define SECTION(title) {.section = (title)},
+#define EXPERIMENTAL_SECTION(title) {.section = (title), .tier = TIER_EXPERIMENTAL},
 #define ROW(field_, key_, help_) \
     .key = (key_), .help = (help_), .offset = offsetof(struct config, field_)
 #define RANGE(initial_, min_, max_) .initial = (initial_), .min = (min_), .max = (max_)

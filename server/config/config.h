@@ -20,6 +20,7 @@
 #include "server/config/endpoint.h"
 #include "server/core/limits.h"
 #include "server/system/log/log.h"
+#include "server/system/tier.h"
 
 enum {
     CONFIG_PEERS_MAX = 9,
@@ -59,12 +60,14 @@ struct config_gateway {
 
 struct config {
 #define SECTION(title)
+#define EXPERIMENTAL_SECTION(title)
 #define INT(field, key, initial, min, max, help) int64_t field;
 #define TEXT(field, key, initial, help) char *field;
 #define LISTENER_INT INT
 #define LISTENER_TEXT TEXT
 #include "server/config/config.def"
 #undef SECTION
+#undef EXPERIMENTAL_SECTION
 #undef INT
 #undef TEXT
 #undef LISTENER_INT
@@ -190,6 +193,7 @@ void config_help_print_docs(FILE *out);
 /* The rows of config.def, as a table. */
 struct config_row {
     const char *section; /* a title; NULL: the row is a key */
+    enum tier tier;      /* of a section's keys */
     const char *key;
     const char *help;
     const char *text; /* the default of a text; NULL: the value is a number */

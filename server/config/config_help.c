@@ -92,7 +92,7 @@ void config_help_print(FILE *out)
         {"scram.bootstrap.file", "initial users and passwords"},
         {"authorizer.class.name", "StandardAuthorizer enforces ACLs"},
         {"super.users", "users that bypass ACLs"},
-        {"gateway.bootstrap.servers", "Kafka brokers behind the gateway"},
+        {"gateway.bootstrap.servers", "Kafka brokers behind the gateway (experimental)"},
         {"offsets.retention.minutes", "retention of unused offsets"},
         {"log.level", "minimum severity to log"},
         {"audit.log.file", "path of the audit log"},
@@ -127,7 +127,7 @@ void config_help_print_all(FILE *out)
     for (size_t i = 0; i < config_rows_count; i++) {
         const struct config_row *row = &config_rows[i];
         if (row->section != NULL) {
-            fprintf(out, "\n%s\n", row->section);
+            fprintf(out, "\n%s%s\n", row->section, tier_suffix(row->tier));
         } else if (row->text != NULL) {
             fprintf(out, "\n    %s=%s\n", row->key, row->text);
             print_wrapped(out, row->help);
@@ -145,8 +145,8 @@ void config_help_print_docs(FILE *out)
     for (size_t i = 0; i < config_rows_count; i++) {
         const struct config_row *row = &config_rows[i];
         if (row->section != NULL) {
-            fprintf(out, "%s### %s\n\n| key | default | range | meaning |\n|---|---|---|---|\n",
-                    i == 0 ? "" : "\n", row->section);
+            fprintf(out, "%s### %s%s\n\n| key | default | range | meaning |\n|---|---|---|---|\n",
+                    i == 0 ? "" : "\n", row->section, tier_suffix(row->tier));
         } else if (row->text != NULL) {
             const char *quote = row->text[0] == '\0' ? "" : "`";
             fprintf(out, "| `%s` | %s%s%s | | %s |\n", row->key, quote, row->text, quote,

@@ -43,12 +43,14 @@ struct config_listener {
 
     /* The texts belong to the configuration. A reload may replace them, so keep no pointer. */
 #define SECTION(title)
+#define EXPERIMENTAL_SECTION(title)
 #define INT(field, key, initial, min, max, help)
 #define TEXT(field, key, initial, help)
 #define LISTENER_INT(field, key, initial, min, max, help) int64_t field;
 #define LISTENER_TEXT(field, key, initial, help) const char *field;
 #include "server/config/config.def"
 #undef SECTION
+#undef EXPERIMENTAL_SECTION
 #undef INT
 #undef TEXT
 #undef LISTENER_INT

@@ -337,7 +337,7 @@ struct coordinator_limits {
     int32_t consumer_session_min_ms, consumer_session_max_ms;
     int32_t consumer_heartbeat_min_ms, consumer_heartbeat_max_ms;
 
-    int32_t worker_session_min_ms;   /* workers.min.session.ms: INVALID_SESSION_TIMEOUT */
+    int32_t worker_session_min_ms;   /* workers.min.session.timeout.ms: INVALID_SESSION_TIMEOUT */
     int32_t worker_append_linger_ms; /* workers.append.linger.ms */
 
     struct access_policy access;

@@ -46,18 +46,20 @@
     OPTION(group_drain.rack, "rack", "RACK", \
            "instead of MEMBER: all current members in this rack"), \
     OPTION(group_drain.host, "host", "HOST", "instead of MEMBER: all current members on this host")
-#define COMMAND(words, operands, min, max, run, summary, example, details, ...) \
-    {words, operands, min, max, run, summary, example, details, \
-     (const struct command_option[]){__VA_ARGS__, {0}}},
+/* A row ends by opening the next one, so that a mark before a row is part of its initializer. */
+#define EXPERIMENTAL .tier = TIER_EXPERIMENTAL,
+#define COMMAND(words_, operands, min, max, run, summary, example, details, ...) \
+    .words = words_, operands, min, max, run, summary, example, details, \
+    (const struct command_option[]){__VA_ARGS__, {0}}}, {
 #define CREDENTIAL(name, value, help) {name, value, help, 0, 0},
 #define WORK_OPTION(key, name, value, help) {name, value, help, 0, \
     OPTIONS_KEY_##key == OPTIONS_KEY_BOOTSTRAP ? 'b' : 0},
 /* clang-format on */
 
-const struct command commands_all[] = {
+const struct command commands_all[] = {{
 #include "server/ctl/commands.def"
-    {0},
-};
+    .words = NULL,
+}};
 
 const struct command_option commands_global_options[] = {
     {"bootstrap", "HOST[:PORT],...",

@@ -3,6 +3,7 @@
 #define SERVER_CTL_COMMANDS_H
 
 #include "server/ctl/ctl.h"
+#include "server/system/tier.h"
 
 /* Lists of options end with a row that has no name. */
 struct command_option {
@@ -22,6 +23,7 @@ struct command {
     const char *example; /* what follows the words */
     const char *details; /* plain text, with a line for each paragraph */
     const struct command_option *options;
+    enum tier tier;
 };
 
 extern const struct command commands_all[]; /* The last row has no words. */

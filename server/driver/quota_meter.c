@@ -43,7 +43,7 @@ int32_t quota_meter_throttle_ms(struct quota_meter *meter,
     meter->counters.limit_request_percentage++;
     log_limited(&meter->request_lines, LOG_LEVEL_WARN,
                 "limit key=%s effect=throttled quota=%g user=\"%s\" client_id=\"%s\" host=%s "
-                "hint=\"slow the client down, or %s\"",
+                "advice=\"slow the client down, or %s\"",
                 key, quota, log_text(&user, who->name), log_text(&client, client_id),
                 ip_text(host, who->address), hint);
     return (int32_t)min(over_ms, QUOTA_METER_WINDOW_MS);
@@ -86,9 +86,10 @@ bool quota_meter_allows_connection(struct quota_meter *meter,
     }
     char host[IP_TEXT_BYTES];
     meter->counters.limit_connection_rate++;
-    log_limited(&meter->connection_lines, LOG_LEVEL_WARN,
-                "limit key=connection_creation_rate effect=rejected quota=%g host=%s hint=\"reuse "
-                "connections, or use rosterctl quota set\"",
-                quota.value, ip_text(host, address));
+    log_limited(
+        &meter->connection_lines, LOG_LEVEL_WARN,
+        "limit key=connection_creation_rate effect=rejected quota=%g host=%s advice=\"reuse "
+        "connections, or use rosterctl quota set\"",
+        quota.value, ip_text(host, address));
     return false;
 }

@@ -19,14 +19,14 @@ enum {
     QUOTA_METER_REQUEST_US = 15                       /* fixed charge for a request's socket I/O */
 };
 
-/* X(name, help): counters for admin/metrics/. */
-#define QUOTA_METER_COUNTERS(X)                                           \
-    X(limit_request_percentage, "request_percentage: requests throttled") \
-    X(limit_connection_rate, "connection_creation_rate: connections rejected")
+/* server/admin/metrics/metrics_expand.h explains the rows. */
+#define QUOTA_METER_COUNTERS(X, LIMIT)                              \
+    LIMIT(limit_request_percentage, "request_percentage", REPORTED) \
+    LIMIT(limit_connection_rate, "connection_creation_rate", REPORTED)
 
 struct quota_meter_counters {
-#define X(name, help) uint64_t name;
-    QUOTA_METER_COUNTERS(X)
+#define X(name, ...) uint64_t name;
+    QUOTA_METER_COUNTERS(X, X)
 #undef X
 };
 

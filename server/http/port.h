@@ -32,34 +32,44 @@ struct route;
 
 TAILQ_HEAD(port_queue, http_conn);
 
-/* X(name, help): counters for admin/metrics/. */
-#define PORT_COUNTERS(X)                                                                       \
-    X(connections, "connections accepted")                                                     \
-    X(requests, "requests served")                                                             \
-    X(forwarded, "requests forwarded to the leader")                                           \
-    X(unavailable, "requests rejected because there is no leader or no majority")              \
-    X(failed_logins, "requests rejected because the password or the token was wrong")          \
-    X(limit_connections, "times that all connections were in use: the port's max.connections") \
-    X(limit_idle, "idle connections evicted from a full port: the port's max.connections")     \
-    X(limit_time, "connections closed: the port's request.timeout.ms")                         \
-    X(limit_body_bytes, "requests rejected: the port's request.max.bytes")
-/* Only the admin port has these. */
-#define PORT_ADMIN_COUNTERS(X) X(limit_requests, "requests rejected: admin.max.requests")
-/* Only the workers' port has these. */
-#define PORT_WORKERS_COUNTERS(X)                                                     \
-    X(listings, "owner lists encoded; watchers share them")                          \
-    X(limit_connections_per_ip, "requests rejected: workers.max.connections.per.ip") \
-    X(limit_queued_bytes, "requests rejected: workers.queued.max.bytes")
+/* server/admin/metrics/metrics_expand.h explains the rows. */
+#define PORT_WORKERS_COUNTERS(X, LIMIT)                                                         \
+    X(connections, EXPERIMENTAL, "connections accepted")                                        \
+    X(requests, EXPERIMENTAL, "requests served")                                                \
+    X(forwarded, EXPERIMENTAL, "requests forwarded to the leader")                              \
+    X(unavailable, EXPERIMENTAL, "requests rejected because there is no leader or no majority") \
+    X(failed_logins, EXPERIMENTAL,                                                              \
+      "requests rejected because the password or the token was wrong")                          \
+    X(listings, EXPERIMENTAL, "owner lists encoded; watchers share them")                       \
+    LIMIT(limit_connections, "workers.max.connections", REPORTED)                               \
+    LIMIT(limit_idle, "workers.max.connections", ROUTINE)                                       \
+    LIMIT(limit_time, "workers.request.timeout.ms", ROUTINE)                                    \
+    LIMIT(limit_body_bytes, "workers.request.max.bytes", REPORTED)                              \
+    LIMIT(limit_connections_per_ip, "workers.max.connections.per.ip", REPORTED)                 \
+    LIMIT(limit_queued_bytes, "workers.queued.max.bytes", REPORTED)
+
+/* The limits of the admin port are routine, because they affect no application. */
+#define PORT_ADMIN_COUNTERS(X, LIMIT)                                                           \
+    X(connections, EXPERIMENTAL, "connections accepted")                                        \
+    X(requests, EXPERIMENTAL, "requests served")                                                \
+    X(forwarded, EXPERIMENTAL, "requests forwarded to the leader")                              \
+    X(unavailable, EXPERIMENTAL, "requests rejected because there is no leader or no majority") \
+    X(failed_logins, EXPERIMENTAL,                                                              \
+      "requests rejected because the password or the token was wrong")                          \
+    LIMIT(limit_connections, "admin.max.connections", ROUTINE)                                  \
+    LIMIT(limit_idle, "admin.max.connections", ROUTINE)                                         \
+    LIMIT(limit_time, "admin.request.timeout.ms", ROUTINE)                                      \
+    LIMIT(limit_body_bytes, "admin.request.max.bytes", ROUTINE)                                 \
+    LIMIT(limit_requests, "admin.max.requests", ROUTINE)
 
 enum { PORT_STATUSES = 600 }; /* every HTTP status is lower */
 
 struct port_counters {
     uint64_t responses[PORT_STATUSES]; /* to this node's own clients, by status */
-#define X(name, help) uint64_t name;
-    PORT_COUNTERS(X)
-    PORT_ADMIN_COUNTERS(X)
-    PORT_WORKERS_COUNTERS(X)
+#define X(name, ...) uint64_t name;
+    PORT_WORKERS_COUNTERS(X, X)
 #undef X
+    uint64_t limit_requests; /* the only counter that the workers' port lacks */
 };
 
 struct port_options {

@@ -8,6 +8,9 @@
  *   WRITE(method, path, begin, respond, needs)      the leader makes a change
  *   ROUTE(method, path, kind, parameters, begin, respond, needs)    any other route
  *
+ * The mark EXPERIMENTAL (server/system/tier.h) changes nothing in a node. A test compares it with
+ * the operation's x-stability-level in the OpenAPI document.
+ *
  * No handler runs unless the client has what the row needs (authz.h):
  *
  *   CLUSTER(operation)    this permission on the cluster
@@ -21,6 +24,7 @@
 
 #include "server/http/route.h"
 
+#define EXPERIMENTAL
 #define ROUTE(method, path, kind, query, begin, respond, ...) \
     {method, path, kind, query, begin, respond, {__VA_ARGS__}},
 #define LOCAL(path, respond, needs) ROUTE("GET", path, ROUTE_LOCAL, "", NULL, respond, needs)

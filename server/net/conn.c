@@ -85,7 +85,7 @@ void conn_close(struct conn *conn)
     /* From here on, nothing can queue the connection again. */
     struct conns *conns = conn->conns;
     conn->is_closed = true;
-    conns->counters.closed++;
+    conns->counters.connections_closed++;
     conn_unauth_remove(conn);
     unlink_conn(conns, conn);
     conn_user_detach(conn);

@@ -59,34 +59,34 @@ struct conns_limits {
     int descriptors_max; /* connections with this descriptor or a higher one are rejected */
 };
 
-/* X(name, help): counters for admin/metrics/. The help of a limit begins with its key. */
-#define CONNS_COUNTERS(X)                                                                 \
-    X(accepted, "connections accepted")                                                   \
-    X(closed, "connections closed, by either side")                                       \
-    X(requests, "requests read")                                                          \
-    X(accept_failed, "connections that could not be accepted or polled")                  \
-    X(limit_connections, "max.connections: connections rejected")                         \
-    X(limit_per_ip, "max.connections.per.ip: connections rejected")                       \
-    X(limit_per_user, "max.connections.per.user: connections closed")                     \
-    X(limit_user_rate, "max.connection.creation.rate.per.user: connections closed")       \
-    X(limit_accept_rate, "max.connection.creation.rate: times a listener waited")         \
-    X(limit_unauthenticated, "max.connections.unauthenticated: connections evicted")      \
-    X(limit_unauthenticated_ms, "connections.max.unauthenticated.ms: connections closed") \
-    X(limit_descriptors, "open files: connections rejected because few are left")         \
-    X(limit_open_files, "times that file descriptors ran out")                            \
-    X(limit_request_bytes, "socket.request.max.bytes: connections closed")                \
-    X(limit_idle, "connections.max.idle.ms: connections closed")                          \
-    X(limit_pipeline, "connection.max.pipelined.requests: times reading stopped")         \
-    X(limit_unsent, "connection.max.unsent.bytes: times reading stopped")                 \
-    X(limit_budget_paused, "queued.max.bytes: times reading stopped")                     \
-    X(limit_budget_closed, "queued.max.bytes: connections closed")                        \
-    X(tls_unexpected, "connections closed for using TLS on a plaintext listener")         \
-    X(tls_broken, "connections closed for a TLS error after the handshake")               \
-    X(bad_requests, "connections closed for a malformed or unsupported request")
+/* server/admin/metrics/metrics_expand.h explains the rows. */
+#define CONNS_COUNTERS(X, LIMIT)                                                                \
+    X(connections_accepted, EXPERIMENTAL, "connections accepted")                               \
+    X(connections_closed, EXPERIMENTAL, "connections closed, by either side")                   \
+    X(requests, EXPERIMENTAL, "requests read")                                                  \
+    X(accept_failed, EXPERIMENTAL, "connections that could not be accepted or polled")          \
+    X(tls_unexpected, EXPERIMENTAL, "connections closed for using TLS on a plaintext listener") \
+    X(tls_broken, EXPERIMENTAL, "connections closed for a TLS error after the handshake")       \
+    X(bad_requests, EXPERIMENTAL, "connections closed for a malformed or unsupported request")  \
+    LIMIT(limit_connections, "max.connections", REPORTED)                                       \
+    LIMIT(limit_per_ip, "max.connections.per.ip", REPORTED)                                     \
+    LIMIT(limit_per_user, "max.connections.per.user", REPORTED)                                 \
+    LIMIT(limit_user_rate, "max.connection.creation.rate.per.user", REPORTED)                   \
+    LIMIT(limit_accept_rate, "max.connection.creation.rate", REPORTED)                          \
+    LIMIT(limit_unauthenticated, "max.connections.unauthenticated", REPORTED)                   \
+    LIMIT(limit_unauthenticated_ms, "connections.max.unauthenticated.ms", ROUTINE)              \
+    LIMIT(limit_descriptors, "open_files", REPORTED)                                            \
+    LIMIT(limit_open_files, "open_files", REPORTED)                                             \
+    LIMIT(limit_request_bytes, "socket.request.max.bytes", REPORTED)                            \
+    LIMIT(limit_idle, "connections.max.idle.ms", ROUTINE)                                       \
+    LIMIT(limit_pipeline, "connection.max.pipelined.requests", ROUTINE)                         \
+    LIMIT(limit_unsent, "connection.max.unsent.bytes", ROUTINE)                                 \
+    LIMIT(limit_budget_paused, "queued.max.bytes", ROUTINE)                                     \
+    LIMIT(limit_budget_closed, "queued.max.bytes", REPORTED)
 
 struct conns_counters {
-#define X(name, help) uint64_t name;
-    CONNS_COUNTERS(X)
+#define X(name, ...) uint64_t name;
+    CONNS_COUNTERS(X, X)
 #undef X
 };
 
@@ -98,8 +98,8 @@ struct conns_responses {
 
 /* Limits the log lines; each kind has a rate of its own. */
 struct conns_rates {
-#define X(name, help) struct log_rate name;
-    CONNS_COUNTERS(X)
+#define X(name, ...) struct log_rate name;
+    CONNS_COUNTERS(X, X)
 #undef X
 };
 

@@ -172,7 +172,7 @@ static bool take_accept_token(struct conns *conns)
 
 static void admit(struct conns *conns, struct conn *conn)
 {
-    conns->counters.accepted++;
+    conns->counters.connections_accepted++;
 
     /* Eviction comes before the limits, so that unauthenticated connections lock nobody out. */
     conns_reaper_make_room(conn);

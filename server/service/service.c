@@ -44,7 +44,7 @@ static void add_listener(struct buf *list,
 
 static void warn_of_gateway(const char *effect, const char *hint)
 {
-    log_event(LOG_LEVEL_WARN, "gateway_not_secured effect=\"%s\" hint=\"%s\"", effect, hint);
+    log_event(LOG_LEVEL_WARN, "gateway_not_secured effect=\"%s\" advice=\"%s\"", effect, hint);
 }
 
 static void check_gateway(const struct config *config)
@@ -95,7 +95,7 @@ static void security_warnings_log(const struct config *config)
     if (listeners.len > 0) {
         log_event(LOG_LEVEL_WARN,
                   "not_secured listeners=\"%.*s\" effect=\"other machines can read or change the "
-                  "cluster's data\" hint=\"%.*s\"",
+                  "cluster's data\" advice=\"%.*s\"",
                   (int)listeners.len, (const char *)listeners.data, (int)hint.len,
                   (const char *)hint.data);
     }
@@ -175,7 +175,7 @@ void service_init(struct service *service, struct server *server, struct config 
     security_warnings_log(config);
     const char *effect = config_loopback_warning(config);
     if (effect != NULL) {
-        log_event(LOG_LEVEL_WARN, "loopback_only effect=\"%s\" hint=\"%s\"", effect,
+        log_event(LOG_LEVEL_WARN, "loopback_only effect=\"%s\" advice=\"%s\"", effect,
                   CONFIG_LOOPBACK_HINT);
     }
 }

@@ -55,7 +55,7 @@ static void log_crash(const char *signal_name)
     } else {
         log_event(LOG_LEVEL_ERROR,
                   "crashed signal=%s raft_index=%" PRIu64
-                  " hint=\"if this index recurs, see 'An entry crashes every node' in the "
+                  " advice=\"if this index recurs, see 'An entry crashes every node' in the "
                   "runbook\"",
                   signal_name, current_entry);
     }

@@ -1,6 +1,6 @@
 /* Logs a crash of the process, with the entry of the replicated log that was being applied:
  *
- *   ERROR crashed signal=SIGSEGV raft_index=4711 hint="..."
+ *   ERROR crashed signal=SIGSEGV raft_index=4711 advice="..."
  *
  * Every node applies the same entries, so such a crash may recur on all nodes and at every start.
  * The operator then needs the index to make a backup that ends before it (backup/offline.h).

@@ -560,7 +560,7 @@ class GatewayCluster(Cluster):
             "gateway.groups": "*",
             "gateway.threads": 1,
             "gateway.refresh.interval.ms": 100,
-            "gateway.max.pause.ms": 5000 * timing.TIMEOUT_FACTOR,
+            "gateway.pause.max.ms": 5000 * timing.TIMEOUT_FACTOR,
             "shutdown.linger.ms": 0,
             "gateway.allow.wider.access": "true",  # the admin port has no login
             "raft.election.timeout.ms": timing.ELECTION_MS,

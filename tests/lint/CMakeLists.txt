@@ -9,6 +9,8 @@ add_test(NAME lint.purity
                  $<TARGET_FILE:rpc> $<TARGET_FILE:core> --nm ${CMAKE_NM})
 python_test(lint.interpreters lint test_interpreters.py)
 python_test(lint.pins lint test_pins.py)
+python_test(lint.tiers lint test_tiers.py)
+python_test(lint.shared_routes lint test_shared_routes.py)
 python_test(cluster.tables lint test_tables.py)
 add_test(NAME lint.python COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/python_names.py
          ${PROJECT_SOURCE_DIR})

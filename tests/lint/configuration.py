@@ -22,9 +22,9 @@ SIGHUP (`systemctl reload roster`) reloads [some keys](#reloadable-keys). The no
 `setting_changed` or `setting_needs_restart` for each changed key, and then `reloaded`. If the file
 is invalid, it logs `reload_rejected` and changes nothing. Reload all nodes, since any can lead.
 
-The [advanced keys](#advanced-may-change-in-any-release) tune internal limits, and most clusters
-need none of them. The [compatibility policy](compatibility.md) does not cover them, so read the
-changelog before an upgrade if you have set one.
+The keys of the [gateway](#gateway-experimental) and those for [tuning](#tuning-experimental) are
+[experimental](compatibility.md#experimental), so read the changelog before an upgrade if you have
+set one. Most clusters need no tuning.
 
 `tests/lint/configuration.py` generates this page from `server/config/config.def`.
 

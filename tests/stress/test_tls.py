@@ -116,11 +116,11 @@ def served(port, context):
 
 def heartbeat_us(cluster, heartbeating):
     """The node's CPU time for a heartbeat during the call [heartbeating]."""
-    requests = Metrics(cluster, 1)("roster_conn_requests_total")
+    requests = Metrics(cluster, 1)("roster_client_requests_total")
     before_s = cpu_s(cluster.pid(1))
     heartbeating()
     spent_s = cpu_s(cluster.pid(1)) - before_s
-    return spent_s * 1e6 / (Metrics(cluster, 1)("roster_conn_requests_total") - requests)
+    return spent_s * 1e6 / (Metrics(cluster, 1)("roster_client_requests_total") - requests)
 
 
 def at_one_rate(run, cluster, listeners):
@@ -425,7 +425,7 @@ def failover(run):
         print(
             f"failover: {name} of the {role}; all members were heard again after "
             f"{fault['everyone_ms']:.0f} ms; the leader has accepted "
-            f"{leader('roster_conn_accepted_total'):.0f} connections and finished "
+            f"{leader('roster_client_connections_accepted_total'):.0f} connections and finished "
             f"{leader('roster_tls_handshakes_total'):.0f} handshakes since its start",
             flush=True,
         )

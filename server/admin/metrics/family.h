@@ -11,7 +11,6 @@
 enum family_column { FAMILY_MAX, FAMILY_USED, FAMILY_QUOTA };
 
 void family_node_info(struct exposition *out, const struct server *server);
-void family_node_role(struct exposition *out, const struct server *server);
 void family_node_peers(struct exposition *out, const struct server *server);
 void family_node_memory(struct exposition *out);
 /* One series for each listener with TLS. [field] is the offset of 64 bits in struct tls_listener.
@@ -37,8 +36,6 @@ void family_node_limits(struct exposition *out,
                         const struct admin *admin,
                         const struct group_scan *scan,
                         enum family_column column);
-/* Limit counters are series of roster_limit_hits_total. Other counters are separate metrics. */
-bool family_node_is_limit(const char *counter);
 void family_node_limit_hits(struct exposition *out, const struct admin *admin);
 
 /* One series per Kafka broker. [field] is an offset in struct proxy_counters. */
@@ -49,12 +46,7 @@ void family_kafka_brokers(struct exposition *out,
                           size_t field);
 
 void family_groups_rebalances(struct exposition *out, const struct coordinator_counters *core);
-void family_groups_epochs(struct exposition *out, const struct coordinator_counters *core);
-void family_groups_protocols(struct exposition *out, const struct group_scan *scan);
-/* [protocol] NULL: both, with a label that tells them apart. */
-void family_groups_states(struct exposition *out,
-                          const struct group_scan *scan,
-                          const char *protocol);
+void family_groups_states(struct exposition *out, const struct group_scan *scan);
 /* These may yield. [field] is the offset of a number in struct group_scan_group or struct lag. */
 void family_groups_each(struct exposition *out,
                         const struct group_scan *scan,

@@ -21,42 +21,13 @@ void family_groups_rebalances(struct exposition *out, const struct coordinator_c
     put_causes(out, "consumer", core->consumer_rebalances);
 }
 
-void family_groups_epochs(struct exposition *out, const struct coordinator_counters *core)
-{
-    uint64_t sum = 0;
-    for (int i = 0; i < CAUSES; i++) {
-        sum += core->consumer_rebalances[i];
-    }
-    exposition_whole(out, "", sum);
-}
-
-void family_groups_protocols(struct exposition *out, const struct group_scan *scan)
-{
-    /* The states of a protocol are adjacent, so its sum is written after the last of them. */
-    uint64_t sum = 0;
-    for (int i = 0; i < GROUP_STATES; i++) {
-        const char *type = group_state_all[i].type;
-        sum += scan->by_state[i];
-        if (i + 1 == GROUP_STATES || strcmp(type, group_state_all[i + 1].type) != 0) {
-            exposition_whole(out, exposition_print(out->arena, "protocol=\"%s\"", type), sum);
-            sum = 0;
-        }
-    }
-}
-
-void family_groups_states(struct exposition *out,
-                          const struct group_scan *scan,
-                          const char *protocol)
+void family_groups_states(struct exposition *out, const struct group_scan *scan)
 {
     for (int i = 0; i < GROUP_STATES; i++) {
         const struct group_state *state = &group_state_all[i];
-        const char *labels = exposition_print(out->arena, "state=\"%s\"", state->name);
-        if (protocol == NULL) {
-            labels = exposition_print(out->arena, "protocol=\"%s\",%s", state->type, labels);
-        }
-        if (protocol == NULL || strcmp(protocol, state->type) == 0) {
-            exposition_whole(out, labels, scan->by_state[i]);
-        }
+        const char *labels =
+            exposition_print(out->arena, "protocol=\"%s\",state=\"%s\"", state->type, state->name);
+        exposition_whole(out, labels, scan->by_state[i]);
     }
 }
 
@@ -125,7 +96,7 @@ void family_groups_health(struct exposition *out, const struct group_scan *scan)
         const struct group_scan_group *group = &scan->groups[i];
         if (group->verdict != NULL) {
             const char *labels =
-                exposition_print(out->arena, "%s,verdict=\"%s\"", group->labels, group->verdict);
+                exposition_print(out->arena, "%s,health=\"%s\"", group->labels, group->verdict);
             put_series(out, labels, 1, EXPOSITION_WHOLE);
         }
     }

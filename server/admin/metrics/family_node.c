@@ -3,7 +3,7 @@
 
 #include "rpc/build.h"
 #include "server/admin/metrics/family.h"
-#include "server/auth/authenticator.h"
+#include "server/admin/metrics/limit_hits.h"
 #include "server/core/coordinator.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/security/acls.h"
@@ -21,15 +21,6 @@ void family_node_info(struct exposition *out, const struct server *server)
         exposition_print(out->arena, "cluster_id=\"%s\",node_id=\"%lld\",version=\"%s\"", cluster,
                          (long long)server->config->node_id, ROSTER_VERSION);
     exposition_whole(out, labels, 1);
-}
-
-void family_node_role(struct exposition *out, const struct server *server)
-{
-    const struct driver *driver = &server->driver;
-    bool serves = driver_is_leading(driver);
-    exposition_whole(out, "state=\"active\"", serves);
-    exposition_whole(out, "state=\"loading\"", !serves && driver->leader_id == driver->node_id);
-    exposition_whole(out, "state=\"failed\"", 0);
 }
 
 void family_node_peers(struct exposition *out, const struct server *server)
@@ -228,24 +219,14 @@ void family_node_limits(struct exposition *out,
                              &(struct limit_column){out, column, has_peaks});
 }
 
-bool family_node_is_limit(const char *counter)
-{
-    return strncmp(counter, "limit_", strlen("limit_")) == 0;
-}
-
-static void put_hits(struct exposition *out, const char *prefix, const char *counter, uint64_t hits)
-{
-    if (family_node_is_limit(counter)) {
-        exposition_whole(out, exposition_print(out->arena, "limit=\"%s%s\"", prefix, counter),
-                         hits);
-    }
-}
-
 void family_node_limit_hits(struct exposition *out, const struct admin *admin)
 {
-    const struct server *server = admin->server;
-    const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
-#define EACH_COUNTER(prefix, status_prefix, name, value, help) \
-    put_hits(out, status_prefix, name, value);
-#include "server/admin/metrics/metrics_expand.h"
+    struct limit_hits limits;
+    limit_hits_read(&limits, admin);
+    for (size_t i = 0; i < limits.count; i++) {
+        const struct limit_hits_row *row = &limits.rows[i];
+        const char *labels = exposition_print(out->arena, "limit=\"%s\",routine=\"%s\"", row->name,
+                                              row->is_routine ? "true" : "false");
+        exposition_whole(out, labels, row->hits);
+    }
 }

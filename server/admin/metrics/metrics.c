@@ -18,8 +18,8 @@
 #include "server/http/respond.h"
 #include "server/server.h"
 #include "server/system/clock.h"
+#include "server/system/tier.h"
 
-#define KAFKA(name) "kafka_server_group_coordinator_metrics_" name
 #define EACH_LISTENER(field) \
     family_node_listeners(out, server, offsetof(struct tls_listener, field))
 #define EACH_BROKER(field) \
@@ -31,9 +31,12 @@
 #define EACH_PARTITION(field, unit) \
     family_groups_partitions(out, scan, offsetof(struct lag, field), unit)
 
-#define SECTION(title) exposition_comment(out, title);
-#define FAMILY(type, name, statement, help)    \
-    exposition_family(out, #type, name, help); \
+#define SECTION(title) put_section(out, &tiers, title, TIER_STABLE);
+#define EXPERIMENTAL_SECTION(title) put_section(out, &tiers, title, TIER_EXPERIMENTAL);
+#define EXPERIMENTAL tiers.next_row = TIER_EXPERIMENTAL;
+#define FAMILY(type, name, statement, help)             \
+    put_family(out, #type, name, tiers.next_row, help); \
+    tiers.next_row = tiers.section;                     \
     statement;
 #define STATUS(type, name, status, value, help) METRIC(type, name, value, help)
 #define METRIC(type, name, value, help) \
@@ -42,26 +45,47 @@
     FAMILY(type, name, exposition_value(out, "", us, EXPOSITION_MICRO), help)
 #define HISTOGRAM(name, durations, help) \
     FAMILY(histogram, name, exposition_histogram(out, "", &(durations)), help)
-#define EACH_COUNTER(prefix, status_prefix, name, value, help) \
-    put_counter(out, prefix, name, value, help);
+#define EACH_COUNTER(prefix, status_prefix, name, value, tier, help) \
+    put_counter(out, prefix, name, value, tier, help);
+
+struct tiers {
+    enum tier section, next_row;
+};
 
 static bool is_leading_gateway(const struct server *server)
 {
     return driver_is_leading(&server->driver) && server->to_kafka != NULL;
 }
 
+static void put_section(struct exposition *out,
+                        struct tiers *tiers,
+                        const char *title,
+                        enum tier tier)
+{
+    *tiers = (struct tiers){tier, tier};
+    exposition_comment(out, title);
+}
+
+static void put_family(struct exposition *out,
+                       const char *type,
+                       const char *name,
+                       enum tier tier,
+                       const char *help)
+{
+    const char *marked = exposition_print(out->arena, "%s%s", help, tier_suffix(tier));
+    exposition_family(out, type, name, marked);
+}
+
 static void put_counter(struct exposition *out,
                         const char *prefix,
                         const char *name,
                         uint64_t value,
+                        enum tier tier,
                         const char *help)
 {
-    if (family_node_is_limit(name)) {
-        return; /* it is a series of roster_limit_hits_total */
-    }
     const char *metric = exposition_print(out->arena, "%s%s_total", prefix, name);
     const char *sentence = exposition_print(out->arena, "%c%s.", toupper(help[0]), help + 1);
-    exposition_family(out, "counter", metric, sentence);
+    put_family(out, "counter", metric, tier, sentence);
     exposition_whole(out, "", value);
 }
 
@@ -73,6 +97,7 @@ static void put_metrics(struct exposition *out,
     const struct server *server = admin->server;
     const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
     const struct state_totals *totals = state_totals(driver_state(&server->driver));
+    struct tiers tiers;
     struct raftlog_stats log;
     raftlog_stats(server->driver.log, &log);
 #include "server/admin/metrics/metrics_expand.h"

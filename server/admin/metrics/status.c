@@ -14,8 +14,9 @@
 #include "server/system/log/log.h"
 
 #define STATUS(type, name, status, value, help) add(&line, "", status, (uint64_t)(value));
-#define EACH_COUNTER(prefix, status_prefix, name, value, help) \
-    add(&line, status_prefix, name, value);
+#define EACH_COUNTER(prefix, status_prefix, field, value, ...) \
+    add(&line, status_prefix, field, value);
+#define EACH_LIMIT(status_prefix, field, value, ...) add(&line, status_prefix, field, value);
 
 static const char *role_of(const struct server *server)
 {

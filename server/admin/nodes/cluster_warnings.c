@@ -33,7 +33,7 @@ static bool is_covered(struct span event, const bool is_found[CLUSTER_CODES])
 /* Returns the line's hint, or null. One at the end of [*line] is removed from it. */
 static struct span take_hint(struct span *line)
 {
-    struct span key = SPAN_LITERAL(" hint=\"");
+    struct span key = SPAN_LITERAL(" advice=\"");
     const uint8_t *found = memmem(line->data, line->len, key.data, key.len);
     if (found == NULL) {
         return SPAN_NULL;

@@ -26,23 +26,6 @@ enum {
 
 /* ---- Counters ---- */
 
-static void sample_limit(struct self_sample *sample,
-                         const char *prefix,
-                         const char *name,
-                         uint64_t hits)
-{
-    if (!family_node_is_limit(name)) {
-        return;
-    }
-    if (!soft_ensure(sample->limits_count < SELF_CHECK_LIMITS)) {
-        return;
-    }
-    size_t at = sample->limits_count++;
-    sample->limits[at].prefix = prefix;
-    sample->limits[at].name = name;
-    sample->limits[at].hits = hits;
-}
-
 static void take_sample(struct self_sample *sample, const struct admin *admin)
 {
     const struct server *server = admin->server;
@@ -62,38 +45,19 @@ static void take_sample(struct self_sample *sample, const struct admin *admin)
         }
     }
 
-    const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
-#define EACH_COUNTER(prefix, status_prefix, name, value, help) \
-    sample_limit(sample, status_prefix, name, value);
-#include "server/admin/metrics/metrics_expand.h"
-}
-
-/* These limits only close idle connections or apply backpressure, or concern no application. */
-static bool is_routine_limit(const char *prefix, const char *name)
-{
-    static const char *const parts[] = {"_idle", "_unauthenticated_ms", "_pipeline", "_unsent",
-                                        "_budget_paused"};
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (strstr(name, parts[i]) != NULL) {
-            return true;
-        }
-    }
-    /* The request timeout of an HTTP port also closes connections that were never used. */
-    return strcmp(name, "limit_time") == 0 || strcmp(prefix, "admin_") == 0;
+    limit_hits_read(&sample->limits, admin);
 }
 
 static void check_limit_hits(struct buf *out,
                              const struct self_sample *before,
                              const struct self_sample *now)
 {
-    for (size_t i = 0; i < now->limits_count; i++) {
-        const char *prefix = now->limits[i].prefix;
-        const char *name = now->limits[i].name;
-        unsigned long long hits = now->limits[i].hits - before->limits[i].hits;
-        if (hits > 0 && !is_routine_limit(prefix, name)) {
+    for (size_t i = 0; i < now->limits.count; i++) {
+        const struct limit_hits_row *limit = &now->limits.rows[i];
+        unsigned long long hits = limit->hits - before->limits.rows[i].hits;
+        if (hits > 0 && !limit->is_routine) {
             node_report_put_finding(out, CLUSTER_LIMIT_REACHED,
-                                    "Hits of %s%s in the last ten minutes: %llu", prefix, name,
-                                    hits);
+                                    "Hits of %s in the last ten minutes: %llu", limit->name, hits);
         }
     }
 }

@@ -6,10 +6,11 @@
 #include <stdint.h>
 
 #include "rpc/base/buf.h"
+#include "server/admin/metrics/limit_hits.h"
 
 struct admin;
 
-enum { SELF_CHECK_MINUTES = 10, SELF_CHECK_LIMITS = 128 };
+enum { SELF_CHECK_MINUTES = 10 };
 
 /* The values of some counters at one time. */
 struct self_sample {
@@ -17,11 +18,7 @@ struct self_sample {
     uint64_t leader_changes, audit_lines_lost;
     uint64_t writes, slow_writes;
     int64_t busy_us;
-    struct {
-        const char *prefix, *name;
-        uint64_t hits;
-    } limits[SELF_CHECK_LIMITS];
-    size_t limits_count;
+    struct limit_hits limits;
 };
 
 struct self_check {

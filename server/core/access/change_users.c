@@ -170,7 +170,7 @@ static void warn_of_acls(struct coordinator *c,
         (*scan_budget)--;
         if (*scan_budget < 0 || span_equal(acls_row(acls, i)->user, plan->record.name)) {
             effects_log(&c->effects, EFFECT_WARN,
-                        "orphaned_acls name=%s hint=\"rosterctl acl remove NAME deletes them\"",
+                        "orphaned_acls name=%s advice=\"rosterctl acl remove NAME deletes them\"",
                         effect_text(&c->effects, plan->record.name));
             return;
         }

@@ -199,7 +199,7 @@ static void end(struct coordinator *c, struct import_wait *wait, enum import_out
 static void skip_adoption(struct coordinator *c, struct import_wait *wait)
 {
     effects_log(&c->effects, EFFECT_WARN,
-                "offsets_unverified group=%s hint=\"Kafka has not returned the group's offsets "
+                "offsets_unverified group=%s advice=\"Kafka has not returned the group's offsets "
                 "since Roster's outage, so what was committed there meanwhile may be read again; "
                 "see upstream_error\"",
                 effect_text(&c->effects, wait->spec.group));
@@ -304,7 +304,7 @@ void import_waits_add(struct coordinator *c,
     struct import_waits *waits = c->import_waits;
     if (!import_waits_has_observer(c)) {
         effects_log(&c->effects, EFFECT_WARN,
-                    "group_needs_gateway group=%s hint=\"set gateway.bootstrap.servers on every "
+                    "group_needs_gateway group=%s advice=\"set gateway.bootstrap.servers on every "
                     "node, or run rosterctl gateway forget\"",
                     effect_text(&c->effects, group));
         resume_request(c, req, kind, IMPORT_FAILED);

@@ -87,7 +87,7 @@ static void log_non_member(struct coordinator *c,
     const struct member *member = group->members[0];
     effects_log(effects, EFFECT_WARN,
                 "commit_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
-                "hint=\"pause the partitions with rosterctl group pause, or stop the members\"",
+                "advice=\"pause the partitions with rosterctl group pause, or stop the members\"",
                 effect_text(effects, group->name), group->members_count,
                 effect_text(effects, member->member_id), effect_host(effects, member->client_host),
                 effect_text(effects, req->client_id), effect_host(effects, req->client_host));
@@ -110,7 +110,7 @@ void commit_check_log_fenced(struct coordinator *c, const struct request *req, i
     }
     effects_log(&c->effects, EFFECT_WARN,
                 "commit_fenced group=%s member=%s epoch=%d client_id=%s host=%s error=%s "
-                "hint=\"" REJECTION_LOG_FENCED_HINT "\"",
+                "advice=\"" REJECTION_LOG_FENCED_HINT "\"",
                 effect_text(&c->effects, request->group_id),
                 effect_text(&c->effects, request->member_id),
                 request->generation_id_or_member_epoch, effect_text(&c->effects, req->client_id),

@@ -172,7 +172,7 @@ static void log_protected_cursor(struct coordinator *c, const struct request *re
     const struct offset_commit_request *request = req->body;
     effects_log(&c->effects, EFFECT_WARN,
                 "commit_rejected group=%s by=%s host=%s "
-                "hint=\"it would erase a worker's cursor; use rosterctl group seek\"",
+                "advice=\"it would erase a worker's cursor; use rosterctl group seek\"",
                 effect_text(&c->effects, request->group_id),
                 effect_text(&c->effects, req->client_id),
                 effect_host(&c->effects, req->client_host));

@@ -26,7 +26,7 @@ static void log_member_rewind(struct coordinator *c,
     const struct member *member = group_member_by_id(overwrite->group, overwrite->member);
     effects_log(effects, EFFECT_WARN,
                 "%s group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64
-                " client_id=%s host=%s hint=\"%s\"",
+                " client_id=%s host=%s advice=\"%s\"",
                 event, effect_text(effects, overwrite->group->name), topic_text(c, overwrite),
                 overwrite->partition, overwrite->old_offset, overwrite->new_offset,
                 effect_text(effects, member->client_id), effect_host(effects, member->client_host),

@@ -7,12 +7,12 @@
 
 static void log_excess(struct coordinator *c, const struct request *req, const char *limit)
 {
-    effects_log(&c->effects, EFFECT_WARN,
-                "rate_exceeded limit=%s user=%s client_id=%s host=%s hint=\"slow the client down, "
-                "or raise the limit\"",
-                limit, effect_text(&c->effects, req->principal->name),
-                effect_text(&c->effects, req->client_id),
-                effect_host(&c->effects, req->client_host));
+    effects_log(
+        &c->effects, EFFECT_WARN,
+        "rate_exceeded limit=%s user=%s client_id=%s host=%s advice=\"slow the client down, "
+        "or raise the limit\"",
+        limit, effect_text(&c->effects, req->principal->name),
+        effect_text(&c->effects, req->client_id), effect_host(&c->effects, req->client_host));
 }
 
 /* ---- Mutations ---- */

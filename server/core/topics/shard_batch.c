@@ -107,11 +107,12 @@ static void warn_if_former_parent(struct coordinator *c,
         return;
     }
     struct effects *effects = &c->effects;
-    effects_log(effects, EFFECT_WARN,
-                "parent_name_reused topic=%s name=%s host=%s hint=\"a shard of this name was split "
-                "or merged, and deleted; the new one starts at 0, beside those children\"",
-                effect_text(effects, topic->name), effect_text(effects, name),
-                effect_host(effects, req->client_host));
+    effects_log(
+        effects, EFFECT_WARN,
+        "parent_name_reused topic=%s name=%s host=%s advice=\"a shard of this name was split "
+        "or merged, and deleted; the new one starts at 0, beside those children\"",
+        effect_text(effects, topic->name), effect_text(effects, name),
+        effect_host(effects, req->client_host));
 }
 
 static bool changes_weight(const struct shard_batch *batch,
@@ -389,9 +390,10 @@ void shard_batch_warn_of_late_parents(struct coordinator *c,
     if (result->late_links == 0) {
         return;
     }
-    effects_log(&c->effects, EFFECT_WARN,
-                "parents_listed_late topic=%s links=%" PRId32
-                " hint=\"an earlier listing lacked these parents; their descendants now wait, but "
-                "may have been read too early\"",
-                effect_text(&c->effects, topic), result->late_links);
+    effects_log(
+        &c->effects, EFFECT_WARN,
+        "parents_listed_late topic=%s links=%" PRId32
+        " advice=\"an earlier listing lacked these parents; their descendants now wait, but "
+        "may have been read too early\"",
+        effect_text(&c->effects, topic), result->late_links);
 }

@@ -9,6 +9,8 @@
 
 enum { WIDTH = 80, OPTION_WIDTH = 28 };
 
+#define EXPERIMENTAL_NOTICE "This command is experimental: any release may change or remove it."
+
 /* Prints [text] from column [indent], where the cursor is. A newline begins a paragraph. */
 static void print_wrapped(const char *text, int indent)
 {
@@ -67,6 +69,9 @@ static void print_options(const char *title, const struct command_option *option
 void help_print_command(const struct command *command)
 {
     print_wrapped(command->details, 0);
+    if (command->tier == TIER_EXPERIMENTAL) {
+        terminal_print("\n%s\n", EXPERIMENTAL_NOTICE);
+    }
     terminal_print("\nUsage:\n  rosterctl %s [OPTION...]%s%s\n", command->words,
                    space_before(command->operands), command->operands);
     terminal_print("\nExample:\n  rosterctl %s%s%s\n", command->words,
@@ -91,7 +96,8 @@ static void print_commands(const char *noun)
             if (is_new) {
                 terminal_print("\n");
             }
-            terminal_print("  %-21s %s\n", command->words, command->summary);
+            terminal_print("  %-21s %s%s\n", command->words, command->summary,
+                           tier_suffix(command->tier));
             last = command->words;
         }
     }
@@ -153,6 +159,9 @@ static void print_manual(void)
         roff("\n.SS ", command->words);
         roff(space_before(command->operands), command->operands);
         roff("\n", command->details);
+        if (command->tier == TIER_EXPERIMENTAL) {
+            roff("\n.PP\n", EXPERIMENTAL_NOTICE);
+        }
         roff_options(commands_options(command));
         roff("\n.PP\nExample: rosterctl ", command->words);
         roff(space_before(command->example), command->example);

@@ -9,6 +9,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/findings.h"
 #include "server/ctl/ctl.h"
 #include "server/system/clock.h"
 
@@ -257,7 +258,7 @@ static enum ctl_status fetch(struct client *client, enum freshness wanted, json_
     } while (client_pause(began_ms));
 
     if (is_stale) {
-        add_finding(*view, "unknown", "nodes_not_observed",
+        add_finding(*view, "unknown", CODE_NODES_NOT_OBSERVED,
                     "A node has not responded to its peers since this command began",
                     "Check again, with a --timeout of at least 7s.");
     }
@@ -275,8 +276,8 @@ static void mark_partitioned(json_t *finding, const json_t *view)
                                    ctl_text(view, "node"));
     const char *advice =
         "Repair the network between them, or what raftlog_peer_rejected reports in their logs.";
-    json_object_update_new(finding, json_pack("{ss so ss}", "code", "node_partitioned", "message",
-                                              message, "advice", advice));
+    json_object_update_new(finding, json_pack("{ss so ss}", "code", CODE_NODE_PARTITIONED,
+                                              "message", message, "advice", advice));
 }
 
 /* Queries the nodes that [view] reports as down: one that responds is partitioned instead. With

@@ -6,6 +6,7 @@
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/port_probe.h"
+#include "server/ctl/commands/findings.h"
 #include "server/ctl/ctl.h"
 
 enum {
@@ -107,7 +108,7 @@ static void add_finding(json_t *findings,
     json_t *advice = json_sprintf("%s %s", action, repair);
     json_t *finding =
         json_pack("{ss ss ss ss so so sn}", "scope", "node", "name",
-                  ctl_text(survey->nodes[at], "id"), "code", "listener_unreachable", "severity",
+                  ctl_text(survey->nodes[at], "id"), "code", CODE_LISTENER_UNREACHABLE, "severity",
                   severity, "message", message, "advice", advice, "command");
     json_array_append_new(findings, finding);
 }
@@ -155,7 +156,7 @@ static void suggest_transfer(const json_t *findings, const json_t *successor)
     for (size_t i = 0; i < json_array_size(findings); i++) {
         json_t *finding = json_array_get(findings, i);
         bool is_about_follower = ctl_text_is(finding, "severity", "warning");
-        if (ctl_text_is(finding, "code", "listener_unreachable") && !is_about_follower) {
+        if (ctl_text_is(finding, "code", CODE_LISTENER_UNREACHABLE) && !is_about_follower) {
             json_t *command =
                 json_sprintf("rosterctl cluster transfer %lld", ctl_integer(successor, "id"));
             json_object_set_new(finding, "command", command);
@@ -196,7 +197,7 @@ static void report_cluster(json_t *findings, const struct survey *survey, const 
         "they can reach. In a container, also listen on all interfaces, and "
         "publish the port. Workers are not affected.";
     json_t *finding = json_pack("{ss ss ss ss so ss sn}", "scope", "cluster", "name", cluster_id,
-                                "code", "listener_unreachable", "severity", "info", "message",
+                                "code", CODE_LISTENER_UNREACHABLE, "severity", "info", "message",
                                 message, "advice", advice, "command");
     json_array_append_new(findings, finding);
 }

@@ -217,7 +217,7 @@ static void check_clock(struct work_task *task, int64_t now_s)
 {
     bool is_behind = now_s + CRON_LATE_S < cron_job_time_s(task);
     if (is_behind && !task->job.is_clock_behind) {
-        log_event(LOG_LEVEL_WARN, "clock_behind shard=%s last_run=%s hint=\"%s\"", task->shard,
+        log_event(LOG_LEVEL_WARN, "clock_behind shard=%s last_run=%s advice=\"%s\"", task->shard,
                   date_of(cron_job_time_s(task)).text,
                   "nothing runs until then; if this clock is correct, reset the job with rosterctl "
                   "group seek");

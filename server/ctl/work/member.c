@@ -27,7 +27,7 @@ enum {
 };
 
 static const char topic_hint[] =
-    " hint=\"create it with rosterctl topic create or rosterctl shard create\"";
+    " advice=\"create it with rosterctl topic create or rosterctl shard create\"";
 static struct log_dedup error_log;
 
 /* A random UUID. The fixed bits are its version, 4, and its variant (RFC 9562). */
@@ -132,7 +132,7 @@ static void handle_error(struct worker *worker, const struct transport_response 
     member->state = MEMBER_FENCED;
     assignment_revoke(worker);
     if (status == STATUS_GONE && has_error(response, "FENCED_INSTANCE_ID")) {
-        log_event(LOG_LEVEL_ERROR, "name_taken group=%s reason=\"%s\" hint=\"%s\"", group,
+        log_event(LOG_LEVEL_ERROR, "name_taken group=%s reason=\"%s\" advice=\"%s\"", group,
                   response->message, "give each running worker its own --name");
         worker_shutdown(worker, WORK_REJECTED, "name_taken");
     } else if (status == STATUS_GONE) {
@@ -228,7 +228,7 @@ static void on_response(void *ctx, const struct transport_response *response)
         handle_final_commit(worker, response->status);
     } else if (detect_wrong_port(worker, response)) {
         log_event(LOG_LEVEL_ERROR,
-                  "wrong_port node=%s hint=\"rosterctl work needs the port for workers "
+                  "wrong_port node=%s advice=\"rosterctl work needs the port for workers "
                   "(workers.listen, by default %d)\"",
                   nodes_address(response->node), OPTIONS_PORT);
         worker_shutdown(worker, WORK_USAGE, "wrong_port");

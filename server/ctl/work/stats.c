@@ -3,6 +3,7 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/exposition.h"
+#include "server/system/tier.h"
 
 const char *stats_unready_reason(const struct worker *worker)
 {
@@ -61,7 +62,10 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
     const char *labels = exposition_print(&arena, "group=\"%s\"", group);
     struct exposition out = {.text = text};
     for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
-        exposition_family(&out, metrics[i].type, metrics[i].name, metrics[i].help);
+        /* No shipped alert, panel or guide names any of these. */
+        const char *help =
+            exposition_print(&arena, "%s%s", metrics[i].help, tier_suffix(TIER_EXPERIMENTAL));
+        exposition_family(&out, metrics[i].type, metrics[i].name, help);
         exposition_whole(&out, labels, metrics[i].value);
     }
     arena_close(&arena);

@@ -58,7 +58,7 @@ void task_report(struct work_task *task, int64_t offset, struct span metadata)
 {
     if (offset < task->offset) {
         log_limited(&warning_rate, LOG_LEVEL_WARN,
-                    "offset_ignored shard=%s offset=%lld hint=\"%s\"", task->shard,
+                    "offset_ignored shard=%s offset=%lld advice=\"%s\"", task->shard,
                     (long long)offset,
                     "offsets cannot decrease; use rosterctl group seek to rewind");
         task->lower_offset = offset;
@@ -235,7 +235,7 @@ static void hint_at_prefix(const struct work_task *task, struct span line)
         return;
     }
     worker->has_hinted_prefix = true;
-    log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s hint=\"%s\"", task->shard, hint);
+    log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s advice=\"%s\"", task->shard, hint);
 }
 
 /* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */
@@ -293,7 +293,7 @@ static void warn_if_no_offset(const struct work_task *task)
     bool expects_offsets = task->worker->options.single == NULL;
     if (expects_offsets && !task->worker->has_checked_offsets) {
         task->worker->has_checked_offsets = true;
-        log_event(LOG_LEVEL_WARN, "no_offset shard=%s hint=\"%s\"", task->shard,
+        log_event(LOG_LEVEL_WARN, "no_offset shard=%s advice=\"%s\"", task->shard,
                   "no offset was committed; if the command prints 'roster::offset N', it must "
                   "flush its standard output after each line");
     }
@@ -434,8 +434,8 @@ static void on_end(void *ctx, int status, int leftovers)
         task->stall = (struct stall){0};
     }
     if (leftovers > 0) {
-        log_limited(&warning_rate, LOG_LEVEL_WARN, "children_stopped shard=%s count=%d hint=\"%s\"",
-                    task->shard, leftovers,
+        log_limited(&warning_rate, LOG_LEVEL_WARN,
+                    "children_stopped shard=%s count=%d advice=\"%s\"", task->shard, leftovers,
                     "the command exited before its background processes; make it wait for them");
     }
 
@@ -647,7 +647,7 @@ static int64_t check_stall(struct work_task *task, int64_t now_ms)
     int64_t due_ms = stall_tick(stall, worker->stall_ms, !worker->is_output_blocked, now_ms);
     bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_ms);
     if (is_new_stall && !worker->is_output_blocked) {
-        log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld hint=\"%s\"",
+        log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld advice=\"%s\"",
                     task->shard, (long long)stall->silent_ms,
                     "a command that is only idle must print the line 'roster::alive'");
     }

@@ -73,7 +73,7 @@ void upstream_error_log(struct log_hints *hints,
     if (log_rate_pass(&hints->rate, LINES_MAX, now_ms, &left_out)) {
         struct log_sentence where;
         struct log_sentence reason;
-        log_event(LOG_LEVEL_WARN, "upstream_error kind=%s broker=%s reason=\"%s\" hint=\"%s\"",
+        log_event(LOG_LEVEL_WARN, "upstream_error kind=%s broker=%s reason=\"%s\" advice=\"%s\"",
                   upstream_error_name(error), log_sentence(&where, span_from_cstr(address)),
                   log_sentence(&reason, span_from_cstr(detail)), upstream_error_remedy(error));
     }

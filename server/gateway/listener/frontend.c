@@ -65,7 +65,7 @@ static void warn_of_high_ids(const struct frontend *frontend)
         broker_map->brokers_count > 0 ? broker_map->brokers[broker_map->brokers_count - 1].id : 0;
     if (highest > frontend->server->config->gateway_node_id_base) {
         log_event(LOG_LEVEL_ERROR,
-                  "broker_id_too_high broker=%d effect=\"clients cannot reach it\" hint=\"raise "
+                  "broker_id_too_high broker=%d effect=\"clients cannot reach it\" advice=\"raise "
                   "gateway.node.id.base above this id, on all nodes\"",
                   highest);
     }

@@ -157,7 +157,7 @@ static void warn_of_own_topics(struct intercept *intercept)
         struct log_text group, name;
         if (topic != NULL && !topic->is_upstream) {
             log_limited(&intercept->frontend->own_topic_log_rate, LOG_LEVEL_WARN,
-                        "group_needs_move group=\"%s\" topic=%s hint=\"Kafka coordinates this "
+                        "group_needs_move group=\"%s\" topic=%s advice=\"Kafka coordinates this "
                         "group, and does not know Roster's own topics; stop its members, and run "
                         "rosterctl gateway move\"",
                         log_text(&group, group_id), log_text(&name, topic->name));
@@ -181,7 +181,7 @@ static void warn_of_old_producer(struct intercept *intercept)
     }
     struct log_text client_id;
     log_limited(&intercept->frontend->old_producer_log_rate, LOG_LEVEL_WARN,
-                "producer_needs_upgrade client_id=\"%s\" hint=\"its transactions stop while the "
+                "producer_needs_upgrade client_id=\"%s\" advice=\"its transactions stop while the "
                 "node of their coordinator is down; use librdkafka 2.10 or later, or "
                 "gateway.shared.host\"",
                 log_text(&client_id, intercept->rewrite.header.client_id));

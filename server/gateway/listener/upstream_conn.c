@@ -135,7 +135,7 @@ static bool check_capacity(struct upstream_conns *all)
     if (all->count >= all->count_max) {
         log_limited(&all->limit_log_rate, LOG_LEVEL_WARN,
                     "kafka_connections_limited taken=%zu effect=\"further clients of the listeners "
-                    "cannot reach Kafka\" hint=\"raise the open file limit, and restart the "
+                    "cannot reach Kafka\" advice=\"raise the open file limit, and restart the "
                     "node\"",
                     all->count_max);
     }

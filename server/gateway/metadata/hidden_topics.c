@@ -81,7 +81,8 @@ void hidden_topics_log_new(const struct hidden_topics *hidden, const struct hidd
         const struct hidden_topic *topic = &hidden->named[i];
         struct log_text name;
         if (topic->reason != HIDDEN_REPLACED && !contains(before, topic)) {
-            log_event(LOG_LEVEL_WARN, "kafka_topic_hidden topic=%s reason=%s hidden=%d hint=\"%s\"",
+            log_event(LOG_LEVEL_WARN,
+                      "kafka_topic_hidden topic=%s reason=%s hidden=%d advice=\"%s\"",
                       log_text(&name, topic->name), reasons[topic->reason].name, hidden->count,
                       reasons[topic->reason].remedy);
             lines++;

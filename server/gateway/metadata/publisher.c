@@ -71,7 +71,7 @@ static void log_broker(const struct record_kafka_broker *broker,
     if (broker->slot < 0) {
         log_event(LOG_LEVEL_ERROR,
                   "kafka_broker_without_port broker=%d effect=\"clients cannot reach its "
-                  "partitions\" hint=\"widen gateway.ports, and keep gateway.node.id.base above "
+                  "partitions\" advice=\"widen gateway.ports, and keep gateway.node.id.base above "
                   "all brokers' ids\"",
                   broker->id);
         return;

@@ -79,7 +79,7 @@ static void reject_list(struct refresher *refresher, enum metadata_sync_problem 
     struct log_text id;
     if (log_hint_is_due(&refresher->hints, clock_ms(refresher), metadata_sync_problem_name(problem),
                         SPAN_EMPTY)) {
-        log_event(LOG_LEVEL_ERROR, "kafka_rejected problem=%s cluster_id=%s hint=\"%s\"",
+        log_event(LOG_LEVEL_ERROR, "kafka_rejected problem=%s cluster_id=%s advice=\"%s\"",
                   metadata_sync_problem_name(problem), log_text(&id, list->cluster_id),
                   metadata_sync_problem_remedy(problem));
     }

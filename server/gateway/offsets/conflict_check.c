@@ -126,7 +126,7 @@ static void warn_of_lower_offset(struct sync_task *task, struct kafka_group_offs
             state_topic_by_id(offset_sync_state(task->sync), offset.item.topic);
         struct log_text group, name;
         log_event(LOG_LEVEL_WARN,
-                  "release_rewinds group=%s topic=%s partition=%d from=%lld to=%lld hint=\"other "
+                  "release_rewinds group=%s topic=%s partition=%d from=%lld to=%lld advice=\"other "
                   "offsets were raised in Kafka, so the group takes all of Kafka's\"",
                   log_text(&group, task->group_sync->name), log_text(&name, topic->name),
                   offset.row->partition, (long long)offset.row->offset,

@@ -71,7 +71,7 @@ static void log_denial(struct sync_task *task)
     struct log_text name;
     struct log_sentence grant;
     log_limited(&hints->rate, LOG_LEVEL_WARN,
-                "kafka_denied group=%s why=%s hint=\"%s\" command=\"%s\"", log_text(&name, group),
+                "kafka_denied group=%s why=%s advice=\"%s\" command=\"%s\"", log_text(&name, group),
                 task->denied, GRANT_ADVICE, log_command(&grant, task->grant));
 }
 

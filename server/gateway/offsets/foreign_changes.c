@@ -266,7 +266,7 @@ static void log_changes(struct offset_sync *sync, struct kafka_copy *copy, struc
         buf_put_u8(&list, '\0');
         log_event(
             LOG_LEVEL_WARN,
-            "changed_in_kafka group=%s offsets=\"%s\" hint=\"this has no effect on a group of "
+            "changed_in_kafka group=%s offsets=\"%s\" advice=\"this has no effect on a group of "
             "Roster's; rosterctl doctor shows how to apply it\"",
             log_text(&name, group), (const char *)list.data);
         buf_close(&list);

@@ -218,7 +218,7 @@ bool group_sync_warn(struct sync_task *task,
     struct log_hints *hints = &task->sync->hints;
     if (log_hint_is_due(hints, sync_tasks_now_ms(task->sync), subject, task->group_sync->name)) {
         struct log_text name;
-        log_limited(&hints->rate, LOG_LEVEL_WARN, "%s group=%s why=%s hint=\"%s\"", event,
+        log_limited(&hints->rate, LOG_LEVEL_WARN, "%s group=%s why=%s advice=\"%s\"", event,
                     log_text(&name, task->group_sync->name), why, what_to_do);
     }
     return false;

@@ -117,7 +117,7 @@ void move_recovery_log(struct sync_task *task)
     struct log_text name;
     struct log_sentence command;
     const char *group = log_text(&name, task->group_sync->name);
-    log_event(LOG_LEVEL_WARN, "move_cancelled group=%s hint=\"%s %s\" command=\"%s\"", group,
+    log_event(LOG_LEVEL_WARN, "move_cancelled group=%s advice=\"%s %s\" command=\"%s\"", group,
               steps_of(task), SAVE_STARTS,
               log_command(&command, span_from_cstr(reset_command(task))));
     while (reader_left(&starts) > 0) {

@@ -77,11 +77,12 @@ static struct broker_listener_port *open_port(struct broker_listener *endpoint,
     if (fd < 0) {
         bool is_retry = endpoint->counters.ports_failed > 0;
         if (!is_retry) {
-            log_event(LOG_LEVEL_ERROR,
-                      "endpoint_port_failed broker=%d listener=%s port=%d error=\"%s\" hint=\"free "
-                      "the port, or change gateway.ports; until then other nodes serve this "
-                      "broker, and this one retries every second\"",
-                      endpoint->broker_id, listener, number, strerror(errno));
+            log_event(
+                LOG_LEVEL_ERROR,
+                "endpoint_port_failed broker=%d listener=%s port=%d error=\"%s\" advice=\"free "
+                "the port, or change gateway.ports; until then other nodes serve this "
+                "broker, and this one retries every second\"",
+                endpoint->broker_id, listener, number, strerror(errno));
         }
         return NULL;
     }

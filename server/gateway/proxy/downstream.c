@@ -388,7 +388,7 @@ void downstream_accept(struct broker_listener *endpoint,
     struct address address = address_of(from);
     /* The kernel takes connections and requests for a frozen node: proxy_thread_check_pause(). */
     if (backlog_ms(fd) > config->gateway_pause_ms) {
-        log_rejected(endpoint, listener, &address, "gateway.max.pause.ms");
+        log_rejected(endpoint, listener, &address, "gateway.pause.max.ms");
         proxy_socket_reset_at_close(fd);
         close(fd);
         return;

@@ -156,7 +156,8 @@ struct proxy *proxy_new(struct server *server,
         return NULL;
     }
     if (capacity < config->gateway_connections_max) {
-        log_event(LOG_LEVEL_WARN, "endpoint_connections_limited wanted=%lld taken=%lld hint=\"%s\"",
+        log_event(LOG_LEVEL_WARN,
+                  "endpoint_connections_limited wanted=%lld taken=%lld advice=\"%s\"",
                   (long long)config->gateway_connections_max, (long long)capacity, remedy);
     }
     proxy->downstreams_max = (size_t)capacity;

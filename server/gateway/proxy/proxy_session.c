@@ -465,7 +465,7 @@ static void pass_unless_late(struct proxy_session *session, struct span frame)
     if (waited_ms > session->thread->all->pause_max_ms) {
         proxy_session_end(
             session, SESSION_END_PAUSE,
-            "a request has waited in the node for %lld ms, which exceeds gateway.max.pause.ms",
+            "a request has waited in the node for %lld ms, which exceeds gateway.pause.max.ms",
             (long long)waited_ms);
         return;
     }

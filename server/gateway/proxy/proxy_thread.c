@@ -19,7 +19,7 @@ void proxy_thread_check_pause(struct proxy_thread *thread)
     }
     while (!LIST_EMPTY(&thread->sessions)) {
         proxy_session_end(LIST_FIRST(&thread->sessions), SESSION_END_PAUSE,
-                          "the node has not run for %lld ms, which exceeds gateway.max.pause.ms",
+                          "the node has not run for %lld ms, which exceeds gateway.pause.max.ms",
                           (long long)pause_ms);
     }
 }

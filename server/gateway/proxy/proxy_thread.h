@@ -43,7 +43,7 @@ void proxy_thread_free(struct proxy_thread *thread);
  * be this one. */
 void proxy_thread_charge(struct proxy_session *session, size_t held);
 
-/* Ends all sessions if the thread has not run for gateway.max.pause.ms. Call it before forwarding.
+/* Ends all sessions if the thread has not run for gateway.pause.max.ms. Call it before forwarding.
  *
  * A frozen broker loses its partitions, and so rejects the requests that have waited for it. A
  * frozen node's broker still leads, and clients have gone on through other nodes. An old Produce

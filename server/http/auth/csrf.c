@@ -104,11 +104,12 @@ bool csrf_reject_host(struct exchange *exchange)
         return false;
     }
     struct log_text shown;
-    log_limited(&exchange->port->hosts, LOG_LEVEL_WARN,
-                "unknown_host listener=%s host=%s client=%s hint=\"if the name is yours, add it to "
-                "http.allowed.hosts\"",
-                exchange->port->options.name, log_text(&shown, span_from_cstr(host)),
-                exchange->client_host);
+    log_limited(
+        &exchange->port->hosts, LOG_LEVEL_WARN,
+        "unknown_host listener=%s host=%s client=%s advice=\"if the name is yours, add it to "
+        "http.allowed.hosts\"",
+        exchange->port->options.name, log_text(&shown, span_from_cstr(host)),
+        exchange->client_host);
     respond_error(exchange, HTTP_STATUS_MISDIRECTED_REQUEST, KAFKA_INVALID_REQUEST,
                   "The host \"%.*s\" is not allowed, to prevent DNS rebinding. If the name is "
                   "yours, add it to http.allowed.hosts.",

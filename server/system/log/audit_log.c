@@ -59,7 +59,7 @@ static void report_losses(void)
     if (audit.counters.lost > audit.logged_lost || errors.error != 0) {
         log_limited(&audit.warnings, LOG_LEVEL_ERROR,
                     "audit_log_failed lost_total=%" PRIu64
-                    " reason=\"%s\" hint=\"check the disk or the reader of audit.log.file\"",
+                    " reason=\"%s\" advice=\"check the disk or the reader of audit.log.file\"",
                     audit.counters.lost,
                     errors.error != 0 ? strerror(errors.error) : "writes to the file are too slow");
         audit.logged_lost = audit.counters.lost;

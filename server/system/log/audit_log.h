@@ -12,15 +12,15 @@
 /* The buffer size. Deduplicated events may use only half, so they cannot displace changes. */
 enum { AUDIT_WAITING_BYTES = 16 << 20 };
 
-/* X(name, help): counters for admin/metrics/. */
-#define AUDIT_COUNTERS(X)                                                          \
-    X(events, "events for the audit log")                                          \
-    X(omitted, "events that were only counted, because their source had too many") \
-    X(lost, "lines that were lost, because the file was too slow or failed")
+/* server/admin/metrics/metrics_expand.h explains the rows. */
+#define AUDIT_COUNTERS(X, LIMIT)                                                                 \
+    X(events, EXPERIMENTAL, "events for the audit log")                                          \
+    X(omitted, EXPERIMENTAL, "events that were only counted, because their source had too many") \
+    X(lost, STABLE, "lines that were lost, because the file was too slow or failed")
 
 struct audit_counters {
-#define X(name, help) uint64_t name;
-    AUDIT_COUNTERS(X)
+#define X(name, ...) uint64_t name;
+    AUDIT_COUNTERS(X, X)
 #undef X
 };
 

@@ -25,7 +25,7 @@ void log_hint_write(struct log_hints *hints,
 {
     struct log_text shown;
     if (log_hint_is_due(hints, now_ms, event, key)) {
-        log_limited(&hints->rate, LOG_LEVEL_WARN, "%s key=\"%s\" hint=\"%s\"", event,
+        log_limited(&hints->rate, LOG_LEVEL_WARN, "%s key=\"%s\" advice=\"%s\"", event,
                     log_text(&shown, key), text);
     }
 }

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 
 import pytest
 
@@ -31,6 +32,18 @@ def install_oasdiff():
     assert status == 0, hint
 
 
+def drop_experimental_fields(node):
+    """oasdiff skips experimental operations, but not experimental fields. Once these are gone from
+    the old document, whatever has become of them counts as an addition."""
+    fields = node.get("properties", {})
+    for name, field in list(fields.items()):
+        if isinstance(field, dict) and field.get("x-stability-level") == "alpha":
+            del fields[name]
+            if name in node.get("required", []):
+                node["required"].remove(name)
+    return node
+
+
 def breaks(old, new, accepted=os.devnull):
     """Returns oasdiff's report, or "" if the new document is compatible."""
     options = [
@@ -41,9 +54,12 @@ def breaks(old, new, accepted=os.devnull):
         f"--err-ignore={accepted}",
         f"--warn-ignore={accepted}",
     ]
-    done = subprocess.run(
-        [OASDIFF, "breaking", *options, old, new], capture_output=True, text=True, check=False
-    )
+    promised = json.loads(old.read_text(), object_hook=drop_experimental_fields)
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+        json.dump(promised, file)
+        file.flush()
+        command = [OASDIFF, "breaking", *options, file.name, new]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode == 0:
         return ""
     assert done.stdout, done.stderr
@@ -122,3 +138,66 @@ class TestTheCheck:
 
         del self.response["properties"]["stall_ms"]
         assert "stall_ms" in self.report(accepted=accepted)
+
+
+class TestTiers:
+    """Today's admin API stands for a release, and an edited copy for the next one."""
+
+    ORIGINAL = ROOT / "docs/openapi.json"
+
+    @pytest.fixture(autouse=True)
+    def load(self, tmp_path):
+        self.edited = tmp_path / "edited.json"
+        self.document = json.loads(self.ORIGINAL.read_text())
+        self.routes = self.document["paths"]
+        schemas = self.document["components"]["schemas"]
+        self.request = schemas["NewShard"]["oneOf"][1]
+        self.response = schemas["Cluster"]["properties"]["own"]
+
+    def report(self):
+        self.edited.write_text(json.dumps(self.document))
+        return breaks(self.ORIGINAL, self.edited)
+
+    def test_only_an_experimental_route_may_be_removed(self):
+        del self.routes["/v1/gateway/hidden"]
+        assert self.report() == ""
+        del self.routes["/v1/cron"]
+        assert "api-path-removed" in self.report()
+
+    def test_only_an_experimental_request_field_may_be_removed(self):
+        del self.request["properties"]["parent_keys"]
+        assert self.report() == ""
+        del self.request["properties"]["parents"]
+        assert "request-property-removed" in self.report()
+
+    def test_only_an_experimental_response_field_may_be_removed(self):
+        def remove(level):
+            fields = self.response["properties"]
+            required = self.response["required"]
+            name = next(name for name in required if fields[name].get("x-stability-level") == level)
+            del fields[name]
+            required.remove(name)
+
+        remove("alpha")
+        assert self.report() == ""
+        remove(None)
+        assert "response-required-property-removed" in self.report()
+
+    def test_an_experimental_field_may_change_its_type(self):
+        self.request["properties"]["parent_keys"] = {"type": "string"}
+        assert self.report() == ""
+
+    def test_an_experimental_field_may_not_become_required(self):
+        self.request["required"].append("parent_keys")
+        assert "required" in self.report()
+
+    def test_a_stable_route_may_not_become_experimental(self):
+        self.routes["/v1/cron"]["get"]["x-stability-level"] = "alpha"
+        assert "api-stability-decreased" in self.report()
+
+    def test_a_stable_field_may_not_become_experimental(self):
+        self.request["properties"]["parents"] = {
+            **self.document["components"]["schemas"]["ShardParents"],
+            "x-stability-level": "alpha",
+        }
+        assert "property-stability-decreased" in self.report()

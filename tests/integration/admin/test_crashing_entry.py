@@ -51,7 +51,7 @@ class CrashTest(BackupTest):
         status = self.cluster.processes.pop(i).returncode
         text = base.log_text(self.cluster, i)
         self.cluster.log(i).write_text("")
-        lines = re.findall(r"ERROR crashed signal=(\w+) raft_index=(\d+) hint=", text)
+        lines = re.findall(r"ERROR crashed signal=(\w+) raft_index=(\d+) advice=", text)
         self.assertEqual(len(lines), 1, text[-3000:])
         name, index = lines[0]
         if "ERROR: AddressSanitizer" not in text:  # which chooses the status itself

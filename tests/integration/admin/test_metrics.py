@@ -13,7 +13,6 @@ from tests.harness import base, consumers, groups, http_api, timing, worker_api
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT
 
-KAFKA = "kafka_server_group_coordinator_metrics_"
 MONITORING = ROOT / "deploy/monitoring"
 MARK = "<!-- test_metrics.py writes the rest from server/admin/metrics/metrics.def. -->"
 
@@ -64,8 +63,22 @@ class Alone(http_api.SingleNodeTest):
         for path in page, limits, *MONITORING.iterdir():
             used = set(re.findall(r"\b(?:roster|process)_\w+", path.read_text()))
             self.assertEqual(used - {*names, *scraped.series}, set(), path)
-        for counter in scraped.by("roster_limit_hits_total", "limit"):
-            self.assertTrue(f"`{counter}`" in limits.read_text(), counter)
+        for limit in scraped.by("roster_limit_hits_total", "limit"):
+            self.assertTrue(f"`{limit}`" in limits.read_text(), limit)
+
+    def test_limits_have_public_names_and_unique_series(self):
+        self.begin()
+        scraped = self.scrape()
+        series = re.findall(r"^roster_limit_hits_total(\S+)", scraped.text, re.M)
+        self.assertEqual(len(series), len(set(series)))
+        configuration = (ROOT / "docs/reference/configuration.md").read_text()
+        for limit in scraped.by("roster_limit_hits_total", "limit"):
+            self.assertNotIn("limit_", limit)
+            if "." in limit:
+                self.assertTrue(f"| `{limit}` |" in configuration, limit)
+        routine = scraped.by("roster_limit_hits_total", "limit", routine="true")
+        self.assertIn("connections.max.idle.ms", routine)
+        self.assertNotIn("coordinator.max.groups", routine)
 
     def test_four_scrapes_at_once(self):
         def statuses(count):
@@ -103,7 +116,7 @@ class Alone(http_api.SingleNodeTest):
                 client.sendall(request)
                 with client.makefile("rb") as responses:
                     self.assertIn(b"200 OK", responses.read())  # until the node closes it
-            return self.scrape()("roster_limit_hits_total", limit="admin_limit_time")
+            return self.scrape()("roster_limit_hits_total", limit="admin.request.timeout.ms")
 
         self.begin({"admin.request.timeout.ms": 2000})
         request = b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -208,7 +221,7 @@ class Alone(http_api.SingleNodeTest):
         self.assertEqual(scraped("roster_api_wait_seconds_count", api="OffsetCommit"), 3)
         self.assertEqual(
             nonzero(scraped.by("roster_limit_hits_total", "limit")),
-            {"core_limit_offset_metadata": 1},
+            {"offset.metadata.max.bytes": 1},
         )
         self.assertEqual(
             [
@@ -220,10 +233,9 @@ class Alone(http_api.SingleNodeTest):
         self.assertEqual(
             (
                 scraped("roster_commits_total"),
-                scraped(KAFKA + "offset_commit_count"),
                 base.status(self.cluster, 1)["core_commits"],
             ),
-            (2, 2, "2"),
+            (2, "2"),
         )
         self.assertEqual(scraped("roster_group_loading_seconds_count"), 1)
         for name in "roster_log_commit_seconds", "roster_disk_write_seconds":
@@ -263,13 +275,9 @@ class Alone(http_api.SingleNodeTest):
                 "consumer leave": 1,
             },
         )
-        self.assertEqual(scraped(KAFKA + "consumer_group_rebalance_count"), 4)
         self.assertEqual(
             nonzero(scraped.by("roster_groups_by_state", "protocol", "state")),
             {"classic PreparingRebalance": 1, "consumer Empty": 1},
-        )
-        self.assertEqual(
-            scraped.by(KAFKA + "group_count", "protocol"), {"classic": 1, "consumer": 1}
         )
         self.assertEqual(scraped.by("roster_group_rebalancing", "group"), {"old": 1, "new": 0})
 
@@ -303,11 +311,10 @@ class WithoutLeader(http_api.AdminTest):
                 for name in (
                     "roster_leading",
                     "roster_offsets",
-                    KAFKA + "offset_count",
                     "roster_group_members",
                 )
             ],
-            [0, 1, 0, None],
+            [0, 1, None],
         )
 
 

@@ -94,7 +94,7 @@ class Limits(worker_api.Case):
         log = self.cluster.log(1)
         self.wait(lambda: "file_descriptors_exhausted" in log.read_text(), 10, "some are left")
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
-        self.wait(lambda: "Hits of conn_limit_open_files" in self.findings(), 5, "no finding")
+        self.wait(lambda: "Hits of open_files" in self.findings(), 5, "no finding")
 
 
 class Warnings(reports.Case):

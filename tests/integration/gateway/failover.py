@@ -33,7 +33,7 @@ KAFKA = {
 }
 SETTINGS = {
     "raft.election.timeout.ms": timing.SHIPPED_ELECTION_MS,
-    "gateway.max.pause.ms": None,
+    "gateway.pause.max.ms": None,
     "shutdown.linger.ms": None,
 }
 CLIENTS = ["java", "confluent-kafka", "confluent-kafka-new"]

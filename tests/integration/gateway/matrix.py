@@ -32,7 +32,7 @@ KAFKA = {
 SETTINGS = {
     "gateway.groups": "Roster-*",
     "raft.election.timeout.ms": timing.SHIPPED_ELECTION_MS,
-    "gateway.max.pause.ms": None,
+    "gateway.pause.max.ms": None,
     "shutdown.linger.ms": None,
 }
 SIGNALS = {"stop": signal.SIGTERM, "kill": signal.SIGKILL, "freeze": signal.SIGSTOP}

@@ -82,7 +82,7 @@ def idle_refreshes(node):
     def stats():
         time.sleep(0.5)
         now = Metrics(node, 1)
-        return now("roster_kafka_refreshes_total"), now("process_cpu_seconds_total")
+        return now("roster_gateway_refreshes_total"), now("process_cpu_seconds_total")
 
     learning_us = status.ask(node, 1)["longest_iteration_cpu_us"]
     refreshes, cpu_s = stats()

@@ -96,7 +96,9 @@ class MetadataSync(unittest.TestCase):
 
     def refresh_again(self, times=6):
         def looks():
-            return Metrics(self.cluster, self.cluster.wait_leader())("roster_kafka_refreshes_total")
+            return Metrics(self.cluster, self.cluster.wait_leader())(
+                "roster_gateway_refreshes_total"
+            )
 
         wanted = looks() + times
         wait_until(lambda: looks() >= wanted, 20, self.cluster.tails)
@@ -145,7 +147,7 @@ class MetadataSync(unittest.TestCase):
             )
         )
         wait_until(
-            lambda: Metrics(self.cluster, 1)("roster_kafka_refreshes_failed_total") >= 5,
+            lambda: Metrics(self.cluster, 1)("roster_gateway_refreshes_failed_total") >= 5,
             20,
             self.cluster.tails,
         )
@@ -400,7 +402,7 @@ class MetadataSync(unittest.TestCase):
         self.kafka.create_topic("other", 1)
         self.cluster.wait_logged(1, "kafka_rejected", "other_cluster")
         self.assertIn("rosterctl gateway forget", self.ctl("gateway", "status", status=1))
-        self.assertEqual(Metrics(self.cluster, 1)("roster_kafka_refresh_ok"), 0)
+        self.assertEqual(Metrics(self.cluster, 1)("roster_gateway_refresh_ok"), 0)
         self.ctl("gateway", "forget", "another", "--execute", status=1)
         self.assertIn("Nothing was changed", self.ctl("gateway", "forget", old))
         self.assertEqual(list(self.topics()), ["jobs"])
@@ -638,7 +640,7 @@ class MetadataSync(unittest.TestCase):
                 {
                     i
                     for i, up in Metrics(self.cluster, self.cluster.wait_leader())
-                    .by("roster_kafka_broker_served", "broker")
+                    .by("roster_gateway_broker_served", "broker")
                     .items()
                     if not up
                 }

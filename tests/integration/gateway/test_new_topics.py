@@ -24,7 +24,7 @@ class NewTopics(Case):
 
     def setUp(self):
         super().setUp()
-        wait_until(lambda: self.metric("roster_kafka_refresh_ok") == 1, 20, self.cluster.tails)
+        wait_until(lambda: self.metric("roster_gateway_refresh_ok") == 1, 20, self.cluster.tails)
         self.client().commit(1)  # The group is imported.
         self.connection = self.client().connection
 
@@ -139,14 +139,14 @@ class NewTopics(Case):
     def test_commits_to_a_missing_topic_share_their_refreshes(self):
         commits = 200
         has_begun, release = self.hold_refreshes()
-        refreshes = self.metric("roster_kafka_refreshes_total")
+        refreshes = self.metric("roster_gateway_refreshes_total")
         for _ in range(commits):
             self.send_commit("missing")
         wait_until(has_begun.is_set, 20, self.cluster.tails)
         release.set()
         for _ in range(commits):
             self.assertEqual(self.receive_error(), UNKNOWN_TOPIC)
-        refreshes = self.metric("roster_kafka_refreshes_total") - refreshes
+        refreshes = self.metric("roster_gateway_refreshes_total") - refreshes
         self.assertLess(refreshes, commits)
 
     def test_a_client_may_leave_while_it_waits(self):

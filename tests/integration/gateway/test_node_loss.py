@@ -224,7 +224,7 @@ class Pause(unittest.TestCase):
                 1,
                 ROSTERD,
                 NODE_PORT,
-                {"gateway.max.pause.ms": 1000, "gateway.groups": ""},
+                {"gateway.pause.max.ms": 1000, "gateway.groups": ""},
             )
         )
         self.node.wait_logged(1, "endpoint_opened")
@@ -253,7 +253,7 @@ class Pause(unittest.TestCase):
         self.node.kill(1, signal.SIGCONT)
         with self.assertRaises(ConnectionError):
             apis.receive(connection, "Produce", 7)
-        self.node.wait_logged(1, "endpoint_connection_", "gateway.max.pause.ms")
+        self.node.wait_logged(1, "endpoint_connection_", "gateway.pause.max.ms")
         self.working_connection()
         self.assertEqual(self.kafka.calls("Produce"), [])
 

@@ -518,7 +518,9 @@ class Limited(Case):
 
     def test_the_connection_that_holds_most_memory_is_closed(self):
         wait_until(
-            lambda: not Metrics(self.node, 1)("roster_endpoint_connections"), 20, self.node.tails
+            lambda: not Metrics(self.node, 1)("roster_gateway_proxy_connections"),
+            20,
+            self.node.tails,
         )
         small, large = self.connect(), self.connect()
         frame = small.frame(3, 1, wire.int32(0) + bytes(1000))

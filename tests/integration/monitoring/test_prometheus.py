@@ -179,7 +179,7 @@ class Alerts(Watched):
             values = {
                 'roster_group_rebalancing{group="g"}': "1+0x40",
                 'roster_group_epoch{group="g"}': f"1+{step}x40",
-                f'roster_group_health{{group="g", verdict="{verdict}"}}': "1+0x40",
+                f'roster_group_health{{group="g", health="{verdict}"}}': "1+0x40",
             }
             series = [{"series": name, "values": text} for name, text in values.items()]
             check = {"expr": query, "eval_time": "15m", "exp_samples": [{"value": firing}]}
@@ -203,13 +203,13 @@ class Alerts(Watched):
         present = {
             "roster_leading{}": "sfhumloOd",
             "roster_omitted_groups{}": "oO",
-            'roster_group_health{group="x", verdict="unknown"}': "oOd",
+            'roster_group_health{group="x", health="unknown"}': "oOd",
             'roster_group_finding{group="x", code="not_observed", level="unknown"}': "oOd",
             'roster_group_rebalancing{group="x"}': "oOd",
             'roster_group_rebalancing{group="y"}': "O",
-            'roster_group_health{group="g", verdict="healthy"}': "h",
-            'roster_group_health{group="g", verdict="unhealthy"}': "sf",
-            'roster_group_health{group="g", verdict="unknown"}': "uml",
+            'roster_group_health{group="g", health="healthy"}': "h",
+            'roster_group_health{group="g", health="unhealthy"}': "sf",
+            'roster_group_health{group="g", health="unknown"}': "uml",
             'roster_group_finding{group="g", code="stalled", level="error"}': "s",
             'roster_group_finding{group="g", code="failing", level="error"}': "f",
             'roster_group_finding{group="g", code="not_observed", level="unknown"}': "u",

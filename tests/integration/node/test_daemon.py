@@ -56,12 +56,12 @@ class CommandLine(NodeTest):
         for line in text.split("\n\n")[-1].splitlines():
             self.assertIn(f"\n    {line.split()[0]}=", everything)
 
-    def test_advanced_settings_are_listed_apart(self):
+    def test_tuning_settings_are_listed_apart(self):
         _, text = rosterd("--help-all")
-        ordinary, advanced = text.split("\nAdvanced (may change in any release)\n")
+        ordinary, tuning = text.split("\nTuning (experimental)\n")
         self.assertIn("raft.election.timeout.ms=", ordinary)
         self.assertNotIn("raft.batch.max.bytes=", ordinary)
-        self.assertIn("raft.batch.max.bytes=", advanced)
+        self.assertIn("raft.batch.max.bytes=", tuning)
 
     def test_docs(self):
         status, text = rosterd("--docs")
@@ -499,6 +499,6 @@ class Signals(NodeTest):
             "longest_iteration_ms",
             "longest_iteration_cpu_us",
             "core_heartbeats",
-            "conn_accepted",
+            "conn_connections_accepted",
         ):
             self.assertGreaterEqual(int(status[name]), 0)

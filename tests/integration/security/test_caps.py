@@ -70,7 +70,7 @@ class Caps(TlsTest):
             [commit(alice, "g", i, "x" * 4000) for i in range(1, 6)], [0, 0, 0, 0, POLICY_VIOLATION]
         )
         self.assertEqual(commit(bob, "i", 1, "x" * 4000), 0)
-        self.assertEqual((self.hits("core_limit_per_user"), self.hits("core_limit_per_ip")), (4, 1))
+        self.assertEqual((self.hits("user_quota"), self.hits("address_quota")), (4, 1))
         self.assertEqual(self.metric("roster_quota_used_ratio", limit="coordinator.max.groups"), 1)
         self.node.wait_for(
             "state_quota_exceeded limit=coordinator.max.groups.per.user "
@@ -153,16 +153,16 @@ class Caps(TlsTest):
         alice.metadata()
         second.metadata()
         bob.metadata()
-        self.assertEqual(self.hits("conn_limit_per_user"), 1)
+        self.assertEqual(self.hits("max.connections.per.user"), 1)
         second.socket.close()
-        self.wait_metric("roster_conn_closed_total", 2)
+        self.wait_metric("roster_client_connections_closed_total", 2)
         self.client(self.users["alice"]).metadata()
 
     def test_a_silent_connection_beyond_the_cap_stays_an_outsider(self):
         self.begin({"max.connections.per.user": 1})
         self.wait_unauthenticated(0)
         self.client(self.users["alice"])
-        self.wait_metric("roster_limit_hits_total", 1, limit="conn_limit_per_user")
+        self.wait_metric("roster_limit_hits_total", 1, limit="max.connections.per.user")
         self.wait_unauthenticated(1)
 
     def test_first_joins(self):
@@ -175,5 +175,6 @@ class Caps(TlsTest):
         )
         self.assertEqual(bob.join("g").error, MEMBER_ID_REQUIRED)
         self.assertEqual(
-            self.hits("core_limit_first_joins"), errors.count(COORDINATOR_NOT_AVAILABLE)
+            self.hits("coordinator.max.first.joins.per.user"),
+            errors.count(COORDINATOR_NOT_AVAILABLE),
         )

@@ -82,8 +82,8 @@ class Limits(sasl.SaslTest):
         self.assertNotRegex("\n".join(consumer.lines), "AuthenticationFailed")
         self.assertNotIn("login_rejected", self.log())
 
-    def recovers(self, key, limit):
-        self.open({key: 6, "coordinator.max.percent.per.ip": 100})
+    def recovers(self, limit):
+        self.open({limit: 6, "coordinator.max.percent.per.ip": 100})
         self.tool.socket.close()
         others = []
 
@@ -110,7 +110,7 @@ class Limits(sasl.SaslTest):
         self.assert_works(consumer)
 
     def test_connections_of_the_user(self):
-        self.recovers("max.connections.per.user", "conn_limit_per_user")
+        self.recovers("max.connections.per.user")
 
     def test_connections_count_from_their_login(self):
         self.open({"max.connections.per.user": 1})
@@ -118,10 +118,10 @@ class Limits(sasl.SaslTest):
         self.assertEqual(self.outcome_of(lambda: self.logged_in().metadata([])), "closed")
 
     def test_connections_of_the_address(self):
-        self.recovers("max.connections.per.ip", "conn_limit_per_ip")
+        self.recovers("max.connections.per.ip")
 
     def test_connections_of_the_node(self):
-        self.recovers("max.connections", "conn_limit_connections")
+        self.recovers("max.connections")
 
     def is_slowed(self, limit):
         """A consumer needs three connections. Only on a busy machine does one miss the limit."""
@@ -134,8 +134,8 @@ class Limits(sasl.SaslTest):
 
     def test_rate_of_the_user(self):
         self.open({"max.connection.creation.rate.per.user": 2})
-        self.is_slowed("conn_limit_user_rate")
+        self.is_slowed("max.connection.creation.rate.per.user")
 
     def test_rate_of_the_node(self):
         self.open({"max.connection.creation.rate": 3})
-        self.is_slowed("conn_limit_accept_rate")
+        self.is_slowed("max.connection.creation.rate")

@@ -452,7 +452,7 @@ class Exposure(PeersTest):
             'listeners="PLAINTEXT (no TLS, no login), admin (no TLS, no login), peers (no TLS)"',
             line,
         )
-        self.assertRegex(line, "hint=.*SASL_SSL.*peer.tls=prefer")
+        self.assertRegex(line, "advice=.*SASL_SSL.*peer.tls=prefer")
         (line,) = self.warnings(
             {
                 "listener.security.protocol.map": "PLAINTEXT:SSL",

@@ -181,7 +181,7 @@ class Effects(http_api.AdminTest):
         self.assertEqual(throttle_of(self.connect("modest")), 0)
         self.assertEqual(throttle_of(greedy), 1000)
         self.assertGreater(time.monotonic() - began, 0.5)  # no stall makes it shorter
-        self.assertEqual(self.hits("quota_limit_request_percentage"), 2)
+        self.assertEqual(self.hits("request_percentage"), 2)
         self.assertRegex(base.log_text(self.cluster, 1), f'key={PERCENT} .*client_id="greedy"')
 
     def test_the_most_specific_quota_holds(self):
@@ -234,7 +234,7 @@ class Effects(http_api.AdminTest):
             response.array(lambda: (response.string(), response.int16(), response.string())[1]),
             [0, 0, 0],
         )
-        self.assertEqual(self.hits("core_limit_mutation_rate"), 6)
+        self.assertEqual(self.hits("controller_mutation_rate"), 6)
 
     def test_connections_of_an_address(self):
         self.begin()
@@ -249,7 +249,7 @@ class Effects(http_api.AdminTest):
         self.assertIn(served, range(2, 3 + int(2 * (time.monotonic() - began))))
         self.assertIn(429, [http_api.get(self.cluster, 1, "/v1/topics").status for _ in range(10)])
         self.assertEqual({self.send_heartbeat() for _ in range(3)}, {200})
-        self.assertGreater(self.hits("quota_limit_connection_rate"), 30 - served)
+        self.assertGreater(self.hits("connection_creation_rate"), 30 - served)
 
     def test_connections_wait_for_the_rate_of_the_node(self):
         self.begin()
@@ -258,7 +258,7 @@ class Effects(http_api.AdminTest):
         self.cluster._wait(lambda: " reloaded" in base.log_text(self.cluster, 1), 30, "no reload")
         for _ in range(20):
             throttle_of(self.connect("c"))
-        self.assertEqual(self.hits("conn_limit_accept_rate"), 0)
+        self.assertEqual(self.hits("max.connection.creation.rate"), 0)
         began = time.monotonic()
         for client in [self.connect("c") for _ in range(30)]:
             self.assertEqual(throttle_of(client), 0)

@@ -73,7 +73,7 @@ class Traffic(TlsTest):
         for _ in range(3):
             client.fetch_begin("g")
         self.node.wait(
-            lambda: self.metric("roster_limit_hits_total", limit="conn_limit_unsent"),
+            lambda: self.metric("roster_limit_hits_total", limit="connection.max.unsent.bytes"),
             "the responses do not wait",
         )
         self.assertEqual([client.fetch_end() for _ in range(3)], [expected] * 3)

@@ -11,9 +11,9 @@ HITS = "roster_limit_hits_total"
 
 class Unauthenticated(TlsTest):
     def flood(self, count, source="127.0.0.1"):
-        before = self.metric("roster_conn_accepted_total")
+        before = self.metric("roster_client_connections_accepted_total")
         handshakes = [self.manual(source=source) for _ in range(count)]
-        self.wait_metric("roster_conn_accepted_total", before + count)
+        self.wait_metric("roster_client_connections_accepted_total", before + count)
         return handshakes
 
     def assert_closed(self, handshakes, closed):
@@ -28,13 +28,13 @@ class Unauthenticated(TlsTest):
         self.assertTrue(member.is_served())
         early = self.flood(1, "127.0.0.2")
         flood = self.flood(5)
-        self.assertEqual(self.metric(HITS, limit="conn_limit_unauthenticated"), 0)
+        self.assertEqual(self.metric(HITS, limit="max.connections.unauthenticated"), 0)
         flood += self.flood(1)
         self.assert_closed(early + flood, flood[:1])
         late = self.flood(1, "127.0.0.3")
         flood += self.flood(20)
         self.assert_closed(early + late + flood, flood[:-4])
-        self.assertEqual(self.metric(HITS, limit="conn_limit_unauthenticated"), 22)
+        self.assertEqual(self.metric(HITS, limit="max.connections.unauthenticated"), 22)
         for manual in member, *early, *late, flood[-1]:
             self.assertTrue(manual.handshake().is_served())
         self.wait_metric("roster_limit_used", 3, limit="max.connections.unauthenticated")
@@ -66,7 +66,7 @@ class Unauthenticated(TlsTest):
         cut.socket.sendall(cut.hello()[:-1])
         handshakes = [halfway, cut, *(self.manual() for _ in range(100))]
         self.assertTrue(all(manual.is_closed() for manual in handshakes))
-        self.assertEqual(self.metric(HITS, limit="conn_limit_unauthenticated_ms"), 102)
+        self.assertEqual(self.metric(HITS, limit="connections.max.unauthenticated.ms"), 102)
         self.assertTrue(member.is_served() and plain.metadata())
 
     def test_clients_go_while_threads_have_their_handshakes(self):

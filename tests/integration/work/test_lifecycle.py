@@ -417,7 +417,7 @@ class Lifecycle(fixtures.WorkTest):
         """The worker says what to do, and waits. It says it again only if something changes."""
         self.coordinator.error, self.coordinator.deny = "UNKNOWN_TOPIC_OR_PARTITION", 404
         worker = self.work("true")
-        worker.wait_log('hint="create it with rosterctl topic create')
+        worker.wait_log('advice="create it with rosterctl topic create')
         self.wait(lambda: len(self.coordinator.of("denied")) > 3, "the worker has given up")
         self.assertEqual(worker.log().count("WARN waiting"), 1)
         self.coordinator.message = "another reason"

@@ -507,12 +507,12 @@ static void run_counters(struct command *cmd)
         const char *name;
         size_t offset;
     } counters[] = {
-#define X(name_, help_) {#name_, offsetof(struct coordinator_counters, name_)},
+#define X(name_, ...) {#name_, offsetof(struct coordinator_counters, name_)},
         {"rebalances_leave",
          offsetof(struct coordinator_counters, classic_rebalances[CAUSE_LEAVE])},
         {"rebalances_expiry",
          offsetof(struct coordinator_counters, classic_rebalances[CAUSE_SESSION])},
-        COORDINATOR_COUNTERS(X)
+        COORDINATOR_COUNTERS(X, X)
 #undef X
     };
     const uint8_t *values = (const void *)coordinator_counters(coordinator_of(cmd));

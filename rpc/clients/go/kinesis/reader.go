@@ -1,5 +1,7 @@
 // Package kinesis reads streams of Amazon Kinesis with Roster's workers.
 //
+// This package is experimental: any release may change or remove it.
+//
 //	reader, err := kinesis.NewReader(ctx, kinesis.Config{AWS: awsConfig, Stream: "orders"})
 //	if err != nil {
 //		return err

@@ -1,5 +1,7 @@
 """Reads streams of Amazon Kinesis. Install the extra `kinesis`, which adds boto3.
 
+This module is experimental: any release may change or remove it.
+
 ```python
 import roster
 from roster import kinesis

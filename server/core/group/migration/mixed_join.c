@@ -218,7 +218,7 @@ static void warn_of_rack(struct coordinator *c, struct group_runtime *runtime, s
         runtime->consumer->has_warned_of_racks = true;
         effects_log(
             &c->effects, EFFECT_WARN,
-            "assignment_ignores_racks group=%s hint=\"the group is server-assigned; traffic "
+            "assignment_ignores_racks group=%s advice=\"the group is server-assigned; traffic "
             "between zones may grow unless each zone has a replica of each partition\"",
             effect_text(&c->effects, runtime->slot->committed->name));
     }

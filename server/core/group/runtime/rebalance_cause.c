@@ -54,7 +54,7 @@ void rebalance_cause_fill_record(const struct coordinator *c,
 void rebalance_cause_log_empty(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
-    effects_log(&c->effects, EFFECT_INFO, "group_empty group=%s generation=%d cause=%s member=%s",
+    effects_log(&c->effects, EFFECT_INFO, "group_empty group=%s epoch=%d cause=%s member=%s",
                 effect_text(&c->effects, group->name), group->generation,
                 rebalance_cause_name(runtime->cause),
                 effect_text(&c->effects, buf_span(&runtime->cause_member)));

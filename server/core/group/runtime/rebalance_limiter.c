@@ -251,7 +251,7 @@ static void log_backoff(struct coordinator *c,
     }
     effects_log(&c->effects, EFFECT_WARN,
                 "rebalance_storm group=%s member=%s client_id=%s host=%s held_ms=%d "
-                "limit=group.max.rebalances.per.minute hint=\"find out why %s\"",
+                "limit=group.max.rebalances.per.minute advice=\"find out why %s\"",
                 effect_text(&c->effects, runtime->slot->committed->name),
                 effect_text(&c->effects, member_id), effect_text(&c->effects, req->client_id),
                 effect_host(&c->effects, req->client_host), backoff_ms, symptom);

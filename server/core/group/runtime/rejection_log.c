@@ -26,7 +26,7 @@ void rejection_log_fetch(struct coordinator *c,
     struct effects *effects = &c->effects;
     effects_log(effects, EFFECT_WARN,
                 "fetch_fenced group=%s member=%s epoch=%d client_id=%s host=%s error=%s "
-                "hint=\"" REJECTION_LOG_FENCED_HINT "\"",
+                "advice=\"" REJECTION_LOG_FENCED_HINT "\"",
                 effect_text(effects, asked->group_id), effect_text(effects, asked->member_id),
                 asked->member_epoch, effect_text(effects, req->client_id),
                 effect_host(effects, req->client_host), kafka_error_name(error));
@@ -44,9 +44,10 @@ void rejection_log_leave(struct coordinator *c,
     if (state_group(c->state, request->group_id) == NULL) {
         hint = "group not found; see rosterctl group list";
     }
-    effects_log(effects, EFFECT_WARN,
-                "leave_rejected group=%s member=%s instance=%s by=%s host=%s error=%s hint=\"%s\"",
-                effect_text(effects, request->group_id), effect_text(effects, member_id),
-                effect_text(effects, instance_id), effect_text(effects, req->client_id),
-                effect_host(effects, req->client_host), kafka_error_name(error), hint);
+    effects_log(
+        effects, EFFECT_WARN,
+        "leave_rejected group=%s member=%s instance=%s by=%s host=%s error=%s advice=\"%s\"",
+        effect_text(effects, request->group_id), effect_text(effects, member_id),
+        effect_text(effects, instance_id), effect_text(effects, req->client_id),
+        effect_host(effects, req->client_host), kafka_error_name(error), hint);
 }

@@ -252,7 +252,7 @@ void runtime_log_in_use(struct coordinator *c,
     struct span host = group->members_count > 0 ? group->members[0]->client_host : SPAN_EMPTY;
     effects_log(
         &c->effects, EFFECT_WARN,
-        "delete_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s hint=\"stop the "
+        "delete_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s advice=\"stop the "
         "members, or wait until their sessions expire\"",
         effect_text(&c->effects, group->name), group->members_count, effect_text(&c->effects, user),
         effect_host(&c->effects, host), effect_text(&c->effects, req->client_id),

@@ -75,10 +75,11 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
     const struct coordinator_limits *limits = &hb->c->limits;
     if (request->session_ms < limits->worker_session_min_ms ||
         request->session_ms > limits->session_timeout_max_ms) {
-        return response_format_error(hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
-                                     "session_ms must be from %d (workers.min.session.ms) to %d "
-                                     "(group.max.session.timeout.ms).",
-                                     limits->worker_session_min_ms, limits->session_timeout_max_ms);
+        return response_format_error(
+            hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
+            "session_ms must be from %d (workers.min.session.timeout.ms) to %d "
+            "(group.max.session.timeout.ms).",
+            limits->worker_session_min_ms, limits->session_timeout_max_ms);
     }
 
     int32_t release_ms = request->release_ms == MEMBER_NO_TIMEOUT ? INT32_MAX : request->release_ms;

@@ -56,7 +56,7 @@ static void fence_holder(const struct worker_heartbeat *hb,
     c->counters.members_fenced++;
     effects_log(
         effects, EFFECT_WARN,
-        "worker_replaced group=%s name=%s member=%s host=%s from=%s from_host=%s hint=\"if both "
+        "worker_replaced group=%s name=%s member=%s host=%s from=%s from_host=%s advice=\"if both "
         "should run, give each a unique name\"",
         effect_text(effects, hb->request->group_id), effect_text(effects, holder->instance_id),
         effect_text(effects, hb->request->member_id), effect_host(effects, hb->req->client_host),

@@ -11,7 +11,7 @@ static void log_pause(const struct worker_heartbeat *hb)
     struct effects *effects = &hb->c->effects;
     effects_log(effects, EFFECT_WARN,
                 "offsets_lost group=%s former_cluster=%s host=%s effect=\"the group is paused\" "
-                "hint=\"restore a backup, or import the offsets and resume the group\"",
+                "advice=\"restore a backup, or import the offsets and resume the group\"",
                 effect_text(effects, hb->request->group_id),
                 effect_text(effects, hb->request->former_cluster),
                 effect_host(effects, hb->req->client_host));

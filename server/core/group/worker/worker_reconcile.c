@@ -64,7 +64,7 @@ static void warn_if_cut(const struct worker_heartbeat *hb, int64_t wanted)
     hb->session->consumer->worker->is_warned = true;
     effects_log(effects, EFFECT_WARN,
                 "assignment_cut group=%s member=%s shards=%lld limit=%d "
-                "hint=\"the rest have no owner: set delta in heartbeats, or start more workers\"",
+                "advice=\"the rest have no owner: set delta in heartbeats, or start more workers\"",
                 effect_text(effects, hb->group->name), effect_text(effects, hb->member->member_id),
                 (long long)wanted, LIMIT_HEARTBEAT_SHARDS);
 }

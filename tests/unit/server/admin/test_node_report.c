@@ -31,8 +31,8 @@ Test(node_report, counters_have_thresholds)
         {"", {.leader_changes = 6}},
         {"leader_changes", {.leader_changes = 7}},
         {"audit_lines_lost", {.audit_lines_lost = 1}},
-        {"", {.limits = {{"", "limit_idle", 1}}, .limits_count = 1}},
-        {"limit_reached", {.limits = {{"", "limit_groups", 1}}, .limits_count = 1}},
+        {"", {.limits = {.rows = {{"connections.max.idle.ms", true, 1}}, .count = 1}}},
+        {"limit_reached", {.limits = {.rows = {{"coordinator.max.groups", false, 1}}, .count = 1}}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct buf growing = BUF_EMPTY;

@@ -22,7 +22,7 @@ Test(conns, one_request)
     close(fd);
     fixture_iteration();
     cr_assert_eq(fixture.conns.count, 0);
-    cr_assert_eq(fixture.conns.counters.closed, 1);
+    cr_assert_eq(fixture.conns.counters.connections_closed, 1);
     fixture_end();
 }
 

@@ -46,7 +46,7 @@ void fencing_begin(struct coordinator *c, struct member_session *session)
     }
 
     effects_log(&c->effects, EFFECT_INFO,
-                "owner_fenced group=%s member=%s session_left_ms=%lld hint=\"its partitions move "
+                "owner_fenced group=%s member=%s session_left_ms=%lld advice=\"its partitions move "
                 "when it has stopped, or its session has expired\"",
                 effect_text(&c->effects, session->runtime->slot->committed->name),
                 effect_text(&c->effects, session_id(session)),

@@ -227,7 +227,7 @@ static void defer_start(struct coordinator *c,
 
     effects_log(
         &c->effects, EFFECT_WARN,
-        "start_blocked group=%s topic=%s error=POLICY_VIOLATION hint=\"new topics with ends "
+        "start_blocked group=%s topic=%s error=POLICY_VIOLATION advice=\"new topics with ends "
         "have no owners until their offsets fit; check coordinator.max.offsets and "
         "coordinator.max.state.bytes\"",
         effect_text(&c->effects, runtime->slot->committed->name),

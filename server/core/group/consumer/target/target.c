@@ -200,10 +200,11 @@ static void report_cuts(struct coordinator *c, const struct group *group, const 
     for (size_t i = 0; i < sizeof cuts / sizeof *cuts; i++) {
         if (cuts[i].unowned > 0) {
             (*cuts[i].counter)++;
-            effects_log(&c->effects, EFFECT_WARN,
-                        "target_cut group=%s epoch=%d unowned_partitions=%lld limit=%s hint=\"%s\"",
-                        effect_text(&c->effects, group->name), job->epoch,
-                        (long long)cuts[i].unowned, cuts[i].key, cuts[i].hint);
+            effects_log(
+                &c->effects, EFFECT_WARN,
+                "target_cut group=%s epoch=%d unowned_partitions=%lld limit=%s advice=\"%s\"",
+                effect_text(&c->effects, group->name), job->epoch, (long long)cuts[i].unowned,
+                cuts[i].key, cuts[i].hint);
         }
     }
 }
