@@ -77,7 +77,7 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
         request->session_timeout_ms > limits->session_timeout_max_ms) {
         return response_format_error(
             hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
-            "session_timeout_ms must be from %d (workers.min.session.ms) to %d "
+            "session_timeout_ms must be from %d (workers.min.session.timeout.ms) to %d "
             "(group.max.session.timeout.ms).",
             limits->worker_session_min_ms, limits->session_timeout_max_ms);
     }
