@@ -166,7 +166,9 @@ class Offsets(http_api.AdminTest):
             self.assertIn("rosterctl group list", self.ctl("group", *args, status=REJECTED), args)
         self.assertIn("Group g does not exist", self.ctl("group", "seek", "g", "--to", 5, "jobs"))
         self.assertIs(
-            json.loads(self.ctl("group", "seek", "g", "--to", 5, "jobs", "-o", "json"))["creates_group"],
+            json.loads(self.ctl("group", "seek", "g", "--to", 5, "jobs", "-o", "json"))[
+                "creates_group"
+            ],
             True,
         )
         self.assertIn("Group g was created", self.seek(5, "jobs"))
