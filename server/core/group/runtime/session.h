@@ -39,7 +39,6 @@ struct client_progress {
     uint64_t acknowledged;              /* highest acknowledged owner epoch */
     uint64_t unacknowledged;            /* highest unacknowledged owner epoch; 0: unknown */
     uint32_t unacknowledged_heartbeats; /* since that epoch was sent */
-    int64_t report_due_ms;              /* see consumer_report_is_overdue(); 0: none is awaited */
     int32_t named_epoch;                /* the last epoch sent by a classic client */
     uint64_t joined;                    /* req->sequence of the latest join */
     uint64_t created;                   /* req->sequence when this incarnation was committed */
@@ -65,6 +64,7 @@ struct consumer_session {
     bool had_shards;             /* at heard_ms */
     bool is_revoke_extended;     /* the rebalance limiter extends revoke_due only once */
     bool awaits_first_response;  /* this member id has had no response, so it holds no lease */
+    bool was_silent;             /* in its last heartbeat; see consumer_report_is_overdue() */
     int32_t uncertain_epoch;     /* the member epoch, if the client may never have received the
                                   * partitions that it must revoke in it; else 0 */
 };

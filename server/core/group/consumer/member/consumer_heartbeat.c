@@ -261,6 +261,7 @@ static void handle_regular(struct coordinator *c,
         respond_superseded(c, session, member, req);
         return;
     }
+    bool is_first_run = is_undecided && req->sequence > session->consumer->progress.last_request;
     /* The client sends no other heartbeat while this one waits for the log. */
     if (is_undecided) {
         consumer_session_extend(c, session, member);
@@ -282,7 +283,7 @@ static void handle_regular(struct coordinator *c,
         consumer_session_touch(c, session, member);
         /* Repeat the last response (R13). */
         consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
-    } else if (is_undecided && consumer_report_is_overdue(c, session, member, req)) {
+    } else if (is_first_run && consumer_report_is_overdue(session->consumer, member, req)) {
         ask_for_report(c, session, member, req);
     } else {
         consumer_advance(c, runtime, session, member, req);

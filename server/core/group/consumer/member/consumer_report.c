@@ -4,7 +4,6 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/state/group/group_policy.h"
 
 /* ---- Reported partitions ---- */
 
@@ -192,32 +191,22 @@ static bool has_received_revoking(const struct client_progress *progress,
     return false;
 }
 
-bool consumer_report_is_overdue(const struct coordinator *c,
-                                struct member_session *session,
+bool consumer_report_is_overdue(struct consumer_session *session,
                                 const struct member *member,
                                 const struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
-    struct client_progress *progress = &session->consumer->progress;
     bool is_silent =
         member->consumer->state == CONSUMER_UNREVOKED && request->topic_partitions_count < 0;
-    if (!is_silent || has_received_revoking(progress, member)) {
-        progress->report_due_ms = 0;
+    if (!is_silent || has_received_revoking(&session->progress, member)) {
+        session->was_silent = false;
         return false;
     }
 
-    int64_t interval_ms =
-        group_policy_setting(session->runtime->slot->committed, GROUP_SETTING_HEARTBEAT_INTERVAL_MS,
-                             c->limits.consumer_heartbeat_interval_ms);
-    /* A client that is still installing the partitions lists them soon by itself. */
-    if (progress->report_due_ms == 0) {
-        progress->report_due_ms = c->now_ms + interval_ms / 2 + 1;
-    }
-    if (c->now_ms < progress->report_due_ms) {
-        return false;
-    }
-    /* The error may be lost, so it is repeated. But franz-go lists nothing while its revocation
-     * callback runs, and ends its session after several errors in a row. */
-    progress->report_due_ms = c->now_ms + 2 * interval_ms;
-    return true;
+    /* Only every second heartbeat is rejected. A client that is still installing the partitions
+     * lists them soon by itself. And franz-go, which lists nothing while its revocation callback
+     * runs, ends its session after several errors in a row. */
+    bool is_overdue = session->was_silent;
+    session->was_silent = !is_overdue;
+    return is_overdue;
 }

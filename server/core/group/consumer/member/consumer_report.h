@@ -50,12 +50,10 @@ struct range_set consumer_report_unacknowledged(const struct state *state,
 bool consumer_report_needs_resend(struct coordinator *c,
                                   struct client_progress *progress,
                                   const struct member *member);
-/* Whether the leader must ask the client for its partitions. Call it for each heartbeat with the
- * current epoch. A client lists its partitions only when they change. If it never received those
- * that it must revoke, nothing changes, and the revocation would last until the rebalance timeout.
- * This is true at most once in two heartbeat intervals, and never for the first heartbeat. */
-bool consumer_report_is_overdue(const struct coordinator *c,
-                                struct member_session *session,
+/* Whether the leader must ask the client for its partitions. A client lists them only when they
+ * change. If it never received those that it must revoke, nothing changes, and the revocation would
+ * last until the rebalance timeout. Call it once for each heartbeat with the current epoch. */
+bool consumer_report_is_overdue(struct consumer_session *session,
                                 const struct member *member,
                                 const struct request *req);
 
