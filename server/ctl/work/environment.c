@@ -19,6 +19,7 @@ enum {
     SHARD,
     OFFSET,
     TEXT,
+    TIMESTAMP,
     OWNER_EPOCH,
     SCHEDULED_TIMESTAMP,
     OWNER_ADDRESS,
@@ -32,6 +33,7 @@ static const char *const names[ENVIRONMENT_OWN] = {
     [SHARD] = "ROSTER_SHARD",
     [OFFSET] = "ROSTER_OFFSET",
     [TEXT] = "ROSTER_TEXT",
+    [TIMESTAMP] = "ROSTER_TIMESTAMP_MS",
     [OWNER_EPOCH] = "ROSTER_OWNER_EPOCH",
     [SCHEDULED_TIMESTAMP] = "ROSTER_SCHEDULED_TIMESTAMP_SECONDS",
     [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
@@ -95,9 +97,8 @@ void environment_capture(void)
     }
 }
 
-static void set_stream_position(char **own, struct span metadata)
+static void set_stream_position(char **own, struct stream_position position)
 {
-    struct stream_position position = lines_split_metadata(metadata);
     if (position.cursor.len > 0) {
         own[CURSOR] = span_entry(names[CURSOR], position.cursor);
     } else if (position.time_ms >= 0) {
@@ -119,9 +120,13 @@ void environment_init(struct environment *environment,
     own[TOPIC] = span_entry(names[TOPIC], span_of(task->shard, (size_t)(slash - task->shard)));
     own[SHARD] = entry(names[SHARD], slash + 1);
     own[OFFSET] = number_entry(names[OFFSET], task->offset);
-    own[TEXT] = span_entry(names[TEXT], buf_span(&task->metadata));
+    struct stream_position position = lines_split_metadata(buf_span(&task->metadata));
+    own[TEXT] = span_entry(names[TEXT], position.cursor);
+    if (position.time_ms >= 0) {
+        own[TIMESTAMP] = number_entry(names[TIMESTAMP], position.time_ms);
+    }
     if (options->schedule == NULL) {
-        set_stream_position(own, buf_span(&task->metadata));
+        set_stream_position(own, position);
     }
     if (task->is_warmup) {
         own[OWNER_ADDRESS] = span_entry(names[OWNER_ADDRESS], buf_span(&task->owner_address));

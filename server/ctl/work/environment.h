@@ -5,7 +5,7 @@
 struct options;
 struct work_task;
 
-enum { ENVIRONMENT_OWN = 10 };
+enum { ENVIRONMENT_OWN = 11 };
 
 struct environment {
     char **entries;             /* ends with NULL */

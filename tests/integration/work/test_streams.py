@@ -156,6 +156,14 @@ class Streams(fixtures.WorkTest):
         self.assertEqual(worker.wait_trace("0"), "none/5")
         self.assertEqual(worker.wait_trace("1"), "page 2/none")
 
+    def test_the_text_and_the_timestamp_have_a_variable_each(self):
+        worker = self.work(
+            "echo $ROSTER_TEXT/${ROSTER_TIMESTAMP_MS-none} >$T/$ROSTER_OFFSET; "
+            "echo roster::offset 1 ts=9 page 2"
+        )
+        self.assertEqual(worker.wait_trace("0"), "/none")
+        self.assertEqual(worker.wait_trace("1"), "page 2/9")
+
     def test_a_cursor_may_look_like_a_time(self):
         self.coordinator.texts[SHARD] = "ts=5 a"
         worker = self.work("echo $ROSTER_CURSOR >$T/$ROSTER_OFFSET; echo roster::cursor ts=- ts=6")
