@@ -207,7 +207,7 @@ static void fetch_topic(struct fetch *fetch, json_t *item)
     }
     json_t *page;
     json_t *topic = manifest_get_or_add(fetch->manifest->topics, name, json_object());
-    if (ctl_is_true(item, "is_upstream")) {
+    if (ctl_is_true(item, "upstream")) {
         return;
     }
 

@@ -6,6 +6,7 @@ import json
 import re
 import signal
 import subprocess
+import tempfile
 import threading
 import unittest
 import uuid
@@ -419,6 +420,13 @@ class MetadataSync(unittest.TestCase):
         self.ctl("gateway", "forget", old, "--execute")
         wait_until(lambda: list(self.topics()) == ["other"], 20, self.cluster.tails)
 
+    def test_a_manifest_cannot_have_a_topic_of_kafka(self):
+        self.begin()
+        self.assertNotIn("jobs", self.ctl("export"))
+        manifest = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        print("topics: {jobs: {partitions: 3}}", file=manifest, flush=True)
+        self.assertIn("jobs belongs to Kafka", self.ctl("apply", "-f", manifest.name, status=1))
+
     def test_rosterctl_fails_while_kafka_is_gone(self):
         def problem():
             return self.get("/v1/gateway")["refresh"]["error"]
@@ -430,7 +438,7 @@ class MetadataSync(unittest.TestCase):
             broker.stop()
         wait_until(problem, 20, self.cluster.tails)
         self.assertRegex(
-            self.ctl("gateway", "status", status=1), r"(?s)BROKER.*no_response.*Remedy"
+            self.ctl("gateway", "status", status=1), r"(?s)BROKER.*no_response.*Advice"
         )
         self.ctl("-o", "json", "gateway", "status", status=1)
 
@@ -480,7 +488,7 @@ class MetadataSync(unittest.TestCase):
         wait_until(
             lambda: Metrics(self.cluster, 1)("roster_group_lag") == 21, 20, self.cluster.tails
         )
-        self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +taken")
+        self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +imported")
         self.kafka.brokers[2].hooks["ListOffsets"] = lambda call: HANG_UP
         self.assertIn(
             "Nothing was changed",
