@@ -1,7 +1,10 @@
 #include "server/admin/group_topics.h"
 
+#include <string.h>
+
 #include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
+#include "server/core/group/worker/shard_id.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
@@ -274,6 +277,17 @@ const struct member *group_topics_owner(const struct group_topics *topics,
     return group_member_by_id(group, use->owners[partition]);
 }
 
+int32_t group_topics_find_shard(const struct exchange *exchange, const struct topic *topic)
+{
+    struct span filter = exchange->query.shard;
+    bool has_topic = memchr(filter.data, '/', filter.len) != NULL;
+    if (!has_topic) {
+        return shard_names_find(topic, filter);
+    }
+    struct shard_id id = shard_id_read(exchange_state(exchange), filter);
+    return id.topic == topic ? id.partition : -1;
+}
+
 bool group_topics_next(const struct group_topics *topics, struct group_topics_cursor *cursor)
 {
     /* The previous page may have ended in the middle of a topic. */
@@ -293,7 +307,7 @@ bool group_topics_next(const struct group_topics *topics, struct group_topics_cu
 
         /* Skip to the filter's shard. If it is missing or behind the cursor, skip the topic. */
         if (!span_is_null(topics->exchange->query.shard)) {
-            int32_t only = shard_names_find(topic, topics->exchange->query.shard);
+            int32_t only = group_topics_find_shard(topics->exchange, topic);
             cursor->partition = only >= cursor->partition ? only : topic->partitions_count;
         }
         if (cursor->partition < topic->partitions_count) {

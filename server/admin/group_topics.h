@@ -9,6 +9,7 @@
 
 struct exchange;
 struct member;
+struct topic;
 
 struct topic_use {
     uint64_t *owners; /* in a classic group: member.id by partition; 0: none */
@@ -42,6 +43,10 @@ struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t g
 const struct member *group_topics_owner(const struct group_topics *topics,
                                         int32_t index,
                                         int32_t partition);
+
+/* The partition of [topic] that the parameter `shard` selects, or -1. The parameter must be given.
+ * It is TOPIC/NAME, or a NAME in any topic. */
+int32_t group_topics_find_shard(const struct exchange *exchange, const struct topic *topic);
 
 /* Iterates over the partitions of these topics from the start of the page, filtered by the `shard`
  * parameter. Start with a zeroed cursor. */

@@ -321,7 +321,7 @@ static void scan_topic(struct listing *list, int32_t index)
     struct entry entry = {.topic = index};
     int32_t end = topic->partitions_count;
     if (!span_is_null(query->shard)) {
-        entry.partition = shard_names_find(topic, query->shard);
+        entry.partition = group_topics_find_shard(exchange, topic);
         if (entry.partition < 0) {
             return;
         }

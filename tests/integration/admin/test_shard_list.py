@@ -40,6 +40,8 @@ class ShardList(LifecycleTest):
         self.assertEqual(self.shards("sort=-age")[0], "b/Bot-0")
         self.assertEqual(self.shards("search=A/bot-3"), [s for s in offsets if "a/Bot-3" in s])
         self.assertEqual(self.shards("topic=b&shard=Bot-3"), ["b/Bot-3"])
+        self.assertEqual(self.shards("shard=b/Bot-3"), ["b/Bot-3"])
+        self.assertEqual(self.all("groups/g/offsets?shard=b/Bot-3", "offsets", "topic"), ["b"])
         self.assertEqual(self.all("topics/a/shards?search=t-39", "shards", "name"), ["Bot-39"])
         self.assertEqual(self.all("topics?search=A", "topics", "topic"), ["a"])
         for text, found in ("G", ["g"]), ("x", []), ("g%00", []):
