@@ -143,15 +143,22 @@ static bool is_from_other_site(const struct exchange *exchange)
     return strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0;
 }
 
-static bool is_json(const char *type)
+static bool is_media_type(const char *type, const char *expected)
 {
-    static const char json[] = "application/json";
-    size_t len = sizeof json - 1;
-    if (type == NULL || strncasecmp(type, json, len) != 0) {
+    size_t len = strlen(expected);
+    if (type == NULL || strncasecmp(type, expected, len) != 0) {
         return false;
     }
     /* Parameters may follow, such as "; charset=utf-8". */
     return type[len] == '\0' || strchr("; \t", type[len]) != NULL;
+}
+
+/* A browser sends neither type to another site without asking. Tools for PATCH use the second one
+ * (RFC 7396). */
+static bool is_json(const char *type)
+{
+    return is_media_type(type, "application/json") ||
+           is_media_type(type, "application/merge-patch+json");
 }
 
 static bool has_body(const struct exchange *exchange)

@@ -62,6 +62,7 @@ class Port(worker_api.Case):
         self.assertEqual(put(body, X="x" * 6000).status, 200)
         self.assertEqual(put(None, X="x" * 40960).status, 431)
 
+        self.assertEqual(put(body, **{"Content-Type": "application/merge-patch+json"}).status, 200)
         self.assert_rejected(put(body, **{"Content-Type": "text/plain"}), 415, "Content-Type")
         for headers in {"Origin": "http://site.example"}, {"Sec-Fetch-Site": "cross-site"}:
             self.assert_rejected(put(body, **headers), 403, "Cross-site")
