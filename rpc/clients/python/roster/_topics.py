@@ -82,7 +82,7 @@ class Topic:
         """`action` is "create" or "delete"."""
         for first in range(0, len(names), NAMES_PER_REQUEST):
             batch = names[first : first + NAMES_PER_REQUEST]
-            self.transport.call("POST", self.path, {action: batch})
+            self.transport.call("POST", self.path, {action: batch}, required=("created_count",))
 
     def await_deletion(self, name: str, deadline: float) -> None:
         """`deadline` is a value of time.monotonic()."""

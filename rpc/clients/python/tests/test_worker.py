@@ -188,6 +188,15 @@ def test_a_proxys_200_is_no_response(client):
         assert worker.status().state == "joining"
 
 
+def test_a_proxys_200_does_not_confirm_new_shards(client):
+    with (
+        mock.patch("roster._transport.decode", return_value={}),
+        mock.patch("roster._transport.RETRY_S", 0),
+        pytest.raises(roster.UnavailableError),
+    ):
+        client.create_shards("bots", ["alice"])
+
+
 def test_async_work_runs_on_the_callers_loop_or_on_its_own(client):
     starts = queue.Queue()
 

@@ -46,11 +46,11 @@ final class Nodes {
     return URLEncoder.encode(part, UTF_8).replace("+", "%20");
   }
 
-  /** Tries the nodes for ten seconds, in addition to a long poll of waitMs. */
-  Response request(String method, String path, Object body, int waitMs) {
+  /** Tries the nodes for ten seconds, in addition to a long poll of waitMs. See attempt(). */
+  Response request(String method, String path, Object body, int waitMs, String... required) {
     long deadlineMs = Clock.nowMs() + waitMs + RETRY_PERIOD_MS;
     while (true) {
-      var response = attempt(method, path, body, waitMs + TIMEOUT_MS);
+      var response = attempt(method, path, body, waitMs + TIMEOUT_MS, required);
       boolean mayRetry = Clock.nowMs() <= deadlineMs && !Threads.isInterrupted();
       if (response.status() != Response.UNAVAILABLE || !mayRetry) {
         return response;

@@ -41,14 +41,14 @@ record TopicShards(Nodes nodes, String topic) {
     var all = List.copyOf(names);
     for (int start = 0; start < all.size(); start += NAMES_PER_REQUEST) {
       var batch = all.subList(start, Math.min(start + NAMES_PER_REQUEST, all.size()));
-      nodes.request("POST", path(), Map.of(operation, batch), 0).bodyOrThrow();
+      nodes.request("POST", path(), Map.of(operation, batch), 0, "created_count").bodyOrThrow();
     }
   }
 
   /** Sends a whole list as the field "names" or "stream_shards", and returns the response. */
   Map<String, Object> sync(long version, String field, List<?> items) {
     var body = Map.of("if_version", version, field, items);
-    return nodes.request("PUT", path(), body, Nodes.MAX_WAIT_MS).bodyOrThrow();
+    return nodes.request("PUT", path(), body, Nodes.MAX_WAIT_MS, "version").bodyOrThrow();
   }
 
   /** Returns whether the owners have released a deleted shard by the deadline. */
@@ -71,7 +71,7 @@ record TopicShards(Nodes nodes, String topic) {
 
   /** A missing topic has version 0 and no shards. */
   private Map<String, Object> readPage(String query) {
-    var response = nodes.request("GET", path() + query, null, 0);
+    var response = nodes.request("GET", path() + query, null, 0, "version");
     if ("UNKNOWN_TOPIC_OR_PARTITION".equals(response.errorName())) {
       return Map.of("version", 0L, "shards", List.of());
     }
