@@ -7,7 +7,10 @@
 /* [error]: Kafka's number, and not KAFKA_NONE.
  *
  * POLICY_VIOLATION means that a limit is reached. A request that conflicts with the present state,
- * and for which Kafka has no better error, gets OPERATION_NOT_ATTEMPTED. */
+ * and for which Kafka has no better error, gets OPERATION_NOT_ATTEMPTED.
+ *
+ * A node that is too busy to take a request responds 503 itself, whatever the error, so that the
+ * client tries another node. */
 unsigned error_status_of(int16_t error);
 
 #endif

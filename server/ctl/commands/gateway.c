@@ -110,7 +110,7 @@ static enum ctl_status check_metadata_sync(const json_t *gateway)
         !json_is_string(json_object_get(refresh, "error"))) {
         return CTL_OK;
     }
-    ctl_error("the leader's last refresh of Kafka's metadata failed (%s)\nRemedy: %s",
+    ctl_error("the leader's last refresh of Kafka's metadata failed (%s)\nAdvice: %s",
               ctl_text(refresh, "error"), ctl_text(refresh, "advice"));
     return CTL_REJECTED;
 }
