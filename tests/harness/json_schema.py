@@ -10,7 +10,7 @@ Validator = jsonschema.validators.extend(
     Standard,
     type_checker=Standard.TYPE_CHECKER.redefine("integer", lambda _, value: type(value) is int),
 )
-KEYWORDS = {*Standard.VALIDATORS, "description", "default"}
+KEYWORDS = {*Standard.VALIDATORS, "description", "default", "x-stability-level"}
 FORMATS = jsonschema.FormatChecker(())
 
 

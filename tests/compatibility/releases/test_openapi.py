@@ -119,7 +119,7 @@ class TestTheCheck:
         assert "response-property-type-changed" in self.report()
 
     def test_a_removed_field_of_the_values_of_a_map(self):
-        del self.document["components"]["schemas"]["Offset"]["properties"]["text"]
+        del self.document["components"]["schemas"]["Position"]["properties"]["text"]
         assert "request-property-removed" in self.report()
 
     def test_additions_pass(self):
@@ -136,8 +136,8 @@ class TestTheCheck:
         accepted.write_text("\n".join(re.findall("in API (.*)", self.report())))
         assert self.report(accepted=accepted) == ""
 
-        del self.response["properties"]["stall_ms"]
-        assert "stall_ms" in self.report(accepted=accepted)
+        del self.response["properties"]["stall_threshold_ms"]
+        assert "stall_threshold_ms" in self.report(accepted=accepted)
 
 
 class TestTiers:

@@ -146,7 +146,7 @@ class OfflineBackup(CrashTest):
         self.assertIn(f"crashed signal=SIGABRT raft_index={index} ", output)
         self.back_up_offline(1, index, binary=CRASHING_ROSTERD)
         offline = self.about(self.path)
-        for key in "cluster_id", "cluster_identity", "topics", "groups", "offsets":
+        for key in "cluster_id", "cluster_identity", "topic_count", "group_count", "offset_count":
             self.assertEqual(offline[key], online[key], key)
 
         self.run_with({"cluster.id": offline["restore_as"]}, 1)

@@ -48,7 +48,7 @@ class Cancelled(Running):
 class BeforeTheTimeout(Cancelled):
     @both_directions
     def test_the_opposite_move(self, side, to):
-        self.begin(to, self.run_classic(side, 0, 1, 2), start="latest")
+        self.begin(to, self.run_classic(side, 0, 1, 2), start_from="latest")
         preview = self.ctl("gateway", "move", self.group, "--to", side)
         self.assertIn("auto.offset.reset", preview)
         self.assertNotIn("starts.csv", preview)
@@ -59,7 +59,7 @@ class BeforeTheTimeout(Cancelled):
 
     @both_directions
     def test_a_bulk_move_after_a_restart(self, side, to):
-        self.begin(to, self.run_classic(side, 0, 1, 2), start="latest")
+        self.begin(to, self.run_classic(side, 0, 1, 2), start_from="latest")
         self.cluster.kill(1)
         self.cluster.restart(1)
         self.assert_printed(self.execute(side, "--prefix", self.group), side, STARTS)
@@ -84,7 +84,7 @@ class BeforeTheTimeout(Cancelled):
 
         def is_rejected():
             member.heartbeat()
-            message = self.step("roster", start="latest").json["message"]
+            message = self.step("roster", start_from="latest").json["message"]
             return all(command in message for command in commands)
 
         denied = commit_error(TOPIC_DENIED, name="t", topic_id=self.kafka.topics["t"].id)

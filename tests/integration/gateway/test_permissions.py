@@ -179,7 +179,7 @@ class Decisions(Case):
         self.assertEqual(delete(), 0)
 
     def test_rosters_acls_decide_on_its_topics_and_otherwise_only_deny(self):
-        self.http("topics", topic="own", partitions=1)
+        self.http("topics", topic="own", partition_count=1)
         self.assertEqual(self.commit("own", client=self.log_in("root")), [TOPIC_DENIED])
         self.assertEqual(self.commit("own"), [TOPIC_DENIED])
         self.http("acls", user="kafka:admin", allow=["read"], topics=["own", "closed"])

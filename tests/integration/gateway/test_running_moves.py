@@ -543,22 +543,24 @@ class Starts(Running):
         self.assert_rejected(to, "no-offset: the group has never committed in t/2, where")
         output = self.ctl("gateway", "move", self.group, "--to", to, "--start-from", "latest")
         self.assertIn("In t/2, the group begins at the present end, which may skip", output)
-        self.begin(to, member, start="earliest")
+        self.begin(to, member, start_from="earliest")
         self.assertEqual(self.finish(to, member), [7, 0, 0])
 
     @both_directions
     def test_latest_is_the_end_at_the_check(self, side, to):
         self.kafka.topics["t"].logs = {2: [b"record"] * 4}
         member = self.run_classic(side, 0, 1, 2)
-        self.begin(to, member, start="latest")
+        self.begin(to, member, start_from="latest")
         self.kafka.topics["t"].logs = {1: [b"record"], 2: [b"record"] * 6}
         self.assertEqual(self.finish(to, member), [7, 0, 4])
 
     @both_directions
     def test_a_commit_wins(self, side, to):
         member = self.run_classic(side, 0, 1, 2)
-        self.begin(to, member, start="latest")
-        self.assert_rejected(to, "other-start: a move with --start-from latest", start="earliest")
+        self.begin(to, member, start_from="latest")
+        self.assert_rejected(
+            to, "other-start: a move with --start-from latest", start_from="earliest"
+        )
         for partition in 1, 2:
             member.commit(
                 3, partition, member_id=member.id, generation_id_or_member_epoch=member.generation
@@ -605,7 +607,7 @@ class Starts(Running):
     def test_the_option_is_checked(self):
         command = "gateway", "move", self.group, "--to", "roster", "--start-from"
         self.assertIn("--start-from must be earliest or latest", self.ctl(*command, "first"))
-        self.assertEqual(self.step("roster", start="first").status, 400)
+        self.assertEqual(self.step("roster", start_from="first").status, 400)
         self.assertIn("--start-from has no effect", self.ctl(*command, "earliest"))
 
 

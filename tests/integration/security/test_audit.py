@@ -168,7 +168,7 @@ class Audit(AuditTest):
         self.begin()
         self.cluster.create_topic("jobs", 1)
         body = json.dumps({"offsets": [{"topic": "jobs", "partition": 0, "offset": 3}]})
-        paths = {f"/v1/groups/g{i}/offsets" for i in range(10)}
+        paths = {f"/v1/groups/g{i}/seek" for i in range(10)}
         for path in paths:
             link = http.client.HTTPConnection("127.0.0.1", self.cluster.admin_ports[1])
             link.request("POST", path, body, {"Content-Type": "application/json"})

@@ -129,7 +129,7 @@ class Consumers(Case):
 
     def test_a_new_leader_needs_evidence(self):
         def verdicts():
-            return Metrics(self.cluster, 1).by("roster_group_health", "verdict", group="g")
+            return Metrics(self.cluster, 1).by("roster_group_health", "health", group="g")
 
         self.watch()
         self.configure(health_threshold_ms=86_400_000)

@@ -20,9 +20,9 @@ type worker struct {
 	path   string
 	body   []byte
 	state  struct { // a response overwrites the fields that it has
-		Version int64
-		Refused map[string]string
-		Shards  map[string]struct {
+		Version  int64
+		Rejected map[string]string
+		Shards   map[string]struct {
 			OwnerEpoch int64 `json:"owner_epoch"`
 			Offset     int64
 		}
@@ -69,7 +69,7 @@ func (w *worker) call(ctx context.Context, method string) ([]byte, error) {
 
 func (w *worker) heartbeat(ctx context.Context) error {
 	body, err := w.call(ctx, "PUT")
-	if err == nil && (json.Unmarshal(body, &w.state) != nil || len(w.state.Refused) > 0) {
+	if err == nil && (json.Unmarshal(body, &w.state) != nil || len(w.state.Rejected) > 0) {
 		return fmt.Errorf("unexpected response: %s", body)
 	}
 	return err
