@@ -20,7 +20,8 @@ COMMITTED_S = 1.0 * timing.TIMEOUT_FACTOR
 SINGLE = """#!/bin/sh
 [ $NAME = w1 ] && text='ts=5 more' || text=$(printf %05000d 0)
 trap 'echo roster::offset $((ROSTER_OFFSET + 7)) $text; exit' TERM
-echo $ROSTER_OWNER_EPOCH $NAME $ROSTER_SHARD $ROSTER_OFFSET $ROSTER_TEXT >>$J/journal
+echo $ROSTER_OWNER_EPOCH $NAME $ROSTER_SHARD $ROSTER_OFFSET $ROSTER_TIMESTAMP_MS $ROSTER_TEXT \\
+    >>$J/journal
 while :; do sleep 0.1; done
 """
 
@@ -216,5 +217,5 @@ class Work(Copies, base.ClusterTest):
                 self.assertEqual(owner.wait(), 0, self.logs())
             self.wait(lambda: name in self.text(), 10, "no takeover")
         terms, runs = zip(*(line.split(" ", 1) for line in self.text().splitlines()))
-        self.assertEqual(runs, ("w1 leader 0", "w2 leader 7 ts=5 more", "w3 leader 14"))
+        self.assertEqual(runs, ("w1 leader 0", "w2 leader 7 5 more", "w3 leader 14"))
         self.assertEqual(list(terms), sorted(set(terms), key=int))
