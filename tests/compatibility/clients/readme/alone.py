@@ -32,13 +32,13 @@ export no_proxy=localhost TMPDIR=$PWD
 crew() {{ curl -s localhost:9094/v1/groups/crew/$1; }}
 {node}
 {workers}
-sees '"one".*"two"|"two".*"one"' crew owners
+sees '"one".*"two"|"two".*"one"' crew ownerships
 sees '("committed":[1-9].*){{4}}' crew offsets
 sees Stable curl -s localhost:9094/v1/groups/crew
 sees '<title>Roster' curl -s localhost:9094
 {{ {kill} }} >owner
 grep '"bots/alice"' owner
-sees '("two".*){{4}}' crew owners
+sees '("two".*){{4}}' crew ownerships
 {{ {history} }} >history
 grep -E 'bots/[a-z]+ +one +two' history
 wait $two
@@ -51,7 +51,7 @@ kill $python
 wait $python
 {topic}
 {workers}
-sees '"one".*"two"|"two".*"one"' crew owners
+sees '"one".*"two"|"two".*"one"' crew ownerships
 sees '"health":"healthy"' crew health
 {operations}
 sees '"committed":[0-9]{{4}}' crew offsets
