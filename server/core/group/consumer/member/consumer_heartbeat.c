@@ -261,6 +261,7 @@ static void handle_regular(struct coordinator *c,
         respond_superseded(c, session, member, req);
         return;
     }
+    /* A request that has waited runs again, and must not count as another silent heartbeat. */
     bool is_first_run = is_undecided && req->sequence > session->consumer->progress.last_request;
     /* The client sends no other heartbeat while this one waits for the log. */
     if (is_undecided) {
