@@ -35,7 +35,8 @@ void leave_expire_begin(struct exchange *exchange)
     const struct workers *workers = exchange->port->options.owner;
     struct worker_leave_request *request = arena_alloc(&exchange->arena, sizeof *request);
     if (!workers->is_throwaway) {
-        respond_error(exchange, 403, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+        /* Not an error of authorization, which would suggest that an ACL helps. */
+        respond_error(exchange, HTTP_STATUS_FORBIDDEN, KAFKA_INVALID_REQUEST,
                       "Only rosterd --throwaway ends sessions early, because the member may still "
                       "work on its shards.");
         return;
