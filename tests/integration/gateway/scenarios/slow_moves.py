@@ -54,7 +54,7 @@ class Group(readers.SlowGroup):
         path = f"/v1/gateway/groups/{self.name}/move"
 
         def count_routes():
-            words = f"group_routed group={self.name} route=leaving-{OPPOSITE[to]}"
+            words = f"group_routed group={self.name} route=leaving_{OPPOSITE[to]}"
             return sum(len(roster.logged(i, words)) for i in roster.ids)
 
         def has_begun():
