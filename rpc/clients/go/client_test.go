@@ -44,6 +44,14 @@ func TestAProxys200CreatesAndListsNothing(t *testing.T) {
 	expectBots(t, newClient(t, roster.Config{}, foreign, node.Workers), "alice", "bob", "eve")
 }
 
+func TestAProxys200DeletesNothing(t *testing.T) {
+	node, _ := start(t)
+	foreign := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
+	client := newClient(t, roster.Config{}, foreign, node.Workers)
+	expect(t, client.Call(background, "DELETE", "/v1/topics/bots/shards/bob", nil, nil), nil)
+	expectBots(t, node.Client, "alice")
+}
+
 func TestOwnersAreLookedUpAndWatched(t *testing.T) {
 	node, worker := start(t)
 	worker.Address = "here:80"

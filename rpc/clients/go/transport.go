@@ -155,6 +155,10 @@ func (c *Client) exchange(ctx context.Context, via *endpoint, node string,
 	if isStale && resp.StatusCode == http.StatusUnauthorized {
 		return outcome{}, errNoToken // The provider's next token may be accepted.
 	}
+	if r.method == http.MethodDelete && resp.StatusCode == http.StatusOK {
+		// A node responds with 202 or 204.
+		return outcome{}, errors.New("status 200 to a DELETE, which is not from Roster")
+	}
 	return decode(resp, r.response)
 }
 

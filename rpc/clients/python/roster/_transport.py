@@ -103,7 +103,7 @@ class Transport:
 
             response = conn.getresponse()
             body = decode(response)
-            check_required(response.status, body, required)
+            check_from_node(method, response.status, body, required)
             if response.status != HTTPStatus.TEMPORARY_REDIRECT and response.status < 500:
                 self.failures = 0
                 if conn.sock:
@@ -178,7 +178,9 @@ def decode(response: http.client.HTTPResponse) -> Json:
     return body
 
 
-def check_required(status: int, body: Json, required: tuple[str, ...]) -> None:
+def check_from_node(method: str, status: int, body: Json, required: tuple[str, ...]) -> None:
+    if method == "DELETE" and status == HTTPStatus.OK:  # A node responds with 202 or 204.
+        raise ValueError("status 200 to a DELETE, probably from a proxy")
     if status < 300 and any(name not in body for name in required):
         raise ValueError(f"status {status} with unexpected JSON, probably from a proxy")
 

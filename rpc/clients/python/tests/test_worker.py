@@ -2,6 +2,7 @@
 
 import asyncio
 import builtins
+import http.server
 import json
 import logging
 import multiprocessing
@@ -195,6 +196,21 @@ def test_a_proxys_200_does_not_confirm_new_shards(client):
         pytest.raises(roster.UnavailableError),
     ):
         client.create_shards("bots", ["alice"])
+
+
+class AgreeingProxy(http.server.BaseHTTPRequestHandler):
+    def do_DELETE(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(b"{}")
+
+
+def test_a_proxys_200_does_not_confirm_a_deletion():
+    with http.server.HTTPServer(("127.0.0.1", 0), AgreeingProxy) as proxy:
+        threading.Thread(target=proxy.handle_request, daemon=True).start()
+        client = roster.Client([f"127.0.0.1:{proxy.server_port}"])
+        with mock.patch("roster._transport.RETRY_S", 0), pytest.raises(roster.UnavailableError):
+            client.call("DELETE", "/v1/topics/bots/shards/alice")
 
 
 def test_async_work_runs_on_the_callers_loop_or_on_its_own(client):

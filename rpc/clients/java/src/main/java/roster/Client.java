@@ -113,7 +113,8 @@ public final class Client implements AutoCloseable {
   /** Returns the owner of the shard with the id {@code topic/name}, if it has one. */
   public Optional<Owner> owner(String group, String shardId) {
     var path = ownersPath(group) + "/" + Nodes.quote(shardId).replace("%2F", "/");
-    var owners = Json.object(call("GET", path, null).get("owners"));
+    var body = nodes.request("GET", path, null, 0, "version").bodyOrThrow();
+    var owners = Json.object(body.get("owners"));
     return Optional.ofNullable(owners.get(shardId)).map(Owner::fromJson);
   }
 

@@ -99,7 +99,7 @@ final class Nodes {
     try {
       var authorization = authenticator.authorization(tokenWaitMs);
       var raw = endpoint.send(method, path, body, authorization, timeoutMs);
-      var response = parse(raw, required);
+      var response = parse(method, raw, required);
       if (response.status() == Response.REDIRECT) {
         return failOver(endpoint, redirectTarget(endpoint.url, raw.location(), response), response);
       }
@@ -161,7 +161,11 @@ final class Nodes {
   }
 
   /** A proxy's error page is not JSON, and counts as a failure of that node. */
-  private static Response parse(Endpoint.RawResponse raw, String... required) throws IOException {
+  private static Response parse(String method, Endpoint.RawResponse raw, String... required)
+      throws IOException {
+    if (raw.status() == Response.OK && method.equals("DELETE")) {
+      throw new IOException("status 200 to a DELETE"); // A node responds with 202 or 204.
+    }
     if (raw.status() == Response.OK && raw.text().isBlank()) {
       throw new IOException("status 200 without a body");
     }

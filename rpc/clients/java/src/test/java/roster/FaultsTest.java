@@ -14,6 +14,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -123,6 +124,27 @@ class FaultsTest extends ServerFixture {
 
     proxy.status = FaultyProxy.FORWARD;
     mayReturn.countDown();
+  }
+
+  /** A new client for each request, since a client puts a node that has failed last. */
+  private <T> T pastProxy(Function<Client, T> request) {
+    try (var both = Client.create(proxy.url(), node.workers())) {
+      return request.apply(both);
+    }
+  }
+
+  @Test
+  void proxysOwnSuccessIsNoResponse() throws InterruptedException {
+    proxy.status = 200;
+    try (var both = Client.create(proxy.url(), node.workers())) {
+      both.createShards("bots", List.of("bob"));
+    }
+    pastProxy(both -> both.call("DELETE", "/v1/topics/bots/shards/alice", null));
+    assertEquals(List.of("bob"), pastProxy(both -> both.listShards("bots")));
+
+    start(worker(shard -> shard.sleep(FOREVER)));
+    await(() -> client.owner(GROUP, "bots/bob").isPresent());
+    assertTrue(pastProxy(both -> both.owner(GROUP, "bots/bob")).isPresent());
   }
 
   @Test
