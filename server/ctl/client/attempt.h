@@ -16,6 +16,7 @@ enum {
 
 /* The HTTP statuses that the client tells apart. */
 enum {
+    STATUS_OK = 200,
     STATUS_ACCEPTED = 202,
     STATUS_TEMPORARY_REDIRECT = 307,
     STATUS_BAD_REQUEST = 400,

@@ -78,7 +78,8 @@ static enum ctl_status read_response(const struct client *client,
                                      json_t **response)
 {
     json_error_t error;
-    if (client->response.len == 0) {
+    /* A node's 200 always has a body. An empty one comes from a proxy. */
+    if (client->response.len == 0 && attempt_status(client) != STATUS_OK) {
         return CTL_OK;
     }
     *response = json_loadb((const char *)client->response.data, client->response.len,

@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 from tests.harness import http_api, timing
-from tests.harness.programs import OK, ROSTERCTL
+from tests.harness.programs import OK, ROSTERCTL, UNKNOWN, rosterctl
 from tests.integration.workers import test_declared_lineage
 
 
@@ -66,6 +66,39 @@ class Interrupter(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class MisroutesPut(Interrupter):
+    def do_PUT(self):
+        self.path += "x"  # The node responds with 404.
+        self.relay()
+
+
+class ConfirmsPatch(Interrupter):
+    def do_PATCH(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+
+class FaultyProxies(test_declared_lineage.Case):
+    def assert_outcome_unknown(self, handler, line, message):
+        proxy = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), handler))
+        proxy.node_port = self.cluster.admin_ports[1]
+        proxy.interrupt = lambda: None
+        threading.Thread(target=proxy.serve_forever).start()
+        self.addCleanup(proxy.shutdown)
+        done = rosterctl("-b", f"127.0.0.1:{proxy.server_port}", *line.split())
+        self.assertEqual(done.returncode, UNKNOWN, done)
+        self.assertIn(message, done.stderr)
+
+    def test_settings_whose_start_is_rejected_are_partially_applied(self):
+        line = "group set g --max-shards 1 --start-from latest"
+        self.assert_outcome_unknown(MisroutesPut, line, "partially applied")
+
+    def test_an_empty_200_confirms_nothing(self):
+        self.assert_outcome_unknown(ConfirmsPatch, "group set g --max-shards 1", "not JSON")
 
 
 class Signals(test_declared_lineage.Case):
