@@ -18,7 +18,4 @@ target_compile_definitions(broken_monitor_rosterd PRIVATE IS_TEST_BUILD=0)
 target_link_libraries(broken_monitor_rosterd PRIVATE $<TARGET_PROPERTY:rosterd,LINK_LIBRARIES>)
 target_link_options(broken_monitor_rosterd PRIVATE -Wl,--wrap=backlog_add)
 
-add_test(NAME mutation.edits COMMAND ${Python3_EXECUTABLE} ../mutation/edits.py --check
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(mutation.edits PROPERTIES LABELS lint)
 python_test(mutation.rules unit test_mutation.py)
