@@ -35,7 +35,11 @@ class Worker:
     def __init__(self, harness, name, intercept):
         self.harness, self.name = harness, name
         self.proxy = self.add_node(intercept)
-        self.process, self.is_short, self.may_end = None, False, False
+        self.process = None
+        # A stall of the machine can end a short lease. An exit is then no fault of the program.
+        self.has_short_lease = False
+        # Until this is set, every wait fails if the process has exited.
+        self.is_exit_expected = False
 
     def add_node(self, intercept, host="127.0.0.1", port=0):
         harness = self.harness
@@ -43,14 +47,14 @@ class Worker:
             Proxy(harness.node["workers"], harness.checker, self.name, intercept, host, port)
         )
 
-    def start(self, mode="plain", is_short=False, nodes=None, topic=TOPIC, wrapper=()):
+    def start(self, mode="plain", has_short_lease=False, nodes=None, topic=TOPIC, wrapper=()):
         """`wrapper` is a command that execs its remaining arguments."""
-        self.is_short, folder = is_short, self.harness.folder
+        self.has_short_lease, folder = has_short_lease, self.harness.folder
         arguments = [
             ",".join(nodes or [self.proxy.address]),
             GROUP,
             topic,
-            str(SHORT_SESSION_MS if is_short else LONG_SESSION_MS),
+            str(SHORT_SESSION_MS if has_short_lease else LONG_SESSION_MS),
             mode,
         ]
         self.harness.checker.log(f"{self.name} starts with {' '.join(arguments)}")
@@ -118,7 +122,7 @@ class Worker:
 
     def signal(self, number):
         self.harness.checker.log(f"{self.name} gets {number.name}")
-        self.may_end = True
+        self.is_exit_expected = True
         self.process.send_signal(number)
 
     def signal_watchdog(self, number):
@@ -200,7 +204,7 @@ class Harness(contextlib.ExitStack):
             with socket.create_connection(listener.getsockname()):
                 yield listener.getsockname()[1]
 
-    def etc(self, name, text):
+    def override_etc_file(self, name, text):
         """Returns a wrapper under which /etc/NAME has this text. Another call changes it."""
         (self.folder / name).write_text(text)
         script = f'mount --bind "$0" /etc/{name} && exec "$@"'
@@ -216,7 +220,7 @@ class Harness(contextlib.ExitStack):
     def hosts(self, *ips):
         """Returns a wrapper under which roster.test has these addresses."""
         own = f"127.0.0.1 localhost {socket.gethostname()}\n"
-        return self.etc("hosts", "".join(f"{ip} roster.test\n" for ip in ips) + own)
+        return self.override_etc_file("hosts", "".join(f"{ip} roster.test\n" for ip in ips) + own)
 
     def silence(self, _call):
         self.is_over.wait()
@@ -242,8 +246,8 @@ class Harness(contextlib.ExitStack):
         if self.checker.violation:
             raise self.checker.violation
         for worker in self.workers:
-            if not worker.may_end and worker.process.poll() is not None:
+            if not worker.is_exit_expected and worker.process.poll() is not None:
                 what = f"{worker.name} has exited with status {worker.process.returncode}."
-                if worker.is_short:
+                if worker.has_short_lease:
                     raise UnexpectedExit("pause", what)
                 raise Violation("contract", what)

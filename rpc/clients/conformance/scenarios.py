@@ -164,16 +164,16 @@ def stranded(harness):
         return shorten_lease(call)
 
     a = harness.worker(shorten_lease).start("drain")
-    a.is_short = True  # Its lease expires early if the machine stalls.
+    a.has_short_lease = True  # Its lease expires early if the machine stalls.
     a.await_shards(4).signal(signal.SIGTERM)
-    a.may_end = False
+    a.is_exit_expected = False
     harness.wait(lambda: any(a.sent("draining")), "drain", "A says `draining`")
     a.proxy.intercept = fail_until_paused
     harness.wait(lambda: a.proxy.intercept is shorten_lease, "drain", "A retries after the pause")
     goals = [(t, t.offset + STEPS_UNTIL_KILLED) for t in a.ownerships()]
     harness.wait(lambda: all(t.offset > goal for t, goal in goals), "drain", "A works again")
 
-    a.may_end = True
+    a.is_exit_expected = True
     a.proxy.intercept = no_leader
     a.await_end("drain")
 
@@ -454,7 +454,7 @@ def careless(harness):
 def returned(harness):
     """Work is paused, and finishes when the lease has returned. It is called again."""
     a = harness.worker(with_lease(PAUSED_LEASE_MS)).start("careless")
-    a.is_short = True  # Its watchdog kills it if the machine stalls during the pause.
+    a.has_short_lease = True  # Its watchdog kills it if the machine stalls during the pause.
     a.await_shards(4)
     a.proxy.intercept = no_leader
     harness.wait(lambda: have_all_stopped(harness), "pause", "the work of A is asked to stop")
@@ -618,7 +618,7 @@ def silent(harness):
     """The first node takes the request and never responds."""
     harness.checker.late_steps_max = STEPS_UNTIL_STOPPED
     a = harness.worker()
-    a.start(is_short=True, nodes=[a.add_node(harness.silence).address, a.proxy.address])
+    a.start(has_short_lease=True, nodes=[a.add_node(harness.silence).address, a.proxy.address])
     a.await_shards(4, "retry")
 
 
@@ -649,7 +649,9 @@ def resolver(harness):
     except OSError as error:
         raise Unsupported(f"It needs port 53: {error}.") from None
     others = [a.add_node(intercept, ip, port) for ip in ips]
-    wrapper = harness.etc("resolv.conf", f"nameserver {server_ip}\noptions timeout:30 attempts:5\n")
+    wrapper = harness.override_etc_file(
+        "resolv.conf", f"nameserver {server_ip}\noptions timeout:30 attempts:5\n"
+    )
     a.start(nodes=[f"roster.test:{port}"], wrapper=wrapper + harness.hosts("127.0.0.1"))
     a.await_shards(4)
     harness.hosts(*ips)
@@ -836,7 +838,8 @@ def ousted(harness):
         return error_response(410, "FENCED_INSTANCE_ID", 82) if call.heartbeat else call.forward()
 
     a = harness.worker().start("slow").await_shards(4)
-    a.may_end, a.proxy.intercept = True, intercept
+    a.is_exit_expected = True
+    a.proxy.intercept = intercept
     harness.wait(lambda: a.process.poll() is not None or len(a.members()) > 1, "gone", "A ends")
     if len(a.members()) > 1:
         raise Violation("gone", "A has joined again, which would replace the other worker.")
@@ -1159,7 +1162,7 @@ def outage(harness):
     """A worker reaches no leader for longer than its session, and then comes back."""
     harness.checker.late_steps_max = STEPS_UNTIL_STOPPED
     b = harness.worker().start().await_shards(4)
-    a = join_beside(b, harness.worker().start(is_short=True))
+    a = join_beside(b, harness.worker().start(has_short_lease=True))
     a.proxy.intercept = no_leader
     b.await_shards(4)
     after_s = max(t.first_step_at for t in b.ownerships()) - max(m.lease_end for m in a.members())
@@ -1190,8 +1193,9 @@ def killed(harness):
 def stubborn(harness):
     """A worker whose work never stops is cut off. Its watchdog kills it."""
     harness.checker.late_steps_max = STEPS_UNTIL_KILLED
-    a = harness.worker().start("stubborn", is_short=True).await_shards(4)
-    a.may_end, a.proxy.intercept = True, harness.silence
+    a = harness.worker().start("stubborn", has_short_lease=True).await_shards(4)
+    a.is_exit_expected = True
+    a.proxy.intercept = harness.silence
     a.await_end("watchdog")
     harness.worker().start().await_shards(4)
 
@@ -1200,7 +1204,7 @@ def stubborn(harness):
 def frozen(harness):
     """A worker gets SIGSTOP in the middle of its work. Its watchdog kills it."""
     harness.checker.late_steps_max = STEPS_UNTIL_KILLED
-    a = harness.worker().start("stubborn", is_short=True).await_shards(4)
+    a = harness.worker().start("stubborn", has_short_lease=True).await_shards(4)
     a.signal(signal.SIGSTOP)
     a.await_end("watchdog")
     a.await_delete("watchdog", cause="watchdog")
@@ -1216,7 +1220,7 @@ def thaw_after_takeover(harness, mode):
             call.content = json.dumps({**first, **json.loads(call.content), "version": 0})
         return call.forward()
 
-    a = harness.worker().start(mode, is_short=True).await_shards(4)
+    a = harness.worker().start(mode, has_short_lease=True).await_shards(4)
     a.signal_watchdog(signal.SIGSTOP)
     a.signal(signal.SIGSTOP)
     harness.worker().start().await_shards(4)
@@ -1311,7 +1315,7 @@ def occupied(harness):
 def reserved(harness):
     """A worker that reserves its shards gets SIGTERM, and hangs. Its watchdog kills it."""
     harness.checker.late_steps_max = STEPS_UNTIL_KILLED
-    a = harness.worker().start("reserving", is_short=True).await_shards(4)
+    a = harness.worker().start("reserving", has_short_lease=True).await_shards(4)
     a.signal(signal.SIGTERM)
     a.await_end("leave")
     a.await_delete("watchdog", cause="watchdog")
@@ -1347,7 +1351,7 @@ def unheld(harness):
     """Holds end in an outage, and no new one begins. The worker outlasts its lease."""
     harness.checker.late_steps_max = STEPS_UNTIL_STOPPED
     a = harness.worker(with_lease(PAUSED_LEASE_MS)).start("holding")
-    a.is_short = True  # Its watchdog kills it if the machine stalls during the pause.
+    a.has_short_lease = True  # Its watchdog kills it if the machine stalls during the pause.
     a.await_shards(4, "hold")
     a.proxy.intercept = no_leader
     time.sleep(PAUSED_LEASE_MS / 1000 + 1)
@@ -1361,8 +1365,9 @@ def unheld(harness):
 def clinging(harness):
     """A worker whose holds never end is cut off. Its watchdog kills it."""
     harness.checker.late_steps_max = STEPS_UNTIL_KILLED
-    a = harness.worker().start("clinging", is_short=True).await_shards(4, "hold")
-    a.may_end, a.proxy.intercept = True, harness.silence
+    a = harness.worker().start("clinging", has_short_lease=True).await_shards(4, "hold")
+    a.is_exit_expected = True
+    a.proxy.intercept = harness.silence
     a.await_end("watchdog")
 
 
