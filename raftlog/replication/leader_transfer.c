@@ -326,6 +326,8 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
     } else if (peer->lacks_descriptors) {
         text = "has run out of file descriptors. Raise its limit, or choose another one";
     } else if (peer->mtu == PEER_STATUS_MTU_BLACK_HOLE && own_fitness(log) == LEADER_FIT) {
+        /* Such a peer can still lead, so this counts against it only if this node is known to do
+         * better. The same holds for a stalled disk. */
         text = "loses large packets. Correct its MTU, or choose another one";
     } else if (peer->disk_stall.is_active && !log->disk_stall.is_active) {
         outcome = RAFTLOG_PENDING;
