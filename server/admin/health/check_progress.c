@@ -380,6 +380,7 @@ void check_progress_track(struct check *check, const struct topic *topic, struct
         check->longest_stall_ms = max(check->longest_stall_ms, stalled_ms);
     }
     if (sample->owner != NULL) {
+        /* roster_group_stalled_seconds is about owned shards only. */
         check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
     }
     int64_t waited_ms = check_elapsed_ms(check, track->progress_ms);

@@ -380,6 +380,8 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     if (state != SHARD_ACTIVE) {
         check->has_ended_shards = true;
     }
+    /* Not even a new group has to read a retired shard, so its records are no lag. A classic group
+     * may assign it nevertheless. */
     bool is_skipped = state == SHARD_RETIRED && sample->owner == NULL;
     bool is_stopped = status == SHARD_STATUS_INACTIVE || status == SHARD_STATUS_UNLISTED;
     if (!is_stopped && !is_skipped) {

@@ -151,6 +151,7 @@ void family_node_visit_limits(const struct admin *admin,
     const struct state_totals *totals = state_totals(driver_state(&server->driver));
     struct raftlog_stats log;
     raftlog_stats(server->driver.log, &log);
+    /* Unlike the other resources, offsets have no quota unless one of these keys is set. */
     bool has_offset_caps = config->offsets_per_user_max > 0 || config->offsets_per_ip_max > 0;
     int64_t peak_offsets = has_offset_caps ? scan->peak_offsets : -1;
     int64_t workers_max = config->workers_connections_max;

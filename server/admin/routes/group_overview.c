@@ -230,6 +230,7 @@ static size_t add_shard(struct overview *view, int32_t index, int32_t partition)
         cell->mark = mark;
         cell->most_urgent = key;
     }
+    /* The time lag decides only while no shard of the cell has a known lag in offsets. */
     bool is_later = cell->lag < 0 && lag.time_ms > cell->time_lag_ms;
     if (lag.offsets > cell->lag || is_later) {
         cell->lag = lag.offsets;

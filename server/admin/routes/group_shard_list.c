@@ -424,6 +424,7 @@ static void write_page(const struct listing *list)
     json_writer_set_object(out, "totals");
     json_writer_set_optional(out, "lag", list->lag);
     json_writer_set_optional(out, "time_lag_ms", list->time_lag_ms);
+    /* A sum of offsets can overflow, so the API defines it modulo 2^63. */
     json_writer_set_unsigned(out, "committed", list->committed & INT64_MAX);
     json_writer_set_number(out, "offset_count", list->offsets);
     json_writer_end_object(out);

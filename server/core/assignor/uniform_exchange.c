@@ -109,6 +109,7 @@ static bool exchange(struct search *search,
 {
     int64_t lead = lead_of(ahead, behind, topic);
     bool is_uneven = lead >= 2 && behind->of[topic].is_subscribed;
+    /* If both members keep exactly what they have, any transfer between them adds a move. */
     if (!is_uneven || (!ahead->is_changed && !behind->is_changed)) {
         return false;
     }
