@@ -228,6 +228,7 @@ static enum removal remove_member(struct coordinator *c,
         return REMOVAL_BLOCKED;
     }
 
+    /* A removal in the same batch as a rejoin would name the member's previous incarnation. */
     bool is_settled = session->kind == SESSION_MEMBER && session->runtime->rejoin_batch == 0;
     if (!is_settled || is_overtaken(session, req)) {
         return REMOVAL_SKIPPED;

@@ -396,7 +396,8 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
         return;
     }
     if (member == NULL) {
-        if (slot != NULL && hb->request->version == 0) {
+        bool is_first_heartbeat = hb->request->version == 0; /* no other can join */
+        if (slot != NULL && is_first_heartbeat) {
             if (group_claim_delays_join(c, req, slot->committed)) {
                 return;
             }

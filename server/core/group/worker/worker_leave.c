@@ -125,6 +125,7 @@ void worker_leave_handle(struct coordinator *c, struct request *req)
     if (slot != NULL) {
         member = group_find_member(slot->committed, request->member_id);
     }
+    /* An expiry stands in for the session timeout, and only rosterd --throwaway accepts one. */
     if (!request->is_expiry) {
         if (authorize_rejects_other_user(c, req, member)) {
             return;

@@ -217,9 +217,11 @@ void consumer_advance(struct coordinator *c,
 {
     const struct group *group = runtime->slot->committed;
     /* A request takes at most one step. The next one depends on how the client reacts to this
-     * response, which its present report cannot show. A changed subscription may require a
-     * revocation even before there is a new target. */
+     * response, which its present report cannot show. An applied step leaves the epoch above 0.
+     * At 0, the record had no effect or a later join has reset the member, which still needs its
+     * first step. */
     bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
+    /* A changed subscription may require a revocation even before there is a new target. */
     bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
     consumer_report_acknowledge(c, &session->consumer->progress, member, req);
     if (has_advanced || is_settled) {
