@@ -315,6 +315,8 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
     }
     req->attempts++;
     const struct shard_names_response *response = req->deferred.response;
+    /* Only an error of check_request() ends the request here. After one of add_to_response(), the
+     * remaining lists are still handled. */
     if (response->error_code == KAFKA_INVALID_REQUEST) {
         response_send(c, req, response);
         return;

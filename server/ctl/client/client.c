@@ -236,7 +236,7 @@ static enum ctl_status send_repeatedly(struct client *client,
     client->has_lost_write = false;
     enum attempt_outcome outcome = repeat_while_pending(client, &request, accepted, &pending);
     free(text);
-    client->probed_ms = 0;
+    client->probed_ms = 0; /* the repetitions' time must not count against the next request */
 
     *response = NULL;
     bool is_incomplete = outcome == ATTEMPT_TRY_NEXT && pending != NULL;

@@ -64,7 +64,9 @@ static const char *refusal_of(const json_t *row)
     if (ctl_text_is(job, "result", "missed")) {
         return "it has no past run on record, because its last time was missed";
     }
-    if (offset / 1000 > clock_wall_ms() / 1000 + CRON_LATE_S) {
+    /* The tolerance is that of a worker's warning clock_behind (work/cron_job.c). */
+    int64_t last_run_s = offset / 1000;
+    if (last_run_s > clock_wall_ms() / 1000 + CRON_LATE_S) {
         return "its last run is recorded in the future; see rosterctl doctor";
     }
     if (cron_job_stage(offset) != CRON_STAGE_OVER) {

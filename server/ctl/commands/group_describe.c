@@ -344,7 +344,7 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
         char *path = client_path("/v1/groups/", argv[0], "/policy");
         status = client_request(ctl->client, "GET", path, NULL, &policy);
         free(path);
-        json_object_del(policy, "next");
+        json_object_del(policy, "next"); /* the policy is always a single page */
         json_object_set_new(group, "policy", policy);
     }
     if (status == CTL_OK) {

@@ -243,8 +243,8 @@ static void drop_offset(struct work_task *task, const char *reason)
 static void handle_commit_result(struct work_task *task, const json_t *error)
 {
     struct log_sentence reason;
-    /* A heartbeat whose response was lost may have committed and released. Its retry is
-     * rejected. */
+    /* A heartbeat whose response was lost may have committed and released. Its retry is rejected.
+     * Version 0 is sent after the lease has ended, when a rejection may mean a lost shard. */
     bool is_repeated = task->releases > 1 && task->worker->member.version != 0;
     bool has_sent_finish = is_to_finish(task) && task->sent == task->reported;
     if (error == NULL || is_repeated) {
@@ -259,7 +259,8 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
 
     struct span message = span_from_cstr(json_string_value(error));
     log_sentence(&reason, message);
-    /* An offset without its cursor would erase the stored one, which is the real position. */
+    /* An offset without its cursor would erase the stored one, which is the real position.
+     * After a release it is too late to send the offset again: see SHORT_TEXT_BYTES. */
     bool may_drop_text = !task->has_cursor && task->releases == 0;
     bool may_run_again = is_assigned(task) && !task->worker->is_stopping;
     bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;

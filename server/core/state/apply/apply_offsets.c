@@ -255,6 +255,8 @@ static struct put_outcome put_topic(struct state *state,
 
         int32_t partition = (int32_t)from->partition;
         bool is_finished = from->is_finished || keeps_mark(group, record, topic->id, partition);
+        /* Without a lineage no shard has an end, so only a finished mark that is set or removed can
+         * change whether the group has consumed one. */
         if (topic->lineage != NULL || is_finished || group_has_finished_shards(group)) {
             outcome.reopens |= apply_shard_offset_change(state, slot, topic->id, partition,
                                                          from->offset, is_finished);

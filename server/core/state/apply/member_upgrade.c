@@ -119,7 +119,7 @@ static bool convert_member(struct state *state,
     wanted.topics = names_sort(arena, subscription.topics, &wanted.topics_count);
     struct consumer_member consumer = {.subscription = &wanted, .is_classic = true};
     struct member_state fields = member_state_of(old);
-    fields.late_ms = 0;
+    fields.late_ms = 0; /* only the rebalances of a classic group count it */
     fields.assignment = SPAN_NULL;
     fields.consumer = &consumer;
 
