@@ -70,6 +70,8 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
                 driver->events.build_response(driver->events.ctx, effect->req);
                 break;
             case EFFECT_PROPOSE:
+                /* After an accepted proposal, the next one is its continuation, which a full queue
+                 * does not reject: raftlog_propose_more(). */
                 is_more = propose(driver, effect, is_more, now_ms);
                 break;
             case EFFECT_COMPUTE:

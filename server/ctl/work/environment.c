@@ -125,6 +125,7 @@ void environment_init(struct environment *environment,
     if (position.time_ms >= 0) {
         own[TIMESTAMP] = number_entry(names[TIMESTAMP], position.time_ms);
     }
+    /* A cron job's text is the state of its schedule, and not a cursor. */
     if (options->schedule == NULL) {
         set_stream_position(own, position);
     }

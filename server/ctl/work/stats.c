@@ -23,10 +23,13 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
     uint64_t failing = 0;
     uint64_t stalled = 0;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (!task->is_warmup) {
-            shards++;
+        /* The worker does not hold a warm-up's shard yet. A warm-up cannot stall either, since it
+         * neither reports nor runs on a schedule. */
+        if (task->is_warmup) {
+            continue;
         }
-        if (!task->is_warmup && task->failures.count > 0) {
+        shards++;
+        if (task->failures.count > 0) {
             failing++;
         }
         if (stall_is_detected(&task->stall, worker->stall_threshold_ms)) {

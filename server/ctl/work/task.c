@@ -428,7 +428,8 @@ static void on_end(void *ctx, int status, int leftovers)
     struct ending ending = ending_of(task, status, now_ms);
     count_result(task, &ending, now_ms);
 
-    /* A restart does not end a stall, since the command may hang at the same record again. */
+    /* A restart does not end a stall, since the command may hang at the same record again. A
+     * cron job's stall belongs to one run, and ends with it. */
     bool was_stopped_while_stalled =
         ending.was_stopped && stall_is_detected(&task->stall, task->worker->stall_threshold_ms);
     if (has_cron || !was_stopped_while_stalled) {

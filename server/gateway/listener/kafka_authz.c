@@ -478,6 +478,7 @@ bool kafka_authz_awaits(struct conn_request *request)
         if (!authz->has_missing) {
             return false;
         }
+        /* The error response to a large request would take too long to build here. */
         if (request->req.is_large) {
             reject(authz, request, "kafka-unreachable");
         } else {

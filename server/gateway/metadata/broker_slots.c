@@ -104,7 +104,7 @@ static void merge(struct broker_slots *next,
         struct absence absence = {0};
         if (at < old->count && old->brokers[at].id == broker.id) {
             /* A fenced broker keeps listing itself, so its own response does not reset its misses.
-             */
+             * A sole broker is the exception, since no other one could list it. */
             bool is_self_report = broker.id == source_id && list->brokers_count > 1;
             if (is_self_report && old->brokers[at].is_listed) {
                 absence.misses = old->absences[at].misses;

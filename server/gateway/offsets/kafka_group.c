@@ -411,6 +411,7 @@ bool kafka_group_next_offset(struct sync_task *task,
 
     const struct offset_fetch_response_topic *named = &offsets->topics[offsets->topic];
     const struct offset_fetch_response_partition *from = &named->partitions[offsets->partition++];
+    /* Metadata that is null is read as empty. */
     *offset = (struct kafka_group_offset){
         .item.value = {.partition = (uint64_t)from->partition_index,
                        .offset = kafka_group_offset_as_read(from->committed_offset),

@@ -671,6 +671,7 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
     if (route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
         return await_leaving(task, options);
     }
+    /* move_in_routed() imports at once, so a dry run takes the checks below instead. */
     if (!options.is_dry_run && !sync_task_is_upstream(task)) {
         return move_in_routed(task);
     }

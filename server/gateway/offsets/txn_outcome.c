@@ -68,6 +68,7 @@ static bool resolve_batch(struct sync_task *task,
             add_if_changed(&changes, &offset, mode);
         } else if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT &&
                    !offset_batch_is_full(requested)) {
+            /* An open transaction queues another round, which covers what does not fit here. */
             offset_batch_add(requested, offset.item);
         }
         if (offset_batch_is_full(&changes)) {

@@ -509,6 +509,7 @@ void proxy_session_on_message(struct message *message)
     } else if (message->kind == MESSAGE_DRAIN && session->phase == SESSION_OPEN) {
         session->is_draining = true;
     } else {
+        /* MESSAGE_CLOSE, or MESSAGE_DRAIN before any request was read, with nothing to await. */
         abandon_broker(session);
         proxy_session_end(session, SESSION_END_NORMAL, "closed by the node");
     }

@@ -42,6 +42,7 @@ enum rewrite_step rewrite_cluster_end(struct rewrite *rewrite, struct span encod
         }
     }
     response->brokers_count = count;
+    /* Clients look the controller up among the brokers, so it must be a listed one. */
     if (!has_controller) {
         response->controller_id = count > 0 ? response->brokers[0].broker_id : -1;
     }

@@ -80,6 +80,7 @@ enum rewrite_step rewrite_resources_end(struct rewrite *rewrite, struct span enc
     buf_append(&rewrite->out, rewrite->scratch.data, rewrite->scratch.len);
     wire_write_end(&wire, &rewrite->out);
     frame_end_response(&rewrite->out, 0);
+    /* A node that has not caught up may have listed the wrong groups. The client retries. */
     if (reader_is_failed(&wire.reader) || !rewrite->local.has_caught_up) {
         return REWRITE_CLOSE;
     }
