@@ -19,7 +19,7 @@ def play(testbed):
     testbed.create_named_topic("parcels", 2)
     testbed.open_worker_ports()
     addresses = {
-        "KAFKA": testbed.upstream,
+        "BROKERS": testbed.upstream,
         "GATEWAY": testbed.bootstrap,
         "ROSTER_BOOTSTRAP": ",".join(f"127.0.0.1:{port}" for port in roster.admin_ports.values()),
         "ROSTER_WORKERS": ",".join(map(roster.workers, roster.ids)),
