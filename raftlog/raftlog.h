@@ -131,10 +131,11 @@ struct raftlog_events {
 
 enum raftlog_error {
     RAFTLOG_OK = 0,
-    RAFTLOG_NOT_LEADER = -1, /* not the active leader, or a leadership transfer is in progress */
-    RAFTLOG_FULL = -2,       /* queue_bytes_max is reached, or the disk is nearly full */
-    RAFTLOG_TOO_LARGE = -3,  /* the proposal is larger than proposal_bytes_max */
-    RAFTLOG_OPEN_FAILED = -4 /* raftlog_open() has failed, and its message says why */
+    RAFTLOG_NOT_LEADER = -1,  /* not the active leader, or a leadership transfer is in progress */
+    RAFTLOG_FULL = -2,        /* queue_bytes_max is reached, or the disk is nearly full */
+    RAFTLOG_TOO_LARGE = -3,   /* the proposal is larger than proposal_bytes_max */
+    RAFTLOG_OPEN_FAILED = -4, /* raftlog_open() has failed, and its message says why */
+    RAFTLOG_WRONG_PEERS = -5, /* likewise, because the options contradict the stored membership */
 };
 
 /* Opens the directory and starts. [events] and all that [options] points to must outlive the log.

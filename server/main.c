@@ -35,7 +35,7 @@
 #include "server/system/tasks/thread_pool.h"
 #include "server/workers/workers.h"
 
-/* config_help_print_all() documents them. */
+/* config_help_print_all() documents them. systemd does not restart a node after either. */
 enum { EXIT_USAGE = 64, EXIT_CONFIG = 78 };
 
 /* The log's files, snapshots, jobs and name lookups share libuv's thread pool. Lookups may use half
@@ -267,42 +267,47 @@ struct components {
     struct backup_schedule schedule;
 };
 
-/* The steps of a start that can fail. False: [message] says why. */
-static bool open_components(struct components *node,
-                            struct config *config,
-                            char *message,
-                            size_t message_len)
+/* The steps of a start that can fail. After a failure, [message] says why. */
+static enum start_result open_components(struct components *node,
+                                         struct config *config,
+                                         char *message,
+                                         size_t message_len)
 {
     if (!server_has_descriptors(config, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
     if (!open_audit_log(config, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
     if (!tokens_check(config->http_tokens_file, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
 
     /* server_open() would reject the data of the cluster before a restore. */
-    if (!restore_prepare_datadir(config, message, message_len)) {
-        return false;
+    enum start_result result = restore_prepare_datadir(config, message, message_len);
+    if (result != START_OK) {
+        return result;
     }
     /* This may disable the port, so it precedes server_open(), which advertises it. */
     if (!workers_listen(&node->workers, config, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
-    if (!server_open(&node->server, config, message, message_len)) {
-        return false;
+    result = server_open(&node->server, config, message, message_len);
+    if (result != START_OK) {
+        return result;
     }
 
     /* The HTTP ports need the authenticator when they open. */
     if (!open_authenticator(&node->auth, &node->server, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
     if (!gateway_open(&node->gateway, &node->server, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
-    return admin_open(&node->admin, &node->server, &node->workers.port, message, message_len);
+    if (!admin_open(&node->admin, &node->server, &node->workers.port, message, message_len)) {
+        return START_FAILED;
+    }
+    return START_OK;
 }
 
 /* [throwaway]: NULL for an ordinary node. */
@@ -321,11 +326,12 @@ static int run(struct config *config, struct throwaway *throwaway)
         thread_boost();
     }
 
-    if (!open_components(&node, config, message, sizeof message)) {
+    enum start_result result = open_components(&node, config, message, sizeof message);
+    if (result != START_OK) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
         close_audit_log(message);
         /* Some components may already be running. None needs a clean shutdown. */
-        _exit(EXIT_FAILURE);
+        _exit(result == START_MISMATCH ? EXIT_CONFIG : EXIT_FAILURE);
     }
     workers_open(&node.workers, server);
     struct leader_call_targets calls = {&server->driver, gateway_notice, &node.gateway};

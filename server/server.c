@@ -151,7 +151,7 @@ static const char *peer_bind_host(const struct config *config)
     return is_alone ? "127.0.0.1" : NULL;
 }
 
-static bool open_log(struct server *server, char *message, size_t message_len)
+static enum start_result open_log(struct server *server, char *message, size_t message_len)
 {
     const struct config *config = server->config;
     struct raftlog_peer *peers = server->peers;
@@ -323,10 +323,10 @@ void server_reload_limits(struct server *server)
     server->dispatch.meter.percent_per_ip = (int32_t)server->config->request_percent_per_ip_max;
 }
 
-bool server_open(struct server *server,
-                 const struct config *config,
-                 char *message,
-                 size_t message_len)
+enum start_result server_open(struct server *server,
+                              const struct config *config,
+                              char *message,
+                              size_t message_len)
 {
     static const struct conns_events events = {dispatch_request,
                                                dispatch_disconnected,
@@ -334,10 +334,11 @@ bool server_open(struct server *server,
                                                dispatch_admits};
     memset(server, 0, sizeof *server);
     server->config = config;
-    if (!datadir_open(&server->datadir, config->data_dir, config->cluster_id,
-                      (uint64_t)config->node_id, raftlog_recovery_hint(config->peers_count),
-                      message, message_len)) {
-        return false;
+    enum start_result result = datadir_open(
+        &server->datadir, config->data_dir, config->cluster_id, (uint64_t)config->node_id,
+        raftlog_recovery_hint(config->peers_count), message, message_len);
+    if (result != START_OK) {
+        return result;
     }
     ensure(uv_loop_init(&server->loop) == 0);
     start_pool(server);
@@ -359,12 +360,16 @@ bool server_open(struct server *server,
     server->dispatch.self = server->self;
     driver_set_registration(&server->driver, buf_span(&server->registration));
     if (!tls_listeners_open(&server->tls, config, &server->threads, message, message_len)) {
-        return false;
+        return START_FAILED;
     }
-    if (!open_log(server, message, message_len)) {
-        return false;
+    result = open_log(server, message, message_len);
+    if (result != START_OK) {
+        return result;
     }
-    return conns_listen(&server->conns, config, message, message_len);
+    if (!conns_listen(&server->conns, config, message, message_len)) {
+        return START_FAILED;
+    }
+    return START_OK;
 }
 
 static void submit_write(struct server *server, struct request *req)

@@ -24,6 +24,7 @@
 #include "server/net/tls/tls_listeners.h"
 #include "server/system/datadir.h"
 #include "server/system/signals.h"
+#include "server/system/start_result.h"
 #include "server/system/stop_phase.h"
 #include "server/system/tasks/thread_pool.h"
 
@@ -87,12 +88,12 @@ struct server {
     struct durations iterations;      /* CPU time per loop iteration */
 };
 
-/* Opens all components. On failure, returns false with the cause and the fix in [message]; the
+/* Opens all components. On failure, [message] has the cause and the fix; the
  * process must then exit. */
-bool server_open(struct server *server,
-                 const struct config *config,
-                 char *message,
-                 size_t message_len);
+enum start_result server_open(struct server *server,
+                              const struct config *config,
+                              char *message,
+                              size_t message_len);
 /* Runs the node until a signal ends it, then frees everything. */
 void server_run(struct server *server);
 

@@ -272,9 +272,10 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     bool ok = open_and_start(log, message, message_len);
     raftlog_preload_close(log);
     if (!ok) {
+        bool has_wrong_peers = log->startup.has_wrong_peers;
         *out = NULL;
         begin_close(log, NULL);
-        return RAFTLOG_OPEN_FAILED;
+        return has_wrong_peers ? RAFTLOG_WRONG_PEERS : RAFTLOG_OPEN_FAILED;
     }
     return RAFTLOG_OK;
 }

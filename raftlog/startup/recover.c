@@ -109,7 +109,11 @@ static bool read_epoch(struct raftlog *log, char *message, size_t len)
         return disk_error_format(message, len, rv, "cannot read %s/config_epoch", log->data.dir);
     }
     raftlog_members_rebuild(log);
-    return raftlog_voters_check_options(log, message, len);
+    if (!raftlog_voters_check_options(log, message, len)) {
+        log->startup.has_wrong_peers = true;
+        return false;
+    }
+    return true;
 }
 
 /* From epoch 1 on, a disk that has lost data gives up its vote by taking a new disk id. */

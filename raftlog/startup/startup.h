@@ -36,8 +36,9 @@ enum startup_step {
 
 struct startup_state {
     enum hello_join_state join_state;
-    bool needs_term; /* it is rejoining and has not taken a term yet */
-    uint64_t term;   /* its own */
+    bool has_wrong_peers; /* the options contradict the stored membership */
+    bool needs_term;      /* it is rejoining and has not taken a term yet */
+    uint64_t term;        /* its own */
 };
 
 /* What a step needs. */

@@ -64,28 +64,33 @@ bool restore_find_owner(const struct config *config,
     return false;
 }
 
-bool restore_prepare_datadir(const struct config *config, char *message, size_t message_len)
+enum start_result restore_prepare_datadir(const struct config *config,
+                                          char *message,
+                                          size_t message_len)
 {
     char former[CLUSTER_ID_BYTES_MAX + 1];
     struct datadir datadir;
     if (!restore_find_owner(config, former, message, message_len)) {
-        return false;
+        return START_MISMATCH;
     }
     if (strcmp(former, config->cluster_id) == 0) {
-        return true;
+        return START_OK;
     }
 
     /* Opening takes the lock, so the data of a running node is never moved. */
-    bool is_done = datadir_open(&datadir, config->data_dir, former, (uint64_t)config->node_id,
-                                "choose an empty data.dir", message, message_len);
-    if (is_done) {
-        is_done = datadir_archive(&datadir, config->cluster_id, message, message_len);
+    enum start_result opened =
+        datadir_open(&datadir, config->data_dir, former, (uint64_t)config->node_id,
+                     "choose an empty data.dir", message, message_len);
+    if (opened != START_OK) {
+        return opened;
     }
+    bool is_archived = datadir_archive(&datadir, config->cluster_id, message, message_len);
     datadir_close(&datadir);
-    if (is_done) {
-        log_event(LOG_LEVEL_WARN, "data_dir_archived dir=%s/former-%s", config->data_dir, former);
+    if (!is_archived) {
+        return START_FAILED;
     }
-    return is_done;
+    log_event(LOG_LEVEL_WARN, "data_dir_archived dir=%s/former-%s", config->data_dir, former);
+    return START_OK;
 }
 
 static const char *load(const struct cluster_id *cluster, struct span bytes, struct state *state)

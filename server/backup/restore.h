@@ -5,6 +5,7 @@
 
 #include "server/config/config.h"
 #include "server/driver/driver.h"
+#include "server/system/start_result.h"
 
 /* Finds the id under which data.dir can be opened: that of an earlier cluster of the same name, or
  * else cluster.id. False: the node must not start, and [message] says why. */
@@ -13,9 +14,10 @@ bool restore_find_owner(const struct config *config,
                         char *message,
                         size_t message_len);
 
-/* Archives the previous cluster's data. Call before server_open(). On failure returns false and
- * sets [message]. */
-bool restore_prepare_datadir(const struct config *config, char *message, size_t message_len);
+/* Archives the previous cluster's data. Call before server_open(). On failure, sets [message]. */
+enum start_result restore_prepare_datadir(const struct config *config,
+                                          char *message,
+                                          size_t message_len);
 
 /* Validates a backup, fences its members and installs it as the initial snapshot, which the log
  * must be waiting for. Blocks the event loop. Returns NULL, or an error in the form of

@@ -122,7 +122,7 @@ void config_help_print_all(FILE *out)
         "  1   failed to start, or to make the backup\n"
         "  64  invalid command line\n"
         "  70  the replicated log or a disk failed; restart the node\n"
-        "  78  invalid configuration\n",
+        "  78  the configuration is invalid, or it or this build does not match data.dir\n",
         out);
     for (size_t i = 0; i < config_rows_count; i++) {
         const struct config_row *row = &config_rows[i];

@@ -195,17 +195,22 @@ static const struct raftlog_events events = {
 
 /* ---- Lifecycle ---- */
 
-bool driver_log_open(struct driver *driver,
-                     struct raftlog_options *options,
-                     char *message,
-                     size_t message_len)
+enum start_result driver_log_open(struct driver *driver,
+                                  struct raftlog_options *options,
+                                  char *message,
+                                  size_t message_len)
 {
     options->loop = driver->loop;
-    if (raftlog_open(&driver->log, options, &events, driver, message, message_len) != RAFTLOG_OK) {
-        return false;
+    enum raftlog_error error =
+        raftlog_open(&driver->log, options, &events, driver, message, message_len);
+    if (error == RAFTLOG_WRONG_PEERS) {
+        return START_MISMATCH;
+    }
+    if (error != RAFTLOG_OK) {
+        return START_FAILED;
     }
     copy_cluster_identity(driver);
-    return true;
+    return START_OK;
 }
 
 static void on_log_closed(void *ctx)

@@ -165,43 +165,50 @@ static bool write_format(const struct open_context *dir)
     return true;
 }
 
-/* Whether [found], the text of the file "format", is this node's. If so, sets the version. */
-static bool check_format(struct open_context *dir, char *found)
+enum dir_status {
+    UNUSABLE,
+    MISMATCHED, /* of another node or cluster, or of a newer build */
+    IS_NEW,
+    IS_OURS,
+};
+
+/* Checks [found], the text of the file "format". If it is this node's, sets the version. */
+static enum dir_status check_format(struct open_context *dir, char *found)
 {
     char expected[FORMAT_BYTES];
     for (dir->version = 1; dir->version <= feature_level_highest; dir->version++) {
         format_text(dir, expected, sizeof expected);
         if (strcmp(found, expected) == 0) {
-            return true;
+            return IS_OURS;
         }
     }
     if (strncmp(found, MAGIC, strlen(MAGIC)) != 0) {
-        return fail(dir,
-                    "its file 'format' is invalid; choose another directory; if a node has used "
-                    "this one, the file is damaged: %s",
-                    dir->remedy);
+        fail(dir,
+             "its file 'format' is invalid; choose another directory; if a node has used "
+             "this one, the file is damaged: %s",
+             dir->remedy);
+        return UNUSABLE;
     }
     long version = strtol(found + strlen(MAGIC), NULL, 10);
     if (version > feature_level_highest) {
-        return fail(
-            dir,
-            "this directory was written by a newer rosterd (format %ld, this one reads %d); use "
-            "that version",
-            version, feature_level_highest);
+        fail(dir,
+             "this directory was written by a newer rosterd (format %ld, this one reads %d); use "
+             "that version",
+             version, feature_level_highest);
+        return MISMATCHED;
     }
 
     /* The message quotes the file, and must be one line. */
     for (char *at = strchr(found, '\n'); at != NULL; at = strchr(at, '\n')) {
         *at = ' ';
     }
-    return fail(dir,
-                "this directory belongs to another node or cluster (its file 'format' says: %s); "
-                "correct node.id, cluster.id or data.dir, or attach this node's own volume; keep "
-                "this directory",
-                found);
+    fail(dir,
+         "this directory belongs to another node or cluster (its file 'format' says: %s); "
+         "correct node.id, cluster.id or data.dir, or attach this node's own volume; keep "
+         "this directory",
+         found);
+    return MISMATCHED;
 }
-
-enum dir_status { REJECTED, IS_NEW, IS_OURS };
 
 /* What a new file system has, or an interrupted first start leaves. */
 static bool is_expected_in_new_dir(const char *name)
@@ -243,17 +250,17 @@ static bool check_empty(const struct open_context *dir)
     return true;
 }
 
-/* Determines which node owns the directory. REJECTED comes with a message. */
+/* Determines which node owns the directory. UNUSABLE and MISMATCHED come with a message. */
 static enum dir_status inspect(struct open_context *dir)
 {
     int fd = openat(dir->fd, "format", O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) {
         bool is_empty = check_empty(dir);
-        return is_empty ? IS_NEW : REJECTED;
+        return is_empty ? IS_NEW : UNUSABLE;
     }
     if (fd < 0) {
         fail_errno(dir, "cannot open the file 'format'");
-        return REJECTED;
+        return UNUSABLE;
     }
 
     char text[FORMAT_BYTES];
@@ -261,11 +268,10 @@ static enum dir_status inspect(struct open_context *dir)
     close(fd);
     if (got < 0) {
         fail_errno(dir, "cannot read the file 'format'");
-        return REJECTED;
+        return UNUSABLE;
     }
     text[got] = '\0';
-    bool is_ours = check_format(dir, text);
-    return is_ours ? IS_OURS : REJECTED;
+    return check_format(dir, text);
 }
 
 static bool set_raft_path(const struct open_context *dir, struct datadir *datadir)
@@ -278,33 +284,37 @@ static bool set_raft_path(const struct open_context *dir, struct datadir *datadi
 }
 
 /* Locks the directory, and checks the file "format", or creates it in a new directory. */
-static bool claim(struct open_context *dir, struct datadir *datadir)
+static enum start_result claim(struct open_context *dir, struct datadir *datadir)
 {
     if (!set_raft_path(dir, datadir)) {
-        return false;
+        return START_FAILED;
     }
     if (!open_directory(dir)) {
-        return false;
+        return START_FAILED;
     }
 
     /* The lock comes first, or two processes could both find the directory new. */
     if (!take_lock(dir, datadir)) {
-        return false;
+        return START_FAILED;
     }
     enum dir_status found = inspect(dir);
     if (found == IS_NEW) {
-        return write_format(dir);
+        bool is_written = write_format(dir);
+        return is_written ? START_OK : START_FAILED;
     }
-    return found == IS_OURS;
+    if (found == MISMATCHED) {
+        return START_MISMATCH;
+    }
+    return found == IS_OURS ? START_OK : START_FAILED;
 }
 
-bool datadir_open(struct datadir *datadir,
-                  const char *path,
-                  const char *cluster_id,
-                  uint64_t node_id,
-                  const char *remedy,
-                  char *message,
-                  size_t message_len)
+enum start_result datadir_open(struct datadir *datadir,
+                               const char *path,
+                               const char *cluster_id,
+                               uint64_t node_id,
+                               const char *remedy,
+                               char *message,
+                               size_t message_len)
 {
     struct open_context dir = {.path = path,
                                .cluster_id = cluster_id,
@@ -316,15 +326,15 @@ bool datadir_open(struct datadir *datadir,
                                .version = 1};
     *datadir =
         (struct datadir){.lock_fd = -1, .path = path, .cluster_id = cluster_id, .node_id = node_id};
-    bool is_open = claim(&dir, datadir);
+    enum start_result result = claim(&dir, datadir);
     if (dir.fd >= 0) {
         close(dir.fd);
     }
-    if (!is_open) {
+    if (result != START_OK) {
         datadir_close(datadir);
     }
     datadir->feature_level = dir.version;
-    return is_open;
+    return result;
 }
 
 /* Writes the file format of a directory that is not open, and creates that if necessary. */
@@ -497,9 +507,9 @@ bool datadir_check(const char *path,
         }
         return fail_errno(&dir, "cannot use this directory");
     }
-    bool is_good = inspect(&dir) != REJECTED;
+    enum dir_status found = inspect(&dir);
     close(dir.fd);
-    return is_good;
+    return found == IS_NEW || found == IS_OURS;
 }
 
 void datadir_close(struct datadir *datadir)

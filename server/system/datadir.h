@@ -15,6 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "server/system/start_result.h"
+
 enum { DATADIR_PATH_BYTES = 1024 };
 
 struct datadir {
@@ -26,15 +28,16 @@ struct datadir {
     char raft[DATADIR_PATH_BYTES]; /* path of the directory raft/ */
 };
 
-/* Opens the directory. If that fails, returns false, and [message] says what is wrong, where, and
- * what to do. For a damaged directory it recommends [remedy]. */
-bool datadir_open(struct datadir *datadir,
-                  const char *path,
-                  const char *cluster_id,
-                  uint64_t node_id,
-                  const char *remedy,
-                  char *message,
-                  size_t message_len);
+/* Opens the directory. If that fails, [message] says what is wrong, where, and what to do. For a
+ * damaged directory it recommends [remedy]. START_MISMATCH: the directory belongs to another node
+ * or cluster, or a newer build has written it. */
+enum start_result datadir_open(struct datadir *datadir,
+                               const char *path,
+                               const char *cluster_id,
+                               uint64_t node_id,
+                               const char *remedy,
+                               char *message,
+                               size_t message_len);
 /* Whether datadir_open() would accept this directory or could make it, as far as this user can see.
  * Changes nothing, and another process may use the directory. */
 bool datadir_check(const char *path,

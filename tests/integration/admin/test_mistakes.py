@@ -249,4 +249,5 @@ class Volumes(MistakeTest):
         other.reconfigure({"cluster.id": "staging"})
         other.spawn(3)
         self.wait_log(other, 3, "wrong-cluster")
+        self.assertTrue(other.is_alive(3), "a peer's mismatch must not stop a node")
         self.assert_intact(1)

@@ -17,7 +17,8 @@ from tests.harness.programs import ROSTERD
 from tests.harness.segments import flip, flip_first_entry, last_batch, open_segment, raft_files
 from tests.harness.cluster import WITHOUT_DIRECT_IO
 
-EXIT_CANNOT_START, EXIT_LOG_FAILED = 1, 70
+EXIT_CANNOT_START, EXIT_LOG_FAILED, EXIT_CONFIG = 1, 70, 78
+EXITS_AFTER_DAMAGE = (EXIT_CANNOT_START, EXIT_LOG_FAILED)
 NOBODY = 65534
 REMEDY = "remove this node's data directory"
 MIB = 1 << 20
@@ -129,11 +130,15 @@ class Rejections(SingleNode):
         self.make_data()
         written = self.data / "format"
         written.write_text("roster-data 99\n" + written.read_text().split("\n", 1)[1])
-        self.rejected("written by a newer rosterd (format 99", "use that version")
+        self.rejected(
+            "written by a newer rosterd (format 99", "use that version", status=EXIT_CONFIG
+        )
 
     def test_another_nodes_directory(self):
         self.make_data()
-        self.rejected("belongs to another node", "correct node.id", cluster_id="other")
+        self.rejected(
+            "belongs to another node", "correct node.id", status=EXIT_CONFIG, cluster_id="other"
+        )
 
     def test_a_directory_that_is_not_ours(self):
         self.data.mkdir()
@@ -319,11 +324,11 @@ class Damage(base.ClusterTest):
     def data(self, cluster, i):
         return cluster.node_dir(i) / "data"
 
-    def assert_remedy_works(self, cluster, i, *phrases, remedy=REMEDY):
+    def assert_remedy_works(self, cluster, i, *phrases, remedy=REMEDY, statuses=EXITS_AFTER_DAMAGE):
         """The node does not start and says what to do. Doing that works."""
         start = len(base.log_text(cluster, i))
         cluster.spawn(i)
-        self.assertIn(cluster.processes[i].wait(20), (EXIT_CANNOT_START, EXIT_LOG_FAILED))
+        self.assertIn(cluster.processes[i].wait(20), statuses)
         output = base.log_text(cluster, i)[start:]
         for phrase in (remedy, *phrases):
             self.assertIn(phrase, output)
@@ -362,17 +367,17 @@ class Damage(base.ClusterTest):
             flip(path, path.stat().st_size // 2)
         self.assert_remedy_works(cluster, node, "snapshot")
 
-    def assert_noticed_whose(self, name, remedy=REMEDY):
+    def assert_noticed_whose(self, name, **expected):
         cluster, node = self.start_filled()
         cluster.kill(node)
         path = self.data(cluster, node) / name
         # changes the last letter of the node's or the cluster's name
         flip(path, len(path.read_bytes()) - 2)
-        self.assert_remedy_works(cluster, node, "belongs to another node", remedy=remedy)
+        self.assert_remedy_works(cluster, node, "belongs to another node", **expected)
 
     def test_format(self):
         """This looks like a swapped volume, so it does not prove damage."""
-        self.assert_noticed_whose("format", "keep this directory")
+        self.assert_noticed_whose("format", remedy="keep this directory", statuses=[EXIT_CONFIG])
 
     def test_identity(self):
         self.assert_noticed_whose("raft/identity")

@@ -199,16 +199,36 @@ class DataDirectory(NodeTest):
         self.assertEqual(node.end(), 0)
         (node.directory / "data/format").write_text("roster-data 99\n")
         status, text = node.run()
-        self.assertEqual(status, 1)
+        self.assertEqual(status, 78)
         self.assertIn("this directory was written by a newer rosterd (format 99, ", text)
 
-    def test_of_another_node(self):
+    def assert_mismatch(self, settings, phrase):
+        """systemd does not restart a node that exits with 78."""
         node = self.start()
         self.assertEqual(node.end(), 0)
-        node.settings["cluster.id"] = "other"
+        node.settings.update(settings)
         status, text = node.run()
-        self.assertEqual(status, 1)
-        self.assertIn("belongs to another node or cluster", text)
+        self.assertIn(phrase, text)
+        self.assertEqual(status, 78)
+
+    def test_of_another_cluster(self):
+        self.assert_mismatch({"cluster.id": "other"}, "belongs to another node or cluster")
+
+    def test_of_another_node(self):
+        settings = {"node.id": 2, "cluster.nodes": f"2@127.0.0.1:{self.port + 3}"}
+        self.assert_mismatch(settings, "belongs to another node or cluster")
+
+    def test_of_another_cluster_than_the_restored_one(self):
+        settings = {"cluster.id": "other.restore1-20261225-0123456789abcdef"}
+        self.assert_mismatch(settings, "belongs to the cluster")
+
+    def test_of_a_cluster_with_other_nodes(self):
+        secret = pathlib.Path(self.directory) / "secret"
+        secret.touch(0o600)
+        secret.write_text("0123456789abcdef")
+        nodes = f"1@127.0.0.1:{self.port + 3},2@127.0.0.1:{self.port + 4}"
+        settings = {"cluster.nodes": nodes, "peer.secret.file": secret}
+        self.assert_mismatch(settings, "but the configuration names the nodes")
 
     def test_port_in_use(self):
         self.start()

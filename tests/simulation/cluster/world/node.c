@@ -268,7 +268,7 @@ static void run_process(void *arg)
     buf_close(&errors);
     log_set_level(config->level);
     process->server = server;
-    if (!server_open(server, config, message, sizeof message)) {
+    if (server_open(server, config, message, sizeof message) != START_OK) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
         process_quit(NODE_QUIT, EXIT_FAILURE);
     }

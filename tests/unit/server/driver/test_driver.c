@@ -109,7 +109,7 @@ static struct span open_before_a_higher_level(void)
     struct coordinator_limits limits = config_limits(&config);
     cr_assert_eq(uv_loop_init(&loop), 0);
     driver_init(&driver, &loop, &limits, 1, (struct driver_events){0});
-    cr_assert(driver_log_open(&driver, &(struct raftlog_options){0}, NULL, 0));
+    cr_assert_eq(driver_log_open(&driver, &(struct raftlog_options){0}, NULL, 0), START_OK);
     record_append(&records, RECORD_FEATURE_LEVEL,
                   &(struct record_feature_level){feature_level_highest + 1});
     return buf_span(&records);

@@ -34,7 +34,9 @@ TestSuite(datadir, .init = set_up, .fini = tear_down);
 
 static bool open_as(const char *cluster_id, uint64_t node_id)
 {
-    return datadir_open(&datadir, path, cluster_id, node_id, "REMEDY", message, sizeof message);
+    enum start_result result =
+        datadir_open(&datadir, path, cluster_id, node_id, "REMEDY", message, sizeof message);
+    return result == START_OK;
 }
 
 #define assert_rejected(opened, text)                                                          \
@@ -65,7 +67,7 @@ Test(datadir, made_and_opened_again)
 Test(datadir, of_one_process)
 {
     struct datadir first;
-    cr_assert(datadir_open(&first, path, "c", 1, "REMEDY", message, sizeof message));
+    cr_assert_eq(datadir_open(&first, path, "c", 1, "REMEDY", message, sizeof message), START_OK);
     assert_rejected(open_as("c", 1), "another rosterd uses this directory; stop that process");
     datadir_close(&first);
     cr_assert(open_as("c", 1));
