@@ -19,6 +19,7 @@ enum ctl_status {
     CTL_UNREACHABLE = 3,    /* no node responded, or there is no leader; nothing was changed */
     CTL_UNKNOWN = 4,        /* the response to a change was lost; it may have happened */
     CTL_HEALTH_UNKNOWN = 5, /* a health check found no fault, but could not check everything */
+    CTL_WRITE_FAILED = 6,   /* cannot write the output or a local file; the cluster is unchanged */
 };
 
 /* What a command gets. main.c stores each option in the field that commands.def names. NULL or

@@ -270,7 +270,7 @@ static enum ctl_status run(int argc, char **argv)
             ctl_error_continue("The change was applied.");
         }
         if (status == CTL_OK) {
-            status = has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
+            status = has_changed ? CTL_UNKNOWN : CTL_WRITE_FAILED;
         }
     }
     ctl_errors_flush(status);

@@ -18,7 +18,9 @@ CRASHING_ROSTERD = os.path.abspath(
 BROKEN_MONITOR_ROSTERD = os.path.abspath(
     os.environ.get("BROKEN_MONITOR_ROSTERD", BUILD / "tests/mutation/broken_monitor_rosterd")
 )
-OK, REJECTED, USAGE, UNREACHABLE, UNKNOWN = range(5)  # exit statuses of rosterctl
+# The exit statuses of rosterctl.
+OK, REJECTED, USAGE, UNREACHABLE, UNKNOWN = range(5)
+WRITE_FAILED = 6
 
 # A line of a log that fails any test.
 CRASH_REPORT = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")

@@ -79,6 +79,7 @@ void ctl_errors_flush(enum ctl_status status)
         [CTL_UNREACHABLE] = "UNREACHABLE",
         [CTL_UNKNOWN] = "UNKNOWN_OUTCOME",
         [CTL_HEALTH_UNKNOWN] = "UNKNOWN_HEALTH",
+        [CTL_WRITE_FAILED] = "WRITE_FAILED",
     };
     json_t *message = ctl_errors_take();
     if (message == NULL) {

@@ -175,7 +175,7 @@ static enum ctl_status save(const char *name, struct span bytes)
     char part[PATH_MAX];
     if (strcmp(name, "-") == 0) { /* main.c reports a write error */
         bool is_written = terminal_write_binary(bytes);
-        return is_written ? CTL_OK : CTL_UNREACHABLE;
+        return is_written ? CTL_OK : CTL_WRITE_FAILED;
     }
     if (s3_is_url(name)) {
         return upload(name, bytes);
@@ -184,7 +184,7 @@ static enum ctl_status save(const char *name, struct span bytes)
     int error = atomic_file_write(name, part, bytes);
     if (error != 0) {
         ctl_error("cannot write %s (%zu bytes): %s", name, bytes.len, strerror(error));
-        return CTL_UNREACHABLE;
+        return CTL_WRITE_FAILED;
     }
     return CTL_OK;
 }

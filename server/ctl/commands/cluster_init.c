@@ -150,7 +150,7 @@ static enum ctl_status fill_directory(const struct ctl *ctl, const struct cluste
     if (result < 0) {
         ctl_error("cannot write to %s: %s; it is incomplete, so delete it before you try again",
                   cluster->directory, strerror(-result));
-        return CTL_REJECTED;
+        return CTL_WRITE_FAILED;
     }
     ctl_print_done(ctl, "directory", cluster->directory, "created");
     if (!ctl->is_json) {

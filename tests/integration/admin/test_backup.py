@@ -16,7 +16,7 @@ from unittest import mock
 from tests.harness import base, consumers, groups, http_api
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.metrics import Metrics
-from tests.harness.programs import OK, REJECTED, ROSTERCTL, ROSTERD, UNREACHABLE, USAGE, rosterctl
+from tests.harness.programs import OK, REJECTED, ROSTERCTL, ROSTERD, USAGE, WRITE_FAILED, rosterctl
 
 UNKNOWN_MEMBER_ID = 25
 LEAP = 10_000_000
@@ -119,10 +119,10 @@ class Backup(BackupTest):
             text=True,
             check=False,
         )
-        self.assertEqual((done.returncode, "cannot write" in done.stderr), (UNREACHABLE, True))
+        self.assertEqual((done.returncode, "cannot write" in done.stderr), (WRITE_FAILED, True))
         self.assertEqual(list(self.cluster.directory.glob("full*")), [])
         with open("/dev/full", "wb") as full:
-            self.assertEqual(rosterctl(*command[1:], "-", stdout=full).returncode, UNREACHABLE)
+            self.assertEqual(rosterctl(*command[1:], "-", stdout=full).returncode, WRITE_FAILED)
 
     def test_only_a_confirmed_upload_counts(self):
         """test_backup_s3.py has a real store."""

@@ -12,7 +12,15 @@ import time
 import unittest
 
 from tests.harness import base, http_api, timing
-from tests.harness.programs import OK, REJECTED, UNKNOWN, UNREACHABLE, USAGE, rosterctl
+from tests.harness.programs import (
+    OK,
+    REJECTED,
+    UNKNOWN,
+    UNREACHABLE,
+    USAGE,
+    WRITE_FAILED,
+    rosterctl,
+)
 
 
 class Port(http.server.ThreadingHTTPServer):
@@ -93,7 +101,7 @@ class Lost(unittest.TestCase):
         with Port((201, b'{"partition_count": 1}')) as port, open("/dev/full", "wb") as full:
             for args, status in (
                 (("topic", "create", "t"), UNKNOWN),
-                (("cluster", "status"), UNREACHABLE),
+                (("cluster", "status"), WRITE_FAILED),
             ):
                 done = rosterctl("-b", port.address, *args, stdout=full)
                 self.assertEqual(done.returncode, status, done)

@@ -4,13 +4,23 @@ import json
 import os
 import pathlib
 import re
+import resource
 import shutil
 import signal
 import subprocess
 import tempfile
 
 from tests.harness import base, timing
-from tests.harness.programs import CRASH_REPORT, OK, ROOT, ROSTERCTL, ROSTERD, USAGE, rosterctl
+from tests.harness.programs import (
+    CRASH_REPORT,
+    OK,
+    ROOT,
+    ROSTERCTL,
+    ROSTERD,
+    USAGE,
+    WRITE_FAILED,
+    rosterctl,
+)
 
 
 class Init(base.ClusterTest):
@@ -75,6 +85,18 @@ class Init(base.ClusterTest):
 
     def wait_healthy(self):
         self.wait(lambda: self.admin("cluster", "health").wait() == OK, 20, "no cluster forms")
+
+    def test_files_that_cannot_be_written(self):
+        def limit():
+            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+            resource.setrlimit(resource.RLIMIT_FSIZE, (10, 10))
+
+        command = [ROSTERCTL, "cluster", "init", self.files, "a.example,b.example,c.example"]
+        done = subprocess.run(
+            command, preexec_fn=limit, capture_output=True, text=True, check=False
+        )
+        self.assertIn("cannot write to", done.stderr)
+        self.assertEqual(done.returncode, WRITE_FAILED)
 
     def test_files_are_private_and_never_overwritten(self):
         def contents():
