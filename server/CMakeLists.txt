@@ -112,8 +112,11 @@ target_link_libraries(tls PUBLIC server_base PkgConfig::SSL PkgConfig::CRYPTO Pk
 
 # The daemon: sockets, dispatch, and the driver that connects the log and the coordinator.
 add_library(server STATIC
+    descriptors.c
+    registration.c
     server.c
     shutdown.c
+    signal_handlers.c
     driver/audit_response.c
     driver/compute.c
     driver/denial_log.c

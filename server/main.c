@@ -18,6 +18,7 @@
 #include "server/backup/restore.h"
 #include "server/config/config.h"
 #include "server/core/containers/key_hash.h"
+#include "server/descriptors.h"
 #include "server/driver/leader_call.h"
 #include "server/gateway/gateway.h"
 #include "server/http/auth/tokens.h"
@@ -273,7 +274,7 @@ static enum start_result open_components(struct components *node,
                                          char *message,
                                          size_t message_len)
 {
-    if (!server_has_descriptors(config, message, message_len)) {
+    if (!descriptors_check(config, message, message_len)) {
         return START_FAILED;
     }
     if (!open_audit_log(config, message, message_len)) {

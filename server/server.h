@@ -100,23 +100,17 @@ void server_run(struct server *server);
 /* Call this after server->auth is set. */
 struct port_env server_port_env(struct server *server);
 
-/* File descriptors for admin connections: one for each of admin.max.requests, and more up to an
- * eighth of those that Kafka clients leave. */
-int64_t server_admin_descriptors(const struct config *config);
-/* File descriptors that remain after all Kafka and admin connections. */
-int64_t server_spare_descriptors(const struct config *config);
-/* The gateway's part of the spare descriptors. The workers listener keeps at least half. */
-int64_t server_gateway_descriptors(const struct config *config);
-/* The part of those for the upstream connections of this node's Kafka clients. The proxied brokers
- * get the rest. */
-int64_t server_upstream_descriptors(const struct config *config);
-/* Whether the process may open the files that [config] needs. If not, [message] says what to do. */
-bool server_has_descriptors(const struct config *config, char *message, size_t message_len);
 /* Applies the reloaded configuration to the coordinator and the connections. */
 void server_reload_limits(struct server *server);
+
+/* This node's registration: registration.c. */
+void registration_init(struct server *server);
 /* Announces this node's registration again, with the ids of the Kafka brokers that it cannot proxy
  * (core/state/node.h). The log must be open. */
-void server_announce_unserved(struct server *server, int32_t *brokers, int32_t count);
+void registration_announce_unserved(struct server *server, int32_t *brokers, int32_t count);
+
+/* Signals: signal_handlers.c. */
+void signal_handlers_init(struct server *server);
 
 /* Graceful shutdown: shutdown.c. */
 void shutdown_init(struct server *server);

@@ -4,6 +4,7 @@
 #include "server/admin/handlers.h"
 #include "server/admin/health_driver.h"
 #include "server/admin/metrics/status.h"
+#include "server/descriptors.h"
 #include "server/http/route_macros.h"
 #include "server/server.h"
 #include "server/system/clock.h"
@@ -61,7 +62,7 @@ bool admin_open(struct admin *admin,
         return false;
     }
 
-    int64_t connections_max = server_admin_descriptors(config);
+    int64_t connections_max = descriptors_for_admin(config);
     if (connections_max < config->admin_connections_max) {
         log_event(LOG_LEVEL_INFO,
                   "limit_lowered key=admin.max.connections limit=%lld reason=\"max.connections "

@@ -7,6 +7,7 @@
 
 #include "server/config/config.h"
 #include "server/config/config_reload.h"
+#include "server/descriptors.h"
 #include "server/system/log/audit_log.h"
 #include "server/system/log/log.h"
 
@@ -118,7 +119,7 @@ static void read_again(const struct config *config, struct config *fresh, struct
     char message[400];
     config_load(fresh, config->argc, config->argv, (const char *const *)environ, errors);
     config_check(fresh, errors);
-    if (errors->len == 0 && !server_has_descriptors(fresh, message, sizeof message)) {
+    if (errors->len == 0 && !descriptors_check(fresh, message, sizeof message)) {
         config_error(errors, "%s", message);
     }
 }

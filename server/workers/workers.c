@@ -4,6 +4,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "server/descriptors.h"
 #include "server/http/exchange.h"
 #include "server/http/respond.h"
 #include "server/http/route_macros.h"
@@ -17,7 +18,7 @@ static const struct route routes[] = {
 /* Workers get only the spare file descriptors, so they cannot starve the other listeners. */
 static int64_t connections_max(const struct config *config)
 {
-    int64_t max = server_spare_descriptors(config) - server_gateway_descriptors(config);
+    int64_t max = descriptors_spare(config) - descriptors_for_gateway(config);
     return min(max, config->workers_connections_max);
 }
 

@@ -3,6 +3,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/frame.h"
+#include "server/descriptors.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conns_reaper.h"
 #include "server/system/tasks/lazy_free.h"
@@ -225,7 +226,7 @@ void upstream_conn_init_all(struct upstream_conns *all,
                             struct kafka_client *kafka)
 {
     *all = (struct upstream_conns){.kafka = kafka, .config = server->config, .loop = &server->loop};
-    all->count_max = (size_t)server_upstream_descriptors(server->config);
+    all->count_max = (size_t)descriptors_for_upstream(server->config);
     deadlines_init(&all->deadlines);
     alarm_init(&all->alarm, all->loop, on_alarm, all);
 }

@@ -103,7 +103,7 @@ static void update_registration(struct reachability *reachability,
                   "kafka_brokers_unserved count=%d first=%d", count, first);
     }
     if (has_changed || is_lost) {
-        server_announce_unserved(server, ids, count);
+        registration_announce_unserved(server, ids, count);
         reachability->next_update_ms = now_ms + METADATA_SYNC_REGISTRATION_GAP_MS;
     }
     free(reported);
@@ -135,5 +135,5 @@ void reachability_withdraw(struct reachability *reachability)
     for (int32_t i = 0; i < known->record.brokers_count; i++) {
         ids[i] = known->record.brokers[i].id;
     }
-    server_announce_unserved(reachability->server, ids, known->record.brokers_count);
+    registration_announce_unserved(reachability->server, ids, known->record.brokers_count);
 }

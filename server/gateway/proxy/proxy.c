@@ -4,6 +4,7 @@
 
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
+#include "server/descriptors.h"
 #include "server/gateway/proxy/downstream.h"
 #include "server/system/tasks/lazy_free.h"
 
@@ -123,7 +124,7 @@ static int64_t max_downstreams(const struct proxy *proxy)
     /* Its listening ports, and the sessions of the gateway's own client. */
     size_t per_broker = proxy->addresses_count + KAFKA_CLIENT_POOL_SIZE;
     size_t fixed = proxy->pool.count * per_thread + config->gateway.slots * per_broker;
-    int64_t own = server_gateway_descriptors(config) - server_upstream_descriptors(config);
+    int64_t own = descriptors_for_gateway(config) - descriptors_for_upstream(config);
     return (own - (int64_t)fixed) / 2;
 }
 

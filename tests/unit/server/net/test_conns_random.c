@@ -212,7 +212,7 @@ static void settle(void)
 Test(conns_random, nobody_is_forgotten)
 {
     int complete = 0;
-    signal(SIGPIPE, SIG_IGN); /* as server.c does */
+    signal(SIGPIPE, SIG_IGN); /* as signal_handlers.c does */
     for (uint64_t seed = 1; seed <= LIVES; seed++) {
         begin_life(seed);
         for (int i = 0; i < CLIENTS; i++) {
