@@ -1853,9 +1853,12 @@ ROUTES = (
             "/v1/groups/{group}/" + verb,
             None,
             "",
-            lambda e, i: {"shards": [f"{e.wide[0]}/{p}" for p in range(500)], "reason": "r" * 256},
+            lambda e, i, field=field: {
+                "shards": [f"{e.wide[0]}/{p}" for p in range(500)],
+                field: "r" * 256,
+            },
         )
-        for verb in ("pause", "resume")
+        for verb, field in (("pause", "reason"), ("resume", "only_reason"))
     ),
     *(
         ("POST", "/v1/groups/{group}/" + verb, "crowd", "", lambda e, i: {"rack": "r" * 249})

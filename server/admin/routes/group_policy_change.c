@@ -166,7 +166,7 @@ static void change_pauses(struct exchange *exchange, enum rule_change change)
     const char *fields = "shards topics all reason force";
     const char *reason_field = "reason";
     if (change == REMOVE_RULES) {
-        fields = "shards topics all reason only_reason";
+        fields = "shards topics all only_reason";
         reason_field = "only_reason";
     }
 

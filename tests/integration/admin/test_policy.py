@@ -87,6 +87,7 @@ class Policy(worker_api.Case):
             ("pause", {"topics": ["jobs", "none"]}, 404),
             ("pause", {}, 400),
             ("pause", {"all": True, "reason": "r" * 257}, 400),
+            ("resume", {"all": True, "reason": "deploy"}, 400),
             ("drain", {}, 400),
             ("drain", {"member": "a", "rack": "r"}, 400),
             ("drain", {"member": "b"}, 404),
