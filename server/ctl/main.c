@@ -92,6 +92,10 @@ static bool take_global_options(struct ctl *ctl, const struct line *line)
         ctl_error("unknown option %s; --help lists a command's options", line->unknown);
         return false;
     }
+    if (line->has_too_many_options) {
+        ctl_error("a command takes at most %d options", LINE_OPTIONS_MAX);
+        return false;
+    }
     if (line->unfinished != NULL) {
         ctl_error("--%s requires a value", line->unfinished);
         return false;

@@ -55,10 +55,12 @@ void line_parse(struct line *line, int argc, char **argv)
             line->argv[line->argc++] = optarg;
         } else if (key == KEY_WITHOUT_VALUE) {
             line->unfinished = name_of(table, optopt);
-        } else if (key == KEY_UNKNOWN || line->options_count == LINE_OPTIONS_MAX) {
+        } else if (key == KEY_UNKNOWN) {
             if (line->unknown == NULL) {
                 line->unknown = argv[at];
             }
+        } else if (line->options_count == LINE_OPTIONS_MAX) {
+            line->has_too_many_options = true;
         } else {
             line->options[line->options_count].name = name_of(table, key);
             line->options[line->options_count++].value = optarg;

@@ -16,6 +16,7 @@ struct line {
         const char *value; /* NULL: a flag */
     } options[LINE_OPTIONS_MAX];
     int options_count;
+    bool has_too_many_options;
     const char *unknown;    /* the first option that no command has, or NULL */
     const char *unfinished; /* the name of a last option that lacks its value, or NULL */
 };

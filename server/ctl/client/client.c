@@ -72,16 +72,23 @@ bool client_has_changed(const struct client *client)
     return client->has_changed;
 }
 
-/* Parses the body of a successful response. Returns [if_invalid] if it is not JSON. */
+/* Parses the body of a successful response. Returns [if_invalid] if no node could have sent it. */
 static enum ctl_status read_response(const struct client *client,
                                      enum ctl_status if_invalid,
                                      json_t **response)
 {
-    json_error_t error;
-    /* A node's 200 always has a body. An empty one comes from a proxy. */
-    if (client->response.len == 0 && attempt_status(client) != STATUS_OK) {
+    bool is_empty = client->response.len == 0;
+    if (is_empty && attempt_status(client) != STATUS_OK) {
         return CTL_OK;
     }
+    /* A node's 200 always has a body. */
+    if (is_empty) {
+        ctl_error("%s: the response is empty, so it probably comes from a proxy",
+                  client->nodes.urls[client->at]);
+        return if_invalid;
+    }
+
+    json_error_t error;
     *response = json_loadb((const char *)client->response.data, client->response.len,
                            JSON_ALLOW_NUL, &error);
     if (*response == NULL) {

@@ -159,6 +159,18 @@ static enum ctl_status fill_directory(const struct ctl *ctl, const struct cluste
     return CTL_OK;
 }
 
+static enum ctl_status report_mkdir_error(const char *path, int error)
+{
+    bool is_wrong_path = error == EEXIST || error == ENOENT || error == ENOTDIR;
+    if (is_wrong_path) {
+        ctl_error("cannot create %s: %s; specify a new directory whose parent exists", path,
+                  strerror(error));
+        return CTL_USAGE;
+    }
+    ctl_error("cannot create %s: %s", path, strerror(error));
+    return CTL_WRITE_FAILED;
+}
+
 enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
 {
     struct cluster_files cluster = {.is_secure = !ctl->cluster_init.is_plaintext};
@@ -172,9 +184,7 @@ enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
         directory = realpath(argv[0], NULL);
     }
     if (directory == NULL) {
-        ctl_error("cannot create %s: %s; specify a new directory whose parent exists", argv[0],
-                  strerror(errno));
-        return CTL_USAGE;
+        return report_mkdir_error(argv[0], errno);
     }
     cluster.directory = directory;
     cluster.id = strrchr(directory, '/') + 1;

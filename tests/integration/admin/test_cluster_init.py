@@ -98,6 +98,11 @@ class Init(base.ClusterTest):
         self.assertIn("cannot write to", done.stderr)
         self.assertEqual(done.returncode, WRITE_FAILED)
 
+    def test_a_directory_that_cannot_be_created_is_a_failed_write(self):
+        done = rosterctl("cluster", "init", "/sys/roster", "a.example,b.example,c.example")
+        self.assertIn("cannot create /sys/roster", done.stderr)
+        self.assertEqual(done.returncode, WRITE_FAILED)
+
     def test_files_are_private_and_never_overwritten(self):
         def contents():
             return {path: path.read_bytes() for path in self.files.rglob("*") if path.is_file()}

@@ -64,6 +64,12 @@ class Help(unittest.TestCase):
                 self.assertEqual(done.returncode, USAGE, done)
                 self.assertIn(f"{option}: missing unit; use 80s for seconds or 80ms", done.stderr)
 
+    def test_limit_of_options(self):
+        self.assertEqual(rosterctl("version", *["--timeout=1s"] * 64).returncode, OK)
+        done = rosterctl("version", *["--timeout=1s"] * 65)
+        self.assertEqual(done.returncode, USAGE)
+        self.assertIn("at most 64 options", done.stderr)
+
     def test_version(self):
         for word in "version", "--version":
             self.assertRegex(rosterctl(word).stdout, r"^rosterctl \d+\.\d+\.\d+")

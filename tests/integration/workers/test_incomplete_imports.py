@@ -98,7 +98,7 @@ class FaultyProxies(test_declared_lineage.Case):
         self.assert_outcome_unknown(MisroutesPut, line, "partially applied")
 
     def test_an_empty_200_confirms_nothing(self):
-        self.assert_outcome_unknown(ConfirmsPatch, "group set g --max-shards 1", "not JSON")
+        self.assert_outcome_unknown(ConfirmsPatch, "group set g --max-shards 1", "from a proxy")
 
 
 class Signals(test_declared_lineage.Case):
