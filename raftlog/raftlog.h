@@ -135,7 +135,7 @@ enum raftlog_error {
     RAFTLOG_FULL = -2,        /* queue_bytes_max is reached, or the disk is nearly full */
     RAFTLOG_TOO_LARGE = -3,   /* the proposal is larger than proposal_bytes_max */
     RAFTLOG_OPEN_FAILED = -4, /* raftlog_open() has failed, and its message says why */
-    RAFTLOG_WRONG_PEERS = -5, /* likewise, because the options contradict the stored membership */
+    RAFTLOG_MISMATCH = -5,    /* likewise, because the options or this build contradict the data */
 };
 
 /* Opens the directory and starts. [events] and all that [options] points to must outlive the log.

@@ -125,6 +125,7 @@ static bool check_identity(struct data_dir *data,
                  "%s was written by a newer release (format %d, this one supports %d): use that "
                  "release",
                  data->dir, format, DATA_DIR_FORMAT);
+        data->is_foreign = true;
         return false;
     }
     identity_line(data, "", ours);
@@ -133,6 +134,7 @@ static bool check_identity(struct data_dir *data,
                  "%s belongs to another node: it says '%s', the configuration '%s'; correct the "
                  "configuration or the path; if they are right, %s/identity is damaged: %s",
                  data->dir, found, ours, data->dir, recovery_hint);
+        data->is_foreign = true;
         return false;
     }
     return true;

@@ -243,6 +243,7 @@ static bool open_and_start(struct raftlog *log, char *message, size_t len)
     const char *hint = raftlog_recovery_hint(log->epoch.count);
     if (!data_dir_open(&log->data, options->dir, options->cluster_id, options->node_id, hint,
                        message, len)) {
+        log->startup.is_mismatched = log->data.is_foreign;
         return false;
     }
     if (!raftlog_preload(log, open_parts, message, len)) {
@@ -272,10 +273,10 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     bool ok = open_and_start(log, message, message_len);
     raftlog_preload_close(log);
     if (!ok) {
-        bool has_wrong_peers = log->startup.has_wrong_peers;
+        bool is_mismatched = log->startup.is_mismatched;
         *out = NULL;
         begin_close(log, NULL);
-        return has_wrong_peers ? RAFTLOG_WRONG_PEERS : RAFTLOG_OPEN_FAILED;
+        return is_mismatched ? RAFTLOG_MISMATCH : RAFTLOG_OPEN_FAILED;
     }
     return RAFTLOG_OK;
 }

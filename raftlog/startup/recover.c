@@ -110,7 +110,7 @@ static bool read_epoch(struct raftlog *log, char *message, size_t len)
     }
     raftlog_members_rebuild(log);
     if (!raftlog_voters_check_options(log, message, len)) {
-        log->startup.has_wrong_peers = true;
+        log->startup.is_mismatched = true;
         return false;
     }
     return true;

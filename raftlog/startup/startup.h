@@ -36,9 +36,9 @@ enum startup_step {
 
 struct startup_state {
     enum hello_join_state join_state;
-    bool has_wrong_peers; /* the options contradict the stored membership */
-    bool needs_term;      /* it is rejoining and has not taken a term yet */
-    uint64_t term;        /* its own */
+    bool is_mismatched; /* see RAFTLOG_MISMATCH */
+    bool needs_term;    /* it is rejoining and has not taken a term yet */
+    uint64_t term;      /* its own */
 };
 
 /* What a step needs. */

@@ -203,7 +203,7 @@ enum start_result driver_log_open(struct driver *driver,
     options->loop = driver->loop;
     enum raftlog_error error =
         raftlog_open(&driver->log, options, &events, driver, message, message_len);
-    if (error == RAFTLOG_WRONG_PEERS) {
+    if (error == RAFTLOG_MISMATCH) {
         return START_MISMATCH;
     }
     if (error != RAFTLOG_OK) {

@@ -380,7 +380,7 @@ class Damage(base.ClusterTest):
         self.assert_noticed_whose("format", remedy="keep this directory", statuses=[EXIT_CONFIG])
 
     def test_identity(self):
-        self.assert_noticed_whose("raft/identity")
+        self.assert_noticed_whose("raft/identity", statuses=[EXIT_CONFIG])
 
     def test_marker(self):
         cluster, node = self.start_filled()
