@@ -21,10 +21,8 @@ uint64_t group_hash(const struct group *group)
     hash = hash_word(hash, (uint64_t)group->had_workers << 2 |
                                (uint64_t)group->has_assignment << 1 | group->is_changed);
     hash = hash_word(hash, ext->leader);
-    if (ext->began_empty_ms != 0 || ext->was_paused_for_loss) {
-        hash = hash_word(hash, (uint64_t)ext->began_empty_ms);
-        hash = hash_word(hash, ext->was_paused_for_loss);
-    }
+    hash = hash_word(hash, (uint64_t)ext->began_empty_ms);
+    hash = hash_word(hash, ext->was_paused_for_loss);
 
     /* The large parts maintain their own hashes, so the cost does not depend on the group's
      * size. */
