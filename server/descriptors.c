@@ -65,8 +65,8 @@ int64_t descriptors_for_gateway(const struct config *config)
     return config->gateway.is_on ? min(wanted, share) : 0;
 }
 
-/* If descriptors are scarce, a quarter is kept for listeners and pipes. The rest is divided in
- * proportion to the connection limits. */
+/* If descriptors are scarce, the share for listeners and pipes is set aside first. The rest is
+ * divided in proportion to the connection limits. */
 int64_t descriptors_for_upstream(const struct config *config)
 {
     int64_t wanted = gateway_sockets(config);

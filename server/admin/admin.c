@@ -70,6 +70,8 @@ bool admin_open(struct admin *admin,
                   (long long)connections_max);
     }
 
+    /* A full port closes idle connections and shares its request slots between callers, so it
+     * needs no limits per address. requests_max and body_bytes_max bound the queued bytes. */
     const struct port_options options = {
         .name = "admin",
         .listener = &config->listener[CONFIG_LISTENER_ADMIN],

@@ -390,6 +390,8 @@ static enum import_kind import_for_fetch(struct import_check *check,
     if (is_restored(check)) {
         return IMPORT_MERGE;
     }
+    /* A consumer names its partitions. A fetch of all offsets comes from a tool, such as a lag
+     * exporter, whose polling should neither query Kafka for each idle group nor release one. */
     if (count > 0 && may_conflict(check)) {
         return IMPORT_CONFLICT_CHECK;
     }

@@ -258,6 +258,8 @@ static enum ctl_status fetch(struct client *client, enum freshness wanted, json_
     } while (client_pause(began_ms));
 
     if (is_stale) {
+        /* A silent node counts as down after 5 s (PEER_CONTROL_SILENCE_MS). The advised timeout
+         * leaves time to fetch the view after that. */
         add_finding(*view, "unknown", CODE_NODES_NOT_OBSERVED,
                     "A node has not responded to its peers since this command began",
                     "Check again, with a --timeout of at least 7s.");

@@ -63,7 +63,8 @@ void proxy_session_end(struct proxy_session *session,
     va_end(arguments);
     buf_append(&session->why, text, strlen(text) + 1);
 
-    /* A client whose broker is dead gets a reset; proxy_session.h says why. */
+    /* A client whose broker is dead gets a reset; proxy_session.h says why. So does each client
+     * of a node that was frozen, since its session may also have had no response yet. */
     bool lacks_broker = session->phase == SESSION_CONNECTING;
     session->end = end;
     session->phase = SESSION_ENDED;

@@ -209,6 +209,7 @@ static bool is_compatible(struct coordinator *c,
         join_request_log_invalid(c, req, "The group's members use another protocol type.", "");
         return false;
     }
+    /* A member that rejoins already follows the server's assignments, and the error is fatal. */
     if (old == NULL && conflicts_with_policy(c, runtime->slot->committed, request)) {
         join_request_log_invalid(c, req,
                                  "A custom assignor cannot run in a group with settings, pauses, "
