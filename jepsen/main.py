@@ -28,6 +28,8 @@ from jepsen import clients, history, nemesis, records, workloads
 from jepsen.checkers import check
 from jepsen.lab import clock, sandbox
 from jepsen.lab import lab as labs
+from jepsen.lab.dump import dump_nodes
+from jepsen.lab.programs import Programs
 from jepsen.nemesis.schedule import SETTLE_S, STEADY_S, Schedule
 from jepsen.suites import SHORT_FLOORS, SUITES
 
@@ -112,7 +114,7 @@ def build_programs(build=None):
 def prepare(options, suite=None):
     """Installs and builds what every run needs, and what [suite] needs. Returns the build tree."""
     build = build_programs(options.build)
-    missing = labs.Programs(build, options.binary).missing()
+    missing = Programs(build, options.binary).missing()
     if missing or clock.library() is None:
         sys.exit(f"missing: {' '.join(missing) or 'libfaketime'}")
     if not options.no_clients:
@@ -138,7 +140,7 @@ def describe_run(options, suite, seed, extra):
         done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT)
         return done.stdout.strip() or None
 
-    binary = labs.Programs(options.build, options.binary).rosterd
+    binary = Programs(options.build, options.binary).rosterd
     return {
         "suite": suite.name,
         "seed": seed,
@@ -205,7 +207,7 @@ def run_suite(options, suite, seed, out):
     problems = []
     load = [machine_load()]
     with history.Writer(out / "history.jsonl") as writer:
-        programs = labs.Programs(options.build, options.binary, options.rosterctl)
+        programs = Programs(options.build, options.binary, options.rosterctl)
         lab = suite.lab(
             options.nodes or suite.nodes,
             programs,
@@ -227,7 +229,7 @@ def run_suite(options, suite, seed, out):
             if running is not None:
                 running.stop()
             problems += schedule.problems
-            problems += lab.compare_states()
+            problems += lab.recovery.compare_states()
             problems += stop_nodes(lab)
             write_counters(lab, out)
             # The lab is still open, so that the nodes' directories can be copied from its disks.
@@ -277,7 +279,7 @@ def stop_nodes(lab):
         for i, code in codes.items()
         if code != 0
     ]
-    unreadable = lab.dump()
+    unreadable = dump_nodes(lab)
     return problems + [f"logdump cannot read {name}'s directory" for name in unreadable]
 
 

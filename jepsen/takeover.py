@@ -13,8 +13,9 @@ import sys
 from jepsen import fleet
 from jepsen.checkers import owners
 from jepsen.checkers.verdict import MS, S
-from jepsen.lab import lab as labs
 from jepsen.lab import sandbox
+from jepsen.lab.lab import Lab
+from jepsen.lab.programs import Programs
 from jepsen.main import build_programs
 from tests.harness import timing
 
@@ -77,7 +78,7 @@ def main():
     out.mkdir(parents=True)
     print(f"sessions of {fleet.SESSION_S} s; journals and logs in {out}", flush=True)
     places = options.groups * fleet.WORKERS  # so that each worker can be cut off alone
-    with labs.Lab(3, labs.Programs(options.build), out, options.seed, clients=places) as lab:
+    with Lab(3, Programs(options.build), out, options.seed, clients=places) as lab:
         workers = fleet.Fleet(
             lab,
             options.seed,

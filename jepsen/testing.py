@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from jepsen.lab.lab import Programs
+from jepsen.lab.programs import Programs
 from tests.harness.programs import BUILD
 
 PROGRAMS = Programs(BUILD)

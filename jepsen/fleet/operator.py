@@ -129,7 +129,7 @@ class Operator:
         if self.member_of(worker) != member:
             return False
         expiry = f"member_expired group={self.group.name} member={member}"
-        return not any(self.lab.says(i, expiry) for i in self.lab.ids)
+        return not any(self.lab.logs.says(i, expiry) for i in self.lab.ids)
 
     def drain(self, worker):
         """Drains the worker, holds the drain through a rebalance, and ends it."""

@@ -35,7 +35,7 @@ class ManagedLab(Lab):
     def wipe(self, i):
         """Restarts a node with an empty data directory. One that was down stays down."""
         with self.machines_lock:
-            was_up = i in self.should_run
+            was_up = i in self.supervisor.should_run
             self.kill(i)
             self.disks[i].remove("data")
             if was_up:

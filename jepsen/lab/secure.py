@@ -92,5 +92,5 @@ class SecureLab(Lab):
             status, _ = self.http("n1", ADMIN_PORT, "POST", "acls", grant)
             return status == 200
 
-        self._wait(try_grant, timeout_s, "the ACLs cannot be created")
+        self.wait_until(try_grant, timeout_s, "the ACLs cannot be created")
         return leader

@@ -62,7 +62,7 @@ class Watch:
             while not self.stopping.wait(PERIOD_S):
                 for i in self.lab.ids:
                     self._read_log(i)
-                self.lab.supervise()
+                self.lab.supervisor.restart_exited()
                 if time.monotonic() - self.asked_s > ASK_S:
                     self.asked_s = time.monotonic()
                     self.request_states()
@@ -135,7 +135,7 @@ class Watch:
     def _on_rejection(self, i, name, line, _fields):
         is_damaged = DAMAGED in line
         if is_damaged:
-            self.lab.damaged.add(i)
+            self.lab.supervisor.damaged.add(i)
         self.lab.observe(name, "cannot_start", message=line, is_damaged=is_damaged)
 
     def _on_other(self, _i, name, line, _fields):

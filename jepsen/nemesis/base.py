@@ -101,7 +101,7 @@ class Restarting(Fault):
 
     def recover(self):
         for i in self.target_ids:
-            if i not in self.lab.damaged:
+            if i not in self.lab.supervisor.damaged:
                 self.lab.run(i)
         for i in self.target_ids:
-            self.lab.wait_back(i, self.recovery_s)
+            self.lab.recovery.wait_back(i, self.recovery_s)

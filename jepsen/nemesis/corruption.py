@@ -44,7 +44,7 @@ class Damage(Restarting):
             damage = self.damage(newest)
             sync_file(newest)
             details = {"file": newest.name, **damage}
-        self.lab.impair(self.node, self.name)
+        self.lab.health.impair(self.node, self.name)
         self.lab.run(self.node)
         return {
             "targets": self.names(self.target_ids),
@@ -54,7 +54,7 @@ class Damage(Restarting):
         }
 
     def end(self):
-        self.lab.relieve(self.node, self.name)
+        self.lab.health.relieve(self.node, self.name)
 
 
 def closed_segments(folder):
@@ -205,7 +205,7 @@ class LoseDirectory(Restarting):
 
     def recover(self):
         super().recover()
-        self.lab.wait_line(self.node, "raftlog_rejoined", self.log_start)
+        self.lab.logs.wait_line(self.node, "raftlog_rejoined", self.log_start)
 
 
 FAULTS = [

@@ -22,14 +22,14 @@ class Starve(Fault):
         self.target_ids = self.choose_targets()
         share = self.rng.choice((0.05, 0.1, 0.2))
         for i in self.target_ids:
-            self.lab.impair(i, self.name)
+            self.lab.health.impair(i, self.name)
             self.lab.cgroups[i].limit(share)
         return {"targets": self.names(self.target_ids), "share": share}
 
     def end(self):
         for i in self.target_ids:
             self.lab.cgroups[i].limit(None)
-            self.lab.relieve(i, self.name)
+            self.lab.health.relieve(i, self.name)
 
 
 class StarveOne(Starve):

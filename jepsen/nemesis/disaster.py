@@ -78,7 +78,7 @@ class Disaster(Fault):
         return {"cluster_id": cluster_id, "interrupted": self.names(interrupted)}
 
     def recover(self):
-        self.lab.wait_whole()
+        self.lab.recovery.wait_whole()
 
     def begin_command(self):
         """Returns the running command and the id that it has printed. A recovery is rejected until

@@ -20,14 +20,14 @@ class DiskFault(Restarting):
         self.target_ids = self.choose_targets()
         details = {}
         for i in self.target_ids:
-            self.lab.impair(i, self.name)
+            self.lab.health.impair(i, self.name)
             details = self.damage(self.lab.disks[i])
         return {"targets": self.names(self.target_ids), "explains": self.explains, **details}
 
     def end(self):
         for i in self.target_ids:
             self.lab.disks[i].heal()
-            self.lab.relieve(i, self.name)
+            self.lab.health.relieve(i, self.name)
 
 
 class SlowDisk(DiskFault):

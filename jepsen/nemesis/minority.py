@@ -29,7 +29,7 @@ class Impairment(Restarting):
 
     def prepare(self):
         """Waits out the effects of the fault before, so that they do not count for this one."""
-        self.lab.wait_whole()
+        self.lab.recovery.wait_whole()
         if self.running is not None:
             self.running.wait_steady()
             self.lab.observe(None, "steady")
@@ -46,7 +46,7 @@ class Impairment(Restarting):
         self.target_ids = [self.node]
         self.target = self.names([self.node])
         self.peers = self.names(i for i in self.lab.ids if i != self.node)
-        self.lab.impair(self.node, self.name)
+        self.lab.health.impair(self.node, self.name)
         self.harm()
         return {"targets": self.target, "explains": list(self.explains)}
 
@@ -55,7 +55,7 @@ class Impairment(Restarting):
         self.lab.disks[self.node].heal()
         self.lab.cgroups[self.node].heal()
         self.lab.clocks[self.node].set(0)
-        self.lab.relieve(self.node, self.name)
+        self.lab.health.relieve(self.node, self.name)
 
     def set_all_links(self, **rule):
         self.lab.net.both(self.target, self.peers + self.lab.client_places, **rule)

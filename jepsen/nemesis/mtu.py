@@ -34,7 +34,7 @@ class MtuOne(Fault):
         return {"targets": targets, "mtu": MTU, "lost": lost}
 
     def tick(self):
-        is_undisturbed = all(map(self.lab.is_healthy, self.lab.ids))
+        is_undisturbed = all(map(self.lab.health.is_healthy, self.lab.ids))
         if self.leader() != self.node or not is_undisturbed:
             self.deadline_s = time.monotonic() + HANDOVER_S
         elif time.monotonic() > self.deadline_s:

@@ -21,7 +21,7 @@ class OldCopy(Restarting):
         self.lab.kill(self.node)
         shutil.copytree(self.lab.data(self.node), self.copy)
         self.lab.run(self.node)
-        self.lab.wait_back(self.node)
+        self.lab.recovery.wait_back(self.node)
         time.sleep(self.age_s)
         return True
 

@@ -27,7 +27,7 @@ class Pause(Restarting):
         self.target_ids = self.choose_targets()
         self.uses_freezer = self.rng.random() < 0.3 and cgroup.can_freeze(sandbox.name())
         for i in self.target_ids:
-            self.lab.impair(i, self.name)
+            self.lab.health.impair(i, self.name)
             self._set_paused(i, True)
         return {
             "targets": self.names(self.target_ids),
@@ -44,7 +44,7 @@ class Pause(Restarting):
     def end(self):
         for i in self.target_ids:
             self._set_paused(i, False)
-            self.lab.relieve(i, self.name)
+            self.lab.health.relieve(i, self.name)
 
 
 class PauseOne(Pause):

@@ -31,7 +31,7 @@ class Rolling(Fault):
             self.statuses[self.lab.names[i]] = self.lab.kill(i, signal.SIGTERM, STOP_S)
             self.lab.run(i)
             for line in (" listening ", "raftlog_started", " leader node="):
-                self.lab.wait_line(i, line, since)
+                self.lab.logs.wait_line(i, line, since)
         return {"statuses": self.statuses}
 
 

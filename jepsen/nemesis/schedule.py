@@ -159,8 +159,8 @@ class Schedule:
     def _begin(self, fault):
         last_leader = fault.leader()
         details = self._guarded(fault.name, fault.begin) or {"targets": []}
-        core = self.lab.core()
-        has_reachable_core = bool(core) and self.lab.reaches_clients(core)
+        core = self.lab.health.core()
+        has_reachable_core = bool(core) and self.lab.health.reaches_clients(core)
         has_majority = has_reachable_core and fault.majority is not False
         seconds = self.rng.uniform(*fault.seconds)
         self.begun_count += 1

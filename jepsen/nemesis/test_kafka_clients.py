@@ -195,7 +195,7 @@ class WithoutKafka(ClientsTest):
         self.lab.kill(killed)
         self.expect_failover(killed, time.monotonic(), RESUME_S)
         for i in self.lab.ids:
-            self.assertFalse(self.lab.says(i, " cut_off ", self.log_starts[i]))
+            self.assertFalse(self.lab.logs.says(i, " cut_off ", self.log_starts[i]))
 
     def test_a_lost_majority_causes_no_storm_of_connections(self):
         """A client dials the dead nodes as it would dead brokers, and seldom the survivor."""

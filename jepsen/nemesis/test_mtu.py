@@ -54,7 +54,7 @@ class WrongMtu(unittest.TestCase):
 
     def saying(self, event):
         """The nodes that have logged [event] in this test."""
-        return [i for i in self.lab.ids if self.lab.says(i, event, self.log_starts[i])]
+        return [i for i in self.lab.ids if self.lab.logs.says(i, event, self.log_starts[i])]
 
     def ctl(self, *words):
         """No rule of the network applies to rosterctl."""

@@ -12,6 +12,7 @@ import time
 import unittest
 
 from jepsen import history, nemesis
+from jepsen.lab.dump import dump_nodes
 from jepsen.lab.lab import CLIENT_PORT, Lab
 from jepsen.lab.net import address
 from jepsen.nemesis.base import CLIENTS, CLOCK, CPU, DISK, NET, NODES
@@ -49,12 +50,12 @@ class Faults(unittest.TestCase):
         cls.lab = Lab(5, PROGRAMS, out, seed=1, writer=cls.writer, clients=2, settings=SETTINGS)
         cls.lab.start()
         cls.lab.create_topic("t", 4)
-        cls.lab.wait_whole()
+        cls.lab.recovery.wait_whole()
 
     @classmethod
     def tearDownClass(cls):
         codes = cls.lab.stop()
-        failed = cls.lab.dump()
+        failed = dump_nodes(cls.lab)
         cls.lab.close()
         cls.writer.close()
         cls.directory.cleanup()
@@ -124,23 +125,23 @@ class Faults(unittest.TestCase):
         if fault.name.startswith(("kill", "power", "restart-storm")):
             self.assertTrue(all(not self.lab.is_alive(i) for i in hit))
         if fault.name.startswith(("pause", "starve", "disk")):
-            self.assertTrue(all(not self.lab.is_healthy(i) for i in hit))
+            self.assertTrue(all(not self.lab.health.is_healthy(i) for i in hit))
 
         if fault.name.startswith(("leader-", "follower-")):
-            self.assertEqual([i for i in self.lab.ids if not self.lab.is_healthy(i)], hit)
+            self.assertEqual([i for i in self.lab.ids if not self.lab.health.is_healthy(i)], hit)
 
     def check_whole(self):
         self.assertEqual(self.lab.net.rules, {})
         self.lab.wait_leader(10)
         for i in self.lab.ids:
-            self.lab.wait_back(i, 20)
+            self.lab.recovery.wait_back(i, 20)
         # A node with an old directory responds until a peer tells it so. Then it ends, and rejoins.
         self.lab.wait_agreed(self.lab.ids)
         for i in self.lab.ids:
-            self.assertTrue(self.lab.is_healthy(i), (i, self.lab.impairments))
-        self.assertEqual(self.lab.core(), list(self.lab.nodes))
+            self.assertTrue(self.lab.health.is_healthy(i), (i, self.lab.health.impairments))
+        self.assertEqual(self.lab.health.core(), list(self.lab.nodes))
         self.commit()
-        self.lab.wait_whole()
+        self.lab.recovery.wait_whole()
 
     def run_family(self, family):
         for kind in nemesis.FAMILIES[family]:

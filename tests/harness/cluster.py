@@ -194,7 +194,7 @@ class Cluster:
             masks = re.findall(r"^Sig(?:Blk|Cgt):\s+(\w+)$", text, re.MULTILINE)
             return any(int(mask, 16) & signal_bit for mask in masks)
 
-        self._wait(is_blocked_or_caught, 20.0, f"node {i} does not take signals")
+        self.wait_until(is_blocked_or_caught, 20.0, f"node {i} does not take signals")
         os.kill(pid, signal.SIGUSR1)
 
     def kill(self, i, sig=signal.SIGKILL, timeout_s=20.0):
@@ -270,13 +270,13 @@ class Cluster:
             leader = self.leader()
             return None if leader == other_than else leader
 
-        return self._wait(find_leader, timeout_s, "no leader")
+        return self.wait_until(find_leader, timeout_s, "no leader")
 
     def wait_agreed(self, nodes=None, timeout_s=20.0):
         """Waits until all running nodes (or these) name each other and the same running leader.
         Returns its id. A leader serves earlier than that: the addresses of the nodes reach the
         followers through the log."""
-        return self._wait(
+        return self.wait_until(
             lambda: self._agreed(nodes or self.alive()),
             timeout_s,
             "the nodes do not agree on a leader",
@@ -302,16 +302,16 @@ class Cluster:
 
     def wait_serving(self, i, timeout_s=20.0):
         """Waits until node i responds to a Metadata request."""
-        self._wait(lambda: self._serves(i), timeout_s, f"node {i} does not respond")
+        self.wait_until(lambda: self.is_serving(i), timeout_s, f"node {i} does not respond")
 
-    def _serves(self, i):
+    def is_serving(self, i):
         try:
             with self.connect(i, timeout_s=1.0) as connection:
                 return bool(connection.metadata([])["brokers"])
         except OSError:
             return False
 
-    def _wait(self, probe, timeout_s, problem):
+    def wait_until(self, probe, timeout_s, problem):
         """Adds the nodes' logs to the error of a wait."""
         return wait_until(
             probe,
@@ -338,8 +338,8 @@ class Cluster:
         def is_listed():
             return all(self._lists(i, name, partitions) for i in self.alive())
 
-        self._wait(try_create, timeout_s, f"topic {name} cannot be created")
-        self._wait(is_listed, timeout_s, f"topic {name} is not listed by every node")
+        self.wait_until(try_create, timeout_s, f"topic {name} cannot be created")
+        self.wait_until(is_listed, timeout_s, f"topic {name} is not listed by every node")
 
     def _lists(self, i, name, partitions):
         """Whether node i lists the topic with a leader for each partition."""

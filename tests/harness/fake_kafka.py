@@ -606,7 +606,7 @@ class GatewayCluster(Cluster):
         return [line for line in lines if all(phrase in line for phrase in phrases)]
 
     def wait_logged(self, i, *phrases):
-        return self._wait(
+        return self.wait_until(
             lambda: self.logged(i, *phrases), 20, f"node {i} has not logged {phrases}"
         )
 
@@ -634,5 +634,5 @@ class GatewayCluster(Cluster):
     def _leader_named_by(self, i, nodes):
         return self._query_admin(i).get("leader_id")
 
-    def _serves(self, i):
+    def is_serving(self, i):
         return bool(self._query_admin(i))

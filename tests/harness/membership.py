@@ -88,7 +88,7 @@ class DynamicCluster(Cluster):
             view = self.view(i)
             return view and view.get("leader_id")
 
-        self._wait(lambda: all(map(knows_leader, ids)), timeout_s, "a node knows no leader")
+        self.wait_until(lambda: all(map(knows_leader, ids)), timeout_s, "a node knows no leader")
 
     def wait_voters(self, ids, timeout_s=20.0):
         """Waits until each of these nodes knows a leader, and sees exactly them vote."""
@@ -100,7 +100,7 @@ class DynamicCluster(Cluster):
             all_vote = all(node["up"] and node["may_vote"] for node in view["nodes"])
             return has_these_nodes and all_vote
 
-        self._wait(
+        self.wait_until(
             lambda: all(agrees(self.view(i)) for i in ids),
             timeout_s,
             f"the nodes {ids} do not all vote",

@@ -46,7 +46,7 @@ class PartitionableCluster(Cluster):
     def _add_node(self, i):
         holder = subprocess.Popen(["unshare", "-n", "sleep", "infinity"])
         self.holders[i] = holder
-        self._wait(lambda: self._has_namespace(holder.pid), 5, "no network namespace")
+        self.wait_until(lambda: self._has_namespace(holder.pid), 5, "no network namespace")
         self._in(i, "ip", "link", "set", "lo", "up")
         for bridge, address in (
             ("clients", self.client_address(i)),

@@ -138,7 +138,7 @@ class AcceleratedNodes(Nodes):
             self.skipped_s = ctypes.c_int64.from_buffer(mmap.mmap(file.fileno(), 8))
         for i in self.ids:
             self.spawn(i)
-        self._wait(lambda: self.sleep(1) or self.leader(), 20, "no leader")
+        self.wait_until(lambda: self.sleep(1) or self.leader(), 20, "no leader")
         return self.wait_agreed()
 
     def now(self):

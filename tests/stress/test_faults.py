@@ -305,7 +305,9 @@ class Upgrade(Scenario):
             with measured_fault(generator, name):
                 assert self.cluster.kill(node, signal.SIGTERM) == 0
                 self.cluster.spawn(node)
-                self.cluster._wait(lambda: self.is_ready(node), 20, f"node {node} is not ready")
+                self.cluster.wait_until(
+                    lambda: self.is_ready(node), 20, f"node {node} is not ready"
+                )
 
     def inject(self, generator):
         next_release = f"{ROSTERD}_next"

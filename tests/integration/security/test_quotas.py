@@ -102,7 +102,7 @@ class Storage(http_api.AdminTest):
             [0, 0, 0],
         )
         wanted = [(alice[0], {"consumer_byte_rate": 1000}), address, *many]
-        cluster._wait(
+        cluster.wait_until(
             lambda: Metrics(cluster, follower)("roster_snapshots_taken_total"), 30, "no snapshot"
         )
         cluster.kill(follower)
@@ -116,7 +116,7 @@ class Storage(http_api.AdminTest):
                 except OSError:  # it has not caught up
                     return False
 
-        cluster._wait(has_all, 30, "the follower has other quotas")
+        cluster.wait_until(has_all, 30, "the follower has other quotas")
         self.assertEqual(
             len(http_api.pages(cluster, leader, "/v1/quotas", "quotas", 500)[0]), 10_000
         )
@@ -261,7 +261,9 @@ class Effects(http_api.AdminTest):
         self.begin()
         self.cluster.reconfigure({"max.connection.creation.rate": 20})
         os.kill(self.cluster.pid(1), signal.SIGHUP)
-        self.cluster._wait(lambda: " reloaded" in base.log_text(self.cluster, 1), 30, "no reload")
+        self.cluster.wait_until(
+            lambda: " reloaded" in base.log_text(self.cluster, 1), 30, "no reload"
+        )
         for _ in range(20):
             throttle_of(self.connect("c"))
         self.assertEqual(self.hits("max.connection.creation.rate"), 0)
