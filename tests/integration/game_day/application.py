@@ -16,6 +16,11 @@ import sys
 import threading
 import time
 
+FETCH_WAIT_MS = 2000
+# With a shorter backoff than a Fetch, librdkafka can stop committing after a change of leader, and
+# the doctor rightly reports a stall: see "A change of coordinator" in docs/reference/gateway.md.
+RETRY_BACKOFF_MS = FETCH_WAIT_MS + 1000
+
 
 def has_fault(fault, record):
     try:
@@ -109,8 +114,10 @@ def reader(group, started):
 def consumer(topics, changelog=None, **settings):
     import confluent_kafka
 
-    if settings.get("group_protocol") != "consumer":  # with KIP-848, the server sets it
-        settings["heartbeat_interval_ms"] = 1000
+    if settings.get("group_protocol") == "consumer":
+        settings["retry_backoff_max_ms"] = RETRY_BACKOFF_MS  # the older client has no such cap
+    else:
+        settings["heartbeat_interval_ms"] = 1000  # with KIP-848, the server sets it
     stop = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
     client = confluent_kafka.Consumer(
@@ -118,7 +125,8 @@ def consumer(topics, changelog=None, **settings):
             "auto.offset.reset": "earliest",
             "enable.auto.offset.store": False,
             "auto.commit.interval.ms": 1000,
-            "fetch.wait.max.ms": 2000,
+            "fetch.wait.max.ms": FETCH_WAIT_MS,
+            "retry.backoff.ms": RETRY_BACKOFF_MS,
             "reconnect.backoff.max.ms": 1000,
             **{name.replace("_", "."): value for name, value in settings.items()},
         }
