@@ -16,7 +16,7 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    container:
+    container: &debian
       image: debian:12
       options: --init
     steps:
@@ -26,7 +26,8 @@ jobs:
           apt-get upgrade -y
           apt-get install -y --no-install-recommends git ca-certificates
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - &checkout
+        uses: actions/checkout@v4
         with:
           persist-credentials: false
       - name: Check that the tag is the version of deploy/release/set-version
@@ -49,45 +50,149 @@ jobs:
           include-hidden-files: true
           if-no-files-found: error
 
-  # "Re-run failed jobs" repeats this one with the same files.
-  publish:
+  # The steps of a job share its files and processes, so each set of secrets has a job of its own.
+  # "Re-run failed jobs" goes on from the one that has failed, with the same files.
+  check:
     if: github.ref_type == 'tag'
     needs: build
     runs-on: ubuntu-24.04
-    timeout-minutes: 300 # it waits for Maven Central twice
+    timeout-minutes: 60
     environment: release
-    permissions:
-      contents: write # the release's page, Go's tags and the site's branch
-      id-token: write # npm's trusted publishing
-    container:
-      image: debian:12
-      options: --init --privileged # Buildah creates namespaces
+    container: *debian
     steps:
-      - name: Install git, so that the checkout is a clone
+      - &install
+        name: Install Python, and git, so that the checkout is a clone
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends git ca-certificates
+          apt-get install -y --no-install-recommends python3 git ca-certificates
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - *checkout
+      - &download
+        uses: actions/download-artifact@v4
         with:
           name: release
           path: .build/files
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24 # the first whose npm has trusted publishing
-      - uses: azure/setup-helm@v4
-        with:
-          version: v4.2.0
-      - run: deploy/need python3 default-jdk-headless maven
-      - run: deploy/release/publish .build/files ${{ vars.PUBLISH_OPTIONS }}
+      - run: deploy/release/publish .build/files --check ${{ vars.PUBLISH_OPTIONS }}
+        env: # whether each secret is set, without its value
+          GH_TOKEN: set
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY != '' && 'set' || '' }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER != '' && 'set' || '' }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD != '' && 'set' || '' }}
+          CENTRAL_USER: ${{ secrets.CENTRAL_USER != '' && 'set' || '' }}
+          CENTRAL_PASSWORD: ${{ secrets.CENTRAL_PASSWORD != '' && 'set' || '' }}
+          TWINE_PASSWORD: ${{ secrets.TWINE_PASSWORD != '' && 'set' || '' }}
+
+  draft:
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    environment: release
+    permissions:
+      contents: write # the release's page
+    container: *debian
+    steps:
+      - *install
+      - *checkout
+      - *download
+      - run: deploy/release/publish .build/files --step draft ${{ vars.PUBLISH_OPTIONS }}
         env:
           GH_TOKEN: ${{ github.token }}
           GH_ENTERPRISE_TOKEN: ${{ github.token }}
           SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
           SIGNING_PASSPHRASE: ${{ secrets.SIGNING_PASSPHRASE }}
+
+  registry:
+    needs: draft
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    environment: release
+    container:
+      image: debian:12
+      options: --init --privileged # Buildah creates namespaces
+    steps:
+      - *install
+      - *checkout
+      - *download
+      - uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
+      - run: deploy/release/publish .build/files --step image ${{ vars.PUBLISH_OPTIONS }}
+        env: &registry-login
           REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
-          TWINE_PASSWORD: ${{ secrets.TWINE_PASSWORD }}
+      - run: deploy/release/publish .build/files --step chart ${{ vars.PUBLISH_OPTIONS }}
+        env: *registry-login
+
+  node:
+    needs: registry
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    environment: release
+    permissions:
+      contents: read
+      id-token: write # npm's trusted publishing
+    container: *debian
+    steps:
+      - *install
+      - *checkout
+      - *download
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24 # the first whose npm has trusted publishing
+      - run: deploy/release/publish .build/files --step node ${{ vars.PUBLISH_OPTIONS }}
+
+  java:
+    needs: node
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300 # it waits for Maven Central twice
+    environment: release
+    container: *debian
+    steps:
+      - *install
+      - *checkout
+      - *download
+      - run: deploy/need default-jdk-headless maven
+      - run: deploy/release/publish .build/files --step java ${{ vars.PUBLISH_OPTIONS }}
+        env:
           CENTRAL_USER: ${{ secrets.CENTRAL_USER }}
           CENTRAL_PASSWORD: ${{ secrets.CENTRAL_PASSWORD }}
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+          SIGNING_PASSPHRASE: ${{ secrets.SIGNING_PASSPHRASE }}
+
+  python:
+    needs: java
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    environment: release
+    container: *debian
+    steps:
+      - *install
+      - *checkout
+      - *download
+      - run: deploy/release/publish .build/files --step python ${{ vars.PUBLISH_OPTIONS }}
+        env:
+          TWINE_PASSWORD: ${{ secrets.TWINE_PASSWORD }}
+
+  repository:
+    needs: python
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: write # Go's tags, the site's branch and the release's page
+    container: *debian
+    steps:
+      - *install
+      - *checkout
+      - *download
+      - run: deploy/release/publish .build/files --step go ${{ vars.PUBLISH_OPTIONS }}
+        env: &github-login
+          GH_TOKEN: ${{ github.token }}
+          GH_ENTERPRISE_TOKEN: ${{ github.token }}
+          # The checkout has left no login, so git reads the token from the environment.
+          GIT_CONFIG_COUNT: 1
+          GIT_CONFIG_KEY_0: credential.${{ github.server_url }}.helper
+          GIT_CONFIG_VALUE_0: '!f() { echo username=x-access-token; echo "password=$GH_TOKEN"; }; f'
+      - run: deploy/release/publish .build/files --step site ${{ vars.PUBLISH_OPTIONS }}
+        env: *github-login
+      - run: deploy/release/publish .build/files --step announce ${{ vars.PUBLISH_OPTIONS }}
+        env: *github-login

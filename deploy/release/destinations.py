@@ -1,13 +1,11 @@
 """Publishes to each ecosystem with its standard tool. Every function can be repeated."""
 
-import dataclasses
 import hashlib
 import os
 import sys
-from collections.abc import Callable
 
 import project
-from release import Release, need, query, run
+from release import GITHUB_TOKENS, SIGNING_SECRETS, Step, need, query, run
 
 TWINE_VERSION = "7.0.0"
 MAVEN_SIGN = "org.apache.maven.plugins:maven-gpg-plugin:3.2.8:sign"
@@ -85,6 +83,7 @@ def publish_node(release):
 def publish_java(release):
     """Central's plugin publishes only what Maven has just built. With the commit's time and the
     same JDK, that gives the same jars as deploy/package."""
+    release.import_signing_key()
     source = release.unpack("roster-{version}-source.tar.gz")
     settings = release.scratch / "settings.xml"
     settings.write_text(MAVEN_SETTINGS)
@@ -133,40 +132,32 @@ def publish_site(release):
     run("env", *committer.splitlines(), "ghp-import", *options, site)
 
 
-@dataclasses.dataclass(frozen=True)
-class Destination:
-    publish: Callable[[Release], None]
-    usage: str = ""  # a line of the release notes, for Release.expand()
-    secrets: tuple[str, ...] = ()  # environment variables
-    program: str = ""  # one that the caller must have installed
-
-
 REGISTRY_LOGIN = ("REGISTRY_USER", "REGISTRY_PASSWORD")
 # The image and the chart can be deleted again, so they precede what cannot be taken back.
 DESTINATIONS = {
-    "image": Destination(publish_image, "Image: `{registry}/roster:{version}`", REGISTRY_LOGIN),
-    "chart": Destination(
+    "image": Step(publish_image, "Image: `{registry}/roster:{version}`", REGISTRY_LOGIN),
+    "chart": Step(
         publish_chart,
         "Chart: `helm install roster oci://{registry}/charts/roster --version {version}`",
         secrets=REGISTRY_LOGIN,
         program="helm",
     ),
-    "node": Destination(
+    "node": Step(
         publish_node,
         "Node: `npm install roster-client@{version}`",
         program="npm",
     ),
-    "java": Destination(
+    "java": Step(
         publish_java,
         "Java: `{maven_group}:roster-client:{version}`",
-        secrets=("CENTRAL_USER", "CENTRAL_PASSWORD"),
+        secrets=("CENTRAL_USER", "CENTRAL_PASSWORD", *SIGNING_SECRETS),
         program="mvn",
     ),
-    "python": Destination(
+    "python": Step(
         publish_python,
         "Python: `pip install roster-client=={version}`",
         secrets=("TWINE_PASSWORD",),
     ),
-    "go": Destination(publish_go, "Go: `go get {go_module}@v{version}`"),
-    "site": Destination(publish_site),
+    "go": Step(publish_go, "Go: `go get {go_module}@v{version}`", GITHUB_TOKENS),
+    "site": Step(publish_site, secrets=GITHUB_TOKENS),
 }

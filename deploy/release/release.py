@@ -4,9 +4,16 @@ import dataclasses
 import os
 import re
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
 import project
+
+# The environment variables of secrets that several steps need. gh reads the second token if the
+# host is not github.com.
+GITHUB_TOKENS = ("GH_TOKEN", "GH_ENTERPRISE_TOKEN")
+SIGNING_SECRETS = ("SIGNING_KEY", "SIGNING_PASSPHRASE")
+OPTIONAL_SECRETS = ("GH_ENTERPRISE_TOKEN", "SIGNING_PASSPHRASE")
 
 
 def run(*command, stdin=None, cwd=project.ROOT):
@@ -28,7 +35,7 @@ class Release:
     version: str
     address: project.Address
     directory: Path  # the files of deploy/package
-    scratch: Path  # private and temporary, for logins and unpacked files
+    scratch: Path  # private to one step, for logins and unpacked files
 
     @property
     def tag(self):
@@ -61,6 +68,7 @@ class Release:
         return target
 
     def import_signing_key(self):
+        need("gnupg")
         self.keyring.mkdir(mode=0o700)
         self._gpg("--import", stdin=os.environ["SIGNING_KEY"])
 
@@ -74,3 +82,13 @@ class Release:
 
     def _gpg(self, *arguments, stdin):
         run("gpg", "--homedir", self.keyring, "--batch", "--quiet", *arguments, stdin=stdin)
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """A part of publishing that can run on a machine of its own."""
+
+    publish: Callable[[Release], None]
+    usage: str = ""  # a line of the release notes, for Release.expand()
+    secrets: tuple[str, ...] = ()  # environment variables; the workflow passes no others
+    program: str = ""  # one that the caller must have installed

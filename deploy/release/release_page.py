@@ -3,9 +3,8 @@
 import json
 import sys
 
-from release import query, run
+from release import need, query, run
 
-SECRETS = ("GH_TOKEN", "SIGNING_KEY")
 NOTES = """\
 See the [changelog]({repository}/blob/v{version}/docs/CHANGELOG.md), and
 [how to install]({repository}/blob/v{version}/docs/operations/install.md) the files below.
@@ -39,6 +38,8 @@ def _check_same_build(release, checksums):
 
 def upload_draft(release):
     """Creates the page if necessary, and uploads the files that it lacks."""
+    need("gh")
+    release.import_signing_key()
     checksums = release.file("SHA256SUMS")
     signature = release.sign(checksums)
 
@@ -64,6 +65,7 @@ def upload_draft(release):
 
 def announce(release, destinations):
     """Makes the draft public. A public page keeps its notes, which may have been edited."""
+    need("gh")
     if not _find(release)["isDraft"]:
         return
     usages = "".join(f"- {each.usage}\n" for each in destinations if each.usage)

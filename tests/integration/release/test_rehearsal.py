@@ -34,6 +34,7 @@ from tests.integration.release.clone import (
 )
 from tests.integration.release.fake_services import PASSWORD, USER
 from tests.integration.release.stand_ins import StandIns
+from tests.integration.release.workflow import as_in_workflow
 
 pytestmark = pytest.mark.slow
 
@@ -60,17 +61,18 @@ def build_release():
 
 def publish_through_failures(stand_ins):
     """Each attempt gets further than the one before."""
+    workflow = as_in_workflow(PUBLISH)
     stand_ins.github.failing_upload = "linux-arm64"
-    rejected(stand_ins.as_publisher(PUBLISH), "gh has failed")
+    rejected(stand_ins.as_publisher(workflow), "gh has failed")
     stand_ins.github.failing_upload = None
 
     stand_ins.central.failing_upload = "spring-boot-starter"
-    rejected(stand_ins.as_publisher(PUBLISH), "mvn has failed")
+    rejected(stand_ins.as_publisher(workflow), "mvn has failed")
     assert len(stand_ins.central.uploads) == 1
     assert stand_ins.github.release["draft"]
     stand_ins.central.failing_upload = None
 
-    run(stand_ins.as_publisher(PUBLISH))
+    run(stand_ins.as_publisher(workflow))
     assert not stand_ins.github.release["draft"]
 
 

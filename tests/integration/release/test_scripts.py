@@ -128,6 +128,14 @@ class TestRejections:
         run(f"echo >>.build/roster-{VERSION}/roster-{VERSION}.tgz")
         rejected(REHEARSE, "did NOT match")
 
+    def test_the_check_needs_all_secrets_and_a_step_only_its_own(self):
+        run(f"{SET_ADDRESS}; {COMMIT}")
+        publish = "TWINE_PASSWORD= SIGNING_KEY= deploy/release/publish --rehearsal"
+        rejected(f"{publish} --check", "Set SIGNING_KEY, TWINE_PASSWORD.")
+        rejected(f"{publish} --step java", "Set SIGNING_KEY.")
+        rejected(f"{publish} --step image", "Run deploy/package --release")
+        assert run(f"{publish} --step java --skip java") == "Skipped: java"
+
 
 class TestUpdates:
     """deploy/packaging/check-updates, with the real apt and archives of one package each."""
