@@ -252,6 +252,21 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
     return command(ctl, line->argc, line->argv);
 }
 
+/* Returns whether all output was written. Reports an error if not. */
+static bool flush_output(void)
+{
+    if (fflush(stdout) != 0) {
+        ctl_error("cannot write the output: %s", strerror(errno));
+        return false;
+    }
+    /* An earlier write has failed, and its errno is lost. */
+    if (ferror(stdout) != 0) {
+        ctl_error("cannot write the output: check for a full disk or a closed pipe");
+        return false;
+    }
+    return true;
+}
+
 static enum ctl_status run(int argc, char **argv)
 {
     struct line line;
@@ -267,9 +282,7 @@ static enum ctl_status run(int argc, char **argv)
         status = CTL_UNKNOWN;
     }
 
-    bool is_flushed = fflush(stdout) == 0;
-    if (!is_flushed || ferror(stdout) != 0) {
-        ctl_error("cannot write the output: %s", strerror(errno));
+    if (!flush_output()) {
         if (has_changed) {
             ctl_error_continue("The change was applied.");
         }
