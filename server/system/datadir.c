@@ -205,7 +205,7 @@ static enum dir_status check_format(struct open_context *dir, char *found)
     fail(dir,
          "this directory belongs to another node or cluster (its file 'format' says: %s); "
          "correct node.id, cluster.id or data.dir, or attach this node's own volume; keep "
-         "this directory",
+         "this directory, unless it was only created by a start with a mistyped id",
          found);
     return MISMATCHED;
 }
