@@ -13,7 +13,7 @@ jobs:
     container:
       image: rust:bookworm # Debian 12; the Kafka clients need a current Rust, Go and Node.js
       options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
-      volumes: [/var/tmp] # Podman's overlay mounts do not work on the container's own
+      volumes: [/var/tmp] # the overlay mounts of Docker and Buildah do not work on the container's own
     steps:
       - name: Install git, so that the checkout is a clone
         run: |

@@ -89,10 +89,36 @@ def conda(*packages):
     return home
 
 
-def run_isolated(prepare, play, cgroups):
+def unpack(*packages):
+    """Returns a directory with the files of these Debian packages, which stays for the next run.
+    Installing them could start services, or replace the machine's own container runtime."""
+    home = CACHE / packages[0]
+    if not home.exists():
+        run(f"""apt-get update
+            apt-get download {" ".join(packages)}
+            for package in *.deb; do dpkg -x $package unpacked; done
+            mkdir -p {CACHE}; mv unpacked {home}; rm *.deb""")
+    return home
+
+
+@contextlib.contextmanager
+def outbound_network(pid):
+    """Lets the network namespace that this process creates open connections to the outside.
+    slirp4netns relays them through ordinary sockets, so the host needs no route or firewall rule."""
+    ours = os.readlink("/proc/self/ns/net")
+    wait("the namespace exists", lambda: os.readlink(f"/proc/{pid}/ns/net") != ours)
+    with spawn(f"slirp4netns --configure {pid} tap0", "slirp4netns.log") as relay:
+        try:
+            yield
+        finally:
+            relay.kill()
+
+
+def run_isolated(prepare, play, cgroups, network=contextlib.nullcontext):
     """Calls prepare(build), which may download. Then calls play() in namespaces of its own, so that
     no process, address or mount outlives it. Both run in a temporary directory, which stays if they
-    fail. [cgroups] are the names of the control groups that play() leaves empty."""
+    fail. [cgroups] are the names of the control groups that play() leaves empty. play() is offline,
+    unless [network] is outbound_network."""
     assert os.geteuid() == 0, "This test must run as root: it creates namespaces."
     # The build of the preset `dev` has sanitizers, and cannot be packaged.
     build = os.environ.get("ROSTER_BUILD") or pathlib.Path(run(f"{ROOT}/deploy/build")).parents[1]
@@ -103,9 +129,13 @@ def run_isolated(prepare, play, cgroups):
     path = f"{build}/server:{os.environ['PATH']}"
     with contextlib.chdir(work), mock.patch.dict(os.environ, PATH=path, PYTHONPATH=str(ROOT)):
         prepare(build)
-        status = subprocess.call(
-            [*UNSHARE.split(), sys.executable, "-m", __name__, play.__module__]
-        )
+        command = [*UNSHARE.split(), sys.executable, "-m", __name__, play.__module__]
+        child = subprocess.Popen(command)
+        try:
+            with network(child.pid):
+                status = child.wait()
+        finally:
+            child.kill()  # after an interrupt or a timeout
     for name in cgroups:
         attempt(f"find /sys/fs/cgroup -depth -type d -path '*/{name}*' -delete")
     assert status == 0, f"The test has failed; {work} is kept."

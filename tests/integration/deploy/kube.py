@@ -10,20 +10,20 @@ import shlex
 import signal
 
 from tests.integration.deploy.commands import (
-    CACHE,
     ROOT,
     attempt,
     conda,
     log_progress,
     run,
     spawn,
+    unpack,
     wait_for,
 )
 
 ADDRESS, PODS = "10.88.0.1", "10.88.0.0/16"
 HELM = "kubernetes-helm=4.2.0"
 CGROUPS = ["k8s.io"]
-RUNTIME = CACHE / "containerd"
+RUNTIME_PACKAGES = ["containerd", "runc", "containernetworking-plugins"]
 # The kubelet would change these settings of the whole machine, so it is shown the values it wants.
 SYSCTLS = {
     "vm/overcommit_memory": 1,
@@ -46,12 +46,8 @@ def fetch():
         "etcd=3.4.16",
         "coredns=1.8.4",
     )
-    if not RUNTIME.exists():
-        run(f"""apt-get update
-            apt-get download containerd runc containernetworking-plugins
-            for package in *.deb; do dpkg -x $package runtime; done
-            mv runtime {RUNTIME}""")
-    os.environ["PATH"] = f"{programs}/bin:{RUNTIME}/usr/bin:{RUNTIME}/usr/sbin:{os.environ['PATH']}"
+    runtime = unpack(*RUNTIME_PACKAGES)
+    os.environ["PATH"] = f"{programs}/bin:{runtime}/usr/bin:{runtime}/usr/sbin:{os.environ['PATH']}"
 
 
 def write(name, content):
@@ -180,7 +176,7 @@ def start_runtime():
         [plugins."io.containerd.grpc.v1.cri"]
         sandbox_image = "localhost/pause:1"
         restrict_oom_score_adj = true  # root may not be allowed to lower it
-        cni = {{bin_dir = "{RUNTIME}/usr/lib/cni", conf_dir = "{network.parent}"}}""",
+        cni = {{bin_dir = "{unpack(*RUNTIME_PACKAGES)}/usr/lib/cni", conf_dir = "{network.parent}"}}""",
     )
     daemon("containerd --config containerd.toml")
     # The first process of each pod, which holds its namespaces.

@@ -1,7 +1,8 @@
 """Tests deploy/docker with the commands of docs/operations/containers.md.
 
-Buildah builds the Dockerfile on a Debian 12 from debootstrap, and Docker Compose runs the cluster
-on Podman. No registry is contacted, and the machine's own images and containers are not touched.
+Docker Engine builds the Dockerfile on a Debian 12 from debootstrap, and runs the Compose file.
+No registry is contacted. The engine is not installed, and has namespaces of its own, so the
+machine's firewall and its own Docker are not touched.
 
 Needs root and micromamba.
 """
@@ -10,8 +11,6 @@ import json
 import os
 import pathlib
 import re
-import threading
-import time
 
 import pytest
 
@@ -21,9 +20,11 @@ from tests.integration.deploy.commands import (
     conda,
     listing,
     log_progress,
+    outbound_network,
     run,
     run_isolated,
     spawn,
+    unpack,
     wait,
     wait_for,
 )
@@ -35,6 +36,9 @@ FOLDER = ROOT / "deploy/docker"
 KAFKA_PORTS = {1: 9092, 2: 9192, 3: 9292}
 ADMIN, WORKERS = 2, 3  # offsets from a node's Kafka port
 SHARDS = 4
+BASE = re.search(r"^ARG BASE=(.*)", (FOLDER / "Dockerfile").read_text(), re.M)[1]
+CGROUP = "roster-containers"
+RESOLVER = "10.0.2.3"  # slirp4netns forwards it to the host's
 CURL = "curl -fsS --noproxy '*' --max-time 30"
 
 
@@ -45,80 +49,66 @@ def addresses(offset=0):
 CTL = f"rosterctl -b {addresses(ADMIN)} --timeout 120s -o json"
 
 
-def configure_engine():
-    """Keeps the state of Buildah and Podman in the current directory."""
-    here = pathlib.Path.cwd()
-    files = run("ulimit -Hn")  # root may not be allowed to raise it
-    (here / "storage.conf").write_text(f"""
-        [storage]
-        driver = "overlay"
-        graphroot = "{here}/storage"
-        runroot = "{here}/run"
-        options.overlay.skip_mount_home = "true"
-        """)
-    (here / "containers.conf").write_text(f"""
-        [containers]
-        default_ulimits = ["nofile={files}:{files}", "nproc=4096:4096"]
-        log_driver = "k8s-file"
-        [network]
-        network_backend = "netavark"
-        network_config_dir = "{here}/networks"
-        [engine]
-        cgroup_manager = "cgroupfs"
-        events_logger = "file"
-        lock_type = "file"
-        """)
-    (here / "config.json").write_text("{}")
-    os.environ.update(
-        CONTAINERS_STORAGE_CONF=f"{here}/storage.conf",
-        CONTAINERS_CONF=f"{here}/containers.conf",
-        DOCKER_CONFIG=str(here),
-        DOCKER_HOST="unix:///run/podman.sock",
-        DOCKER_BUILDKIT="0",
-        BUILDAH_FORMAT="docker",
-        BUILDAH_LAYERS="true",
-    )
-
-
 def docker(commands, directory=FOLDER):
-    """Runs lines of the shell that are written for Docker."""
-    return run(
-        f"cd {directory}\n"
-        + commands.replace("docker compose", "docker-compose")
-        .replace("docker build", "buildah build --network host")
-        .replace("docker push", "buildah push")
-    )
+    return run(f"cd {directory}\n{commands}")
 
 
 def prepare(_):
-    """Only this build reaches Debian's packages. That of Compose finds its layers in the cache."""
-    run(f"{ROOT}/deploy/need buildah podman runc netavark aardvark-dns iptables curl")
-    os.environ["PATH"] = f"{conda('docker-compose=2.40.1')}/bin:{os.environ['PATH']}"
-    configure_engine()
+    run(f"{ROOT}/deploy/need curl libdevmapper1.02.1 slirp4netns")
+    engine = unpack("docker.io", "containerd", "runc")
+    plugins = conda("docker-compose=2.40.1", "docker-buildx=0.17.0")
+    run(f"""mkdir -p client/cli-plugins
+        ln -s {plugins}/bin/docker-compose {plugins}/bin/docker-buildx client/cli-plugins
+        mkdir base; {ROOT}/tests/integration/install/image 12 bookworm $PWD/base""")
+    # dockerd would load br_netfilter, which subjects the host's bridges to the host's firewall.
+    # The kernel loads the modules that are needed by itself.
+    run("mkdir bin; ln -s /bin/true bin/modprobe")
+    here = pathlib.Path.cwd()
+    os.environ.update(
+        PATH=f"{here}/bin:{engine}/usr/bin:{engine}/usr/sbin:{os.environ['PATH']}",
+        DOCKER_BUILDKIT="1",
+        DOCKER_CONFIG=f"{here}/client",
+        DOCKER_HOST="unix:///run/docker.sock",  # run_isolated() mounts an empty /run
+    )
+
+
+def start_engine():
+    """Starts containerd and dockerd, which keep their state in the current directory."""
+    here = pathlib.Path.cwd()
+    # AppArmor has no namespace here: dockerd would load its profile for the whole machine.
+    if os.path.exists("/sys/kernel/security/apparmor"):
+        run("mount -t tmpfs tmpfs /sys/kernel/security")
+    (here / "containerd.toml").write_text(f"""
+        version = 2
+        root = "{here}/containerd"
+        disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
+        """)
+    settings = {
+        "cgroup-parent": f"/{CGROUP}",
+        "containerd": "/run/containerd/containerd.sock",
+        "data-root": f"{here}/docker",
+        "deprecated-key-path": f"{here}/key.json",  # otherwise in /etc/docker
+        "dns": [RESOLVER],
+    }
+    (here / "daemon.json").write_text(json.dumps(settings))
+    wait_for(f"ip route get {RESOLVER}")
+    spawn("containerd --config containerd.toml", "containerd.log")
+    wait_for("ctr version")
+    spawn("dockerd --config-file daemon.json", "dockerd.log")
+    wait_for("docker version")
+
+
+def build_images():
+    run(f"tar -C base -cf base.tar .; docker import base.tar {BASE}")
     docker("docker compose config --quiet")
-    base = re.search(r"^ARG BASE=(.*)", (FOLDER / "Dockerfile").read_text(), re.M)[1]
-    run(f"""mkdir base; {ROOT}/tests/integration/install/image 12 bookworm $PWD/base
-        container=$(buildah from scratch)
-        buildah add $container base /
-        buildah commit --rm $container {base}""")
     docker(listing(PAGE, "docker build"), ROOT)
     run(
         r"""mkdir own; printf '#!/bin/sh\n%s\n' "$(cat)" >own/run-bot; chmod +x own/run-bot""",
         "n=$ROSTER_OFFSET; while sleep 1; do n=$((n + 1)); echo roster::offset $n; done",
     )
-    run("cat >own/Dockerfile", f"FROM {base}\nCOPY run-bot /app/\n" + listing(PAGE, "COPY --from"))
+    run("cat >own/Dockerfile", f"FROM {BASE}\nCOPY run-bot /app/\n" + listing(PAGE, "COPY --from"))
     docker("docker build -t localhost/own .", "own")
     log_progress("the images are built")
-
-
-def run_health_checks():
-    """Podman leaves this to timers of systemd, which does not run here."""
-    while True:
-        attempt(
-            "podman ps -q --filter health=starting --filter health=unhealthy |"
-            " xargs -rn1 podman healthcheck run"
-        )
-        time.sleep(2)
 
 
 def owners():
@@ -192,19 +182,18 @@ def keep_data():
 
 def run_own_worker():
     run(
-        "podman run -d --name own --network roster_default"
+        "docker run -d --name own --network roster_default"
         " -e ROSTER_WORKERS=roster-1,roster-2,roster-3 localhost/own"
     )
     wait("a worker without a name owns the shards", lambda: list(map(bool, owners())) == [False])
     expect_work(*owners())
-    run("podman rm --force own")
+    run("docker rm --force own")
     log_progress("a worker runs in an image of its own")
 
 
 def play():
-    spawn(f"podman system service --time 0 {os.environ['DOCKER_HOST']}", "podman.log")
-    wait_for("docker-compose ls")
-    threading.Thread(target=run_health_checks, daemon=True).start()
+    start_engine()
+    build_images()
     try:
         docker(listing(PAGE, "cd deploy/docker"), ROOT)
         expect_work("worker-1", "worker-2")
@@ -216,8 +205,15 @@ def play():
     finally:
         save_logs()
     docker("docker compose down --volumes")
-    assert run("podman ps -aq; podman volume ls -q") == ""
+    assert run("docker ps -aq; docker volume ls -q") == ""
+
+
+def firewall_rules():
+    return run("iptables --list-rules; iptables --table nat --list-rules")
 
 
 def test_containers():
-    run_isolated(prepare, play, ["libpod_parent"])
+    run(f"{ROOT}/deploy/need iptables")
+    before = firewall_rules()
+    run_isolated(prepare, play, [CGROUP], outbound_network)
+    assert firewall_rules() == before

@@ -25,7 +25,6 @@ from tests.integration.deploy.commands import (
     wait,
     wait_for,
 )
-from tests.integration.deploy.test_containers import configure_engine, docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.root]
 
@@ -41,12 +40,34 @@ REPLICAS, SHARDS, MIN_READY_S, SESSION_S, DELAY_S = 4, 12, 10, 45, 60
 FLEET = 40
 
 
+def configure_buildah():
+    """Keeps the state of Buildah in the current directory."""
+    here = pathlib.Path.cwd()
+    (here / "storage.conf").write_text(f"""
+        [storage]
+        driver = "overlay"
+        graphroot = "{here}/storage"
+        runroot = "{here}/run"
+        options.overlay.skip_mount_home = "true"
+        """)
+    (here / "containers.conf").write_text(f"""
+        [network]
+        network_backend = "netavark"
+        network_config_dir = "{here}/networks"
+        """)
+    os.environ.update(
+        CONTAINERS_STORAGE_CONF=f"{here}/storage.conf",
+        CONTAINERS_CONF=f"{here}/containers.conf",
+        BUILDAH_FORMAT="docker",
+    )
+
+
 def prepare(build):
     kube.fetch()
     run(f"{ROOT}/deploy/need buildah curl docker-registry netavark skopeo; ln -s {ROOT}/deploy")
     package = STEPS[0].command.replace("--arch amd64", f"--build {build} --out .build/packages")
     run(f"{ROOT}/{package}")
-    configure_engine()
+    configure_buildah()
     # The workers' base image has no C library. The consumers' adds this machine's Python and curl.
     run(f"""container=$(buildah from scratch); top=$(buildah mount $container)
         install -D /bin/busybox $top/bin/busybox; chroot $top /bin/busybox --install -s /bin
@@ -122,7 +143,9 @@ def guide():
             time.sleep(DELAY_S)  # members are settled at this age
         if "group members" in step.command:
             await_rollout()
-        output = docker(step.command.replace("amd64", run("dpkg --print-architecture")), ".")
+        command = step.command.replace("amd64", run("dpkg --print-architecture"))
+        command = command.replace("docker build", "buildah build --network host")
+        output = run(command.replace("docker push", "buildah push"))
         assert step.accepts(output), f"$ {step.command}\n{output}"
     assert sum(starts().values()) == SHARDS, starts()
 
