@@ -103,8 +103,8 @@ def unpack(*packages):
 
 @contextlib.contextmanager
 def outbound_network(pid):
-    """Lets the network namespace that this process creates open connections to the outside.
-    slirp4netns relays them through ordinary sockets, so the host needs no route or firewall rule."""
+    """Connects the network namespace that process [pid] creates to the outside.
+    slirp4netns uses ordinary sockets, so the host needs no route or firewall rule."""
     ours = os.readlink("/proc/self/ns/net")
     wait("the namespace exists", lambda: os.readlink(f"/proc/{pid}/ns/net") != ours)
     with spawn(f"slirp4netns --configure {pid} tap0", "slirp4netns.log") as relay:

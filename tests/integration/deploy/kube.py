@@ -169,6 +169,7 @@ def start_runtime():
             ],
         },
     )
+    plugins = unpack(*RUNTIME_PACKAGES) / "usr/lib/cni"
     write(
         "containerd.toml",
         f"""version = 2
@@ -176,7 +177,7 @@ def start_runtime():
         [plugins."io.containerd.grpc.v1.cri"]
         sandbox_image = "localhost/pause:1"
         restrict_oom_score_adj = true  # root may not be allowed to lower it
-        cni = {{bin_dir = "{unpack(*RUNTIME_PACKAGES)}/usr/lib/cni", conf_dir = "{network.parent}"}}""",
+        cni = {{bin_dir = "{plugins}", conf_dir = "{network.parent}"}}""",
     )
     daemon("containerd --config containerd.toml")
     # The first process of each pod, which holds its namespaces.
