@@ -122,9 +122,7 @@ class Backup(BackupTest):
         self.assertEqual((done.returncode, "cannot write" in done.stderr), (WRITE_FAILED, True))
         self.assertEqual(list(self.cluster.directory.glob("full*")), [])
         with open("/dev/full", "wb") as full:
-            done = rosterctl(*command[1:], "-", stdout=full)
-        self.assertEqual(done.returncode, WRITE_FAILED)
-        self.assertRegex(done.stderr, "No space left|a full disk")
+            self.assertEqual(rosterctl(*command[1:], "-", stdout=full).returncode, WRITE_FAILED)
 
     def test_only_a_confirmed_upload_counts(self):
         """test_backup_s3.py has a real store."""

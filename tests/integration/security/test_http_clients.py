@@ -329,6 +329,15 @@ class Rosterctl(Case):
             response = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic("bob"))
             self.assertEqual(response.status, status, response)
 
+    def test_a_failed_write_of_the_output_keeps_its_reason(self):
+        """Closing a TLS connection resets errno."""
+        self.begin()
+        root = "--ca-file", self.ca.ca, "--token-file", self.file("token", token("root"))
+        node = f"localhost:{self.cluster.admin_ports[1]}"
+        with open("/dev/full", "wb") as full:
+            done = rosterctl("-b", node, *root, "backup", "create", "-", stdout=full)
+        self.assertRegex(done.stderr, "cannot write the output: .*(No space left|a full disk)")
+
     def test_a_restore_into_empty_nodes(self):
         """They know no user, so it takes a token. Afterwards all is as in the backup."""
         self.begin(tokens=["ann"])
