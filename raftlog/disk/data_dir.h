@@ -34,7 +34,7 @@ struct data_dir {
     enum data_dir_marker marker;
     const char *cluster_id; /* borrowed */
     uint64_t node_id;
-    bool is_foreign; /* data_dir_open() has found that another node or a newer release wrote it */
+    bool is_foreign; /* the file "identity" is another node's, a newer release's, or damaged */
 };
 
 /* Creates what is missing and reads the rest. False: [message] says what is wrong, where, and what

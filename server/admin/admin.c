@@ -71,7 +71,8 @@ bool admin_open(struct admin *admin,
     }
 
     /* A full port closes idle connections and shares its request slots between callers, so it
-     * needs no limits per address. requests_max and body_bytes_max bound the queued bytes. */
+     * needs no limits per address. requests_max and body_bytes_max bound the queued bytes, and
+     * synchronous routes have a limit of their own: exchange_has_own_memory_limit(). */
     const struct port_options options = {
         .name = "admin",
         .listener = &config->listener[CONFIG_LISTENER_ADMIN],

@@ -209,7 +209,8 @@ static bool is_compatible(struct coordinator *c,
         join_request_log_invalid(c, req, "The group's members use another protocol type.", "");
         return false;
     }
-    /* A member that rejoins already follows the server's assignments, and the error is fatal. */
+    /* Only a new member is rejected. An existing one follows the server's assignments, and this
+     * error would end its client. */
     if (old == NULL && conflicts_with_policy(c, runtime->slot->committed, request)) {
         join_request_log_invalid(c, req,
                                  "A custom assignor cannot run in a group with settings, pauses, "
