@@ -93,11 +93,13 @@ def unpack(*packages):
     """Returns a directory with the files of these Debian packages, which stays for the next run.
     Installing them could start services, or replace the machine's own container runtime."""
     home = CACHE / packages[0]
-    if not home.exists():
+    stamp = home / ",".join(packages)
+    if not stamp.exists():
         run(f"""apt-get update
             apt-get download {" ".join(packages)}
-            for package in *.deb; do dpkg -x $package unpacked; done
-            mkdir -p {CACHE}; mv unpacked {home}; rm *.deb""")
+            rm -rf {home}; mkdir -p {home}
+            for package in *.deb; do dpkg -x $package {home}; rm $package; done""")
+        stamp.touch()
     return home
 
 
@@ -136,8 +138,9 @@ def run_isolated(prepare, play, cgroups, network=contextlib.nullcontext):
                 status = child.wait()
         finally:
             child.kill()  # after an interrupt or a timeout
-    for name in cgroups:
-        attempt(f"find /sys/fs/cgroup -depth -type d -path '*/{name}*' -delete")
+            child.wait()
+            for name in cgroups:
+                attempt(f"find /sys/fs/cgroup -depth -type d -path '*/{name}*' -delete")
     assert status == 0, f"The test has failed; {work} is kept."
     shutil.rmtree(work)
 
