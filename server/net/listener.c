@@ -1,11 +1,9 @@
 #include "server/net/listener.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "rpc/base/ensure.h"
 #include "server/net/loop_budget.h"
@@ -43,7 +41,7 @@ static int bind_address(struct listener *listener,
         return -errno;
     }
     listener->sockets[listener->count++] =
-        (struct listener_socket){.fd = fd, .config = spec->config};
+        (struct listener_socket){.fd = fd, .backlog = spec->backlog, .config = spec->config};
     return 0;
 }
 
@@ -151,44 +149,12 @@ static void update_polling(struct listener *listener)
     }
 }
 
-static void open_spare(struct listener *listener)
-{
-    if (listener->spare_fd < 0) {
-        listener->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    }
-}
-
-static void close_spare(struct listener *listener)
-{
-    if (listener->spare_fd >= 0) {
-        close(listener->spare_fd);
-        listener->spare_fd = -1;
-    }
-}
-
 static void on_retry(void *ctx)
 {
-    open_spare(ctx);
     update_polling(ctx);
 }
 
-/* Accepts and closes one connection. Returns 0 or an errno value. This can fail, because another
- * thread may take the spare descriptor while it is free. */
-static int reject_with_spare(struct listener *listener, const struct listener_socket *socket)
-{
-    struct sockaddr_storage from;
-    close_spare(listener);
-    int fd = listen_socket_accept(socket->fd, &from);
-    int error = fd < 0 ? errno : 0;
-    if (fd >= 0) {
-        listen_socket_close(fd);
-    }
-    open_spare(listener);
-    return error;
-}
-
-/* Handles the errno value of an accept. Returns whether the socket may have more connections. */
-static bool handle_error(struct listener *listener, const struct listener_socket *socket, int error)
+static void report_error(struct listener *listener, const struct listener_socket *socket, int error)
 {
     if (error == EMFILE || error == ENFILE) {
         ++*listener->protocol.file_descriptors_exhausted;
@@ -196,21 +162,32 @@ static bool handle_error(struct listener *listener, const struct listener_socket
                     "file_descriptors_exhausted listener=%s effect=\"new connections are closed\" "
                     "error=\"%s\"",
                     socket->config->name, strerror(error));
-        error = reject_with_spare(listener, socket);
-    }
-
-    bool is_transient = error == ECONNABORTED || error == EINTR;
-    if (error == 0 || is_transient) {
-        return true;
-    }
-    if (error != EAGAIN) {
+    } else {
         ++*listener->protocol.accept_failed;
         log_limited(&listener->errors, LOG_LEVEL_ERROR, "accept_failed listener=%s error=\"%s\"",
                     socket->config->name, strerror(error));
-        /* The socket stays readable, so polling it now would make the loop spin. */
-        alarm_schedule(&listener->retry, (int64_t)uv_now(socket->poll.loop) + RETRY_MS);
-        update_polling(listener);
     }
+}
+
+/* Handles the errno value of an accept. Returns whether the socket may have more connections. */
+static bool handle_error(struct listener *listener, const struct listener_socket *socket, int error)
+{
+    if (error == EAGAIN) {
+        return false;
+    }
+    bool is_transient = error == ECONNABORTED || error == EINTR;
+    if (is_transient) {
+        return true;
+    }
+    report_error(listener, socket, error);
+
+    /* While one of its connections awaits a first response, Kafka's Java client may send nothing
+     * to the other nodes either, and so lose its session. */
+    listen_socket_reset_backlog(socket->fd, socket->backlog);
+
+    /* Clients reconnect at once, and an error may persist. Neither must keep the loop busy. */
+    alarm_schedule(&listener->retry, (int64_t)uv_now(socket->poll.loop) + RETRY_MS);
+    update_polling(listener);
     return false;
 }
 
@@ -296,8 +273,6 @@ size_t listener_backlog(const struct listener *listener)
 void listener_start(struct listener *listener, uv_loop_t *loop, struct listener_protocol protocol)
 {
     listener->protocol = protocol;
-    listener->spare_fd = -1;
-    open_spare(listener);
     alarm_init(&listener->retry, loop, on_retry, listener);
     for (size_t i = 0; i < listener->count; i++) {
         struct listener_socket *socket = &listener->sockets[i];
@@ -319,6 +294,5 @@ void listener_stop(struct listener *listener)
         listener->has_deferred = false;
         listen_socket_close(listener->deferred.fd);
     }
-    close_spare(listener);
     alarm_close(&listener->retry);
 }

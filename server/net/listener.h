@@ -2,9 +2,9 @@
  * one listener, because they share their limits. Each HTTP port has its own.
  *
  * The sockets of a listener are served round-robin, in batches of at most LOOP_BUDGET_ACCEPTS
- * connections. While a listener is paused, new connections wait in the kernel's backlog. If the
- * process has no descriptor left, the listener uses a spare one to accept and close them, so that
- * clients fail fast and the loop does not spin. */
+ * connections. While a listener is paused, new connections wait in the kernel's backlog. If an
+ * accept fails, as when the process has no descriptor left, the listener resets the waiting
+ * connections, so that their clients turn to another node. It tries again 100 ms later. */
 #ifndef SERVER_NET_LISTENER_H
 #define SERVER_NET_LISTENER_H
 
@@ -47,6 +47,7 @@ struct listener_protocol {
 struct listener_socket {
     uv_poll_t poll;
     int fd;
+    int backlog;
     const struct config_listener *config;
 };
 
@@ -57,7 +58,6 @@ struct listener {
     size_t next; /* the socket to accept from next */
     struct listener_protocol protocol;
     struct listener_conn deferred; /* valid if [has_deferred] */
-    int spare_fd;                  /* -1: it could not be opened */
     struct alarm retry;            /* set after an error; polling stops until then */
     struct log_rate errors;
     bool has_deferred;

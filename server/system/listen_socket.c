@@ -67,6 +67,13 @@ size_t listen_socket_backlog(int fd)
     return info.tcpi_unacked;
 }
 
+void listen_socket_reset_backlog(int fd, int backlog)
+{
+    /* On Linux, this ends the listening and resets the queue, but keeps the socket's port. */
+    (void)shutdown(fd, SHUT_RD);
+    (void)listen(fd, backlog);
+}
+
 void listen_socket_close(int fd)
 {
     close(fd);

@@ -31,9 +31,9 @@ static void close_port(struct broker_listener_port **slot)
     }
 }
 
-static bool is_out_of_resources(int error)
+static bool is_transient(int error)
 {
-    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+    return error == EAGAIN || error == ECONNABORTED || error == EINTR;
 }
 
 /* Accepts one connection per loop iteration. The poll is level-triggered. */
@@ -47,10 +47,12 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     int fd = accept4(port->fd, &from.any, &(socklen_t){sizeof from}, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
         downstream_accept(port->endpoint, port->listener, fd, &from.any);
-    } else if (is_out_of_resources(errno)) {
+    } else if (!is_transient(errno)) {
         log_limited(&proxy->rates.rejected, LOG_LEVEL_ERROR,
                     "accept_failed listener=%s error=\"%s\"",
                     proxy->server->config->listener[port->listener].name, strerror(errno));
+        /* Waiting clients should turn to another node, as in net/listener.h. */
+        listen_socket_reset_backlog(port->fd, (int)proxy->server->config->listen_backlog);
         uv_poll_stop(poll); /* avoids spinning until the next broker_listener_update_ports() */
     }
 }

@@ -1,5 +1,6 @@
 """What any node knows reaches the doctor: its own faults, repeated warnings, and rejections."""
 
+import contextlib
 import resource
 import shutil
 import socket
@@ -91,8 +92,8 @@ class Limits(worker_api.Case):
         limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (100, limits[1]))
         for _ in range(100):
-            connection = socket.create_connection(("127.0.0.1", self.cluster.ports[1]))
-            self.addCleanup(connection.close)
+            with contextlib.suppress(ConnectionError):  # the reset can precede connect()'s return
+                self.enterContext(socket.create_connection(("127.0.0.1", self.cluster.ports[1])))
         log = self.cluster.log(1)
         self.wait(lambda: "file_descriptors_exhausted" in log.read_text(), 10, "some are left")
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)

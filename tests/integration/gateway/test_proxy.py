@@ -616,29 +616,25 @@ class FewFiles(Case):
         most = resource.prlimit(pid, resource.RLIMIT_NOFILE)[1]
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (free[more] if more else 3, most))
 
-    def test_without_open_files_newcomers_wait_and_records_are_copied(self):
-        def is_rejected():  # the node may just have closed a connection of its own
-            self.allow_files(1)
+    def test_without_open_files_newcomers_are_rejected_and_records_are_copied(self):
+        def is_rejected(files):  # the node may just have closed a connection of its own
+            self.allow_files(files)
             try:
                 client = self.connect()
                 apis.send(client, "ListOffsets", 1)
-            except ConnectionResetError:  # the node was quicker than this thread
+            except ConnectionError:  # the node was quicker than this thread
                 return True
             return select.select([client.socket], [], [], 2)[0] and is_closed(client)
 
-        def is_kept_waiting():
-            self.allow_files(0)
-            waiting.append(self.connect())
-            return self.node.logged(1, "accept_failed", "open files")
-
-        member, waiting = self.connect(), []
+        member = self.connect()
         apis.call(member, "ListOffsets", 1)
-        wait_until(is_rejected, 20, self.node.tails)
+        wait_until(lambda: is_rejected(1), 20, self.node.tails)
         self.node.wait_logged(1, "endpoint_connection_rejected", "the open file limit")
-        wait_until(is_kept_waiting, 20, self.node.tails)
+        wait_until(lambda: is_rejected(0), 20, self.node.tails)
+        self.node.wait_logged(1, "accept_failed", "open files")
         self.assert_carries(member, [1 << 20])
         self.allow_files(1000)
-        self.assert_carries(waiting[-1], [10])
+        self.assert_carries(self.connect(), [10])
 
 
 class Secured(Case):

@@ -235,7 +235,16 @@ class Limits(NodeTest):
             resource.RLIMIT_NOFILE,
             (used + 20, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),
         )
-        raws = [node.dial() for _ in range(60)]
+        raws = [node.dial()]
+        raws[0].put(heartbeat_v1(1))
+        raws[0].frame()
+
+        def dial():
+            with contextlib.suppress(ConnectionError):  # the reset can precede connect()'s return
+                raws.append(node.dial())
+
+        for _ in range(60):
+            dial()
         time.sleep(0.3)
         before_s = node.cpu_seconds()
         time.sleep(1)
@@ -245,7 +254,7 @@ class Limits(NodeTest):
         self.assertEqual(len(raws[0].frame()), 10, "those that are open are served")
 
         def has_noticed():
-            raws.append(node.dial())  # takes a descriptor that the log has given back meanwhile
+            dial()  # takes a descriptor that the log has given back meanwhile
             time.sleep(0.2)
             return "file_descriptors_exhausted" in node.text()
 

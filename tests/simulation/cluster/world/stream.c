@@ -318,6 +318,14 @@ size_t listen_socket_backlog(int fd)
     return 0;
 }
 
+/* A simulated accept fails only with EAGAIN. */
+void listen_socket_reset_backlog(int fd, int backlog)
+{
+    (void)fd;
+    (void)backlog;
+    abort();
+}
+
 void listen_socket_close(int fd)
 {
     struct descriptor *descriptor = descriptor_get(fd);

@@ -1,5 +1,7 @@
 /* A listener with two endpoints on the loopback interface. */
 #include <criterion/criterion.h>
+#include <errno.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -43,15 +45,18 @@ static void tear_down(void)
     cr_assert_eq(uv_loop_close(&loop), 0);
 }
 
-static void connect_to(const char *endpoints)
+/* Returns the last connection. */
+static int connect_to(const char *endpoints)
 {
+    int fd = -1;
     for (; *endpoints != '\0'; endpoints++) {
         struct sockaddr_in address;
         socklen_t len = sizeof address;
         getsockname(listener.sockets[*endpoints - 'A'].fd, (struct sockaddr *)&address, &len);
-        int fd = socket(AF_INET, SOCK_STREAM, 0);
+        fd = socket(AF_INET, SOCK_STREAM, 0);
         cr_assert_eq(connect(fd, (struct sockaddr *)&address, len), 0);
     }
+    return fd;
 }
 
 TestSuite(listener, .init = set_up, .fini = tear_down);
@@ -67,20 +72,24 @@ Test(listener, endpoints_share_a_limit_round_robin)
     cr_assert_str_eq(order, "ABABAA");
 }
 
-Test(listener, retries_later_if_the_spare_descriptor_is_lost)
+Test(listener, resets_waiting_connections_without_a_free_descriptor)
 {
     struct rlimit files;
     capacity = 1;
-    connect_to("A");
+    int client = connect_to("AA");
     cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
     setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, files.rlim_max});
     uv_run(&loop, UV_RUN_NOWAIT);
     setrlimit(RLIMIT_NOFILE, &files);
-    cr_assert(used_up == 1 && failed == 1);
+    cr_assert_eq(poll(&(struct pollfd){.fd = client, .events = POLLIN}, 1, 10000), 1);
+    cr_assert_eq(recv(client, order, 1, 0), -1);
+    cr_assert_eq(errno, ECONNRESET);
+    cr_assert(used_up == 1 && failed == 0);
+
+    connect_to("A");
     listener_resume(&listener);
     cr_assert_not(listener.is_polling);
     while (order[0] == '\0') {
         cr_assert(uv_run(&loop, UV_RUN_ONCE));
     }
-    cr_assert_geq(listener.spare_fd, 0);
 }
