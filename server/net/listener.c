@@ -181,9 +181,11 @@ static bool handle_error(struct listener *listener, const struct listener_socket
     }
     report_error(listener, socket, error);
 
-    /* While one of its connections awaits a first response, Kafka's Java client may send nothing
-     * to the other nodes either, and so lose its session. */
-    listen_socket_reset_backlog(socket->fd, socket->backlog);
+    /* Make clients turn to another node. While one of its connections awaits a first response,
+     * Kafka's Java client may send nothing to the other nodes either, and so lose its session. */
+    for (size_t i = 0; i < listener->count; i++) {
+        listen_socket_reset_backlog(listener->sockets[i].fd, listener->sockets[i].backlog);
+    }
 
     /* Clients reconnect at once, and an error may persist. Neither must keep the loop busy. */
     alarm_schedule(&listener->retry, (int64_t)uv_now(socket->poll.loop) + RETRY_MS);

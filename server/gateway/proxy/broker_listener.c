@@ -51,7 +51,8 @@ static void on_ready(uv_poll_t *poll, int status, int events)
         log_limited(&proxy->rates.rejected, LOG_LEVEL_ERROR,
                     "accept_failed listener=%s error=\"%s\"",
                     proxy->server->config->listener[port->listener].name, strerror(errno));
-        /* Waiting clients should turn to another node, as in net/listener.h. */
+        /* Make clients turn to another node, as in net/listener.h. Later ones wait for up to a
+         * second, until the next attempt. */
         listen_socket_reset_backlog(port->fd, (int)proxy->server->config->listen_backlog);
         uv_poll_stop(poll); /* avoids spinning until the next broker_listener_update_ports() */
     }

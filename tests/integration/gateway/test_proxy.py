@@ -626,12 +626,15 @@ class FewFiles(Case):
                 return True
             return select.select([client.socket], [], [], 2)[0] and is_closed(client)
 
+        def await_rejection(files, *logged):
+            wait_until(
+                lambda: is_rejected(files) and self.node.logged(1, *logged), 20, self.node.tails
+            )
+
         member = self.connect()
         apis.call(member, "ListOffsets", 1)
-        wait_until(lambda: is_rejected(1), 20, self.node.tails)
-        self.node.wait_logged(1, "endpoint_connection_rejected", "the open file limit")
-        wait_until(lambda: is_rejected(0), 20, self.node.tails)
-        self.node.wait_logged(1, "accept_failed", "open files")
+        await_rejection(1, "endpoint_connection_rejected", "the open file limit")
+        await_rejection(0, "accept_failed", "open files")
         self.assert_carries(member, [1 << 20])
         self.allow_files(1000)
         self.assert_carries(self.connect(), [10])

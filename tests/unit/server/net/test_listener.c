@@ -76,7 +76,7 @@ Test(listener, resets_waiting_connections_without_a_free_descriptor)
 {
     struct rlimit files;
     capacity = 1;
-    int client = connect_to("AA");
+    int client = connect_to("ABB");
     cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
     setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, files.rlim_max});
     uv_run(&loop, UV_RUN_NOWAIT);
