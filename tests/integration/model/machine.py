@@ -157,7 +157,9 @@ class Machine(stateful.RuleBasedStateMachine):
         self.checker().check()
         for name in self.workers():
             self.members[name].remember_cluster()
-            if self.model.offsets(self.members[name].group):
+            group = self.model.groups[self.members[name].group]
+            # The rule for the field has_offsets, in reference/workers.md.
+            if group.offsets and not group.is_paused_for_loss:
                 self.offsets_seen_in[name] = self.model
 
     def run_with_heartbeats(self, is_accepted, *args):

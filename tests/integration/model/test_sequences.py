@@ -261,6 +261,20 @@ class Sequences(node.Case):
         state.import_offsets(source="g", group="g", skips_retired=False)
         state.resume(pause=("g", "*"))
 
+    def test_a_worker_that_saw_only_the_pause_for_a_loss_names_no_former_cluster(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.save(work=("g", "bots/a"), records=4)
+        state.export_offsets(group="g")
+        state.lose_disks()
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.rejoin(name="w1")
+        state.import_offsets(source="g", group="g", skips_retired=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.lose_disks()
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.rejoin(name="w2")
+
     def test_the_first_commit_of_a_consumer_does_not_hide_a_loss(self):
         state = self.install(is_scanning=False)
         state.start_worker(group="g", topics=BOTS, start="earliest")
