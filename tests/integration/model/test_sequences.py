@@ -275,6 +275,19 @@ class Sequences(node.Case):
         state.apply(topics=BOTS, group=None, prunes=False)
         state.rejoin(name="w2")
 
+    def test_a_later_worker_with_the_topics_of_a_consumer_does_not_decide_the_start(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=("jobs",), start="latest")
+        state.start_worker(group="g", topics=("bots", "jobs"), start="earliest")
+        state.save(work=("g", "bots/a"), records=4)
+        state.lose_disks()
+        state.apply(topics=("bots", "jobs"), group=None, prunes=False)
+        state.report_end(shard="jobs/0", end=8)
+        state.start_consumer(group="g")
+        state.rejoin(name="w1")
+        state.rejoin(name="w2")
+        state.resume(pause=("g", "*"))
+
     def test_the_first_commit_of_a_consumer_does_not_hide_a_loss(self):
         state = self.install(is_scanning=False)
         state.start_worker(group="g", topics=BOTS, start="earliest")

@@ -20,6 +20,7 @@ struct subscription_class {
     uint64_t *topics; /* topic.id, ascending */
     int32_t topics_count;
     enum group_start start; /* of its oldest worker; GROUP_START_UNSET: it has none */
+    int32_t oldest_worker;  /* the index of that member */
 };
 
 struct subscriptions_cursor {
@@ -37,6 +38,7 @@ struct subscriptions_cursor {
     int32_t passed;           /* merge position in the names of [last] */
     struct buf all;           /* topic.id of the topics of all classes */
     size_t sorted_bytes;      /* its length after the last deduplication */
+    int32_t *oldest_workers;  /* per topic that has a start: the index of the member that set it */
     int32_t member;           /* index of the next member */
     int64_t work;             /* work units spent in this call */
     int64_t max;              /* the budget of this call */
@@ -250,6 +252,20 @@ static int32_t add_variant(struct subscriptions_cursor *cursor,
 
 /* ---- Assignor input ---- */
 
+/* A topic's oldest worker decides its start: R34 (start). The order of the classes does not show
+ * which one that is, because the first member of a class may be a Kafka consumer. */
+static void update_start(const struct job_subscriptions *subscriptions,
+                         const struct subscription_class *class,
+                         int32_t topic)
+{
+    int32_t *oldest_workers = subscriptions->cursor->oldest_workers;
+    bool has_start = subscriptions->starts[topic] != GROUP_START_UNSET;
+    if (!has_start || class->oldest_worker < oldest_workers[topic]) {
+        subscriptions->starts[topic] = class->start;
+        oldest_workers[topic] = class->oldest_worker;
+    }
+}
+
 static struct assignor_subscription subscription_of(const struct job_subscriptions *subscriptions,
                                                     const struct subscription_class *class,
                                                     struct arena *arena)
@@ -260,9 +276,8 @@ static struct assignor_subscription subscription_of(const struct job_subscriptio
         at =
             ids_find_next(subscriptions->topics, subscriptions->topics_count, at, class->topics[i]);
         topics[i] = at;
-        /* Classes are in the order of their first members. */
-        if (class->start != GROUP_START_UNSET && subscriptions->starts[at] == GROUP_START_UNSET) {
-            subscriptions->starts[at] = class->start;
+        if (class->start != GROUP_START_UNSET) {
+            update_start(subscriptions, class, at);
         }
     }
     return (struct assignor_subscription){.topics = topics, .topic_count = class->topics_count};
@@ -340,6 +355,7 @@ static void finish_member(struct job_subscriptions *subscriptions,
     if (cursor->at[class].start == GROUP_START_UNSET && consumer_is_worker(member)) {
         cursor->at[class].start =
             group_start_for_worker(cursor->group, consumer_worker_of(member)->starts_latest);
+        cursor->at[class].oldest_worker = cursor->member;
     }
     subscriptions->class_of[cursor->member++] = class;
 }
@@ -379,8 +395,9 @@ static void list_topics(struct job_subscriptions *subscriptions,
     subscriptions->classes =
         arena_alloc(cursor->arena, (size_t)cursor->count * sizeof *subscriptions->classes);
     if (cursor->group->consumer->workers_count > 0) {
-        size_t size = (size_t)subscriptions->topics_count * sizeof *subscriptions->starts;
-        subscriptions->starts = arena_alloc(cursor->arena, size);
+        size_t count = (size_t)subscriptions->topics_count;
+        subscriptions->starts = arena_alloc(cursor->arena, count * sizeof *subscriptions->starts);
+        cursor->oldest_workers = arena_alloc(cursor->arena, count * sizeof *cursor->oldest_workers);
     }
 }
 
