@@ -276,6 +276,7 @@ class Sequences(node.Case):
         state.rejoin(name="w2")
 
     def test_a_later_worker_with_the_topics_of_a_consumer_does_not_decide_the_start(self):
+        """w1 is older, so jobs/0 must start at 8, although w2 has the consumer's subscription."""
         state = self.install(is_scanning=False)
         state.start_worker(group="g", topics=("jobs",), start="latest")
         state.start_worker(group="g", topics=("bots", "jobs"), start="earliest")

@@ -256,13 +256,13 @@ static int32_t add_variant(struct subscriptions_cursor *cursor,
  * which one that is, because the first member of a class may be a Kafka consumer. */
 static void update_start(const struct job_subscriptions *subscriptions,
                          const struct subscription_class *class,
-                         int32_t topic)
+                         int32_t topic_index)
 {
     int32_t *oldest_workers = subscriptions->cursor->oldest_workers;
-    bool has_start = subscriptions->starts[topic] != GROUP_START_UNSET;
-    if (!has_start || class->oldest_worker < oldest_workers[topic]) {
-        subscriptions->starts[topic] = class->start;
-        oldest_workers[topic] = class->oldest_worker;
+    bool has_start = subscriptions->starts[topic_index] != GROUP_START_UNSET;
+    if (!has_start || class->oldest_worker < oldest_workers[topic_index]) {
+        subscriptions->starts[topic_index] = class->start;
+        oldest_workers[topic_index] = class->oldest_worker;
     }
 }
 
