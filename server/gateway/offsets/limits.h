@@ -27,6 +27,9 @@ enum {
     OFFSET_SYNC_SCAN_GROUPS = 1000,  /* groups scanned per loop iteration */
     OFFSET_SYNC_REJECTED_MS = 500,   /* retry delay for a group with members in Kafka */
 
+    /* Per log entry of a start. A topic that fits is started as a whole or not at all. */
+    OFFSET_SYNC_START_OFFSETS = LIMIT_COMMIT_PARTITIONS,
+
     /* In units of gateway.offsets.mirror.interval.ms. */
     OFFSET_SYNC_LIST_INTERVALS = 6,    /* between ListGroups scans */
     OFFSET_SYNC_QUIET_INTERVALS = 6,   /* without commits, before releasing a dirty group */

@@ -108,8 +108,9 @@ bool import_covers(struct sync_task *task, struct span topics);
  * are the ids of the topics to check; NULL: all. */
 bool import_is_stable(struct sync_task *task, const struct sorted_array *topics);
 
-/* Commits the log start or end in those of import_spec.topics that the group has yet to start. */
-bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start start);
+/* Commits the log start or end in those of import_spec.topics that the group has yet to start.
+ * An interrupted start is completed as it was begun, whatever is [requested]. */
+bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start requested);
 /* Runs a query whose partitions, times and timeout are set. It fails only if the task is cancelled;
  * free the query then before yielding. */
 bool start_offsets_query(struct sync_task *task, struct offset_query *query);

@@ -23,6 +23,12 @@ static bool has_offset_in(const struct group *group, const struct topic *topic)
     return false;
 }
 
+/* Only a start at latest takes several records, so only that can be interrupted. */
+static bool is_interrupted(const struct group *group, const struct topic *topic)
+{
+    return group_start_fixed_from(group, topic->id) < LIMIT_PARTITIONS;
+}
+
 static bool needs_start(const struct group *group, const struct topic *topic)
 {
     if (topic == NULL || !topic->is_upstream) {
@@ -33,8 +39,7 @@ static bool needs_start(const struct group *group, const struct topic *topic)
     }
     /* Offsets that do not stem from an interrupted start show that the group has already read the
      * topic in Kafka. A partition without one may have been added since. */
-    bool is_interrupted = group_start_fixed_from(group, topic->id) < LIMIT_PARTITIONS;
-    if (!is_interrupted && has_offset_in(group, topic)) {
+    if (!is_interrupted(group, topic) && has_offset_in(group, topic)) {
         return false;
     }
     return !group_subscribes(group, topic);
@@ -62,7 +67,6 @@ static bool write_batch(struct sync_task *task,
     return true;
 }
 
-/* An unknown log start does not block the group: 0 is below it, and so skips nothing. */
 static bool check_ends(struct sync_task *task, const struct offset_query_range *range)
 {
     for (int32_t i = 0; i < range->count; i++) {
@@ -74,52 +78,64 @@ static bool check_ends(struct sync_task *task, const struct offset_query_range *
     return true;
 }
 
+static void add_offset(struct record_topic_offsets *batch,
+                       const struct offset_query_partition *part)
+{
+    batch->offsets[batch->offsets_count++] = (struct record_offset){
+        .partition = (uint64_t)part->partition,
+        .offset = part->offsets[0],
+        .leader_epoch = -1,
+        .commit_ms = -1,
+        .metadata = SPAN_EMPTY,
+    };
+}
+
+/* Starts the whole topic with one record. A partition without an offset begins at 0, which skips
+ * nothing. So a log start that is 0, is unknown, or does not fit is left out.
+ * [offsets] has room for OFFSET_SYNC_START_OFFSETS. */
+static bool store_log_starts(struct sync_task *task,
+                             const struct offset_query_range *range,
+                             struct record_offset *offsets)
+{
+    struct record_topic_offsets batch = {.topic = range->topic, .offsets = offsets};
+    for (int32_t i = 0; i < range->count && batch.offsets_count < OFFSET_SYNC_START_OFFSETS; i++) {
+        const struct offset_query_partition *part = &range->parts[i];
+        if (part->error == KAFKA_NONE && part->offsets[0] > 0) {
+            add_offset(&batch, part);
+        }
+    }
+    if (batch.offsets_count == 0) {
+        return true; /* The worker's join starts the topic. */
+    }
+    return write_batch(task, &batch, 0, GROUP_START_EARLIEST);
+}
+
 /* Writes from the highest partition down, so that the state says what is left after a failover.
- * [offsets] has room for OFFSET_SYNC_BATCH_OFFSETS. */
-static bool store(struct sync_task *task,
-                  const struct offset_query_range *range,
-                  enum group_start start,
-                  struct record_offset *offsets)
+ * [offsets] has room for OFFSET_SYNC_START_OFFSETS. */
+static bool store_log_ends(struct sync_task *task,
+                           const struct offset_query_range *range,
+                           struct record_offset *offsets)
 {
     const struct group *group = sync_task_group(task);
     if (group == NULL) {
         return false;
     }
-    if (start == GROUP_START_LATEST) {
-        if (!check_ends(task, range)) {
-            return false;
-        }
+    if (!check_ends(task, range)) {
+        return false;
     }
 
-    int32_t fixed_from = group_start_fixed_from(group, range->topic);
-    bool has_begun = fixed_from < LIMIT_PARTITIONS;
     struct record_topic_offsets batch = {.topic = range->topic, .offsets = offsets};
-    for (int32_t partition = min(fixed_from, range->count) - 1; partition >= 0; partition--) {
-        const struct offset_query_partition *part = &range->parts[partition];
-        /* A started partition without an offset begins at 0, so a log start of 0 is not stored. */
-        bool needs_offset = start == GROUP_START_LATEST || part->offsets[0] > 0;
-        if (part->error == KAFKA_NONE && needs_offset) {
-            offsets[batch.offsets_count++] = (struct record_offset){
-                .partition = (uint64_t)partition,
-                .offset = part->offsets[0],
-                .leader_epoch = -1,
-                .commit_ms = -1,
-                .metadata = SPAN_EMPTY,
-            };
+    int32_t end = min(group_start_fixed_from(group, range->topic), range->count);
+    while (end > 0) {
+        int32_t first = max(end - OFFSET_SYNC_START_OFFSETS, 0);
+        batch.offsets_count = 0;
+        for (int32_t partition = first; partition < end; partition++) {
+            add_offset(&batch, &range->parts[partition]);
         }
-
-        bool is_full = batch.offsets_count == OFFSET_SYNC_BATCH_OFFSETS;
-        /* A topic without any offset to store needs no record. The worker's join starts it. */
-        bool needs_record = has_begun || batch.offsets_count > 0;
-        bool is_last = partition == 0 && needs_record;
-        if (!is_full && !is_last) {
-            continue;
-        }
-        if (!write_batch(task, &batch, partition, start)) {
+        if (!write_batch(task, &batch, first, GROUP_START_LATEST)) {
             return false;
         }
-        has_begun = true;
-        batch.offsets_count = 0;
+        end = first;
     }
     return true;
 }
@@ -143,8 +159,19 @@ bool start_offsets_query(struct sync_task *task, struct offset_query *query)
     return true;
 }
 
-/* Returns NULL if none of [topics] needs a start. */
-static struct offset_query *query_of(struct sync_task *task, struct span topics)
+/* A start that has begun is completed as it was begun, whatever is requested now. */
+static enum group_start start_in(const struct group *group,
+                                 const struct topic *topic,
+                                 enum group_start requested)
+{
+    return is_interrupted(group, topic) ? GROUP_START_LATEST : requested;
+}
+
+/* Returns a query for those of [topics] that are to start at [start], or NULL if there are none. */
+static struct offset_query *query_of(struct sync_task *task,
+                                     struct span topics,
+                                     enum group_start requested,
+                                     enum group_start start)
 {
     const struct group *group = sync_task_owned_group(task);
     if (group == NULL) {
@@ -158,7 +185,7 @@ static struct offset_query *query_of(struct sync_task *task, struct span topics)
         struct span name = span_from_cstr((const char *)topics.data + at);
         at += name.len + 1;
         const struct topic *topic = state_topic(offset_sync_state(task->sync), name);
-        if (needs_start(group, topic)) {
+        if (needs_start(group, topic) && start_in(group, topic, requested) == start) {
             found[count++] = topic;
             partitions += topic->partitions_count;
         }
@@ -177,22 +204,36 @@ static struct offset_query *query_of(struct sync_task *task, struct span topics)
     return query;
 }
 
-bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start start)
+/* Stores the start of those of [topics] that are to start at [start]. */
+static bool store(struct sync_task *task,
+                  struct span topics,
+                  enum group_start requested,
+                  enum group_start start)
 {
-    ensure(start == GROUP_START_EARLIEST || start == GROUP_START_LATEST);
-    struct offset_query *query = query_of(task, topics);
+    struct offset_query *query = query_of(task, topics, requested, start);
     if (query == NULL) {
         return true;
     }
-    query->times[query->times_count++] =
-        start == GROUP_START_LATEST ? TIMESTAMP_LATEST : TIMESTAMP_EARLIEST;
+    bool is_latest = start == GROUP_START_LATEST;
+    query->times[query->times_count++] = is_latest ? TIMESTAMP_LATEST : TIMESTAMP_EARLIEST;
     query->timeout_ms = task->sync->server->config->gateway_metadata_ms;
     bool ok = start_offsets_query(task, query);
     struct record_offset *offsets =
-        arena_alloc(&task->arena, OFFSET_SYNC_BATCH_OFFSETS * sizeof *offsets);
+        arena_alloc_raw(&task->arena, OFFSET_SYNC_START_OFFSETS * sizeof *offsets);
     for (int32_t i = 0; ok && i < query->ranges_count; i++) {
-        ok = store(task, &query->ranges[i], start, offsets);
+        const struct offset_query_range *range = &query->ranges[i];
+        ok = is_latest ? store_log_ends(task, range, offsets)
+                       : store_log_starts(task, range, offsets);
     }
     offset_query_free(query);
     return ok;
+}
+
+bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start requested)
+{
+    ensure(requested == GROUP_START_EARLIEST || requested == GROUP_START_LATEST);
+    if (!store(task, topics, requested, GROUP_START_LATEST)) {
+        return false;
+    }
+    return store(task, topics, requested, GROUP_START_EARLIEST);
 }

@@ -1,5 +1,6 @@
 """What the leader learns of Kafka, and what operators see of it."""
 
+import collections
 import concurrent.futures
 import contextlib
 import json
@@ -20,6 +21,7 @@ from tests.harness.timing import wait_until
 
 KAFKA_PORT, NODE_PORT, WORKERS_PORT = 31600, 31620, 31680
 NEVER = 3_600_000
+START_BATCH = 20_000  # OFFSET_SYNC_START_OFFSETS
 API = json.loads((ROOT / "docs/openapi.json").read_text())
 SETTINGS = {
     "gateway.topic.drop.delay.ms": 100,
@@ -36,9 +38,11 @@ class NodesInRacks(GatewayCluster):
 
 
 class MetadataSync(unittest.TestCase):
-    def begin(self, settings=None, nodes=1, cluster_class=GatewayCluster):
+    def begin(self, settings=None, nodes=1, cluster_class=GatewayCluster, other_topics=()):
         self.kafka = self.enterContext(FakeKafka(3, KAFKA_PORT))
         self.jobs = self.kafka.create_topic("jobs", 3)
+        for name, partitions in other_topics:
+            self.kafka.create_topic(name, partitions)
         self.cluster = self.enterContext(
             cluster_class(
                 self.kafka,
@@ -251,12 +255,12 @@ class MetadataSync(unittest.TestCase):
             is_offline = False
             self.assertEqual(blocked.result(), [20] * 4)
 
-    def report_ends(self, end):
+    def report_ends(self, end, log_start=0):
         def list_offsets(call):
             response = self.kafka.respond(call)
             for topic in response["topics"]:
                 for part in topic["partitions"]:
-                    part["offset"] = 0 if is_earliest(call) else end
+                    part["offset"] = log_start if is_earliest(call) else end
             return response
 
         def is_earliest(call):
@@ -264,24 +268,59 @@ class MetadataSync(unittest.TestCase):
 
         self.kafka.hooks["ListOffsets"] = list_offsets
 
-    def test_an_interrupted_start_is_completed(self):
-        """The limit stops the start after its first 500 partitions, and the leader then dies."""
-        self.begin({"gateway.metadata.timeout.ms": 600_000, "coordinator.max.offsets": 550})
-        self.report_ends(20)
-        self.kafka.create_topic("wide", 600)
+    def begin_wide(self, partitions, max_offsets):
+        """Kafka has the topic `wide`, whose records are those from 2 to 19."""
+        self.begin(
+            {
+                "gateway.metadata.timeout.ms": 600_000,
+                "gateway.refresh.interval.ms": NEVER,
+                "gateway.log.ends.interval.ms": NEVER,
+                "gateway.offsets.mirror.interval.ms": NEVER,
+                "coordinator.max.offsets": max_offsets,
+            },
+            other_topics=[("wide", partitions)],
+        )
+        self.report_ends(20, log_start=2)
         wait_until(lambda: "wide" in self.topics(), 20, self.cluster.tails)
+
+    def block_start(self, start):
+        """A worker's start exceeds the limit. The leader restarts with a higher one."""
         path = f"/v1/groups/g/members/{uuid.uuid4()}"
-        body = {"version": 0, "topics": ["wide"], "wait_ms": 0, "start_from": "latest"}
+        body = {"version": 0, "topics": ["wide"], "wait_ms": 0, "start_from": start}
 
         def is_blocked():
             self.assertEqual(http_api.send(WORKERS_PORT + 1, "PUT", path, body).status, 503)
-            return "start_blocked" in self.cluster.log(1).read_text()
+            return re.search("start_blocked.*POLICY_VIOLATION", self.cluster.log(1).read_text())
 
         wait_until(is_blocked, 20, self.cluster.tails)
         self.cluster.kill(1)
-        self.cluster.reconfigure({"coordinator.max.offsets": 600})
+        self.cluster.reconfigure({"coordinator.max.offsets": 2 * START_BATCH})
         self.cluster.restart(1)
-        self.assertEqual(self.starts("g", "latest", ["wide"]), [20] * 600)
+
+    def count_starts(self, start):
+        """How often each offset is stored, once a worker has joined with `wide`."""
+        self.starts("g", start, ["wide"])  # An assignment holds fewer shards than a batch.
+        rows = self.ctl("group", "export", "g").splitlines()
+        return collections.Counter(int(row.split(",")[2]) for row in rows)
+
+    def test_a_blocked_start_at_earliest_stores_nothing(self):
+        self.begin_wide(600, max_offsets=550)
+        self.block_start("earliest")
+        self.assertEqual(self.count_starts("latest"), {20: 600})
+
+    def test_a_blocked_start_at_latest_stores_nothing(self):
+        self.begin_wide(600, max_offsets=550)
+        self.block_start("latest")
+        self.assertEqual(self.count_starts("earliest"), {2: 600})
+
+    def test_an_interrupted_start_is_completed_as_it_was_begun(self):
+        self.begin_wide(START_BATCH + 1, max_offsets=START_BATCH)
+        self.block_start("latest")
+        self.assertEqual(self.count_starts("earliest"), {20: START_BATCH + 1})
+
+    def test_a_start_at_earliest_cannot_be_interrupted(self):
+        self.begin_wide(START_BATCH + 1, max_offsets=START_BATCH)
+        self.assertEqual(self.count_starts("earliest"), {2: START_BATCH})
 
     def test_the_first_worker_or_the_operator_decides_the_start(self):
         self.begin({"gateway.metadata.timeout.ms": 600_000})
