@@ -85,6 +85,7 @@ static void on_check(uv_check_t *check)
 {
     struct server *server = check->data;
     server->iteration_began_ms = (int64_t)uv_now(&server->loop);
+    signal_handlers_run_pending(server);
     end_iteration(server);
 }
 

@@ -73,6 +73,8 @@ struct server {
     uv_prepare_t prepare;
     uv_check_t check;
     uv_signal_t signals[SIGNALS_COUNT];
+    bool is_reload_pending; /* SIGHUP has arrived in this loop iteration */
+    bool is_status_pending; /* SIGUSR1 has arrived in this loop iteration */
     uv_work_t first_work;
     struct alarm stop_alarm;
     /* Fires if the loop still waits for a thread long after the log was closed. Its timer must be
@@ -111,6 +113,8 @@ void registration_announce_unserved(struct server *server, int32_t *brokers, int
 
 /* Signals: signal_handlers.c. */
 void signal_handlers_init(struct server *server);
+/* Handles SIGHUP and SIGUSR1, once for all that have arrived. Call this after each poll. */
+void signal_handlers_run_pending(struct server *server);
 
 /* Graceful shutdown: shutdown.c. */
 void shutdown_init(struct server *server);

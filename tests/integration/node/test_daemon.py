@@ -1,5 +1,6 @@
 """rosterd as a process: its command line, its data directory, its signals, and its end."""
 
+import fcntl
 import os
 import pathlib
 import re
@@ -29,6 +30,13 @@ def rosterd(*arguments, environment=None):
         env={**os.environ, **(environment or {})},
     )
     return done.returncode, done.stdout
+
+
+def has_pending_signal(process):
+    """Whether the kernel has yet to deliver a signal that was sent to the process: proc(5)."""
+    status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")
+    mask = re.search(r"^ShdPnd:\s+(\w+)$", status, re.MULTILINE)[1]
+    return int(mask, 16) != 0
 
 
 class CommandLine(NodeTest):
@@ -419,6 +427,37 @@ class Signals(NodeTest):
         with node.dial() as raw:
             raw.put(heartbeat_v1(1))
             self.assertEqual(len(raw.frame()), 10)
+
+    def test_queued_signals_are_handled_once(self):
+        """If each signal cost a status line or a reload, a stream of them could keep the node from
+        all other work. They queue here while a reload waits for the configuration file."""
+        node = self.make()
+        config = pathlib.Path(self.directory) / "roster.properties"
+        config.write_text("".join(f"{name}={value}\n" for name, value in node.settings.items()))
+        with open(node.log_path, "ab") as log:
+            node.process = subprocess.Popen([ROSTERD, "--config", config], stderr=log)
+        node.wait_for("INFO leading term=")
+
+        with open(config, "rb") as file:
+            # A write lease blocks the node's open() until this file is closed: fcntl(2). Its holder
+            # is notified with a signal, and SIGURG is ignored by default.
+            fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            node.process.send_signal(signal.SIGHUP)
+            node.wait(
+                lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK,
+                "the node does not open the file",
+            )
+            for number in 20 * [signal.SIGUSR1, signal.SIGHUP] + [signal.SIGTERM]:
+                node.process.send_signal(number)
+                # The kernel would merge the next such signal with one that is still pending.
+                node.wait(lambda: not has_pending_signal(node.process), "a signal stays pending")
+
+        self.assertEqual(node.process.wait(SECONDS), 0)
+        self.assertEqual(
+            re.findall(r"INFO (reloaded|status|stopping)\b", node.text()),
+            ["reloaded", "reloaded", "status", "stopping"],
+        )
 
     def test_questions_for_metrics_while_it_ends(self):
         node = self.make()
