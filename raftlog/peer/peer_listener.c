@@ -105,17 +105,10 @@ static void record_source(struct peer_listener_pending *pending, const uv_tcp_t 
     snprintf(pending->from, sizeof pending->from, "%s:%u", host, port);
 }
 
-static void on_connection(uv_stream_t *server, int status)
+static void accept_one(struct peer_listener *listener)
 {
-    struct peer_listener *listener = server->data;
-    /* Without a free descriptor, libuv closes new connections by means of a spare one. It reports
-     * this error only if that has failed too, and would then repeat the accept forever. */
-    if (status == UV_EMFILE || status == UV_ENFILE) {
-        listener->failed(listener->ctx, status);
-    }
-    if (status != 0) {
-        return;
-    }
+    uv_stream_t *server = (uv_stream_t *)&listener->tcp;
+    listener->accepts++;
     struct peer_socket *socket = peer_socket_new(server->loop);
     if (uv_accept(server, peer_socket_stream(socket)) != 0) {
         peer_socket_close(socket);
@@ -130,6 +123,35 @@ static void on_connection(uv_stream_t *server, int status)
     record_source(pending, &socket->tcp);
     link_pending(pending);
     pending->handshake = handshake_accept(socket, listener->self, on_handshake_done, pending);
+}
+
+static void on_connection(uv_stream_t *server, int status)
+{
+    struct peer_listener *listener = server->data;
+    /* Without a free descriptor, libuv closes new connections by means of a spare one. It reports
+     * this error only if that has failed too, and would then repeat the accept forever. */
+    if (status == UV_EMFILE || status == UV_ENFILE) {
+        listener->failed(listener->ctx, status);
+    }
+    if (status != 0) {
+        return;
+    }
+    /* libuv 1.44 calls this until the backlog is empty, which a flood can prevent. It stops polling
+     * while a connection is left unaccepted, and resumes with uv_accept(). */
+    if (listener->accepts == PEER_LISTENER_ACCEPTS_MAX) {
+        listener->has_deferred = true;
+        return;
+    }
+    accept_one(listener);
+}
+
+void peer_listener_poll(struct peer_listener *listener)
+{
+    listener->accepts = 0;
+    if (listener->has_deferred) {
+        listener->has_deferred = false;
+        accept_one(listener);
+    }
 }
 
 static int bind_any(uv_tcp_t *tcp, uint16_t port)

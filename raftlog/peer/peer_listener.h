@@ -12,6 +12,10 @@ enum {
      * evicted, pre-authenticated ones (hello.h) last. A peer pre-authenticates after one round
      * trip, so unauthenticated clients cannot lock it out. */
     PEER_LISTENER_PENDING_MAX = 64,
+    /* Connections that one loop iteration accepts, so that a flood cannot keep the loop from other
+     * work. A connection is first read from in the next iteration, so the pending handshakes have
+     * room for the connections of two. */
+    PEER_LISTENER_ACCEPTS_MAX = PEER_LISTENER_PENDING_MAX / 2,
     PEER_LISTENER_BACKLOG = 128
 };
 
@@ -30,6 +34,8 @@ struct peer_listener {
     void *ctx;
     LIST_HEAD(, peer_listener_pending) pending; /* newest first */
     size_t pending_count;
+    size_t accepts;    /* connections accepted since the last peer_listener_poll() */
+    bool has_deferred; /* libuv holds one more, which peer_listener_poll() will accept */
     int close_first;
     bool is_open;
     void (*closed)(void *ctx);
@@ -40,6 +46,10 @@ int peer_listener_open(struct peer_listener *listener,
                        uv_loop_t *loop,
                        const char *host,
                        uint16_t port);
+
+/* Call this after the I/O of each loop iteration, until peer_listener_close(). It lets the listener
+ * accept further connections. It does nothing if the listener was never opened. */
+void peer_listener_poll(struct peer_listener *listener);
 
 /* [closed] is called once, not from within this call if the listener was open. */
 void peer_listener_close(struct peer_listener *listener, void (*closed)(void *ctx));

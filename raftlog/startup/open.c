@@ -54,6 +54,7 @@ static void on_check(uv_check_t *check)
     if (!log->is_closing) {
         guard_flush_writes(&log->guard);
         catch_up(log);
+        peer_listener_poll(&log->listener);
         raftlog_epoch_switch_poll(log);
         raftlog_epoch_close_poll(log);
         raftlog_leader_transfer_poll(log);

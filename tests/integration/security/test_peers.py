@@ -14,7 +14,7 @@ import subprocess
 import threading
 import time
 
-from tests.harness import base, certificates, fake_peer, groups, http_api
+from tests.harness import base, certificates, fake_peer, groups, http_api, timing
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.programs import ROSTERD
 from tests.integration.security import tap
@@ -24,6 +24,13 @@ PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE = 41, 43, 51
 PENDING_MAX = 64
 FIRST_TIMEOUT_S = 2  # HANDSHAKE_TIMEOUT_MS_MIN
 TAP_PORTS = 20  # behind the ports for peers
+# A handshake gets an election timeout, and sessions must be longer than that.
+LONG_HANDSHAKES = {
+    "raft.election.timeout.ms": 60_000,
+    "group.min.session.timeout.ms": 240_000,
+    "group.consumer.session.timeout.ms": 240_000,
+    "group.consumer.max.session.timeout.ms": 240_000,
+}
 
 
 class PeersTest(LifecycleTest):
@@ -347,20 +354,7 @@ class Attackers(PeersTest):
             """The node accepts in order, so the response to the last one stands for all."""
             fake_peer.take([dial(source) for _ in range(PENDING_MAX + 1)][-1], tap.OPENING)
 
-        cluster = self.make(
-            2,
-            {
-                "raft.election.timeout.ms": 60_000,
-                **dict.fromkeys(
-                    (
-                        "group.min.session.timeout.ms",
-                        "group.consumer.session.timeout.ms",
-                        "group.consumer.max.session.timeout.ms",
-                    ),
-                    240_000,
-                ),
-            },
-        )
+        cluster = self.make(2, LONG_HANDSHAKES)
         ca = certificates.Authority(cluster.directory)
         node = ca.node()
         context = ca.context(node)
@@ -378,6 +372,30 @@ class Attackers(PeersTest):
         peer.setblocking(False)
         self.assertRaises(ssl.SSLWantReadError, peer.recv, 1)
         self.assertRegex(self.text(1), r"raftlog_peer_rejected from=\S*127.0.0.9:")
+
+    def test_the_node_does_other_work_between_accepts(self):
+        """If it emptied the backlog first, a flood would keep it from everything else. Here it
+        would then evict the first connections before it has read from them."""
+        cluster = self.make(2, LONG_HANDSHAKES)
+        cluster.spawn(1)
+        self.wait_probe(1, "/livez")
+        address = ("127.0.0.1", cluster.peer_ports[1])
+        opening = struct.pack(">IHBB32x", fake_peer.MAGIC, 1, 1, 0)
+
+        cluster.kill(1, signal.SIGSTOP)
+        try:
+            backlog = [
+                self.enterContext(socket.create_connection(address, timing.RESPONSE_S))
+                for _ in range(PENDING_MAX + 40)
+            ]
+            for connection in backlog:
+                connection.sendall(opening)
+        finally:
+            cluster.kill(1, signal.SIGCONT)
+
+        for connection in backlog:
+            magic = fake_peer.take(connection, tap.OPENING)[:4]
+            self.assertEqual(magic, opening[:4])
 
 
 class Starvation(PeersTest):

@@ -22,6 +22,7 @@ add_executable(test_raftlog
     test_mtu_probe.c
     test_order.c
     test_peer_frame.c
+    test_peer_listener.c
     test_posix_fallocate.c
     test_raft_dir.c
     test_raft_crc.c

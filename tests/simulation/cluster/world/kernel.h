@@ -198,6 +198,7 @@ struct socket {
     struct socket *next_ready, *next_pending;
     uv_connect_t *connect;
     bool has_accepted;
+    bool is_paused; /* a listener whose callback has left a connection for a later uv_accept() */
     uv_write_t *writes_first, *writes_last; /* not sent completely */
     uv_write_t *done_first, *done_last;     /* to be called back */
 };

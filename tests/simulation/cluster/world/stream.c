@@ -187,13 +187,18 @@ int uv_listen(uv_stream_t *stream, int backlog, uv_connection_cb cb)
 
 int uv_accept(uv_stream_t *server, uv_stream_t *client)
 {
+    struct socket *listening = socket_of(server);
     process_step();
-    struct endpoint *endpoint = listener_accept(socket_of(server)->listener);
+    if (listening->is_paused) {
+        listening->is_paused = false;
+        socket_ready(listening);
+    }
+    struct endpoint *endpoint = listener_accept(listening->listener);
     if (endpoint == NULL) {
         return UV_EAGAIN;
     }
     struct socket *socket = socket_of(client);
-    socket_of(server)->has_accepted = true;
+    listening->has_accepted = true;
     set_endpoint(socket, endpoint);
     take_descriptor(socket);
     return 0;
@@ -576,6 +581,7 @@ static void accept_some(struct socket *socket)
         stream->connection_cb(stream, 0);
     } while (socket->has_accepted && !uv_is_closing((uv_handle_t *)stream) &&
              listener_has_waiting(socket->listener));
+    socket->is_paused = !socket->has_accepted;
 }
 
 void socket_io(struct socket *socket)
@@ -584,7 +590,7 @@ void socket_io(struct socket *socket)
         return;
     }
     if (socket->listener != NULL) {
-        if (listener_has_waiting(socket->listener)) {
+        if (!socket->is_paused && listener_has_waiting(socket->listener)) {
             accept_some(socket);
         }
         return;
