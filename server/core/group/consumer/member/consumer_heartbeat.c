@@ -280,11 +280,12 @@ static void handle_regular(struct coordinator *c,
      * response may still assign them. */
     bool is_lost_response =
         (req->done & STEP_ADVANCED) == 0 && request->member_epoch != member->consumer->epoch;
+    const struct group *group = runtime->slot->committed;
     if (is_lost_response) {
         consumer_session_touch(c, session, member);
         /* Repeat the last response (R13). */
-        consumer_response(c, req, runtime->slot->committed, member, /*has_assignment=*/true);
-    } else if (is_first_run && consumer_report_is_overdue(session->consumer, member, req)) {
+        consumer_response(c, req, group, member, /*has_assignment=*/true);
+    } else if (is_first_run && consumer_report_is_overdue(session->consumer, group, member, req)) {
         ask_for_report(c, session, member, req);
     } else {
         consumer_advance(c, runtime, session, member, req);

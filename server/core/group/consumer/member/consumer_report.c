@@ -192,13 +192,18 @@ static bool has_received_revoking(const struct client_progress *progress,
 }
 
 bool consumer_report_is_overdue(struct consumer_session *session,
+                                const struct group *group,
                                 const struct member *member,
                                 const struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     bool is_silent =
         member->consumer->state == CONSUMER_UNREVOKED && request->topic_partitions_count < 0;
-    if (!is_silent || has_received_revoking(&session->progress, member)) {
+    /* In an ordinary rebalance, a member revokes at its old epoch. Its client may be silent because
+     * its assignment callback still runs. If asked, it would list the partitions from before that
+     * callback, and those that it already uses would count as released. */
+    bool is_at_old_epoch = member->consumer->epoch != group->consumer->assignment_epoch;
+    if (!is_silent || is_at_old_epoch || has_received_revoking(&session->progress, member)) {
         session->was_silent = false;
         return false;
     }

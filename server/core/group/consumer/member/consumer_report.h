@@ -52,8 +52,10 @@ bool consumer_report_needs_resend(struct coordinator *c,
                                   const struct member *member);
 /* Whether the leader must ask the client for its partitions. A client lists them only when they
  * change. If it never received those that it must revoke, nothing changes, and the revocation would
- * last until the rebalance timeout. Call it once for each heartbeat with the current epoch. */
+ * last until the rebalance timeout. Only a member at the group's assignment epoch is asked. Call it
+ * once for each heartbeat with the member's current epoch. */
 bool consumer_report_is_overdue(struct consumer_session *session,
+                                const struct group *group,
                                 const struct member *member,
                                 const struct request *req);
 
