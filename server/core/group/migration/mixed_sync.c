@@ -1,4 +1,12 @@
-/* Handles a classic SyncGroup for a consumer group: returns the member's current assignment. */
+/* Handles a classic SyncGroup for a consumer group: returns the member's current assignment.
+ *
+ * It does so even if there is a newer target, where Kafka returns REBALANCE_IN_PROGRESS. The
+ * member's next Heartbeat tells it to rejoin. Two clients depend on seeing each assignment:
+ *
+ * - librdkafka names the generation of its last successful SyncGroup in each JoinGroup. Until
+ *   another succeeds, its joins look like delayed duplicates, and do not advance the member.
+ * - kafka-python keeps its position in a partition until it gets an assignment without it. It would
+ *   miss a seek, which takes the partition away only briefly: R31 (seeks). */
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -15,8 +23,7 @@ static int16_t check(const struct group *group,
                      const struct member *member,
                      const struct sync_group_request *request)
 {
-    const struct consumer_member *consumer = member->consumer;
-    if (request->generation_id != consumer->epoch) {
+    if (request->generation_id != member->consumer->epoch) {
         return KAFKA_ILLEGAL_GENERATION;
     }
     bool has_other_type = !span_is_null(request->protocol_type) &&
@@ -26,14 +33,6 @@ static int16_t check(const struct group *group,
                           !group_member_supports(member, request->protocol_name);
     if (has_other_type || has_other_name) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
-    }
-
-    /* A newer target would replace this assignment at once. A member that is revoking still gets
-     * it: it stays at the old epoch until it has revoked, and only this response tells it what to
-     * give up. */
-    bool is_behind = group->consumer->assignment_epoch > consumer->epoch;
-    if (is_behind && consumer->state != CONSUMER_UNREVOKED) {
-        return KAFKA_REBALANCE_IN_PROGRESS;
     }
     return KAFKA_NONE;
 }
@@ -74,15 +73,13 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *
 
     error = check(slot->committed, member, request);
     rejection_log_sync(c, req, error);
-    /* In both cases the client has shown that it is alive, and knows its epoch. */
-    if (error == KAFKA_NONE || error == KAFKA_REBALANCE_IN_PROGRESS) {
-        consumer_session_touch(c, session, member);
-        session->consumer->progress.named_epoch = member->consumer->epoch;
-    }
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
         return;
     }
+
+    consumer_session_touch(c, session, member);
+    session->consumer->progress.named_epoch = member->consumer->epoch;
     mixed_join_stop_timeout(c, session);
     respond(c, member, req);
 }
