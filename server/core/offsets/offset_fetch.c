@@ -3,6 +3,8 @@
  * Version notes: v1 has an error per partition, v2-7 per request, v8 and later per group; v2 null
  * topics mean all; v5 leader epochs; v7 RequireStable, see R30 (transactions); v9 member id and
  * epoch; v10 topics by id. */
+#include "server/core/offsets/offset_fetch.h"
+
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -15,9 +17,6 @@
 #include "server/core/request/import_result.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
-
-/* The first versions with each feature. */
-enum { REQUEST_ERROR_SINCE = 2, GROUPS_SINCE = 8, MEMBER_SINCE = 9, TOPIC_IDS_SINCE = 10 };
 
 /* Approximate sizes in the response, excluding strings. */
 enum { PARTITION_BYTES = 32, TOPIC_BYTES = 32, GROUP_BYTES = 32 };
@@ -113,7 +112,7 @@ static int16_t resolve_topic(const struct fetch *fetch,
 {
     *id = 0;
     const struct topic *topic;
-    if (fetch->req->api_version >= TOPIC_IDS_SINCE) {
+    if (fetch->req->api_version >= OFFSET_FETCH_TOPIC_IDS_SINCE) {
         topic = state_topic_by_uuid(fetch->c->state, &requested->topic_id);
         if (topic == NULL) {
             return KAFKA_UNKNOWN_TOPIC_ID; /* there is no name to authorize */
@@ -315,7 +314,7 @@ static int16_t check_member(const struct fetch *fetch,
                             const struct offset_fetch_request_group *requested)
 {
     bool names_member = !span_is_null(requested->member_id) || requested->member_epoch >= 0;
-    if (fetch->req->api_version < MEMBER_SINCE || !names_member) {
+    if (fetch->req->api_version < OFFSET_FETCH_MEMBER_SINCE || !names_member) {
         return KAFKA_NONE;
     }
     const struct group_slot *slot = state_group(fetch->c->state, requested->group_id);
@@ -359,7 +358,6 @@ static int16_t read_group(struct fetch *fetch,
     group->topics = fill_group(fetch, requested->group_id, requested->topics,
                                requested->topics_count, &group->topics_count);
     if (was_released(fetch, requested->group_id)) {
-        group->topics_count = 0;
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
     return KAFKA_NONE;
@@ -378,7 +376,10 @@ static void fill_groups(struct fetch *fetch,
         int64_t before = fetch->bytes;
         fetch->bytes += GROUP_BYTES + (int64_t)requested->group_id.len;
         group->group_id = requested->group_id;
-        group->error_code = read_group(fetch, i, requested, group);
+        int16_t error = read_group(fetch, i, requested, group);
+        if (error != KAFKA_NONE) {
+            offset_fetch_fail_group(fetch->req, requested, group, error);
+        }
         /* A small group is read without yielding, so its cost is counted here. */
         yield_steps(fetch->req->yield, (fetch->bytes - before) / PARTITION_BYTES);
     }
@@ -392,7 +393,7 @@ static const void *build_response(struct coordinator *c, struct request *req)
     uint64_t restores = c->restores;
     c->counters.fetches++;
 
-    if (req->api_version >= GROUPS_SINCE) {
+    if (req->api_version >= OFFSET_FETCH_GROUPS_SINCE) {
         fill_groups(&fetch, request, response);
     } else if (!may_read(&fetch, request->group_id)) {
         return offset_fetch_error(req, KAFKA_GROUP_AUTHORIZATION_FAILED);
@@ -405,7 +406,7 @@ static const void *build_response(struct coordinator *c, struct request *req)
     if (c->restores != restores) {
         return offset_fetch_error(req, KAFKA_NOT_COORDINATOR);
     }
-    if (req->api_version < GROUPS_SINCE && was_released(&fetch, request->group_id)) {
+    if (req->api_version < OFFSET_FETCH_GROUPS_SINCE && was_released(&fetch, request->group_id)) {
         return offset_fetch_error(req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     }
     if (is_too_large(&fetch)) {
@@ -418,48 +419,4 @@ static const void *build_response(struct coordinator *c, struct request *req)
 void offset_fetch_handle(struct coordinator *c, struct request *req)
 {
     read_barrier_read(c, req, build_response);
-}
-
-/* In v1 only partitions have an error. */
-static void fetch_partition_errors(struct request *req,
-                                   const struct offset_fetch_request *request,
-                                   struct offset_fetch_response *response,
-                                   int16_t error)
-{
-    int32_t count = max(request->topics_count, 0);
-    response->topics_count = count;
-    response->topics = response_elements(req, offset_fetch_response_topic_schema(), count);
-    for (int32_t i = 0; i < count; i++) {
-        const struct offset_fetch_request_topic *requested = &request->topics[i];
-        struct offset_fetch_response_topic *topic = &response->topics[i];
-        topic->name = requested->name;
-        topic->partitions_count = requested->partition_indexes_count;
-        topic->partitions = response_elements(req, offset_fetch_response_partition_schema(),
-                                              requested->partition_indexes_count);
-        for (int32_t k = 0; k < requested->partition_indexes_count; k++) {
-            topic->partitions[k].partition_index = requested->partition_indexes[k];
-            topic->partitions[k].committed_offset = -1;
-            topic->partitions[k].error_code = error;
-            yield_steps(req->yield, 1);
-        }
-    }
-}
-
-void *offset_fetch_error(struct request *req, int16_t error)
-{
-    const struct offset_fetch_request *request = req->body;
-    struct offset_fetch_response *response = response_new(req, offset_fetch_response_schema());
-    response->error_code = error;
-    if (req->api_version < REQUEST_ERROR_SINCE) {
-        fetch_partition_errors(req, request, response, error);
-    } else if (req->api_version >= GROUPS_SINCE) {
-        response->groups_count = request->groups_count;
-        response->groups =
-            response_elements(req, offset_fetch_response_group_schema(), request->groups_count);
-        for (int32_t i = 0; i < request->groups_count; i++) {
-            response->groups[i].group_id = request->groups[i].group_id;
-            response->groups[i].error_code = error;
-        }
-    }
-    return response;
 }
