@@ -20,6 +20,40 @@ static bool has_work_outstanding(const struct group_runtime *runtime)
     return runtime->consumer->target_job != 0 || !consumer_runtime_is_idle(runtime);
 }
 
+/* Whether the member owns partitions of a topic that has changed since [topics_version]. */
+static bool owns_changed_topic(const struct state *state,
+                               const struct member *member,
+                               uint64_t topics_version)
+{
+    struct assigned_ranges owned = consumer_owned(member);
+    for (int32_t i = 0; i < owned.count; i++) {
+        const struct topic *topic = state_topic_by_id(state, owned.at[i].topic);
+        if (topic_shards_version(topic) > topics_version) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After a downgrade, one client assigns the partitions in its cached metadata, which may be minutes
+ * old. It would take the newer ones from their owners, and a cooperative Java consumer even ends.
+ * Nothing shows when the clients have caught up, so the server goes on assigning. */
+static bool needs_server_assignment(struct coordinator *c, const struct group *group)
+{
+    bool has_changed_topic = false;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        if (group_member_prefers_custom_assignor(member)) {
+            return false; /* the server cannot stand in for it */
+        }
+        consumer_runtime_charge(c, member);
+        if (owns_changed_topic(c->state, member, group->consumer->classic_topics_version)) {
+            has_changed_topic = true;
+        }
+    }
+    return has_changed_topic;
+}
+
 /* All members must be reconciled and nothing may be in flight, so that the classic group starts
  * with the generation and assignments that its members already know. */
 static bool is_due(const struct coordinator *c, const struct group_runtime *runtime)
@@ -77,6 +111,9 @@ void downgrade_group(struct coordinator *c, struct group_runtime *runtime)
     const struct group *group = runtime->slot->committed;
     int32_t count;
     if (!is_due(c, runtime)) {
+        return;
+    }
+    if (needs_server_assignment(c, group)) {
         return;
     }
     struct session_view *views = session_views(c, runtime, &count);

@@ -5,7 +5,8 @@
  * their ids, offsets and partitions, and the group epoch continues from the generation. When the
  * last such member has left, the group is downgraded, and a rebalance elects a group leader.
  * group.consumer.migration.policy enables each direction. A policy (group_policy.h) also upgrades a
- * group, and prevents its downgrade while it has members.
+ * group, and prevents its downgrade while it has members. So does a topic that has grown, since the
+ * group leader might not know of its new partitions.
  *
  * For classic members of a consumer group, the coordinator acts as the group leader. JoinGroup
  * reports the owned partitions and returns the member epoch as the generation. SyncGroup returns
@@ -14,8 +15,13 @@
 #ifndef SERVER_CORE_GROUP_MIGRATION_MIGRATION_H
 #define SERVER_CORE_GROUP_MIGRATION_MIGRATION_H
 
+#include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/response.h"
+
+/* The error that makes a classic client repeat its JoinGroup. After REBALANCE_IN_PROGRESS there,
+ * aiokafka ends. After COORDINATOR_LOAD_IN_PROGRESS, KafkaJS crashes. */
+enum { MIGRATION_REJOIN_ERROR = KAFKA_NOT_COORDINATOR };
 
 /* ---- upgrade.c ---- */
 
@@ -37,7 +43,8 @@ struct request_error upgrade_for_policy(struct coordinator *c,
 /* Downgrades an empty consumer group for a JoinGroup, keeping its offsets, then handles the request
  * again. A request with an unknown member id is rejected and changes nothing. */
 void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct request *req);
-/* Downgrades an idle group if all members use the classic protocol and are reconciled. */
+/* Downgrades an idle group if all members use the classic protocol and are reconciled, and their
+ * topics have not changed since the group has had classic members. */
 void downgrade_group(struct coordinator *c, struct group_runtime *runtime);
 
 /* ---- mixed_join.c, mixed_sync.c, mixed_heartbeat.c ---- */

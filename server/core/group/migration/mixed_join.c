@@ -131,7 +131,7 @@ static void continue_join(struct coordinator *c,
     if (error != KAFKA_NONE) {
         request_reject(c, req, error); /* the member was removed or replaced meanwhile */
     } else if (is_superseded(session_of(runtime, member), req)) {
-        request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
+        request_reject(c, req, MIGRATION_REJOIN_ERROR);
     } else if (is_waiting) {
         wait_for_target(c, runtime, req);
     } else {
@@ -158,7 +158,7 @@ static void rejoin(struct coordinator *c,
         return;
     }
     if (is_superseded(session, req)) {
-        request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
+        request_reject(c, req, MIGRATION_REJOIN_ERROR);
         return;
     }
     consumer_session_extend(c, session, member); /* the wait may exceed the session timeout */

@@ -174,7 +174,7 @@ static void clear_runtime(struct coordinator *c, struct group_runtime *runtime)
 {
     struct member_session *session;
     TAILQ_FOREACH (session, &runtime->sessions, link) {
-        session_fail_requests(c, session, KAFKA_REBALANCE_IN_PROGRESS);
+        session_fail_requests(c, session, MIGRATION_REJOIN_ERROR);
         session->has_synced = true;
         if (session->is_unconfirmed) {
             session->is_unconfirmed = false;
@@ -366,8 +366,7 @@ struct request_error upgrade_check_policy(struct coordinator *c,
 
     ready_charge(c, group->members_count, 0);
     for (int32_t i = 0; i < group->members_count; i++) {
-        const struct member_protocols *protocols = group->members[i]->protocols;
-        if (protocols->count > 0 && !consumer_protocol_is_builtin(protocols->at[0].name)) {
+        if (group_member_prefers_custom_assignor(group->members[i])) {
             return conflict(req, "A member uses a custom assignor, as Kafka Streams does.");
         }
     }

@@ -178,6 +178,9 @@ void apply_consumer_member(struct apply *apply, const void *body)
         lost_offsets_note_start(state, group);
         group->had_workers = true;
     }
+    if (record->is_classic && group->consumer->classic_count == 0) {
+        group->consumer->classic_topics_version = state->totals.topics_version;
+    }
     put(apply, group, old, record);
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(state, group, count);

@@ -6,6 +6,39 @@
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/member_upgrade.h"
 #include "server/core/state/apply/rebalance_tracker.h"
+#include "server/core/state/consumer/consumer_owners.h"
+
+/* Whether the last partition of each of the member's topics has an owner. */
+static bool are_topics_covered(const struct state *state,
+                               const struct group *group,
+                               const struct member *member)
+{
+    const struct consumer_subscription *subscription = member->consumer->subscription;
+    for (int32_t i = 0; i < subscription->topics_count; i++) {
+        const struct topic *topic = state_topic(state, subscription->topics[i]);
+        if (topic == NULL || topic->partitions_count == 0) {
+            continue;
+        }
+        struct consumer_owners_cursor place = {0};
+        struct consumer_owners_interval last = consumer_owners_from(
+            group->consumer->owners, topic->id, topic->partitions_count - 1, &place);
+        if (last.member == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the client that computed the last assignment knew of all partitions. */
+static bool is_assignment_current(const struct state *state, const struct group *group)
+{
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (!are_topics_covered(state, group, group->members[i])) {
+            return false;
+        }
+    }
+    return true;
+}
 
 /* Moves the members of [next] into [group]. */
 static void upgrade(struct state *state, struct group *group, struct group *next)
@@ -29,6 +62,8 @@ static void upgrade(struct state *state, struct group *group, struct group *next
      * leader check it. */
     if (group->members_count == 0) {
         group->consumer->topics_version = state->totals.topics_version;
+    } else if (is_assignment_current(state, group)) {
+        group->consumer->classic_topics_version = state->totals.topics_version;
     }
     rebalance_tracker_progress(state, group);
     state_update_group(state, group, group->members_count);

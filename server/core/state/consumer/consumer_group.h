@@ -126,6 +126,9 @@ struct consumer_group {
     uint64_t topics_version; /* the topics version that the group epoch reflects */
     /* The last batch that changed an owner or an owner epoch; 0: none. */
     uint64_t owners_version;
+    /* The topics version since which the group has had classic members. Their clients may not know
+     * of partitions that were added later. 0: they may not know of earlier ones either. */
+    uint64_t classic_topics_version;
     struct consumer_pattern *patterns; /* ascending by regex */
     int32_t patterns_count;
 

@@ -80,5 +80,6 @@ uint64_t consumer_group_hash(const struct group *group)
     hash = hash_span(hash, consumer->assignor);
     hash = hash_word(hash, consumer->topics_version);
     hash = hash_word(hash, consumer->owners_version);
+    hash = hash_word(hash, consumer->classic_topics_version);
     return hash_end(hash) + consumer->steps_hash + consumer->targets_hash + consumer->patterns_hash;
 }

@@ -44,6 +44,12 @@ bool group_has_custom_assignor(const struct group *group)
     return group_has_consumer_protocol(group);
 }
 
+bool group_member_prefers_custom_assignor(const struct member *member)
+{
+    const struct member_protocols *protocols = member->protocols;
+    return protocols->count > 0 && !consumer_protocol_is_builtin(protocols->at[0].name);
+}
+
 bool group_member_supports(const struct member *member, struct span protocol_name)
 {
     if (span_is_null(protocol_name)) {

@@ -164,6 +164,8 @@ int32_t group_position(const struct group *group, const struct member *member);
 /* Whether a classic group of consumers uses an assignor that is not built in, as Kafka Streams
  * does. For an Empty group, whether its last members did. */
 bool group_has_custom_assignor(const struct group *group);
+/* Whether the first of the member's protocols is not a built-in assignor. */
+bool group_member_prefers_custom_assignor(const struct member *member);
 /* Whether the member has a protocol of this name. */
 bool group_member_supports(const struct member *member, struct span protocol_name);
 /* The member's metadata for the group's selected protocol. A static member may have restarted

@@ -25,6 +25,7 @@ bool consumer_restore_group(struct cow *cow,
     consumer->topics_version = row->topics_version;
     consumer->pending_cause = row->pending_cause;
     consumer->owners_version = row->owners_version;
+    consumer->classic_topics_version = row->classic_topics_version;
     return true;
 }
 

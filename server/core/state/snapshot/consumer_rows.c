@@ -10,6 +10,7 @@ struct snapshot_consumer_group consumer_group_row(const struct consumer_group *c
         .topics_version = consumer->topics_version,
         .pending_cause = consumer->pending_cause,
         .owners_version = consumer->owners_version,
+        .classic_topics_version = consumer->classic_topics_version,
     };
 }
 

@@ -322,10 +322,12 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
     }
 }
 
-/* A policy replaces a classic member's assignor, but must preserve its co-partitioning. */
+/* The server replaces a classic member's assignor, but must preserve its co-partitioning. It does
+ * so under a policy, and for a group of classic members that has not been downgraded. */
 static bool needs_range(const struct group *group, const struct member *member)
 {
-    if (!group_policy_rebalances(group, group_policy_all(group))) {
+    bool is_all_classic = group->consumer->classic_count == group->members_count;
+    if (!is_all_classic && !group_policy_rebalances(group, group_policy_all(group))) {
         return false;
     }
     bool prefers_range = member->protocols->count > 0 &&
