@@ -74,7 +74,9 @@ static bool next_name(const struct state *state, uint64_t *at, struct span *name
     uint64_t group_id = slot == NULL ? UINT64_MAX : slot->committed->id;
     if (route != NULL && route->id < group_id) {
         *at = route->id + 1;
-        *name = route->name;
+        if (route->kind != GROUP_ROUTE_NONE) {
+            *name = route->name;
+        }
         return true;
     }
     if (slot == NULL) {

@@ -36,6 +36,12 @@ bool group_routes_is_leaving(const struct state *state, struct span name)
     return kind == GROUP_ROUTE_LEAVING_KAFKA || kind == GROUP_ROUTE_LEAVING_ROSTER;
 }
 
+bool group_routes_was_leaving_kafka(const struct state *state, struct span name)
+{
+    const struct group_route *route = find(state, name);
+    return route != NULL && route->was_leaving_kafka;
+}
+
 bool group_routes_is_moving(const struct state *state, struct span name)
 {
     return group_routes_is_leaving(state, name) ||
@@ -168,6 +174,7 @@ static uint64_t hash_of(const struct group_route *route)
     uint64_t hash = hash_begin(ROW_HASH_GROUP_ROUTE);
     hash = hash_word(hash, route->id);
     hash = hash_word(hash, route->kind);
+    hash = hash_word(hash, route->was_leaving_kafka);
     hash = hash_span(hash, route->name);
     hash = hash_span(hash, route->starts);
     return hash_end(hash);
@@ -191,33 +198,29 @@ static struct span copy_to(uint8_t *to, struct span from)
     return span_of(to, from.len);
 }
 
-void group_routes_put(struct state *state,
-                      uint64_t id,
-                      struct span name,
-                      enum group_route_kind kind,
-                      struct span starts)
+void group_routes_put(struct state *state, struct group_route route)
 {
     struct group_routes *routes = &state->routes;
-    struct group_route *route = find(state, name);
-    if (route != NULL) {
-        account(state, route, -1);
-        sorted_array_remove(&routes->rows, route->id);
-        table_remove(&routes->by_name, key_hash(name), route);
-        cow_drop(&state->cow, route, route->cow_epoch);
+    struct group_route *old = find(state, route.name);
+    if (old != NULL) {
+        account(state, old, -1);
+        sorted_array_remove(&routes->rows, old->id);
+        table_remove(&routes->by_name, key_hash(route.name), old);
+        cow_drop(&state->cow, old, old->cow_epoch);
+    }
+    if (route.kind == GROUP_ROUTE_NONE && !route.was_leaving_kafka) {
+        return;
     }
 
-    if (kind != GROUP_ROUTE_NONE) {
-        route = memory_new(sizeof *route + name.len + starts.len);
-        uint8_t *bytes = (uint8_t *)(route + 1);
-        *route = (struct group_route){.id = id,
-                                      .name = copy_to(bytes, name),
-                                      .kind = kind,
-                                      .cow_epoch = state->cow.current,
-                                      .starts = copy_to(bytes + name.len, starts)};
-        account(state, route, 1);
-        sorted_array_put(&routes->rows, id, route);
-        table_put(&routes->by_name, key_hash(name), route);
-    }
+    struct group_route *row = memory_new(sizeof *row + route.name.len + route.starts.len);
+    uint8_t *bytes = (uint8_t *)(row + 1);
+    *row = route;
+    row->name = copy_to(bytes, route.name);
+    row->starts = copy_to(bytes + route.name.len, route.starts);
+    row->cow_epoch = state->cow.current;
+    account(state, row, 1);
+    sorted_array_put(&routes->rows, row->id, row);
+    table_put(&routes->by_name, key_hash(row->name), row);
 }
 
 void group_routes_drop(struct cow *cow, struct group_routes *routes)

@@ -41,7 +41,8 @@ static inline bool group_routes_leads_to_kafka(enum group_route_kind kind)
 struct group_route {
     uint64_t id; /* from the replicated counter; a change takes a new one */
     struct span name;
-    enum group_route_kind kind;
+    enum group_route_kind kind; /* GROUP_ROUTE_NONE only with [was_leaving_kafka] */
+    bool was_leaving_kafka;     /* group_routes_was_leaving_kafka(); it does not affect routing */
     uint32_t cow_epoch;
     /* During a move, the offsets for its handover. Only gateway/offsets/move_starts.h reads
      * them. */
@@ -57,6 +58,9 @@ struct group_routes {
 /* False without a known Kafka cluster. Allocates nothing. */
 bool group_routes_is_upstream(const struct state *state, struct span name);
 bool group_routes_is_leaving(const struct state *state, struct span name);
+/* Whether the group has begun to leave Kafka, and is still there: the move is under way or was
+ * cancelled. Its members may have revoked partitions that Kafka still assigns to them. */
+bool group_routes_was_leaving_kafka(const struct state *state, struct span name);
 /* Whether the group is leaving either side, or moving in. */
 bool group_routes_is_moving(const struct state *state, struct span name);
 /* Empty without a route. Valid until the next apply. */
@@ -76,12 +80,8 @@ bool group_routes_has_room(const struct state *state, struct span name, enum gro
 
 /* ---- For state/ ---- */
 
-/* Replaces the name's route. GROUP_ROUTE_NONE removes it. */
-void group_routes_put(struct state *state,
-                      uint64_t id,
-                      struct span name,
-                      enum group_route_kind kind,
-                      struct span starts);
+/* Replaces the name's route by a copy of [route]. One that has only a name removes it. */
+void group_routes_put(struct state *state, struct group_route route);
 void group_routes_drop(struct cow *cow, struct group_routes *routes);
 /* Adds the rows' accounted size and hash. Aborts if an index is wrong. */
 void group_routes_check(const struct state *state, int64_t *size, uint64_t *hash);

@@ -3,6 +3,7 @@
 #include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
+#include "server/core/state/group_routes.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 
 static enum heartbeat_report report_of(const struct consumer_group_heartbeat_request *request,
@@ -103,6 +104,34 @@ static enum rewrite_step revoke_all(struct rewrite *rewrite,
     return rewrite_message_respond(rewrite, response);
 }
 
+/* For a group that is not leaving, until the client is known to have Kafka's assignment. */
+static enum rewrite_step follow_kafka(struct rewrite *rewrite,
+                                      const struct consumer_group_heartbeat_response *response,
+                                      struct span encoded)
+{
+    const struct consumer_group_heartbeat_request *request = rewrite->request;
+    struct heartbeat_state *state = &rewrite->heartbeat;
+    if (response->assignment != NULL) {
+        state->follows_kafka = true;
+        /* The client lists these partitions once it has taken them. A move must wait for that list,
+         * and not ask for an earlier one. */
+        bool has_partitions = response->assignment->topic_partitions_count > 0;
+        if (state->report == HEARTBEAT_REPORT_UNKNOWN && has_partitions) {
+            state->report = HEARTBEAT_REPORT_SOME;
+        }
+        return rewrite_message_pass_response(rewrite, encoded);
+    }
+
+    /* The client may have revoked its partitions for a move that was cancelled. Each heartbeat
+     * checks this again, since this node may not have applied that move yet. */
+    bool may_have_revoked = group_routes_was_leaving_kafka(rewrite->local.state, request->group_id);
+    if (may_have_revoked && may_replace(rewrite, response)) {
+        state->follows_kafka = true;
+        return ask_for_full_heartbeat(rewrite);
+    }
+    return rewrite_message_pass_response(rewrite, encoded);
+}
+
 enum rewrite_step rewrite_heartbeat_end(struct rewrite *rewrite, struct span encoded)
 {
     struct consumer_group_heartbeat_response *response = rewrite_message_decode(rewrite, encoded);
@@ -122,13 +151,5 @@ enum rewrite_step rewrite_heartbeat_end(struct rewrite *rewrite, struct span enc
         return revoke_all(rewrite, response);
     }
 
-    /* The client may have revoked its partitions for a move that was cancelled. Unless this
-     * response returns them, a full heartbeat makes Kafka do so. */
-    if (response->assignment != NULL) {
-        rewrite->heartbeat.follows_kafka = true;
-    } else if (may_replace(rewrite, response)) {
-        rewrite->heartbeat.follows_kafka = true;
-        return ask_for_full_heartbeat(rewrite);
-    }
-    return rewrite_message_pass_response(rewrite, encoded);
+    return follow_kafka(rewrite, response, encoded);
 }

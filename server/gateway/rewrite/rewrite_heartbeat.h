@@ -10,7 +10,11 @@
  * assignment by itself. It does so in response to a full heartbeat, one with all fields, which a
  * client sends after any error. The endpoint therefore returns one retriable error. It does the
  * same on a new connection that does not begin with a full heartbeat, since the member's previous
- * connection may have revoked its partitions. */
+ * connection may have revoked its partitions.
+ *
+ * Only groups with a cancelled move get that error (group_routes_was_leaving_kafka()). While its
+ * assignment callback runs, a client lists the partitions from before, and Kafka would take those
+ * that it already uses for released. */
 #ifndef SERVER_GATEWAY_REWRITE_REWRITE_HEARTBEAT_H
 #define SERVER_GATEWAY_REWRITE_REWRITE_HEARTBEAT_H
 

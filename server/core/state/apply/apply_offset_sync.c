@@ -62,7 +62,7 @@ void apply_offset_sync_forgotten(struct state *state)
         if (route->kind == GROUP_ROUTE_LEAVING_ROSTER) {
             recheck_target(state, route->name);
         }
-        group_routes_put(state, 0, route->name, GROUP_ROUTE_NONE, SPAN_EMPTY);
+        group_routes_put(state, (struct group_route){.name = route->name});
     }
 }
 
@@ -219,8 +219,16 @@ void apply_group_routed(struct apply *apply, const void *body)
     }
 
     bool was_leaving = group_routes_kind(state, record->name) == GROUP_ROUTE_LEAVING_ROSTER;
-    uint64_t id = state->next_id++;
-    group_routes_put(state, id, record->name, kind, record->starts);
+    bool stays_in_kafka =
+        group_routes_was_leaving_kafka(state, record->name) && group_routes_leads_to_kafka(wanted);
+    struct group_route route = {
+        .id = state->next_id++,
+        .name = record->name,
+        .kind = kind,
+        .was_leaving_kafka = kind == GROUP_ROUTE_LEAVING_KAFKA || stays_in_kafka,
+        .starts = record->starts,
+    };
+    group_routes_put(state, route);
     if (was_leaving || kind == GROUP_ROUTE_LEAVING_ROSTER) {
         recheck_target(state, record->name);
     }
@@ -241,9 +249,10 @@ static int16_t route_import(struct state *state, struct span name, bool is_final
 
     /* The route of a move must stay until the record that completes the import. */
     bool may_replace = is_final || old == GROUP_ROUTE_NONE;
-    if (kind != old && may_replace) {
+    bool is_changed = kind != old || group_routes_was_leaving_kafka(state, name);
+    if (is_changed && may_replace) {
         uint64_t id = state->next_id++;
-        group_routes_put(state, id, name, kind, SPAN_EMPTY);
+        group_routes_put(state, (struct group_route){.id = id, .name = name, .kind = kind});
     }
     return KAFKA_NONE;
 }

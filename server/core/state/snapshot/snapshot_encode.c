@@ -342,6 +342,7 @@ static void put_route(struct encoding *encoding, const struct group_route *route
         .name = route->name,
         .kind = route->kind,
         .starts = route->starts,
+        .was_leaving_kafka = route->was_leaving_kafka,
     };
     put(encoding, SNAPSHOT_GROUP_ROUTE, &row);
 }

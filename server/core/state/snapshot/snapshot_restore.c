@@ -284,13 +284,23 @@ static bool restore_group_route(struct snapshot_reader *restore, const void *bod
     if (!restore_accept_id(restore, row->id)) {
         return false;
     }
-    bool is_known_kind = row->kind != GROUP_ROUTE_NONE && row->kind < GROUP_ROUTE_KINDS;
-    bool is_duplicate = group_routes_kind(restore->state, row->name) != GROUP_ROUTE_NONE;
-    if (restore->state->kafka == NULL || !is_known_kind || is_duplicate) {
+    if (restore->state->kafka == NULL || row->kind >= GROUP_ROUTE_KINDS) {
         return false;
     }
-    group_routes_put(restore->state, row->id, row->name, (enum group_route_kind)row->kind,
-                     row->starts);
+    bool is_empty = row->kind == GROUP_ROUTE_NONE && !row->was_leaving_kafka;
+    bool is_duplicate = group_routes_kind(restore->state, row->name) != GROUP_ROUTE_NONE ||
+                        group_routes_was_leaving_kafka(restore->state, row->name);
+    if (is_empty || is_duplicate) {
+        return false;
+    }
+    struct group_route route = {
+        .id = row->id,
+        .name = row->name,
+        .kind = (enum group_route_kind)row->kind,
+        .was_leaving_kafka = row->was_leaving_kafka,
+        .starts = row->starts,
+    };
+    group_routes_put(restore->state, route);
     return true;
 }
 
