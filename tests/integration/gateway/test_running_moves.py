@@ -106,11 +106,11 @@ class Consumer(Client):
 
 
 class KafkaConsumerGroup:
-    """Kafka's side of a KIP-848 group, with a fixed assignment for each member id."""
+    """Kafka's side of a KIP-848 group, with a given assignment for each member id."""
 
     def __init__(self, kafka, name, topic, assignments):
         self.kafka, self.name, self.topic, self.assignments = kafka, name, topic, assignments
-        self.members = {}
+        self.members, self.sent = {}, {}
         kafka.hooks.update(ConsumerGroupHeartbeat=self.heartbeat, LeaveGroup=self.leave)
 
     def heartbeat(self, call):
@@ -128,7 +128,9 @@ class KafkaConsumerGroup:
         }
         self.kafka.consumers[self.name] = list(self.members.values())
         response = {"member_id": name, "member_epoch": 3, "heartbeat_interval_ms": 5000}
-        if call.request["subscribed_topic_names"] is not None:
+        is_full = call.request["subscribed_topic_names"] is not None
+        if is_full or self.sent[name] != owned["partitions"]:
+            self.sent[name] = list(owned["partitions"])
             response["assignment"] = {"topic_partitions": [owned]}
         return response
 
@@ -495,6 +497,44 @@ class Consumers(Running):
         self.move("kafka")
         self.reconnect()
         self.await_resumed()
+
+    def test_a_cancellation_reaches_a_restarted_node(self):
+        self.run_consumers("kafka")
+        self.begin_consumers("roster")
+        self.await_others_released()
+        self.move("kafka")
+        self.cluster.kill(1)
+        self.cluster.restart(1)
+        self.reconnect()
+        self.await_resumed()
+
+    def test_a_cancelled_move_leaves_no_listed_route(self):
+        self.run_consumers("kafka")
+        self.begin_consumers("roster")
+        self.move("kafka")
+        self.assertNotIn(self.group, self.ctl("gateway", "groups"))
+
+    def test_without_a_move_a_new_connection_gets_no_error(self):
+        """After an error, a client that is still taking its partitions would list none of them."""
+        KafkaConsumerGroup(self.kafka, self.group, self.kafka.topics["t"], {"a": [0]})
+        consumer = Consumer(self.connect("kafka"), self.group, "a", self.kafka.topics["t"])
+        consumer.is_busy = True
+        wait_until(lambda: consumer.heartbeat() == 0, 20, self.cluster.tails)
+        consumer.connection = self.connect("kafka")
+        self.assertEqual([consumer.heartbeat() for _ in range(3)], [0] * 3)
+
+    def test_a_member_that_takes_its_partitions_on_a_new_connection_is_awaited(self):
+        topic = self.kafka.topics["t"]
+        group = KafkaConsumerGroup(self.kafka, self.group, topic, {"a": []})
+        consumer = Consumer(self.connect("kafka"), self.group, "a", topic)
+        wait_until(lambda: consumer.heartbeat() == 0, 20, self.cluster.tails)
+        consumer.connection, consumer.is_busy = self.connect("kafka"), True
+        group.assignments["a"] = [0]
+        self.assertEqual((consumer.heartbeat(), consumer.target), (0, [0]))
+        self.begin_consumers("roster")
+        for _ in range(3):
+            self.assertEqual(consumer.heartbeat(), 0)
+            self.assertEqual(self.step("roster").status, 202)
 
     def test_a_release_is_noticed_on_new_connections(self):
         self.run_consumers("kafka")

@@ -230,6 +230,39 @@ Test(committed, the_starts_of_a_move_last_as_long_as_its_route)
     cr_assert_eq(group_routes_starts(t.state, text("g")).len, 0);
 }
 
+static void list_groups(const char *list)
+{
+    cluster.groups = text(list);
+    cr_assert_eq(put_cluster(), KAFKA_NONE);
+}
+
+Test(committed, a_cancelled_move_is_remembered_but_does_not_affect_routing)
+{
+    list_groups("other");
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    cr_assert_not(group_routes_was_leaving_kafka(t.state, text("g")));
+
+    cr_assert_eq(route("g", GROUP_ROUTE_LEAVING_KAFKA, 0), KAFKA_NONE);
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    restore_from_snapshot();
+    cr_assert(group_routes_was_leaving_kafka(t.state, text("g")));
+    cr_assert(group_routes_is_upstream(t.state, text("g")));
+    list_groups("g");
+    cr_assert_not(group_routes_is_upstream(t.state, text("g")));
+}
+
+Test(committed, a_cancelled_move_is_forgotten_when_the_group_has_left_kafka)
+{
+    list_groups("other");
+    cr_assert_eq(route("g", GROUP_ROUTE_LEAVING_KAFKA, 0), KAFKA_NONE);
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    cr_assert_eq(route("g", GROUP_ROUTE_MOVING_IN, 0), KAFKA_NONE);
+    cr_assert_not(group_routes_was_leaving_kafka(t.state, text("g")));
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    cr_assert_null(group_routes_next(t.state, &(uint64_t){0}));
+}
+
 Test(committed, routes_and_marks_have_separate_limits)
 {
     cr_assert_eq(put_cluster(), KAFKA_NONE);
