@@ -59,6 +59,8 @@ var deviations = []*deviation{
 		pattern: line(`ConsumerGroupHeartbeat ErrorCode: \d+ / 15`)},
 	{name: "upgrade while JoinGroups wait", when: hasSentJoinsBack, ends: true,
 		pattern: line(`ConsumerGroupHeartbeat (members: .*|ErrorCode: -1 / 0)`)},
+	{name: "JoinGroup that a server-assigned group interrupts", when: isAssigned,
+		pattern: line(`JoinGroup ErrorCode: 27 / 16`)},
 	{name: "a member joins with another instance id", when: joinsAgain, ends: true,
 		pattern: line(`ConsumerGroupHeartbeat ErrorCode: \d+ / 42`)},
 	{name: "a static member joins again", when: joinsAgain, ends: true,
