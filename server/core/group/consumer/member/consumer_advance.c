@@ -209,6 +209,35 @@ static void send_response(struct coordinator *c,
     consumer_response(c, req, session->runtime->slot->committed, member, has_assignment);
 }
 
+static bool owns_deleted_topic(const struct state *state, const struct member *member)
+{
+    struct assigned_ranges owned = consumer_owned(member);
+    size_t place = 0;
+    for (int32_t i = 0; i < owned.count; i++) {
+        if (!state_topic_summary(state, owned.at[i].topic, &place).exists) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the request cannot change the member's assignment. */
+static bool is_settled(const struct coordinator *c,
+                       const struct group *group,
+                       const struct member *member,
+                       const struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    /* A changed subscription may require a revocation even before there is a new target. */
+    if (!consumer_is_reconciled(group, member) || (req->done & STEP_CHANGED) != 0) {
+        return false;
+    }
+    /* Responses leave out a deleted topic at once, so a client may revoke it before there is a new
+     * target. Its list must count now, since it would not send another for that target. */
+    bool has_list = request->topic_partitions_count >= 0;
+    return !has_list || !owns_deleted_topic(c->state, member);
+}
+
 void consumer_advance(struct coordinator *c,
                       struct group_runtime *runtime,
                       struct member_session *session,
@@ -221,10 +250,8 @@ void consumer_advance(struct coordinator *c,
      * At 0, the record had no effect or a later join has reset the member, which still needs its
      * first step. */
     bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
-    /* A changed subscription may require a revocation even before there is a new target. */
-    bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
     consumer_report_acknowledge(c, &session->consumer->progress, member, req);
-    if (has_advanced || is_settled) {
+    if (has_advanced || is_settled(c, group, member, req)) {
         send_response(c, session, member, req);
         return;
     }
