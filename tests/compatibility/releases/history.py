@@ -409,16 +409,17 @@ def migrated_groups(log):
     log.write("assignment", group=group, generation=1, assignments=[assignment(member, 1, 2)])
     log.write("group_upgraded", group=group, epoch=2)
 
-    group = create_consumer_group(log, "downgraded")
-    log.write(
-        "consumer_member",
-        group=group,
-        epoch=2,
-        topics=["jobs"],
-        is_classic=True,
-        reason="started",
-        **classic_member("first"),
-    )
+    for name in "mixed", "downgraded":
+        group = create_consumer_group(log, name)
+        log.write(
+            "consumer_member",
+            group=group,
+            epoch=2,
+            topics=["jobs"],
+            is_classic=True,
+            reason="started",
+            **classic_member("first"),
+        )
     log.write(
         "group_downgraded",
         group=group,
