@@ -20,6 +20,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/read_barrier.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/kafka_cluster.h"
 
 /* The first subscription version that has the generation. */
@@ -55,6 +56,34 @@ static void respond(struct coordinator *c,
     join_response(c, req, &result);
 }
 
+/* R31 (seeks): whether the member would get a partition back before its client has seen it go.
+ *
+ * kafka-python forgets a position only when it installs an assignment without that partition. It
+ * joins again without doing so if a response is lost, or arrives between two polls. It sends a
+ * Heartbeat only once it has installed the assignment. */
+static bool may_miss_seek(struct coordinator *c,
+                          const struct member_session *session,
+                          const struct member *member,
+                          const struct reconcile_outcome *outcome)
+{
+    const struct group *group = session->runtime->slot->committed;
+    bool is_new = member->consumer->epoch == 0;
+    bool has_installed = session->consumer->progress.heartbeat_epoch == member->consumer->epoch;
+    if (is_new || has_installed) {
+        return false;
+    }
+
+    struct arena *arena = &c->effects.arena;
+    struct range_set owned = range_set_of_assigned(arena, consumer_owned(member));
+    struct range_set gained = range_set_minus(arena, &outcome->owned, &owned);
+    for (int32_t i = 0; i < gained.count; i++) {
+        if (group_policy_has_seek(group, gained.ranges[i].topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Reconciles the member, then responds. */
 static void advance(struct coordinator *c,
                     struct group_runtime *runtime,
@@ -88,6 +117,13 @@ static void advance(struct coordinator *c,
     };
     struct reconcile_outcome outcome = consumer_advance_compute(c, group, NULL, member, &report);
     if (!outcome.is_changed) {
+        respond(c, session, member, req);
+        return;
+    }
+    /* The client gets its present assignment again, and its Heartbeat then tells it to rejoin. That
+     * must not include a topic which it has left, since it would reject the assignment. */
+    bool has_new_subscription = (req->done & STEP_CHANGED) != 0;
+    if (!has_new_subscription && may_miss_seek(c, session, member, &outcome)) {
         respond(c, session, member, req);
         return;
     }
