@@ -1,8 +1,8 @@
 /* OffsetFetch (9), v1-10: protocol.md, "OffsetFetch". A linearizable read (request/read_barrier.h).
  *
- * Version notes: v1 has an error per partition, v2-7 per request, v8 and later per group; v2 null
- * topics mean all; v5 leader epochs; v7 RequireStable, see R30 (transactions); v9 member id and
- * epoch; v10 topics by id. */
+ * Version notes: v1 has an error per partition, v2-7 also per request, v8 and later per group; v2
+ * null topics mean all; v5 leader epochs; v7 RequireStable, see R30 (transactions); v9 member id
+ * and epoch; v10 topics by id. */
 #include "server/core/offsets/offset_fetch.h"
 
 #include "rpc/base/minmax.h"

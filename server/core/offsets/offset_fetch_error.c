@@ -18,10 +18,10 @@
 /* No topic has this partition, so clients ignore its offset. */
 enum { EXTRA_PARTITION = -1 };
 
-static void fail_partition(struct offset_fetch_response_partition *partition,
-                           int32_t index,
-                           int16_t error)
+static void add_partition(struct offset_fetch_response_topic *topic, int32_t index, int16_t error)
 {
+    struct offset_fetch_response_partition *partition = &topic->partitions[topic->partitions_count];
+    topic->partitions_count++;
     partition->partition_index = index;
     partition->committed_offset = -1;
     partition->error_code = error;
@@ -35,26 +35,14 @@ static bool needs_extra_partition(const struct request *req, int16_t error)
     return has_version && error == KAFKA_NOT_COORDINATOR;
 }
 
-/* [topic] gets the first [count] partitions of [requested] with the error, and then the extra
- * partition if [has_extra]. */
-static void fail_topic(struct request *req,
-                       const struct offset_fetch_request_topic *requested,
-                       struct offset_fetch_response_topic *topic,
-                       int32_t count,
-                       int16_t error,
-                       bool has_extra)
+/* Gives [topic] room for [count] partitions, and for the extra one. */
+static void begin_topic(struct request *req,
+                        struct offset_fetch_response_topic *topic,
+                        struct span name,
+                        int32_t count)
 {
-    topic->name = requested->name;
-    topic->partitions_count = has_extra ? count + 1 : count;
-    topic->partitions =
-        response_elements(req, offset_fetch_response_partition_schema(), topic->partitions_count);
-    for (int32_t i = 0; i < count; i++) {
-        fail_partition(&topic->partitions[i], requested->partition_indexes[i], error);
-        yield_steps(req->yield, 1);
-    }
-    if (has_extra) {
-        fail_partition(&topic->partitions[count], EXTRA_PARTITION, KAFKA_UNSTABLE_OFFSET_COMMIT);
-    }
+    topic->name = name;
+    topic->partitions = response_elements(req, offset_fetch_response_partition_schema(), count + 1);
 }
 
 /* Up to version 7. */
@@ -67,11 +55,18 @@ static void fail_request(struct request *req, struct offset_fetch_response *resp
     response->topics = response_elements(req, offset_fetch_response_topic_schema(), count);
     for (int32_t i = 0; i < count; i++) {
         const struct offset_fetch_request_topic *requested = &request->topics[i];
-        /* The extra partition comes last, for a client that stops at the first error. */
-        bool has_extra = i == count - 1 && needs_extra_partition(req, error);
-        fail_topic(req, requested, &response->topics[i], requested->partition_indexes_count, error,
-                   has_extra);
+        struct offset_fetch_response_topic *topic = &response->topics[i];
+        begin_topic(req, topic, requested->name, requested->partition_indexes_count);
+        for (int32_t k = 0; k < requested->partition_indexes_count; k++) {
+            add_partition(topic, requested->partition_indexes[k], error);
+            yield_steps(req->yield, 1);
+        }
         yield_steps(req->yield, 1);
+    }
+
+    /* The extra partition comes last, for a client that stops at the first error. */
+    if (count > 0 && needs_extra_partition(req, error)) {
+        add_partition(&response->topics[count - 1], EXTRA_PARTITION, KAFKA_UNSTABLE_OFFSET_COMMIT);
     }
 }
 
@@ -90,7 +85,8 @@ void offset_fetch_fail_group(struct request *req,
     if (may_be_consumer && needs_extra_partition(req, error)) {
         group->topics_count = 1;
         group->topics = response_elements(req, offset_fetch_response_topic_schema(), 1);
-        fail_topic(req, &requested->topics[0], &group->topics[0], 0, error, /*has_extra=*/true);
+        begin_topic(req, &group->topics[0], requested->topics[0].name, /*count=*/0);
+        add_partition(&group->topics[0], EXTRA_PARTITION, KAFKA_UNSTABLE_OFFSET_COMMIT);
     }
 }
 

@@ -31,7 +31,7 @@ static enum move_result propose_route(struct sync_task *task, struct offset_sync
         return move_reject(
             task, "over-limit",
             "too many groups are exceptions to gateway.groups; make the list agree with "
-            "some, and repeat their moves");
+            "some and repeat their moves, or complete moves that were cancelled");
     }
     return error == KAFKA_NONE ? MOVE_OK : MOVE_RETRY;
 }

@@ -123,7 +123,8 @@ static enum rewrite_step follow_kafka(struct rewrite *rewrite,
     }
 
     /* The client may have revoked its partitions for a move that was cancelled. Each heartbeat
-     * checks this again, since this node may not have applied that move yet. */
+     * checks this again, since this node may not have applied that move yet. That costs a copy of
+     * each response, until Kafka sends an assignment. */
     bool may_have_revoked = group_routes_was_leaving_kafka(rewrite->local.state, request->group_id);
     if (may_have_revoked && may_replace(rewrite, response)) {
         state->follows_kafka = true;

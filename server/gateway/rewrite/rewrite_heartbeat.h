@@ -12,7 +12,8 @@
  * same on a new connection that does not begin with a full heartbeat, since the member's previous
  * connection may have revoked its partitions.
  *
- * Only groups with a cancelled move get that error (group_routes_was_leaving_kafka()). While its
+ * Only groups that are leaving or have had a move cancelled get that error
+ * (group_routes_was_leaving_kafka()). While its
  * assignment callback runs, a client lists the partitions from before, and Kafka would take those
  * that it already uses for released. */
 #ifndef SERVER_GATEWAY_REWRITE_REWRITE_HEARTBEAT_H

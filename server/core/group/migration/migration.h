@@ -5,8 +5,8 @@
  * their ids, offsets and partitions, and the group epoch continues from the generation. When the
  * last such member has left, the group is downgraded, and a rebalance elects a group leader.
  * group.consumer.migration.policy enables each direction. A policy (group_policy.h) also upgrades a
- * group, and prevents its downgrade while it has members. So does a topic that has grown, since the
- * group leader might not know of its new partitions.
+ * group, and prevents its downgrade while it has members. So does a topic whose shards have
+ * changed, since the group leader might not know of new ones.
  *
  * For classic members of a consumer group, the coordinator acts as the group leader. JoinGroup
  * reports the owned partitions and returns the member epoch as the generation. SyncGroup returns

@@ -72,7 +72,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
     consumer_runtime_charge(c, member);
     c->counters.heartbeats++;
 
-    if (must_rejoin(group, member)) {
+    if (must_rejoin(group, member) || session->consumer->progress.has_ignored_subscription) {
         /* Heartbeats alone must not let a stuck client keep partitions that it has to revoke. */
         mixed_join_start_timeout(c, session, member);
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);

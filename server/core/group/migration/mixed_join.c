@@ -75,6 +75,13 @@ static bool may_miss_seek(struct coordinator *c,
 
     struct arena *arena = &c->effects.arena;
     struct range_set owned = range_set_of_assigned(arena, consumer_owned(member));
+    /* A client rejects an assignment with a topic that it has left, and would never heartbeat. */
+    struct range_set subscribed = consumer_subscribed(
+        c->state, group, member, (struct ranges){owned.ranges, owned.count}, arena);
+    if (!range_set_is_subset(&owned, &subscribed)) {
+        return false;
+    }
+
     struct range_set gained = range_set_minus(arena, &outcome->owned, &owned);
     for (int32_t i = 0; i < gained.count; i++) {
         if (group_policy_has_seek(group, gained.ranges[i].topic)) {
@@ -120,10 +127,8 @@ static void advance(struct coordinator *c,
         respond(c, session, member, req);
         return;
     }
-    /* The client gets its present assignment again, and its Heartbeat then tells it to rejoin. That
-     * must not include a topic which it has left, since it would reject the assignment. */
-    bool has_new_subscription = (req->done & STEP_CHANGED) != 0;
-    if (!has_new_subscription && may_miss_seek(c, session, member, &outcome)) {
+    /* The client gets its present assignment again, and its Heartbeat then tells it to rejoin. */
+    if (may_miss_seek(c, session, member, &outcome)) {
         respond(c, session, member, req);
         return;
     }
@@ -189,7 +194,16 @@ static void rejoin(struct coordinator *c,
                    struct classic_joiner *joiner)
 {
     const struct member *member = joiner->old;
+    struct record_consumer_member record =
+        classic_joiner_record(joiner, runtime->slot->committed, req);
+    enum consumer_member_change change =
+        classic_joiner_compare(joiner, runtime->slot->committed, req, &record);
     if (is_late(session, joiner)) {
+        /* librdkafka's join also looks late after a lost SyncGroup response. It would not send a
+         * new subscription again by itself. */
+        if (change == MEMBER_SUBSCRIBES) {
+            session->consumer->progress.has_ignored_subscription = true;
+        }
         respond(c, session, member, req);
         return;
     }
@@ -199,11 +213,8 @@ static void rejoin(struct coordinator *c,
     }
     consumer_session_extend(c, session, member); /* the wait may exceed the session timeout */
     mixed_join_stop_timeout(c, session);
+    session->consumer->progress.has_ignored_subscription = false;
 
-    struct record_consumer_member record =
-        classic_joiner_record(joiner, runtime->slot->committed, req);
-    enum consumer_member_change change =
-        classic_joiner_compare(joiner, runtime->slot->committed, req, &record);
     if (change == MEMBER_SAME) {
         advance(c, runtime, member, req, joiner);
         return;

@@ -218,7 +218,7 @@ void apply_group_routed(struct apply *apply, const void *body)
         }
     }
 
-    bool was_leaving = group_routes_kind(state, record->name) == GROUP_ROUTE_LEAVING_ROSTER;
+    bool was_leaving_roster = group_routes_kind(state, record->name) == GROUP_ROUTE_LEAVING_ROSTER;
     bool stays_in_kafka =
         group_routes_was_leaving_kafka(state, record->name) && group_routes_leads_to_kafka(wanted);
     struct group_route route = {
@@ -229,7 +229,7 @@ void apply_group_routed(struct apply *apply, const void *body)
         .starts = record->starts,
     };
     group_routes_put(state, route);
-    if (was_leaving || kind == GROUP_ROUTE_LEAVING_ROSTER) {
+    if (was_leaving_roster || kind == GROUP_ROUTE_LEAVING_ROSTER) {
         recheck_target(state, record->name);
     }
 }
@@ -249,6 +249,7 @@ static int16_t route_import(struct state *state, struct span name, bool is_final
 
     /* The route of a move must stay until the record that completes the import. */
     bool may_replace = is_final || old == GROUP_ROUTE_NONE;
+    /* A group that is Roster's has no members in Kafka to resume after a cancelled move. */
     bool is_changed = kind != old || group_routes_was_leaving_kafka(state, name);
     if (is_changed && may_replace) {
         uint64_t id = state->next_id++;
