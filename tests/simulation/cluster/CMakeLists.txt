@@ -8,6 +8,7 @@ add_library(sim_clients_oracle OBJECT EXCLUDE_FROM_ALL
     clients/commit.c
     clients/partition_set.c
     clients/policy_admin.c
+    clients/quirks.c
     clients/standalone.c
     clients/message.c
     clients/invalid_request.c
@@ -21,6 +22,7 @@ add_library(sim_clients_oracle OBJECT EXCLUDE_FROM_ALL
     oracle/dict.c
     oracle/machine.c
     oracle/oracle_requests.c
+    oracle/oracle_excuses.c
     oracle/oracle_groups.c
     oracle/oracle_mixed.c
     oracle/oracle_log.c
@@ -28,6 +30,7 @@ add_library(sim_clients_oracle OBJECT EXCLUDE_FROM_ALL
     oracle/oracle_owners.c
     oracle/oracle_policy.c
     oracle/oracle_release.c
+    oracle/oracle_reports.c
     oracle/oracle_seek.c
     oracle/oracle_shards.c
     oracle/oracle_start.c

@@ -16,7 +16,7 @@ FAULTS = (
     "slow_disk disk_error disk_full corrupt wipe foreign clock drift slow_cpu fuzzer "
     "changes"
 ).split()
-CLIENTS = "churn protocols large rogues simples admins dead".split()
+CLIENTS = "churn quirks classics protocols large rogues simples admins dead".split()
 TIMEOUT_S = 120
 
 

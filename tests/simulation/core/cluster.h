@@ -120,7 +120,7 @@ enum kind {
     KIND_STREAMS,     /* only the readers of a stream; for sim_run_streams() */
     KIND_LATEST       /* also groups with start=latest */
 };
-void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced);
+void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bool is_traced);
 /* Adds to [counts] what has occurred. */
 struct stream_counts;
 void sim_run_streams(struct sim *sim, uint64_t seed, bool is_traced, struct stream_counts *counts);

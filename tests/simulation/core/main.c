@@ -6,7 +6,9 @@
  *
  * KIND adds to the classic groups: --subscribers (consumer groups), --mixed (groups with both
  * protocols, and shards that are split, merged and sealed), --latest (start=latest) or --policy
- * (settings, pauses, seeks, pins and drains). --streams has the readers of a stream instead. */
+ * (settings, pauses, seeks, pins and drains). --streams has the readers of a stream instead.
+ *
+ * With --no-quirks after KIND, no subscriber has quirks (clients/quirks.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +18,7 @@
 
 #include "rpc/base/ensure.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
+#include "tests/simulation/cluster/oracle/oracle_excuses.h"
 #include "tests/simulation/cluster/streams/stream.h"
 #include "tests/simulation/core/cluster.h"
 #include "tests/simulation/core/monitor.h"
@@ -29,6 +32,7 @@ struct sums {
 };
 
 static enum kind kind = KIND_CLASSIC;
+static bool has_quirks = true;
 
 static void on_broken_invariant(const char *condition, const char *file, int line, const char *func)
 {
@@ -42,7 +46,7 @@ static void run(struct sums *sums, uint64_t seed, bool is_traced)
     if (kind == KIND_STREAMS) {
         sim_run_streams(&sim, seed, is_traced, &sums->stream);
     } else {
-        sim_run(&sim, seed, kind, is_traced);
+        sim_run(&sim, seed, kind, has_quirks, is_traced);
     }
     sums->runs++;
     sums->simulated_ms += sim.now_ms;
@@ -94,6 +98,11 @@ int main(int argc, char **argv)
         argc--;
         argv++;
     }
+    if (argc > 1 && strcmp(argv[1], "--no-quirks") == 0) {
+        has_quirks = false;
+        argc--;
+        argv++;
+    }
     if (argc > 2 && strcmp(argv[1], "--seed") == 0) {
         run(&sums, strtoull(argv[2], NULL, 10), argc > 3 && strcmp(argv[3], "--trace") == 0);
         return 0;
@@ -102,7 +111,7 @@ int main(int argc, char **argv)
     if (argc < 3 + is_apart) {
         fprintf(stderr,
                 "usage: %s [--subscribers | --mixed | --latest | --policy | --streams] "
-                "[--fork] FIRST COUNT | --seed N [--trace]\n",
+                "[--no-quirks] [--fork] FIRST COUNT | --seed N [--trace]\n",
                 argv[0]);
         return 2;
     }
@@ -125,6 +134,9 @@ int main(int argc, char **argv)
     }
     if (!is_apart) {
         monitor_print_counts(stdout);
+    }
+    if (kind != KIND_STREAMS && !is_apart) {
+        oracle_excuses_print(stdout);
     }
     return sums.failed == 0 ? 0 : 1;
 }

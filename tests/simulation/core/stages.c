@@ -153,7 +153,7 @@ static void end_members(struct sim *sim)
 
 /* ---- Setup and teardown ---- */
 
-static void begin(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced)
+static void begin(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bool is_traced)
 {
     *sim = (struct sim){.seed = seed, .is_traced = is_traced};
     sim->rng.state = seed * UINT64_C(0x2545f4914f6cdd1d) + 1;
@@ -172,6 +172,7 @@ static void begin(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced
     } else if (kind == KIND_STREAMS) {
         options_draw_streams(sim);
     }
+    sim->options.has_quirks = has_quirks;
     sim->now_ms = 1000;
     sim->wire = calloc(1, sizeof *sim->wire);
     ensure(sim->wire != NULL);
@@ -220,9 +221,9 @@ static void end(struct sim *sim)
     free(sim->faults);
 }
 
-void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced)
+void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bool is_traced)
 {
-    begin(sim, seed, kind, is_traced);
+    begin(sim, seed, kind, has_quirks, is_traced);
     standalones_create_topics(sim);
     stages_run_until(sim, sim->options.chaos_ms);
     sim_trace(sim, "---- recovery");
@@ -247,7 +248,7 @@ void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced)
 void sim_run_streams(struct sim *sim, uint64_t seed, bool is_traced, struct stream_counts *counts)
 {
     static struct stream stream;
-    begin(sim, seed, KIND_STREAMS, is_traced);
+    begin(sim, seed, KIND_STREAMS, /*has_quirks=*/false, is_traced);
     lossy_rpc_open(sim);
     stream_start(sim, &stream, counts);
     stages_run_until(sim, sim->options.chaos_ms);

@@ -50,6 +50,7 @@ struct message {
     int64_t sent_ms, started_ms;
     int64_t timeout_ms;    /* the channel's, if the message has none */
     int64_t pauses_ms;     /* the machine's total pause time at the start */
+    uint64_t rejections;   /* the proposals that the machine's log had rejected by then */
     uint64_t low_position; /* a read must not return older state */
     uint64_t first_op;     /* OffsetCommit: the op ids, one per partition, ascending */
     int ops;
@@ -61,6 +62,7 @@ struct message {
     uint64_t owned_version; /* ... and names the sender's partitions; 0: it does not */
     uint64_t seen_version;  /* ... the partitions that the sender had then, named or not */
     void *response;
+    bool is_undisturbed; /* the response is from a leader whose log rejected nothing meanwhile */
     int32_t correlation_id;
     struct buf encoded_response;
     struct message *next;                 /* in its channel */

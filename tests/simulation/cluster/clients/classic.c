@@ -10,6 +10,7 @@
 #include "tests/simulation/cluster/oracle/machine.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
+#include "tests/simulation/cluster/oracle/oracle_seek.h"
 
 /* Only from JoinGroup v9 on does a returning static leader learn that it is the leader. With older
  * versions no member detects new partitions. */
@@ -56,6 +57,15 @@ static void fill_owned(const struct subscriber *subscriber,
     }
 }
 
+/* The generation for its subscription; -1: none. */
+static int32_t named_generation(const struct subscriber *subscriber)
+{
+    const struct classic *classic = &subscriber->classic;
+    bool names_synced = classic->is_cooperative && subscriber->quirks.names_synced_generation;
+    int32_t generation = names_synced ? classic->synced_generation : subscriber->epoch;
+    return generation > 0 ? generation : -1;
+}
+
 static struct span subscription_of(const struct subscriber *subscriber, struct arena *arena)
 {
     static const char *const names[TOPICS] = {"t0", "t1", "t2"};
@@ -70,7 +80,7 @@ static struct span subscription_of(const struct subscriber *subscriber, struct a
         }
     }
     fill_owned(subscriber, arena, &subscription);
-    subscription.generation_id = subscriber->epoch > 0 ? subscriber->epoch : -1;
+    subscription.generation_id = named_generation(subscriber);
     buf_put_be16(&bytes, (uint16_t)subscriber->classic.version);
     codec_encode(consumer_protocol_subscription_schema(), subscriber->classic.version,
                  &subscription, &bytes);
@@ -102,6 +112,35 @@ static bool set_target(struct subscriber *subscriber, struct span bytes)
     }
     arena_close(&arena);
     return is_known;
+}
+
+/* ---- Kept positions ---- */
+
+/* Call this while an eager member revokes its partitions for a rejoin. */
+static void keep_positions(struct subscriber *subscriber)
+{
+    if (!subscriber->quirks.keeps_positions) {
+        return;
+    }
+    subscriber->classic.kept = (struct kept_positions){
+        .partitions = subscriber->owned,
+        .log_position = subscriber->sim->position,
+        .member = owners_member_number(subscriber->sim, subscriber),
+    };
+}
+
+/* An assignment has arrived. The member continues at its own position in each partition that it
+ * gets back, instead of fetching the committed offset. It forgets the other positions. */
+static void resume_positions(struct subscriber *subscriber)
+{
+    struct partition_set *kept = &subscriber->classic.kept.partitions;
+    for (int i = 0; i < kept->count; i++) {
+        const struct partition_entry *at = &kept->all[i];
+        if (partition_set_find(&subscriber->target, at->topic, at->partition) != NULL) {
+            oracle_seek_check_resume(subscriber->sim, subscriber, at->topic, at->partition);
+        }
+    }
+    kept->count = 0;
 }
 
 /* ---- Error handling ---- */
@@ -217,7 +256,7 @@ static void join(struct subscriber *subscriber)
         protocols[i].metadata = subscription_of(subscriber, &message->arena);
     }
     subscriber->has_changed = false;
-    message->may_reorder = subscriber->epoch > 0 && classic->version >= GENERATION_SINCE;
+    message->may_reorder = named_generation(subscriber) > 0 && classic->version >= GENERATION_SINCE;
     message->seen_version = subscriber->owned_version;
     message->timeout_ms = subscriber->rebalance_ms + sim->options.session_ms + 10000;
     message_send(sim, message, &request, joined, subscriber, ++subscriber->sent);
@@ -246,7 +285,10 @@ static void synced(struct sim *sim, struct message *message, const void *body)
         return;
     }
     subscriber->accepted_ms = message->sent_ms;
-    if (!set_target(subscriber, response->assignment)) {
+    subscriber->classic.synced_generation = subscriber->epoch;
+    bool is_known = set_target(subscriber, response->assignment);
+    resume_positions(subscriber);
+    if (!is_known) {
         join_again(subscriber, 0);
         return;
     }
@@ -363,6 +405,7 @@ void classic_send_next(struct subscriber *subscriber, int32_t epoch)
     }
     if (subscriber->state == SUBSCRIBER_JOINING && !subscriber->classic.is_cooperative &&
         subscriber->owned.count > 0) {
+        keep_positions(subscriber);
         subscriber->target.count = 0;
         subscriber_reconcile(subscriber);
     }

@@ -274,6 +274,7 @@ static void init(struct sim *sim, struct subscriber *subscriber, int number)
     subscriber->commit_version = (int16_t)rng_between(rng, COMMIT_VERSION_MIN, COMMIT_VERSION_MAX);
     subscriber->is_static = rng_per_mille(rng, 300);
     subscriber->sends_all = rng_per_mille(rng, 200);
+    subscriber->quirks = quirks_draw(sim, number, subscriber->sends_all);
     subscriber->rebalance_ms = sim->options.rebalance_ms;
     subscriber->interval_ms = sim->options.heartbeat_ms;
     draw_wants(subscriber);

@@ -7,15 +7,17 @@
  * subscriber revokes the partitions outside the target, which takes time, then takes the new ones
  * from its latest target and acknowledges them in a heartbeat. After an error it sends a full
  * heartbeat. On UNKNOWN_MEMBER_ID or FENCED_MEMBER_EPOCH it drops all partitions and rejoins with
- * the same member id.
+ * the same member id. Some subscribers deviate from this as real clients do (quirks.h).
  *
  * It reports its claims to the oracle. A claim starts when the subscriber takes a partition, and
- * ends when it has revoked it, is fenced or crashes. A paused subscriber keeps its claims. */
+ * ends when it has revoked it, is fenced or crashes. So it covers the use of a partition, whether
+ * or not the heartbeats list it. A paused subscriber keeps its claims. */
 #ifndef TESTS_SIMULATION_CLUSTER_CLIENTS_SUBSCRIBER_H
 #define TESTS_SIMULATION_CLUSTER_CLIENTS_SUBSCRIBER_H
 
 #include "tests/simulation/cluster/clients/channel.h"
 #include "tests/simulation/cluster/clients/partition_set.h"
+#include "tests/simulation/cluster/clients/quirks.h"
 
 enum subscriber_state {
     SUBSCRIBER_OFF,
@@ -32,11 +34,20 @@ struct subscription {
     int assignor; /* 0: the group's default */
 };
 
+/* The positions that an eager subscriber keeps while it rejoins (quirks.h). */
+struct kept_positions {
+    struct partition_set partitions;
+    uint64_t log_position; /* sim->position when it last used them */
+    uint64_t member;       /* its member then, as a number; 0: none */
+};
+
 /* More state of a subscriber that speaks the classic protocol (classic.h). */
 struct classic {
     bool is_cooperative; /* it keeps its partitions while it joins */
     int16_t version;     /* of its subscription */
     int16_t join_version, sync_version, heartbeat_version;
+    int32_t synced_generation; /* of its last successful SyncGroup; 0: none */
+    struct kept_positions kept;
     char protocol[TEXT];           /* as JoinGroup said */
     struct uuid requested[TOPICS]; /* the topic ids when it requested its assignment */
     /* the assignment that it makes if it leads; NULL: it does not lead */
@@ -50,6 +61,7 @@ struct subscriber {
     int16_t version, commit_version;
     bool is_static;
     bool sends_all; /* each of its requests has all fields */
+    struct quirks quirks;
     bool is_classic;
     struct classic classic;
     int32_t rebalance_ms;
@@ -65,11 +77,14 @@ struct subscriber {
     char member_id[TEXT];
     int32_t epoch, older_epoch; /* or generations */
 
-    struct partition_set owned, target;
+    struct partition_set owned;  /* the partitions that it uses */
+    struct partition_set listed; /* those of its last completed reconciliation, for heartbeats */
+    struct partition_set target;
     bool is_reconciling;
     int64_t busy_ms;
-    uint64_t owned_version, reported_version; /* of [owned]: now, and as the coordinator knows it */
-    bool gave_up; /* a request was abandoned; sets needs_all after the next response */
+    uint64_t owned_version;    /* incremented whenever [listed] is set */
+    uint64_t reported_version; /* the one that the coordinator knows */
+    bool gave_up;              /* a request was abandoned; sets needs_all after the next response */
     bool needs_all, has_changed; /* fields that the next heartbeat must have */
     uint64_t sent, responded;    /* heartbeats, counted */
     int64_t accepted_ms; /* when the newest accepted heartbeat was sent; -1: none since it joined */

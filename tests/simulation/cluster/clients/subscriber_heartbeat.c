@@ -140,7 +140,7 @@ void subscriber_heartbeat(struct subscriber *subscriber, int32_t epoch)
         fill_wants(subscriber, message, &request);
     }
     if (is_full || (!is_leaving && subscriber->owned_version != subscriber->reported_version)) {
-        fill_owned(message, &subscriber->owned, &request);
+        fill_owned(message, &subscriber->listed, &request);
         message->owned_version = subscriber->owned_version;
     }
     message->is_full = is_full;
@@ -290,6 +290,21 @@ static void accepted(struct subscriber *subscriber,
     }
 }
 
+/* The next heartbeat has the fields of the lost one, and what has changed since. */
+static void repeat_heartbeat(struct subscriber *subscriber, const struct message *lost)
+{
+    const struct consumer_group_heartbeat_request *request = lost->req.body;
+    /* If the lost response has raised its epoch, a heartbeat without a list is fenced. */
+    if (request->topic_partitions_count < 0) {
+        owners_reordered(subscriber->sim, request->member_id);
+    }
+    if (request->subscribed_topic_names_count >= 0) {
+        subscriber->has_changed = true;
+    }
+    leader_lookup_reset(&subscriber->leader_lookup);
+    subscriber_schedule(subscriber, SUBSCRIBER_BACKOFF_MS);
+}
+
 static void on_response(struct sim *sim, struct message *message, const void *body)
 {
     struct subscriber *subscriber = message->owner;
@@ -298,7 +313,11 @@ static void on_response(struct sim *sim, struct message *message, const void *bo
     if (subscriber->state == SUBSCRIBER_OFF || message->tag != subscriber->sent) {
         return; /* for an earlier incarnation */
     }
-    if (response == NULL) {
+    bool repeats =
+        subscriber->quirks.repeats_lost_heartbeat && subscriber->state == SUBSCRIBER_MEMBER;
+    if (response == NULL && repeats) {
+        repeat_heartbeat(subscriber, message);
+    } else if (response == NULL) {
         subscriber_lost(subscriber);
     } else if (subscriber->state == SUBSCRIBER_LEAVING) {
         subscriber_die(subscriber);

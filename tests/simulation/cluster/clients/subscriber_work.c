@@ -51,14 +51,50 @@ static int64_t ending_ms(const struct subscriber *subscriber)
     return rng_below(rng, rng_per_mille(rng, 300) ? 3000 : SOON_MS);
 }
 
-static void reconciled(struct sim *sim, void *who, uint64_t incarnation)
+/* Runs the next [step] of the reconciliation after [ms]. */
+static void continue_after(struct subscriber *subscriber, int64_t ms, event_fn *step)
 {
-    struct subscriber *subscriber = who;
+    struct sim *sim = subscriber->sim;
+    subscriber->is_reconciling = true;
+    subscriber->busy_ms = sim->now_ms + ms;
+    events_add(sim, subscriber->busy_ms, step, subscriber, subscriber->incarnation);
+}
+
+/* Whether the [step] may run now. If the subscriber sleeps, the step is postponed. */
+static bool may_continue(struct subscriber *subscriber, uint64_t incarnation, event_fn *step)
+{
+    struct sim *sim = subscriber->sim;
     if (subscriber->incarnation != incarnation || sim->is_over) {
-        return;
+        return false;
     }
     if (subscriber->is_asleep && subscriber->paused_ms > sim->now_ms) {
-        events_add(sim, subscriber->paused_ms, reconciled, subscriber, incarnation);
+        events_add(sim, subscriber->paused_ms, step, subscriber, incarnation);
+        return false;
+    }
+    return true;
+}
+
+/* The on_assign callback has returned. Only now do the heartbeats list the new assignment. */
+static void installed(struct sim *sim, void *who, uint64_t incarnation)
+{
+    struct subscriber *subscriber = who;
+    if (!may_continue(subscriber, incarnation, installed)) {
+        return;
+    }
+    sim_trace(sim, "%s has installed %d partitions", subscriber->member_id,
+              subscriber->owned.count);
+    subscriber->is_reconciling = false;
+    subscriber->listed = subscriber->owned;
+    subscriber->owned_version++;
+    subscriber_schedule(subscriber, 0);
+    subscriber_reconcile(subscriber); /* the target may be a newer one */
+}
+
+/* The on_revoke callback has returned. The subscriber begins to use its new partitions. */
+static void revoked(struct sim *sim, void *who, uint64_t incarnation)
+{
+    struct subscriber *subscriber = who;
+    if (!may_continue(subscriber, incarnation, revoked)) {
         return;
     }
     for (int i = subscriber->owned.count - 1; i >= 0; i--) {
@@ -71,6 +107,7 @@ static void reconciled(struct sim *sim, void *who, uint64_t incarnation)
             partition_set_remove(&subscriber->owned, i);
         }
     }
+    bool gains_some = lacks_some(subscriber);
     for (int i = 0; i < subscriber->target.count; i++) {
         struct partition_entry at = subscriber->target.all[i];
         if (partition_set_find(&subscriber->owned, at.topic, at.partition) == NULL) {
@@ -78,10 +115,13 @@ static void reconciled(struct sim *sim, void *who, uint64_t incarnation)
             owners_taken(sim, subscriber, at.topic, at.partition);
         }
     }
-    subscriber->is_reconciling = false;
-    subscriber->owned_version++;
-    subscriber_schedule(subscriber, 0);
-    subscriber_reconcile(subscriber); /* the target may be a newer one */
+    if (gains_some && subscriber->quirks.installs_slowly) {
+        sim_trace(sim, "%s uses %d partitions, and lists %d", subscriber->member_id,
+                  subscriber->owned.count, subscriber->listed.count);
+        continue_after(subscriber, quirks_install_ms(&subscriber->quirks, sim), installed);
+    } else {
+        installed(sim, subscriber, incarnation);
+    }
 }
 
 void subscriber_reconcile(struct subscriber *subscriber)
@@ -91,13 +131,11 @@ void subscriber_reconcile(struct subscriber *subscriber)
         return;
     }
     int64_t taking_ms = rng_per_mille(&sim->rng, 100) ? RECOVERY_MS : SOON_MS;
-    int64_t ms = mark_ending(subscriber)  ? ending_ms(subscriber)
-                 : lacks_some(subscriber) ? rng_below(&sim->rng, taking_ms)
-                                          : -1;
-    if (ms >= 0) {
-        subscriber->is_reconciling = true;
-        subscriber->busy_ms = sim->now_ms + ms;
-        events_add(sim, sim->now_ms + ms, reconciled, subscriber, subscriber->incarnation);
+    bool loses_some = mark_ending(subscriber);
+    if (loses_some) {
+        continue_after(subscriber, ending_ms(subscriber), revoked);
+    } else if (lacks_some(subscriber)) {
+        continue_after(subscriber, rng_below(&sim->rng, taking_ms), revoked);
     }
 }
 
@@ -105,7 +143,10 @@ void subscriber_abandon(struct subscriber *subscriber)
 {
     owners_released_all(subscriber->sim, subscriber);
     subscriber->owned.count = 0;
+    subscriber->listed.count = 0;
     subscriber->target.count = 0;
+    subscriber->classic.kept.partitions.count = 0;
+    subscriber->classic.synced_generation = 0;
     subscriber->owned_version++;
     subscriber->incarnation++;
     subscriber->is_reconciling = false;

@@ -17,7 +17,7 @@ struct op {
     bool is_seek; /* part of a GroupSeek, not of a commit */
     bool is_acknowledged;
     bool is_rejected;
-    bool may_be_ignored; /* a rewind, or owners_may_ignore(), where it stands in the log */
+    bool may_be_ignored; /* a rewind, or not by the owner, where it stands in the log */
     /* the position in the log at which the commit took effect; 0: it has not so far */
     uint64_t position;
 };

@@ -10,6 +10,7 @@
 #include "rpc/base/ensure.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
 
 struct op *oracle_new_op(struct sim *sim)
 {
@@ -106,6 +107,58 @@ static void check_fence(struct sim *sim, const struct op *op, const struct group
     }
 }
 
+/* In a consumer group, a commit is stored only if it comes from the owner, or if the partition has
+ * none. */
+static void check_owner(struct sim *sim,
+                        const struct op *op,
+                        const struct group *group,
+                        const struct topic *topic,
+                        int32_t partition)
+{
+    const struct member *member = group_find_member(group, span_from_cstr(op->member_id));
+    if ((sim->options.has_policies &&
+         oracle_policy_check_commit(sim, op, group, topic, partition)) ||
+        (op->generation < 0 && group->members_count == 0)) {
+        return;
+    }
+    if (member == NULL || op->generation > member->consumer->epoch) {
+        sim_fail(sim, "commit %" PRIu64 " of %s at epoch %d was accepted at %d", op->id,
+                 op->member_id, op->generation, member == NULL ? -1 : member->consumer->epoch);
+    }
+    const struct assigned_range *own = owners_held_range(member, topic->id, partition);
+    if (op->generation < member->consumer->epoch && (own == NULL || own->epoch > op->generation)) {
+        sim_fail(sim, "commit %" PRIu64 " of %s at epoch %d was accepted at %d, but it %s", op->id,
+                 op->member_id, op->generation, member->consumer->epoch,
+                 own == NULL ? "does not hold the partition" : "got the partition later");
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *other = group->members[i];
+        if (other != member && owners_held_range(other, topic->id, partition) != NULL) {
+            sim_fail(sim, "commit %" PRIu64 " of %s was accepted, but %.*s holds the partition",
+                     op->id, op->member_id, (int)other->member_id.len,
+                     (const char *)other->member_id.data);
+        }
+    }
+}
+
+/* Whether the commit may be acknowledged without being stored: it has the member's present epoch,
+ * and the partition is another member's or between two owners. */
+static bool may_ignore(const struct op *op,
+                       const struct group *group,
+                       const struct topic *topic,
+                       int32_t partition)
+{
+    const struct member *member = group_find_member(group, span_from_cstr(op->member_id));
+    if (member == NULL || member->consumer == NULL || op->generation != member->consumer->epoch ||
+        owners_held_range(member, topic->id, partition) != NULL) {
+        return false;
+    }
+    return consumer_owner(group, topic->id, partition) != NULL ||
+           group_policy_pause(group, topic->id, partition) != NULL ||
+           group_policy_of_topic(group, POLICY_SEEK, topic->id).count > 0 ||
+           (consumer_phase(group) != CONSUMER_RECONCILED && group_subscribes(group, topic));
+}
+
 static int64_t op_of(struct span metadata)
 {
     char text[TEXT];
@@ -128,7 +181,7 @@ void oracle_offset_written(struct sim *sim,
                  op->is_rejected ? "though it was rejected" : "twice");
     }
     if (group->consumer != NULL) {
-        owners_check_commit(sim, op, group, topic, partition);
+        check_owner(sim, op, group, topic, partition);
     } else {
         check_fence(sim, op, group);
     }
@@ -157,7 +210,7 @@ void oracle_offset_skipped(struct sim *sim,
 {
     struct op *op = oracle_op(sim, op_of(metadata));
     if (op != NULL) {
-        op->may_be_ignored = is_rewind || owners_may_ignore(op, group, topic, partition);
+        op->may_be_ignored = is_rewind || may_ignore(op, group, topic, partition);
     }
 }
 

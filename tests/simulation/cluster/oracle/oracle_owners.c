@@ -9,7 +9,7 @@
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group_routes.h"
 #include "tests/simulation/cluster/oracle/oracle_mixed.h"
-#include "tests/simulation/cluster/oracle/oracle_policy.h"
+#include "tests/simulation/cluster/oracle/oracle_reports.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 #include "tests/simulation/cluster/world/node.h"
 
@@ -82,10 +82,9 @@ static const struct group *state_of(const struct sim *sim, int group)
 
 /* ---- Claims ---- */
 
-/* Reads the member's own rows. NULL: it holds no such partition. */
-static const struct assigned_range *held_by(const struct member *member,
-                                            uint64_t topic,
-                                            int32_t partition)
+const struct assigned_range *owners_held_range(const struct member *member,
+                                               uint64_t topic,
+                                               int32_t partition)
 {
     struct assigned_ranges lists[] = {consumer_owned(member), consumer_revoking(member)};
     for (int l = 0; l < 2; l++) {
@@ -100,9 +99,14 @@ static const struct assigned_range *held_by(const struct member *member,
     return NULL;
 }
 
-bool owners_holds(const struct member *member, uint64_t topic, int32_t partition)
+uint64_t owners_member_number(const struct sim *sim, const struct subscriber *subscriber)
 {
-    return held_by(member, topic, partition) != NULL;
+    const struct group *group = state_of(sim, subscriber->group);
+    if (group == NULL) {
+        return 0;
+    }
+    const struct member *member = group_find_member(group, span_from_cstr(subscriber->member_id));
+    return member == NULL ? 0 : member->id;
 }
 
 /* Either the claim's member does not exist any more, or the state must say that it holds the
@@ -115,11 +119,23 @@ static void check_claim(struct sim *sim, struct claim *claim)
         state_topic_by_uuid(coordinator_state(sim->reference), &claim->topic);
     claim->is_void = claim->is_void || member == NULL;
     bool is_given = !claim->is_void && group->consumer != NULL; /* else a client assigns */
-    if (is_given && topic != NULL && held_by(member, topic->id, claim->partition) == NULL) {
+    if (!is_given || topic == NULL) {
+        return;
+    }
+    if (owners_held_range(member, topic->id, claim->partition) != NULL) {
+        return;
+    }
+
+    enum excuse excuse = oracle_reports_excuse(sim, member->id, topic->id, claim->partition);
+    if (excuse == EXCUSE_NONE) {
         sim_fail(sim, "%s works on %.*s-%d, and the state says that it does not hold it",
                  claim->holder->member_id, (int)topic->name.len, (const char *)topic->name.data,
                  claim->partition);
     }
+    oracle_excuse(sim, excuse, claim->holder->member_id);
+    claim->is_void = true;
+    /* The client will list the partition. After a lost response, that gets it fenced. */
+    owners_reordered(sim, member->member_id);
 }
 
 /* Looks for the topic's name in the subscription with which the member joined. */
@@ -214,6 +230,9 @@ void owners_taken(struct sim *sim,
     }
     owners->claims = claim;
     check_claim(sim, claim);
+    if (!claim->is_void && group->consumer != NULL) {
+        oracle_reports_taken(sim, member, topic, partition);
+    }
     sim->oracle->taken++;
 }
 
@@ -521,56 +540,6 @@ void owners_apply(struct sim *sim,
     }
 }
 
-/* ---- Commits ---- */
-
-void owners_check_commit(struct sim *sim,
-                         const struct op *op,
-                         const struct group *group,
-                         const struct topic *topic,
-                         int32_t partition)
-{
-    const struct member *member = group_find_member(group, span_from_cstr(op->member_id));
-    if ((sim->options.has_policies &&
-         oracle_policy_check_commit(sim, op, group, topic, partition)) ||
-        (op->generation < 0 && group->members_count == 0)) {
-        return;
-    }
-    if (member == NULL || op->generation > member->consumer->epoch) {
-        sim_fail(sim, "commit %" PRIu64 " of %s at epoch %d was accepted at %d", op->id,
-                 op->member_id, op->generation, member == NULL ? -1 : member->consumer->epoch);
-    }
-    const struct assigned_range *own = held_by(member, topic->id, partition);
-    if (op->generation < member->consumer->epoch && (own == NULL || own->epoch > op->generation)) {
-        sim_fail(sim, "commit %" PRIu64 " of %s at epoch %d was accepted at %d, but it %s", op->id,
-                 op->member_id, op->generation, member->consumer->epoch,
-                 own == NULL ? "does not hold the partition" : "got the partition later");
-    }
-    for (int32_t i = 0; i < group->members_count; i++) {
-        const struct member *other = group->members[i];
-        if (other != member && held_by(other, topic->id, partition) != NULL) {
-            sim_fail(sim, "commit %" PRIu64 " of %s was accepted, but %.*s holds the partition",
-                     op->id, op->member_id, (int)other->member_id.len,
-                     (const char *)other->member_id.data);
-        }
-    }
-}
-
-bool owners_may_ignore(const struct op *op,
-                       const struct group *group,
-                       const struct topic *topic,
-                       int32_t partition)
-{
-    const struct member *member = group_find_member(group, span_from_cstr(op->member_id));
-    if (member == NULL || member->consumer == NULL || op->generation != member->consumer->epoch ||
-        held_by(member, topic->id, partition) != NULL) {
-        return false;
-    }
-    return consumer_owner(group, topic->id, partition) != NULL ||
-           group_policy_pause(group, topic->id, partition) != NULL ||
-           group_policy_of_topic(group, POLICY_SEEK, topic->id).count > 0 ||
-           (consumer_phase(group) != CONSUMER_RECONCILED && group_subscribes(group, topic));
-}
-
 /* ---- Members ---- */
 
 static const struct member *caller_in(const struct group *group, struct span member_id)
@@ -650,6 +619,7 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
               (const char *)request->member_id.data, request->member_epoch,
               message->channel == NULL ? ", late" : "");
     track_named(sim, request);
+    oracle_reports_received(sim, request);
     if (member == NULL || !coordinator_is_leading(machine->core)) {
         return;
     }
@@ -690,6 +660,9 @@ void owners_on_response(struct sim *sim,
             !is_superseded(sim, machine, member, message)) {
             oracle_renew_session(sim, machine, group, member, 0);
         }
+    }
+    if (member != NULL) {
+        oracle_reports_on_response(sim, machine, group, member, message);
     }
     oracle_check_fencing_error(sim, machine, message, response->error_code);
     bool is_wrong = false;

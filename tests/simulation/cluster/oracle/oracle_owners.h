@@ -1,15 +1,15 @@
 /* Checks partition ownership in consumer groups, in the clients and in the committed state. It
  * reads only each member's assignment, never the coordinator's derived indexes.
  *
- * A claim means that a client considers itself the owner of a partition. It is void once the member
- * has been removed, because a paused client cannot be notified. The invariants:
+ * A claim means that a client uses a partition, whether or not it lists it. It is void once the
+ * member has been removed, because a paused client cannot be notified. It is also void once a stale
+ * list has freed the partition, if oracle_reports.h has an excuse for that. The invariants:
  *
  * - A partition has at most one claim that is not void.
  * - The state assigns the partition to the member with that claim.
  * - A partition has one owner, and each grant has a higher epoch than all earlier ones, even of
  *   other or deleted groups: R15 (owner epochs).
  * - Epochs never decrease, and the target of an epoch never changes (guarantee 2).
- * - A commit is stored only if it comes from the owner, or if the partition has none.
  * - A member is removed only if it leaves, its session expires, it exceeds its rebalance timeout in
  *   a revocation, or an operator removes it. */
 #ifndef TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_OWNERS_H
@@ -64,21 +64,12 @@ bool owners_has_forfeited(const struct sim *sim,
                           const char *member_id,
                           struct uuid topic,
                           int32_t partition);
-/* Whether the state says that the member owns the partition, or is giving it up. */
-bool owners_holds(const struct member *member, uint64_t topic, int32_t partition);
-/* A commit took effect. */
-void owners_check_commit(struct sim *sim,
-                         const struct op *op,
-                         const struct group *group,
-                         const struct topic *topic,
-                         int32_t partition);
-
-/* Whether the commit may be acknowledged without being stored: it has the member's present epoch,
- * and the partition is another member's or between two owners. */
-bool owners_may_ignore(const struct op *op,
-                       const struct group *group,
-                       const struct topic *topic,
-                       int32_t partition);
+/* The member's range with this partition, which it owns or is giving up; NULL: there is none. */
+const struct assigned_range *owners_held_range(const struct member *member,
+                                               uint64_t topic,
+                                               int32_t partition);
+/* The number of the member that has the client's id; 0: there is none. */
+uint64_t owners_member_number(const struct sim *sim, const struct subscriber *subscriber);
 
 /* ---- Messages between clients and coordinator ---- */
 

@@ -6,6 +6,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
+#include "tests/simulation/cluster/oracle/oracle_seek.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 
 static const char *key_of(char key[TEXT],
@@ -210,6 +211,7 @@ bool oracle_policy_check_commit(struct sim *sim,
         return false;
     }
     dict_set_number(sim->oracle->dict, key, INT64_MAX);
+    oracle_seek_stored(sim, group, topic, partition);
     dict_set_number(sim->oracle->dict, key_of(key, "released", group, topic->id, partition), 1);
     return true;
 }

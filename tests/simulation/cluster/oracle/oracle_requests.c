@@ -115,6 +115,7 @@ void oracle_received(struct sim *sim, const struct machine *machine, struct mess
     bool waits = message->req.api_key == API_JoinGroup ||
                  (message->req.api_key == API_SyncGroup && group != NULL &&
                   caller.generation == oracle_mixed_generation(group, member));
+    message->rejections = coordinator_counters(machine->core)->proposals_rejected;
     if (message->req.api_key == API_ConsumerGroupHeartbeat) {
         owners_received(sim, machine, message);
         return;
@@ -498,6 +499,14 @@ static bool is_leaving(const struct machine *machine, const struct message *mess
     return group_routes_is_leaving(coordinator_state(machine->core), caller_of(message).group);
 }
 
+/* Whether the machine leads, and its log has rejected nothing since the request arrived. */
+static bool is_undisturbed(const struct machine *machine, const struct message *message)
+{
+    bool has_rejected =
+        coordinator_counters(machine->core)->proposals_rejected != message->rejections;
+    return coordinator_is_leading(machine->core) && !has_rejected;
+}
+
 void oracle_on_response(struct sim *sim,
                         const struct machine *machine,
                         struct message *message,
@@ -506,6 +515,7 @@ void oracle_on_response(struct sim *sim,
     int16_t error;
     oracle_check_bound(sim, machine, message);
     message->delayed_term = 0;
+    message->is_undisturbed = is_undisturbed(machine, message);
     trace(sim, machine, message, "responds");
     switch (message->req.api_key) {
         case API_JoinGroup:

@@ -7,6 +7,8 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
+#include "tests/simulation/cluster/oracle/oracle_excuses.h"
+#include "tests/simulation/cluster/oracle/oracle_owners.h"
 
 /* Returns whether the seek or its status has changed since the last call. */
 static bool is_new(struct sim *sim, const struct group *group, int64_t first)
@@ -95,5 +97,49 @@ void oracle_seek_on_response(struct sim *sim,
             sim_fail(sim, "the seek to %" PRId64 " is reported as done, and took no effect",
                      response->offsets[i].offset);
         }
+    }
+}
+
+/* ---- Positions of consumers ---- */
+
+/* Its value is the position in the log of the shard's latest seek. */
+static void stored_key(char key[TEXT], struct span group, uint64_t topic, int32_t partition)
+{
+    snprintf(key, TEXT, "seek stored/%.*s/%" PRIu64 "/%d", (int)group.len, (const char *)group.data,
+             topic, partition);
+}
+
+void oracle_seek_stored(struct sim *sim,
+                        const struct group *group,
+                        const struct topic *topic,
+                        int32_t partition)
+{
+    char key[TEXT];
+    stored_key(key, group->name, topic->id, partition);
+    dict_set_number(sim->oracle->dict, key, (int64_t)sim->position);
+}
+
+void oracle_seek_check_resume(struct sim *sim,
+                              const struct subscriber *subscriber,
+                              struct uuid topic_id,
+                              int32_t partition)
+{
+    const struct kept_positions *kept = &subscriber->classic.kept;
+    const struct topic *topic = state_topic_by_uuid(coordinator_state(sim->reference), &topic_id);
+    char group[TEXT];
+    char key[TEXT];
+    subscriber_group_name(subscriber, group);
+    stored_key(key, span_from_cstr(group), topic->id, partition);
+    if (dict_number(sim->oracle->dict, key, 0) <= (int64_t)kept->log_position) {
+        return;
+    }
+
+    bool was_removed = kept->member == 0 || kept->member != owners_member_number(sim, subscriber);
+    if (was_removed) {
+        oracle_excuse(sim, EXCUSE_POSITION_AFTER_REMOVAL, subscriber->member_id);
+    } else {
+        sim_fail(sim, "%s keeps its position in %.*s-%d, and so undoes a seek",
+                 subscriber->member_id, (int)topic->name.len, (const char *)topic->name.data,
+                 partition);
     }
 }

@@ -36,7 +36,7 @@ bool oracle_shards_may_hold(const struct group *group, const struct topic *topic
 static bool is_held(const struct group *group, const struct topic *topic, int32_t partition)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
-        if (owners_holds(group->members[i], topic->id, partition)) {
+        if (owners_held_range(group->members[i], topic->id, partition) != NULL) {
             return true;
         }
     }

@@ -92,6 +92,8 @@ bool liveness_is_overdue(const struct sim *sim, int64_t began_ms)
     /* A rejected member exits without leaving, so its group may wait for another timeout. Each
      * client does so at most once, because none restarts after the faults. */
     began_ms = sim->rejected_ms > began_ms ? sim->rejected_ms : began_ms;
+    /* An excused hang ends at the member's rebalance timeout (oracle/oracle_reports.h). */
+    began_ms = sim->hung_ms > began_ms ? sim->hung_ms : began_ms;
     int64_t excused_ms = sim->limited_until_ms > began_ms ? sim->limited_until_ms - began_ms : 0;
     if (excused_ms > 2 * LIMIT_BACKOFF_MAX_MS) {
         excused_ms = 2 * LIMIT_BACKOFF_MAX_MS;

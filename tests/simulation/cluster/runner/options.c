@@ -138,9 +138,11 @@ static void switch_off(struct sim *sim, const char *list)
     sim->cluster->reconfig.is_on &= !is_in_list(list, "changes") && !is_in_list(list, "all");
     options->churns &= !is_in_list(list, "churn");
     options->has_mixed_protocols &= !is_in_list(list, "protocols");
+    options->has_quirks &= !is_in_list(list, "quirks");
     options->has_large_metadata &= !is_in_list(list, "large");
     options->rogues = is_in_list(list, "rogues") ? 0 : options->rogues;
     options->subscribers = is_in_list(list, "subscribers") ? 0 : options->subscribers;
+    options->classics = is_in_list(list, "classics") ? 0 : options->classics;
     options->simples = is_in_list(list, "simples") ? 0 : options->simples;
     options->admins = is_in_list(list, "admins") ? 0 : options->admins;
     sim->faults->dead = is_in_list(list, "dead") ? 0 : sim->faults->dead;
@@ -221,6 +223,7 @@ static void draw_subscribers(struct sim *sim, uint64_t seed)
         return;
     }
     options->subscribers = (int)rng_between(&rng, 2, SUBSCRIBERS_MAX);
+    options->has_quirks = true;
     subscribers_draw_groups(options, &rng);
     int more = snprintf(cluster->config + len, sizeof cluster->config - len,
                         "group.consumer.min.session.timeout.ms=1000\n"
@@ -231,6 +234,8 @@ static void draw_subscribers(struct sim *sim, uint64_t seed)
                         options->session_ms, options->heartbeat_ms, options->limits.group_size_max,
                         (int)rng_below(&rng, 4) * 500);
     ensure(more > 0 && (size_t)more < sizeof cluster->config - len);
+    /* In these seeds, groups have members of both protocols, and are upgraded and downgraded. */
+    options->classics = rng_per_mille(&rng, 400) ? 500 : 0;
 }
 
 void options_draw(struct sim *sim, const struct workload_config *setting)
@@ -258,16 +263,17 @@ void options_print(const struct sim *sim, FILE *out)
     const struct faults *faults = sim->faults;
     fprintf(out,
             "nodes=%d chaos_s=%" PRId64
-            " groups=%d members=%d server_groups=%d subscribers=%d simples=%d admins=%d rogues=%d "
-            "session_ms=%d rebalance_ms=%d heartbeat_ms=%d small_limits=%d mixed_protocols=%d "
+            " groups=%d members=%d server_groups=%d subscribers=%d classics=%d simples=%d "
+            "admins=%d rogues=%d session_ms=%d rebalance_ms=%d heartbeat_ms=%d small_limits=%d "
+            "mixed_protocols=%d "
             "large_metadata=%d churns=%d interval_ms=%" PRId64 " length_ms=%" PRId64
             " dead=%d\nfaults:",
             sim->machines_count, options->chaos_ms / 1000, options->groups,
             options->classic_clients, options->server_groups_count, options->subscribers,
-            options->simples, options->admins, options->rogues, options->session_ms,
-            options->rebalance_ms, options->heartbeat_ms, options->has_small_limits,
-            options->has_mixed_protocols, options->has_large_metadata, options->churns,
-            faults->interval_ms, faults->length_ms, faults->dead);
+            options->classics, options->simples, options->admins, options->rogues,
+            options->session_ms, options->rebalance_ms, options->heartbeat_ms,
+            options->has_small_limits, options->has_mixed_protocols, options->has_large_metadata,
+            options->churns, faults->interval_ms, faults->length_ms, faults->dead);
     for (int i = 0; i < FAULT_KINDS; i++) {
         if (faults->is_on[i]) {
             fprintf(out, " %s=%" PRIu64, fault_names[i], faults->injected[i]);

@@ -43,6 +43,7 @@ struct options {
     bool has_shards;   /* partitions are split, merged and sealed */
     bool has_starts;   /* operators give groups the setting start=latest, and take it back */
     bool has_policies; /* operators change settings, pauses, pins and drains, and seek */
+    bool has_quirks;   /* some subscribers have quirks of real clients (clients/quirks.h) */
     int32_t session_ms, rebalance_ms;
     int32_t heartbeat_ms;
     bool has_small_limits;
@@ -108,6 +109,7 @@ struct sim {
     bool is_over;             /* the run is over, and the checks have ended */
     int64_t limited_until_ms; /* end of the latest logged delay by the rebalance limiter */
     int64_t rejected_ms;      /* when a member last exited because its rejoin was rejected */
+    int64_t hung_ms;          /* when a revocation last began to hang, with an excuse */
     bool is_state_full;       /* a leader has logged that assignments do not fit into the state */
     int64_t settled_ms;       /* how long everything took to settle */
     uint64_t requests, injected, inputs;

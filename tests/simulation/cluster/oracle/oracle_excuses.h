@@ -1,0 +1,34 @@
+/* The violations that the oracle accepts, because they are documented limits. Each has a name, and
+ * is traced and counted. tests/simulation/core/README.md gives an example of each. */
+#ifndef TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_EXCUSES_H
+#define TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_EXCUSES_H
+
+#include <stdio.h>
+
+#include "tests/simulation/cluster/runner/sim.h"
+
+enum excuse {
+    EXCUSE_NONE,
+
+    /* A partition is freed while a slow on_assign callback uses it (oracle_reports.h). It was
+     * missing from a list that the client sent ... */
+    EXCUSE_LIST_AFTER_FAULT,       /* after a lost response or a failed heartbeat */
+    EXCUSE_LIST_OF_EARLIER_CHANGE, /* to acknowledge its previous assignment */
+    EXCUSE_LIST_FOR_NEW_LEADER,    /* because a new leader had to ask for it */
+
+    /* A revocation hangs until the rebalance timeout (oracle_reports.h). */
+    EXCUSE_HANG_NEVER_RECEIVED, /* the client never received what it must revoke */
+    EXCUSE_HANG_AFTER_FAILOVER, /* the target changed again before the new leader asked */
+
+    /* A consumer keeps its position although a seek is done (oracle_seek.h). */
+    EXCUSE_POSITION_AFTER_REMOVAL, /* its member was removed, and it has not noticed */
+
+    EXCUSES
+};
+
+/* Records that the oracle accepts a violation by this member. */
+void oracle_excuse(struct sim *sim, enum excuse excuse, const char *member_id);
+/* Prints one line with the number of uses of each excuse, in all runs of this process. */
+void oracle_excuses_print(FILE *file);
+
+#endif
