@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/names.h"
@@ -503,18 +504,31 @@ static void update_deadlines(struct coordinator *c,
     }
 }
 
-/* [change] is NULL if the batch has none. */
+/* Apply rejects a step of reconciliation if a partition that it grants was deleted or sealed
+ * meanwhile. The heartbeat must then take another, since its client will not list again what it has
+ * released. */
+static void repeat_rejected_step(struct request *req, const struct apply_result *result)
+{
+    if (req->api_key == API_ConsumerGroupHeartbeat && result->error != KAFKA_NONE) {
+        req->done &= ~(STEP_ADVANCED | STEP_ASSIGNED);
+    }
+}
+
 static void resume_requests(struct coordinator *c,
                             struct group_runtime *runtime,
-                            const struct batch_change *change,
-                            int16_t error)
+                            const struct write_result *outcome)
 {
+    const struct batch_change *change = outcome->data; /* NULL: the batch has none */
     struct request_list *in_batch = &runtime->consumer->in_batch;
-    for (struct request *req; (req = request_list_pop(in_batch)) != NULL;) {
+    /* Each request has added one record, in this order. Removals follow them. */
+    ensure(in_batch->count <= (size_t)outcome->apply_results_count);
+    const struct apply_result *result = outcome->apply_results;
+    for (struct request *req; (req = request_list_pop(in_batch)) != NULL; result++) {
+        repeat_rejected_step(req, result);
         bool is_change = change != NULL && in_batch->count == 0;
         bool has_responded = false;
         if (is_change) {
-            has_responded = change->respond(c, req, runtime->slot, error, change->data);
+            has_responded = change->respond(c, req, runtime->slot, outcome->error, change->data);
         }
         if (!has_responded) {
             wait_wake(c, runtime, req);
@@ -550,7 +564,7 @@ static void on_applied(struct coordinator *c,
     consumer_runtime_count_epoch(c, runtime, cg->batch.cause);
     batch_close(&cg->batch);
     runtime->rejoin_batch = 0;
-    resume_requests(c, runtime, outcome->data, outcome->error);
+    resume_requests(c, runtime, outcome);
     consumer_session_removed(c, runtime);
 }
 
