@@ -47,6 +47,7 @@ class Member:
         self.process = self.reader = None
         self.calls, self.responses = 0, {}
         self.is_ready = self.is_expected_to_end = False
+        self.slow_in = set()  # the places in which the application waits now
 
     async def start(self):
         self.record.add("started", member=self.name)
@@ -79,6 +80,10 @@ class Member:
         entry = self.record.add(event, **{**report, "member": self.name})
         if event == "ready":
             self.is_ready = True
+        elif event == "slow":
+            self.slow_in.add(report["place"])
+        elif event == "slow-over":
+            self.slow_in.discard(report["place"])
         if "id" in report:
             self.responses[report["id"]] = entry
 
@@ -97,6 +102,10 @@ class Member:
         self.record.add("asked", member=self.name, command=command, id=self.calls, **fields)
         self.process.stdin.write(" ".join([command, str(self.calls), *args, "\n"]).encode())
         return self.calls
+
+    def subscribe(self, topics):
+        self.record.add("subscribed", member=self.name, topics=topics)
+        self.process.stdin.write(f"subscribe {' '.join(topics)}\n".encode())
 
     async def response(self, call_id):
         """The event that responds to a command, or None."""

@@ -47,6 +47,35 @@ def emit(event, **fields):
     sys.stdout.flush()
 
 
+def slow_waits(place):
+    """Yields the seconds to sleep for as long as the application is slow in `place`: "assign",
+    "revoke" or "poll". The caller sleeps, because some must not block their event loop."""
+    prefix = arguments().get("slow_files")
+    path = f"{prefix}.{place}"
+    if prefix is None or not os.path.exists(path):
+        return
+    emit("slow", place=place)
+    while os.path.exists(path):
+        yield POLL_S
+    emit("slow-over", place=place)
+
+
+def listener_waits(event, partitions):
+    """Reports a call of the rebalance listener, and yields like slow_waits(). The application has
+    the partitions from the start of one call to the end of the other."""
+    if event == "assigned":
+        emit(event, partitions=names(partitions))
+    if partitions:
+        yield from slow_waits("assign" if event == "assigned" else "revoke")
+    if event != "assigned":
+        emit(event, partitions=names(partitions))
+
+
+def report_listener(event, partitions):
+    for seconds in listener_waits(event, partitions):
+        time.sleep(seconds)
+
+
 def report_record(topic, partition, offset, value):
     emit("read", partition=f"{topic}:{partition}", offset=offset, value=value.decode())
     busy_file = arguments().get("busy_file", "")
@@ -110,7 +139,7 @@ def start(kind, args):
         os._exit(1)
 
 
-def run(client, poll_s=POLL_S):
+def run(client, poll_s=POLL_S, sleep=time.sleep):
     """Polls the client and carries out commands until the program is instructed to leave."""
     lines = commands()
     polls = records = 0
@@ -121,13 +150,18 @@ def run(client, poll_s=POLL_S):
             emit("error", **client.failure(error))
             time.sleep(POLL_S)
         polls += 1
+        for seconds in slow_waits("poll"):
+            sleep(seconds)
         while not lines.empty():
             command, *args = lines.get()
             if command == "leave":
                 client.close()
                 emit("left")
                 return
-            respond(client, command, args, polls, records)
+            if command == "subscribe":
+                client.subscribe(args)
+            else:
+                respond(client, command, args, polls, records)
 
 
 def respond(client, command, args, polls, records):

@@ -10,6 +10,7 @@ from tests.compatibility.clients.program import (
     arguments,
     emit,
     failure,
+    listener_waits,
     names,
     report_records,
     run,
@@ -21,11 +22,13 @@ CALL_TIMEOUT_S = 10
 
 
 class Listener(ConsumerRebalanceListener):
-    def on_partitions_assigned(self, assigned):
-        emit("assigned", partitions=names(assigned))
+    async def on_partitions_assigned(self, assigned):
+        for seconds in listener_waits("assigned", assigned):
+            await asyncio.sleep(seconds)
 
-    def on_partitions_revoked(self, revoked):
-        emit("revoked", partitions=names(revoked))
+    async def on_partitions_revoked(self, revoked):
+        for seconds in listener_waits("revoked", revoked):
+            await asyncio.sleep(seconds)
 
 
 class Client:
@@ -45,7 +48,7 @@ class Client:
             client_id=args["client"],
             session_timeout_ms=int(args["session_ms"]),
             heartbeat_interval_ms=int(args["heartbeat_ms"]),
-            enable_auto_commit=False,
+            enable_auto_commit=args.get("auto_commit") == "true",
             auto_offset_reset="earliest",
             group_instance_id=args.get("instance"),
             metadata_max_age_ms=int(args.get("metadata_ms", 300_000)),
@@ -58,6 +61,16 @@ class Client:
             consumer.subscribe(args["topics"].split(","), listener=Listener())
         await consumer.start()
         return consumer
+
+    def subscribe(self, topics):
+        async def in_loop():
+            self.consumer.subscribe(topics, listener=Listener())
+
+        self.wait(in_loop())
+
+    def sleep(self, seconds):
+        """The library sends heartbeats only while its event loop runs."""
+        self.wait(asyncio.sleep(seconds))
 
     def poll(self, timeout_s):
         batches = self.wait(self.consumer.getmany(timeout_ms=int(timeout_s * 1000)))
@@ -94,4 +107,4 @@ if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO)  # to stderr, which is kept as the member's log
     client = start(Client, arguments())
     emit("ready", library=f"aiokafka {aiokafka.__version__}")
-    run(client)
+    run(client, sleep=client.sleep)

@@ -11,6 +11,7 @@ from tests.compatibility.clients.program import (
     failure,
     names,
     properties,
+    report_listener,
     report_record,
     run,
 )
@@ -24,7 +25,7 @@ class Client:
             "bootstrap.servers": args["bootstrap"],
             "group.id": args["group"],
             "client.id": args["client"],
-            "enable.auto.commit": False,
+            "enable.auto.commit": args.get("auto_commit") == "true",
             "error_cb": self.report,
             **properties(args),
         }
@@ -39,7 +40,9 @@ class Client:
             config["topic.metadata.refresh.interval.ms"] = int(args["metadata_ms"])
         self.consumer = Consumer(config)
         # librdkafka takes a topic that begins with ^ for a pattern.
-        topics = [args["pattern"]] if "pattern" in args else args["topics"].split(",")
+        self.subscribe([args["pattern"]] if "pattern" in args else args["topics"].split(","))
+
+    def subscribe(self, topics):
         self.consumer.subscribe(
             topics,
             on_assign=self.reporter("assigned"),
@@ -55,7 +58,7 @@ class Client:
             print(error, file=sys.stderr)
 
     def reporter(self, event):
-        return lambda _, partitions: emit(event, partitions=names(partitions))
+        return lambda _, partitions: report_listener(event, partitions)
 
     def poll(self, timeout_s):
         message = self.consumer.poll(timeout_s)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -44,6 +45,15 @@ func (m member) Code(err error) any {
 func (m member) Leave() {
 	m.client.LeaveGroup()
 	m.client.Close()
+}
+
+func (m member) Subscribe(topics []string) {
+	for _, topic := range m.client.GetConsumeTopics() {
+		if !slices.Contains(topics, topic) {
+			m.client.PurgeTopicsFromConsuming(topic)
+		}
+	}
+	m.client.AddConsumeTopics(topics...)
 }
 
 func (m member) Commit(offsets program.Offsets) error {
@@ -137,12 +147,17 @@ func options(args map[string]string) []kgo.Opt {
 		kgo.ConsumerGroup(args["group"]),
 		kgo.SessionTimeout(program.Milliseconds(args["session_ms"])),
 		kgo.HeartbeatInterval(program.Milliseconds(args["heartbeat_ms"])),
-		kgo.DisableAutoCommit(),
 		kgo.OnPartitionsAssigned(reporter("assigned")),
 		kgo.OnPartitionsRevoked(reporter("revoked")),
 		kgo.OnPartitionsLost(reporter("lost")),
 	)
-	if args["busy_file"] != "" {
+	if args["auto_commit"] != "true" {
+		options = append(options, kgo.DisableAutoCommit())
+	}
+	if args["assignor"] == "range" {
+		options = append(options, kgo.Balancers(kgo.RangeBalancer()))
+	}
+	if args["busy_file"] != "" || args["slow_files"] != "" {
 		// Otherwise the library gives a partition away while the application is busy with it.
 		options = append(options, kgo.BlockRebalanceOnPoll())
 	}
@@ -171,6 +186,7 @@ func poll(client *kgo.Client) {
 		program.Polls.Add(1)
 		fetches.EachRecord(func(r *kgo.Record) { program.ReportRecord(r.Topic, r.Partition, r.Offset, r.Value) })
 		fetches.EachError(func(_ string, _ int32, err error) { program.ReportError(err) })
+		program.BeSlow("poll")
 		client.AllowRebalance()
 	}
 }

@@ -36,6 +36,11 @@ type Member interface {
 	Code(err error) any // Kafka's error code, or nil
 }
 
+// Subscriber is a Member that can change its subscription.
+type Subscriber interface {
+	Subscribe(topics []string)
+}
+
 var (
 	output          sync.Mutex
 	owned           = map[string]bool{} // guarded by output
@@ -58,8 +63,38 @@ func Emit(event string, more Fields) {
 	os.Stdout.Write(append(text, '\n'))
 }
 
-// Report emits assigned, revoked or lost, and keeps the set of owned partitions.
+// BeSlow waits for as long as the application is slow in this place: assign, revoke or poll.
+func BeSlow(place string) {
+	prefix, given := Arguments()["slow_files"]
+	path := prefix + "." + place
+	if !given || !exists(path) {
+		return
+	}
+	Emit("slow", Fields{"place": place})
+	for exists(path) {
+		time.Sleep(100 * time.Millisecond)
+	}
+	Emit("slow-over", Fields{"place": place})
+}
+
+// Report stands for a rebalance listener, whose event is assigned, revoked or lost. The application
+// has the partitions from the start of one call to the end of the other.
 func Report(event string, partitions map[string][]int32, identity Fields) {
+	count := 0
+	for _, numbers := range partitions {
+		count += len(numbers)
+	}
+	if event != "assigned" && count > 0 {
+		BeSlow("revoke")
+	}
+	emitChange(event, partitions, identity)
+	if event == "assigned" && count > 0 {
+		BeSlow("assign")
+	}
+}
+
+// emitChange emits assigned, revoked or lost, and keeps the set of owned partitions.
+func emitChange(event string, partitions map[string][]int32, identity Fields) {
 	names := []string{}
 	output.Lock()
 	for topic, numbers := range partitions {
@@ -96,7 +131,11 @@ func ReportRecord(topic string, partition int32, offset int64, value []byte) {
 }
 
 func isBusy() bool {
-	_, err := os.Stat(Arguments()["busy_file"])
+	return exists(Arguments()["busy_file"])
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
 	return err == nil
 }
 
@@ -224,6 +263,10 @@ func execute(member Member, line string) {
 		member.Leave()
 		Emit("left", nil)
 		os.Exit(0)
+	}
+	if words[0] == "subscribe" {
+		member.(Subscriber).Subscribe(words[1:])
+		return
 	}
 	var result Fields
 	var err error

@@ -99,7 +99,8 @@ func (m *member) Fetch(partitions map[string][]int32) (program.Offsets, error) {
 }
 
 // read reads one partition as long as the generation lasts.
-func (m *member) read(ctx context.Context, topic string, assignment kafka.PartitionAssignment) {
+func (m *member) read(ctx context.Context, generation *kafka.Generation, topic string,
+	assignment kafka.PartitionAssignment) {
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: strings.Split(m.args["bootstrap"], ","),
 		Topic: topic, Partition: assignment.ID, Dialer: m.dialer})
 	defer reader.Close()
@@ -117,6 +118,13 @@ func (m *member) read(ctx context.Context, topic string, assignment kafka.Partit
 			continue
 		}
 		program.ReportRecord(topic, int32(record.Partition), record.Offset, record.Value)
+		// One commit for each fetched batch.
+		if m.args["auto_commit"] == "true" && record.Offset+1 == record.HighWaterMark {
+			next := map[string]map[int]int64{topic: {record.Partition: record.Offset + 1}}
+			if err := generation.CommitOffsets(next); err != nil {
+				log.Print(err)
+			}
+		}
 	}
 }
 
@@ -129,12 +137,23 @@ func (m *member) live(generation *kafka.Generation) {
 	for topic, assignments := range generation.Assignments {
 		for _, assignment := range assignments {
 			partitions[topic] = append(partitions[topic], int32(assignment.ID))
-			generation.Start(func(ctx context.Context) { m.read(ctx, topic, assignment) })
 		}
 	}
-	program.Report("assigned", partitions, m.Identity())
+	// The library joins again only when this function has returned.
 	generation.Start(func(ctx context.Context) {
+		program.Report("assigned", partitions, m.Identity())
+		var readers sync.WaitGroup
+		for topic, assignments := range generation.Assignments {
+			for _, assignment := range assignments {
+				readers.Add(1)
+				go func() {
+					defer readers.Done()
+					m.read(ctx, generation, topic, assignment)
+				}()
+			}
+		}
 		<-ctx.Done()
+		readers.Wait()
 		program.Report("revoked", partitions, program.Fields{})
 	})
 }

@@ -11,6 +11,7 @@ from tests.compatibility.clients.program import (
     emit,
     failure,
     names,
+    report_listener,
     report_records,
     run,
     security,
@@ -26,13 +27,13 @@ FIRST_STATIC_POLL_S = 4.0
 
 class Listener(ConsumerRebalanceListener):
     def on_partitions_assigned(self, assigned):
-        emit("assigned", partitions=names(assigned))
+        report_listener("assigned", assigned)
 
     def on_partitions_revoked(self, revoked):
-        emit("revoked", partitions=names(revoked))
+        report_listener("revoked", revoked)
 
     def on_partitions_lost(self, lost):
-        emit("lost", partitions=names(lost))
+        report_listener("lost", lost)
 
 
 class Client:
@@ -51,11 +52,18 @@ class Client:
             config["group_instance_id"] = args["instance"]
         if "metadata_ms" in args:
             config["metadata_max_age_ms"] = int(args["metadata_ms"])
+        if args.get("assignor") == "cooperative-sticky":
+            from kafka.coordinator.assignors import cooperative_sticky  # 2.0.2 lacks it
+
+            config["partition_assignment_strategy"] = [cooperative_sticky.CooperativeStickyAssignor]
         self.consumer = KafkaConsumer(**config)
         if "pattern" in args:
             self.consumer.subscribe(pattern=args["pattern"], listener=Listener())
         else:
-            self.consumer.subscribe(args["topics"].split(","), listener=Listener())
+            self.subscribe(args["topics"].split(","))
+
+    def subscribe(self, topics):
+        self.consumer.subscribe(topics, listener=Listener())
 
     def poll(self, timeout_s):
         batches = self.consumer.poll(timeout_ms=int(timeout_s * 1000))

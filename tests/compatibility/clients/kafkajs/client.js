@@ -6,7 +6,7 @@
 'use strict';
 const { existsSync } = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { Kafka, logLevel } = require('kafkajs');
+const { Kafka, PartitionAssigners, logLevel } = require('kafkajs');
 const { version } = require('kafkajs/package.json');
 const {
   args,
@@ -40,7 +40,18 @@ const kafka = new Kafka({
   logLevel: logLevel.INFO,
   logCreator: log,
 });
+// The default assigner, which also tells of each join. A member that was removed from its group
+// stops reading and joins again without any event.
+const reportingAssigner = (context) => {
+  const assigner = PartitionAssigners.roundRobin(context);
+  const protocol = (subscription) => {
+    if (owned.length > 0) giveUp('revoked');
+    return assigner.protocol(subscription);
+  };
+  return { ...assigner, protocol };
+};
 const consumer = kafka.consumer({
+  ...(args.report_joins && { partitionAssigners: [reportingAssigner] }),
   groupId: args.group,
   sessionTimeout: Number(args.session_ms),
   heartbeatInterval: Number(args.heartbeat_ms),
@@ -99,7 +110,7 @@ async function main() {
   });
   run(member, `kafkajs ${version}`);
   await consumer.run({
-    autoCommit: false,
+    autoCommit: args.auto_commit === 'true',
     async eachMessage({ topic, partition, message, heartbeat }) {
       records += 1;
       reportRecord({ topic, partition, ...message });

@@ -27,8 +27,14 @@ type member struct {
 	args    map[string]string
 	lock    sync.Mutex
 	session sarama.ConsumerGroupSession
+	topics  []string
+	rejoin  context.CancelFunc // ends the present call of Consume
 	leaving context.CancelFunc
 	left    chan struct{}
+}
+
+func isCooperative(args map[string]string) bool {
+	return args["assignor"] == sarama.CooperativeStickyBalanceStrategyName
 }
 
 // What the library calls.
@@ -37,18 +43,29 @@ func (m *member) Setup(session sarama.ConsumerGroupSession) error {
 	m.lock.Lock()
 	m.session = session
 	m.lock.Unlock()
-	program.Report("assigned", session.Claims(), m.Identity())
+	if !isCooperative(m.args) {
+		program.Report("assigned", session.Claims(), m.Identity())
+	}
 	return nil
 }
 
 func (m *member) Cleanup(session sarama.ConsumerGroupSession) error {
-	program.Report("revoked", session.Claims(), program.Fields{})
+	if !isCooperative(m.args) {
+		program.Report("revoked", session.Claims(), program.Fields{})
+	}
 	return nil
 }
 
-func (m *member) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	if isCooperative(m.args) {
+		// A cooperative session outlasts rebalances, so only its claims tell what it owns.
+		partition := map[string][]int32{claim.Topic(): {claim.Partition()}}
+		program.Report("assigned", partition, m.Identity())
+		defer program.Report("revoked", partition, program.Fields{})
+	}
 	for record := range claim.Messages() {
 		program.ReportRecord(record.Topic, record.Partition, record.Offset, record.Value)
+		session.MarkMessage(record, "")
 	}
 	return nil
 }
@@ -70,6 +87,13 @@ func (m *member) Code(err error) any {
 		return int16(known)
 	}
 	return nil
+}
+
+func (m *member) Subscribe(topics []string) {
+	m.lock.Lock()
+	defer m.lock.Unlock()
+	m.topics = topics
+	m.rejoin()
 }
 
 func (m *member) Leave() {
@@ -185,10 +209,14 @@ func configuration(args map[string]string) *sarama.Config {
 	config.Consumer.Return.Errors = true
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Group.ResetInvalidOffsets = false // an offset above the latest one is an error
-	config.Consumer.Offsets.AutoCommit.Enable = false
+	config.Consumer.Offsets.AutoCommit.Enable = args["auto_commit"] == "true"
 	config.Consumer.Group.Session.Timeout = program.Milliseconds(args["session_ms"])
 	config.Consumer.Group.Heartbeat.Interval = program.Milliseconds(args["heartbeat_ms"])
 	config.Consumer.Group.InstanceId = args["instance"]
+	if isCooperative(args) {
+		strategy := sarama.NewBalanceStrategyCooperativeSticky()
+		config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{strategy}
+	}
 	return config
 }
 
@@ -211,11 +239,22 @@ func connectionConfig(args map[string]string) *sarama.Config {
 	return config
 }
 
+// consumeOnce runs one session with the present subscription.
+func (m *member) consumeOnce(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m.lock.Lock()
+	topics := m.topics
+	m.rejoin = cancel
+	m.lock.Unlock()
+	return m.group.Consume(ctx, topics, m)
+}
+
 // consume joins again and again: a session lasts from one rebalance to the next.
 func (m *member) consume(ctx context.Context) {
 	defer close(m.left)
 	for ctx.Err() == nil {
-		if err := m.group.Consume(ctx, strings.Split(m.args["topics"], ","), m); err != nil {
+		if err := m.consumeOnce(ctx); err != nil {
 			log.Print(err)
 			if m.args["strict"] != "" || errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 				program.ReportError(err)
@@ -249,7 +288,8 @@ func main() {
 		os.Exit(1)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	m := &member{client: client, group: group, args: args, leaving: cancel, left: make(chan struct{})}
+	m := &member{client: client, group: group, args: args, leaving: cancel, left: make(chan struct{}),
+		topics: strings.Split(args["topics"], ","), rejoin: func() {}}
 	go m.consume(ctx)
 	go func() {
 		for err := range group.Errors() {

@@ -40,7 +40,7 @@ class Group(readers.SlowGroup):
         self.is_classic = clients[0].protocol == "classic"
         self.args.update(topics=f"{feed.topic},{empty_topic}", strict="true")
         # Without a listener, a fenced Java client rejoins while the application is still busy.
-        self.args.update(auto_commit="true", listener="false")
+        self.args.update(listener="false")
         self.args["set.group.remote.assignor"] = "range"  # gives each member a part of the feed
         self.join_as("busy", clients[0], busy_file=self.busy_file)
         for client in clients[1:]:
@@ -48,6 +48,11 @@ class Group(readers.SlowGroup):
         self.readers = set(self.members)
         if not self.is_classic:
             self.join_as("idle", clients[0], topics=testbed.name("missing"))
+
+    def join_as(self, member, client, **args):
+        if client.name.startswith("java"):  # it then also commits in the empty topic
+            args["auto_commit"] = "true"
+        super().join_as(member, client, **args)
 
     def begin_move(self, to):
         roster = self.testbed.roster

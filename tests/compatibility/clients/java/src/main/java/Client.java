@@ -137,15 +137,34 @@ public class Client implements ConsumerRebalanceListener {
         emit("error", failure(error));
       }
       polls++;
+      beSlow("poll");
       for (String line = lines.poll(); line != null; line = lines.poll()) {
         if (line.equals("leave")) {
           consumer.close();
           emit("left", "");
           System.exit(0);
         }
-        execute(List.of(line.split(" ")));
+        List<String> words = List.of(line.split(" "));
+        if (words.get(0).equals("subscribe")) {
+          consumer.subscribe(words.subList(1, words.size()), this);
+        } else {
+          execute(words);
+        }
       }
     }
+  }
+
+  /** Waits for as long as the application is slow in this place: assign, revoke or poll. */
+  private void beSlow(String place) {
+    File file = new File(args.get("slow_files") + "." + place);
+    if (!args.containsKey("slow_files") || !file.isFile()) {
+      return;
+    }
+    emit("slow", "\"place\":" + quote(place));
+    while (file.isFile()) {
+      LockSupport.parkNanos(POLL.toNanos());
+    }
+    emit("slow-over", "\"place\":" + quote(place));
   }
 
   private void report(ConsumerRecord<byte[], byte[]> record) {
@@ -214,16 +233,29 @@ public class Client implements ConsumerRebalanceListener {
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> assigned) {
     emit("assigned", "\"partitions\":" + names(assigned) + identity());
+    if ("true".equals(args.get("position"))) {
+      assigned.forEach(consumer::position);
+    }
+    if (!assigned.isEmpty()) {
+      beSlow("assign");
+    }
   }
 
   @Override
   public void onPartitionsRevoked(Collection<TopicPartition> revoked) {
-    emit("revoked", "\"partitions\":" + names(revoked));
+    giveUp("revoked", revoked);
   }
 
   @Override
   public void onPartitionsLost(Collection<TopicPartition> lost) {
-    emit("lost", "\"partitions\":" + names(lost));
+    giveUp("lost", lost);
+  }
+
+  private void giveUp(String event, Collection<TopicPartition> partitions) {
+    if (!partitions.isEmpty()) {
+      beSlow("revoke");
+    }
+    emit(event, "\"partitions\":" + names(partitions));
   }
 
   // What follows turns things into JSON.
