@@ -209,22 +209,28 @@ def play_all(options, wanted):
     return results, acted
 
 
+@contextlib.contextmanager
+def high_priority():
+    """The members run ten steps below this program and the nodes. Below the machine's other work,
+    too, they would not get the CPU for longer than a session."""
+    priority = os.getpriority(os.PRIO_PROCESS, 0)
+    with contextlib.suppress(PermissionError):
+        os.nice(-10)
+    try:
+        yield
+    finally:
+        os.setpriority(os.PRIO_PROCESS, 0, priority)
+
+
 def run(options):
     """Returns the violations as [(scenario, rule, message)]."""
     wanted = chosen(options)
     install(wanted)
     shutil.rmtree(options.directory, ignore_errors=True)
     options.directory.mkdir(parents=True)
-    # The members run ten steps below this program and the nodes (scenarios.py). Below the machine's
-    # other work, too, they would not get the CPU for longer than a session.
-    priority = os.getpriority(os.PRIO_PROCESS, 0)
-    with contextlib.suppress(PermissionError):
-        os.nice(-10)
     print(f"Records and logs: {options.directory}")
-    try:
+    with high_priority():
         results, acted = play_all(options, wanted)
-    finally:
-        os.setpriority(os.PRIO_PROCESS, 0, priority)
     assert any(what != "nodes" for what, _ in results), "no scenario is selected"
     if options.write:
         table.write(acted)

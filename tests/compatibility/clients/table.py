@@ -23,11 +23,16 @@ protocol. The same clients also read records [through the gateway](../guides/gat
 - **throttled**: members keep their sessions while a quota delays each request by a second.
 - **re-login**: SASL sessions expire every 20 s. *keeps*: the client re-authenticates in place.
   *reconnects*: it reconnects without a rebalance. *joins anew*: the group rebalances.
+- **controls**: members are safe under random pauses, seeks, pins, drains and moves, with slow
+  callbacks, lost responses and changes of leader. Classic clients run with their eager and their
+  cooperative assignor. Each implementation is tested once, so librdkafka only as confluent-kafka.
+  The test lists its [exceptions](../../tests/compatibility/clients/controls/README.md#excuses).
 
-"yes" means passed, and "–" means that the library lacks the feature.
+"yes" means passed, and "–" means that the library lacks the feature. An empty cell was not tested.
 
 The [client tests](../../tests/compatibility/clients/README.md) generate this page
-(`BLESS=1 /usr/bin/pytest -m slow tests/compatibility/clients -k test_all`). Do not edit it by hand.
+(`BLESS=1 /usr/bin/pytest -m slow tests/compatibility/clients -k "test_all or test_random"`).
+Do not edit it by hand.
 
 """
 MIGRATED = (
@@ -57,6 +62,7 @@ COLUMNS = [
     "mutual TLS",
     "re-login",
     "throttled",
+    "controls",
     "notes",
 ]
 FLAWS = {
@@ -72,16 +78,34 @@ RELOGINS = {"keeps": "keeps", "cut": "reconnects", "rejoins": "joins anew"}
 
 def write(scenarios):
     """Writes the page with new cells for what was played. The other cells stay."""
-    text = PAGE.read_text() if PAGE.exists() else ""
-    rows = _written(text)
-    migrated = re.search(rf"\n{MIGRATED}\n.*\n", text)
-    sentence = migrated[0] if migrated else ""
+    rows, sentence = _read_page()
     for client in EVERY:
         mine = [scenario for scenario in scenarios if scenario.client is client]
         if mine and client.both:
             sentence = migration(mine)
         elif mine:
             rows.setdefault(client.name, {}).update(row(client, mine))
+    _write_page(rows, sentence)
+
+
+def write_controls(verdicts):
+    """Writes the column "controls". [verdicts] has (a client's name, whether a group with it has
+    passed). The other cells stay."""
+    rows, sentence = _read_page()
+    for name in {name for name, _ in verdicts}:
+        cell = _seen((name, False) not in verdicts)
+        rows.setdefault(name, {"client": name})["controls"] = cell
+    _write_page(rows, sentence)
+
+
+def _read_page():
+    """Returns the rows, and the sentence about the migration."""
+    text = PAGE.read_text() if PAGE.exists() else ""
+    migrated = re.search(rf"\n{MIGRATED}\n.*\n", text)
+    return _written(text), migrated[0] if migrated else ""
+
+
+def _write_page(rows, sentence):
     rows = [rows[client.name] for client in EVERY if client.name in rows]
     PAGE.write_text(
         HEAD + _table(COLUMNS, rows) + sentence + REJECTED + _table(REJECTED_COLUMNS, rows)

@@ -93,6 +93,19 @@ class Row(unittest.TestCase):
             )
             self.assertEqual(table.PAGE.read_text().count("library 2"), 1)
 
+    def test_controls(self):
+        first, second = table.EVERY[0], table.EVERY[1]
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"),
+        ):
+            table.write([scenario(first, "pattern", READY), scenario(second, "pattern", READY)])
+            table.write_controls([(first.name, True), (second.name, False), (second.name, True)])
+            table.write([scenario(first, "pattern", READY)])
+            page = table.PAGE.read_text()
+        self.assertRegex(page, rf"\| {first.name} \| library 1.2 .* \| yes \|  \|\n")
+        self.assertRegex(page, rf"\| {second.name} \| library 1.2 .* \| FAILED \|  \|\n")
+
     def test_cells_of_other_scenarios_stay(self):
         client = table.EVERY[0]
         flaws = [
