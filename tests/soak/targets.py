@@ -95,6 +95,14 @@ def model_tests():
         yield Target(f"model.{name}", "server/rosterd", command, timeout_s=3600)
 
 
+def controls():
+    env = "env ROSTER_BUILD={build} ROSTER_FULL=1 ROSTER_SEED={seed}"
+    test = "/usr/bin/pytest -s -m slow tests/compatibility/clients/controls -k test_random"
+    # The replay does not overwrite the records of the failure.
+    command = f"{env} ROSTER_RECORDS={{results}} {test}"
+    return Target("controls.random", "server/rosterd", command, 3600, f"{env} {test}")
+
+
 def chaos_suites(options):
     for suite in SUITES.values():
         # A shortened run asserts no times, so that a busy machine does not make it fail.
@@ -129,6 +137,7 @@ def kinds(**chaos_options):
         Kind("simulation", list(simulations()), "shipped", shipped),
         Kind("sanitized", list(sanitized_simulations()), "dev", "tests/soak/build dev {programs}"),
         Kind("model", list(model_tests()), "shipped", shipped + " server/rosterctl"),
+        Kind("controls", [controls()], "shipped", shipped, is_parallel=False),
         Kind("fuzz", list(fuzzers()), "fuzz", "tests/soak/build fuzz {programs}"),
         Kind("chaos", chaos, "jepsen", "jepsen/run --prepare", is_parallel=False),
     ]
