@@ -9,7 +9,6 @@
  *   5586). It does retry if any partition has UNSTABLE_OFFSET_COMMIT, so the response has an extra
  *   one with that code. A requested partition must never get it here: if librdkafka's assignment
  *   has changed meanwhile, it would reset its position, and sarama would stay at this node. */
-#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
 #include "server/core/offsets/offset_fetch.h"
@@ -45,12 +44,29 @@ static void begin_topic(struct request *req,
     topic->partitions = response_elements(req, offset_fetch_response_partition_schema(), count + 1);
 }
 
+/* A request for all offsets names no partition that could repeat the error. Without one, aiokafka's
+ * admin client would report that the group has no offsets. */
+static void fail_all_topics(struct request *req,
+                            struct offset_fetch_response *response,
+                            int16_t error)
+{
+    response->topics_count = 1;
+    response->topics = response_elements(req, offset_fetch_response_topic_schema(), 1);
+    begin_topic(req, &response->topics[0], SPAN_EMPTY, /*count=*/0);
+    add_partition(&response->topics[0], EXTRA_PARTITION, error);
+}
+
 /* Up to version 7. */
 static void fail_request(struct request *req, struct offset_fetch_response *response, int16_t error)
 {
     const struct offset_fetch_request *request = req->body;
-    int32_t count = max(request->topics_count, 0);
+    int32_t count = request->topics_count;
     response->error_code = error;
+    if (count < 0) {
+        fail_all_topics(req, response, error);
+        return;
+    }
+
     response->topics_count = count;
     response->topics = response_elements(req, offset_fetch_response_topic_schema(), count);
     for (int32_t i = 0; i < count; i++) {
