@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -217,10 +218,30 @@ class Harness(contextlib.ExitStack):
             raise Unsupported("It needs unshare(1) and user namespaces.")
         return wrapper
 
-    def hosts(self, *ips):
-        """Returns a wrapper under which roster.test has these addresses."""
-        own = f"127.0.0.1 localhost {socket.gethostname()}\n"
-        return self.override_etc_file("hosts", "".join(f"{ip} roster.test\n" for ip in ips) + own)
+    def hosts(self, *ips, **other_names):
+        """Returns a wrapper under which roster.test has these addresses, and NAME.test has its."""
+        lines = [f"{ip} roster.test\n" for ip in ips]
+        lines += [f"{ip} {name}.test\n" for name, ip in other_names.items()]
+        lines.append(f"127.0.0.1 localhost {socket.gethostname()}\n")
+        return self.override_etc_file("hosts", "".join(lines))
+
+    def name_server(self, port, is_silent):
+        """Returns a wrapper under which a lookup that `hosts` does not answer fails, or else hangs,
+        and the silent server's socket. `port` is any that this harness has to itself."""
+        server = self.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        server_ip = f"127.53.{port >> 8}.{port & 255}"
+        try:
+            if is_silent:
+                server.bind((server_ip, 53))
+        except OSError as error:
+            raise Unsupported(f"It needs port 53: {error}.") from None
+        settings = f"nameserver {server_ip}\noptions timeout:30 attempts:5\n"
+        return self.override_etc_file("resolv.conf", settings), server
+
+    def logged(self, pattern):
+        """Returns the lines of the workers' standard error that match."""
+        lines = (self.folder / "errors").read_text(errors="replace").splitlines()
+        return [line for line in lines if re.search(pattern, line)]
 
     def silence(self, _call):
         self.is_over.wait()

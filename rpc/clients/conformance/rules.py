@@ -29,9 +29,13 @@ RULES = {
     "UUIDs. Send it as `former_cluster` with every version 0.",
     "retry": "Follow a 307. After a 5xx with any body, a 200 that is not Roster's, a broken "
     "connection or a timeout, ask the next node. "
-    "After joining, also retry a 401 or 403.",
+    "After joining, also retry a 401 or 403, and a 401 at the next node.",
     "connect": "After a failure, use a new connection, to the name's next address. Do not wait for "
     "a slow connection attempt or DNS lookup.",
+    "renew": "Once joined, renew the lease from memory: wait for no DNS lookup and no log. Resolve "
+    "all names at the start. While credentials cannot be read, use the last good ones and warn once.",
+    "address": "Without TLS, an address that the lookup for its connection did not return is only "
+    "remembered. There, only renew, read or leave, and take anything but a success for a failure.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "
     "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success, "
@@ -39,7 +43,7 @@ RULES = {
     "List work in `stalled` while it has been silent for `stall_threshold_ms`, and send its `lag` "
     "and `time_lag_ms` in every heartbeat.",
     "ready": "Be ready after the first 200, also without shards and in an outage, "
-    "unless work has failed and none has ever succeeded.",
+    "unless work has failed and none has ever succeeded. Log that reason.",
     "metrics": "Export the metrics of `rosterctl work` under their names, with the label `group`.",
     "hold": "A hold counts as running work, and begins only while work could. In a handover, ask "
     "the work function to stop after the last hold has ended.",

@@ -4,18 +4,20 @@ import contextlib
 import itertools
 import json
 import math
+import os
 import pathlib
 import re
 import select
 import signal
-import socket
 import statistics
+import tempfile
 import threading
 import time
 
-from proxy import Request, Response, error_response
+from checker import Checker
+from proxy import Proxy, Request, Response, error_response
 from rules import Violation
-from harness import GROUP, NAMES, SHORT_SESSION_MS, TOPIC, Unsupported
+from harness import GROUP, NAMES, SHORT_SESSION_MS, TOPIC
 
 SCENARIOS = {}
 ROUNDS = 3
@@ -642,16 +644,8 @@ def resolver(harness):
 
     a, used, failed = harness.worker(intercept), [], []
     port, ips = a.proxy.server_port, ("127.0.0.7", "127.0.0.8")
-    server = harness.enter_context(socket.socket(type=socket.SOCK_DGRAM))
-    server_ip = f"127.53.{port >> 8}.{port & 255}"
-    try:
-        server.bind((server_ip, 53))
-    except OSError as error:
-        raise Unsupported(f"It needs port 53: {error}.") from None
+    wrapper, server = harness.name_server(port, is_silent=True)
     others = [a.add_node(intercept, ip, port) for ip in ips]
-    wrapper = harness.override_etc_file(
-        "resolv.conf", f"nameserver {server_ip}\noptions timeout:30 attempts:5\n"
-    )
     a.start(nodes=[f"roster.test:{port}"], wrapper=wrapper + harness.hosts("127.0.0.1"))
     a.await_shards(4)
     harness.hosts(*ips)
@@ -663,6 +657,87 @@ def resolver(harness):
     failed[:] = [a.proxy, used[-1]]
     harness.call("PUT", f"/v1/topics/{TOPIC}/shards/erin")
     a.await_shards(5, "connect")
+
+
+def await_new_shard(worker, rule):
+    """Shows that the worker's heartbeats succeed, under the same membership."""
+    count = len(worker.ownerships()) + 1
+    worker.harness.call("PUT", f"/v1/topics/{TOPIC}/shards/shard-{count}")
+    worker.await_shards(count, rule)
+    if len(worker.members()) > 1:
+        raise Violation(rule, f"{worker.name} has given up its membership.")
+
+
+def fail_over_without_dns(harness, is_silent):
+    a = harness.worker()
+    other = a.add_node(Request.forward, "127.0.0.10")
+    wrapper, _ = harness.name_server(a.proxy.server_port, is_silent)
+    a.start(
+        nodes=[f"roster.test:{a.proxy.server_port}", f"other.test:{other.server_port}"],
+        wrapper=wrapper + harness.hosts("127.0.0.1", other="127.0.0.10"),
+    )
+    a.await_shards(4).await_heartbeats(ROUNDS, "retry")
+    harness.hosts()
+    fail_node(a, a.proxy, hang_up)
+    await_new_shard(a, "renew")
+    a.stop("renew")
+
+
+def hang_up(_call):
+    return None
+
+
+def fail_node(worker, proxy, intercept):
+    """Returns when no earlier request can succeed any more: the node has failed a heartbeat."""
+    calls = []
+    proxy.intercept = lambda call: calls.append(call) or intercept(call)
+    worker.harness.wait(lambda: calls, "retry", f"{worker.name} sends another heartbeat")
+
+
+@scenario
+def unresolved(harness):
+    """Two nodes have names. DNS fails, and then the node in use. The worker renews, and leaves."""
+    fail_over_without_dns(harness, is_silent=False)
+
+
+@scenario
+def unanswered(harness):
+    """The same while the DNS server is silent."""
+    fail_over_without_dns(harness, is_silent=True)
+
+
+@scenario
+def stranger(harness):
+    """A name stops resolving, and another cluster gets its address. The worker does not join it."""
+
+    def as_other_cluster(call):
+        calls.append(call)
+        if call.heartbeat.get("version") == 0:
+            harness.checker.fail("address", "A has joined at an address that it only remembers.")
+        elif not call.heartbeat:
+            harness.checker.fail("address", "A has obeyed a 410 from an address that it remembers.")
+        return error_response(410, "UNKNOWN_MEMBER_ID", 25)
+
+    harness.checker.late_steps_max = STEPS_UNTIL_STOPPED
+    a, calls = harness.worker(), []
+    port = a.proxy.server_port
+    wrapper, _ = harness.name_server(port, is_silent=False)
+    arguments = harness.node["workers"], harness.checker, a.name
+    with Proxy(*arguments, with_lease(PAUSED_LEASE_MS), "127.0.0.11", port) as own:
+        a.start(nodes=[f"roster.test:{port}"], wrapper=wrapper + harness.hosts("127.0.0.11"))
+        a.await_shards(4)
+        harness.hosts()
+        fail_node(a, own, hang_up)
+
+    # The other cluster's responses say nothing about the member, so they have their own checker.
+    ignored = Checker(harness.enter_context(tempfile.TemporaryFile()))
+    harness.enter_context(Proxy(None, ignored, a.name, as_other_cluster, "127.0.0.11", port))
+    lease_end = time.monotonic() + PAUSED_LEASE_MS / 1000
+    harness.wait(lambda: time.monotonic() > lease_end + 2, "address", "the lease has expired")
+
+    harness.hosts("127.0.0.1")
+    await_new_shard(a, "address")
+    return f"{len(calls)} heartbeats went to the other cluster"
 
 
 @scenario
@@ -743,6 +818,70 @@ def token(harness):
     rotate("v3")
     a.kill()
     harness.wait(lambda: last.get("DELETE") == headers[-1], "watchdog", "DELETE has the new token")
+
+
+@scenario
+def tokenless(harness):
+    """The token's file is missing, then empty. The worker and its watchdog send the last token."""
+
+    def intercept(call):
+        sent.append(call.authorization)
+        return call.forward()
+
+    def expect_warnings(count):
+        await_new_shard(a, "renew")
+        a.await_heartbeats(ROUNDS, "renew")
+        harness.wait(lambda: len(harness.logged("last.good")) >= count, "renew", "A warns")
+        if len(harness.logged("last.good")) > count:
+            raise Violation("renew", "A has warned more than once.")
+
+    path, sent = harness.folder / "token", []
+    path.write_text("first\n")
+    a = harness.worker(intercept)
+    a.start(nodes=[f"http://{a.proxy.address}"], wrapper=["env", f"ROSTER_TOKEN_FILE={path}"])
+    a.await_shards(4, "join")
+    path.unlink()
+    expect_warnings(1)
+    path.write_text("")
+    expect_warnings(1)
+    path.write_text("second\n")
+    harness.wait(lambda: sent[-1] == "Bearer second", "renew", "A sends the new token")
+    a.await_heartbeats(ROUNDS, "renew")
+    path.unlink()
+    expect_warnings(2)
+    a.kill()
+    if set(sent) != {"Bearer first", "Bearer second"} or sent[-1] != "Bearer second":
+        raise Violation("renew", f"A has sent {set(sent)}, and at last {sent[-1]!r}.")
+
+
+@scenario
+def skewed(harness):
+    """The node in use rejects the token, as if its clock were wrong. The next one accepts it."""
+    a = harness.worker()
+    a.start(nodes=[a.proxy.address, a.add_node(Request.forward).address]).await_shards(4)
+    fail_node(a, a.proxy, lambda _call: error_response(401, "SASL_AUTHENTICATION_FAILED", 58))
+    await_new_shard(a, "retry")
+
+
+@scenario
+def blocked(harness):
+    """Nobody reads the worker's standard error. It takes shards, changes the node, and exits."""
+    pipe = harness.folder / "log"
+    os.mkfifo(pipe)
+    filler = harness.enter_context(open(os.open(pipe, os.O_RDWR | os.O_NONBLOCK), "wb", 0))
+    while filler.write(b"\n"):
+        pass
+
+    a = harness.worker()
+    a.start(
+        nodes=[a.proxy.address, a.add_node(Request.forward).address],
+        wrapper=["/bin/sh", "-c", 'exec "$@" 2>"$0"', pipe],
+    )
+    a.await_shards(4, "renew")
+    await_new_shard(a, "renew")
+    fail_node(a, a.proxy, lambda _call: error_response(401, "SASL_AUTHENTICATION_FAILED", 58))
+    await_new_shard(a, "renew")
+    a.stop("renew")
 
 
 @scenario
@@ -1067,6 +1206,11 @@ def start_unready(harness):
     harness.call("POST", shards, {"create": ["idle", "broken"]})
     await_sent("failures", "broken", "report")
     expect(False, "after a failure")
+    harness.wait(
+        lambda: len(harness.logged("only ever failed")) >= len(harness.workers),
+        "ready",
+        f"{a.name} logs why it is not ready",
+    )
     harness.call("POST", shards, {"delete": ["idle", "broken"]})
     a.proxy.intercept = remove
     harness.wait(lambda: len(a.members()) > 1, "gone", f"{a.name} joins again")

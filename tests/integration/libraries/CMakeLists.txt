@@ -10,7 +10,8 @@ python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
     killed dns token empty final drain deadline prepare discard pinned stalled resolver virtual pooled ready
     rebuilt cursor timed behind ended reopened rejected careless returned early listing
-    progress metrics stranded covered expired occupied held cleanup)
+    progress metrics stranded covered expired occupied held cleanup
+    unresolved unanswered stranger tokenless skewed blocked)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)

@@ -24,6 +24,7 @@ HANDLE = "roster/_handle.py"
 HEALTH = "roster/_health.py"
 HEARTBEAT = "roster/_heartbeat.py"
 HOLD = "roster/_hold.py"
+LOG_QUEUE = "roster/_log_queue.py"
 MEMBER = "roster/_member.py"
 MONITOR = "roster/_monitor.py"
 SHARD = "roster/_owned_shard.py"
@@ -121,7 +122,7 @@ BUGS = [
     ("late", "lease", "after the end", MEMBER, "response.body, sent_at", "response.body, now()"),
     ("outage", "lease", "makes steps", MEMBER, '["valid_ms"] / 1000', '["valid_ms"] / 10'),
     ("outage", "pause", "has exited", MEMBER, "default=0", "default=self.lease.end"),
-    ("late", "resync", "versions", HEARTBEAT, "0 if resyncs else ", ""),
+    ("late", "resync", "versions", HEARTBEAT, "0 if joins(member, sent_at) else ", ""),
     ("occupied", "resync", "still ran", HEARTBEAT, " and not member.busy", ""),
     ("occupied", "lease", "twice", MONITOR, " - reported", ""),
     ("late", "resync", "had rejoin", HEARTBEAT, "member.is_rejoin", "True"),
@@ -140,8 +141,8 @@ BUGS = [
         "retry",
         "Timed out",
         TRANSPORT,
-        "conn.sock.settimeout(timeout_s)",
-        "conn.sock.settimeout(None)",
+        "client.sock.settimeout(timeout_s)",
+        "client.sock.settimeout(None)",
     ),
     ("removed", "gone", "deletes its", MEMBER, "response.status == HTTPStatus.GONE", "False"),
     ("removed", "gone", "made a step", MEMBER, "lambda: not self.busy", "lambda: True"),
@@ -183,18 +184,25 @@ BUGS = [
         "watchdog",
         "B works on",
         WATCHDOG,
-        '.call("DELETE", path)',
+        '.call("DELETE", path, purpose=Purpose.READ_OR_LEAVE)',
         '.attempt("DELETE", path, None, 3)',
     ),
     ("virtual", "connect", "three connections", DIALER, "ATTEMPTS = 10", "ATTEMPTS = 1"),
-    ("resolver", "connect", "a new address", DIALER, "not is_numeric", "False"),
-    ("resolver", "connect", "works on 5", DIALER, "join(LOOKUP_WAIT_S)", "join()"),
+    (
+        "resolver",
+        "connect",
+        "a new address",
+        TRANSPORT,
+        "if dialer.is_numeric:",
+        "if dialer.addresses:",
+    ),
+    ("resolver", "connect", "works on 5", DIALER, "[lookup], LOOKUP_WAIT_S", "[lookup]"),
     (
         "pooled",
         "connect",
         "has retried",
         TRANSPORT,
-        "conn.close()\n        self.discard_connections()",
+        "conn.client.close()\n        self.discard_connections()",
         "idle[node] = conn",
     ),
     ("token", "join", "the new token", CREDENTIALS, "os.fspath(", "os.path.realpath("),
@@ -217,7 +225,7 @@ BUGS = [
         "succeeded |= ended_by_itself",
         "succeeded |= False",
     ),
-    ("ready", "ready", "told to stop", MEMBER, "failed |= ended_by_itself", "failed = True"),
+    ("ready", "ready", "told to stop", MEMBER, "if ended_by_itself:", "if True:"),
     ("ousted", "gone", "joined again", MEMBER, "rejection.error(), NameTakenError", "None, int"),
     ("denied", "contract", "has exited", MEMBER, " HTTPStatus.FORBIDDEN", ""),
     (
@@ -225,8 +233,8 @@ BUGS = [
         "contract",
         "has exited",
         TRANSPORT,
-        "response.status < 500",
-        "response.status != 503",
+        "response.status >= 500",
+        "response.status == 503",
     ),
     (
         "failing",
@@ -268,7 +276,7 @@ BUGS = [
     ("covered", "contract", "has exited", MEMBER, "not self.is_covered(", "not self.is_assigned("),
     ("expired", "lease", "has expired", MONITOR, "shard.lease.has_exp", "member.lease.has_exp"),
     ("reserved", "leave", "has exited", MEMBER, "if self.is_shutdown_overdue()", "if False"),
-    ("held", "release", "works on 2", HOLD, "del shard.holds[self.handle]", "pass"),
+    ("held", "release", "works on 2", HOLD, "shard.holds.pop(self.handle, None)", "pass"),
     ("cleanup", "hold", "was cleaned up", SHARD, "self.work and not self.holds", "self.work"),
     ("unheld", "pause", "has exited", HOLD, "not shard.lease.permits_work()", "False"),
     ("clinging", "lease", "after the end", MEMBER, "self.busy[shard.id] = shard", "return"),
@@ -280,6 +288,11 @@ BUGS = [
         "elif left <= 0:",
         "elif left <= 0 and os.kill(worker, signal.SIGTERM):",
     ),
+    ("unresolved", "renew", "works on 5", MEMBER, "self.transport.resolve_all()", "pass"),
+    ("stranger", "address", "obeyed a 410", TRANSPORT, "and response.status >= 300", "and False"),
+    ("stranger", "address", "has joined", MEMBER, "Purpose.JOIN_OR_CHANGE", "Purpose.RENEW"),
+    ("tokenless", "renew", "more than once", CREDENTIALS, "self.failing.add(what)", "pass"),
+    ("blocked", "renew", "has exited", LOG_QUEUE, "    await_writable_streams()\n", "    pass\n"),
 ]
 
 

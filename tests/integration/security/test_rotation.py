@@ -185,9 +185,11 @@ class Rotations:
         for name in contents:
             (self.files / name).unlink()
         self.restart_nodes()
+        self.wait_progress("work does not go on without the files")
         for name in contents:
             self.file(name, "")
         self.restart_nodes()
+        self.wait_progress("work does not go on with empty files")
         for name, content in contents.items():
             self.file(name, content)
         self.check_worker_and_watchdog()

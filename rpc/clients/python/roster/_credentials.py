@@ -1,4 +1,7 @@
-"""Credentials. Files are read for each request or connection, so they can be rotated in place."""
+"""Credentials. Files are read for each request or connection, so they can be rotated in place.
+
+While a file or the token provider fails or gives nothing, the last good value is used.
+"""
 
 from __future__ import annotations
 
@@ -11,11 +14,13 @@ import time
 from collections.abc import Callable
 from concurrent import futures
 from pathlib import Path
-from typing import Union
+from typing import TypeVar, Union
 
 from . import _forks
+from ._log_queue import queued_log
 from ._runtime import spawn
 
+T = TypeVar("T")
 File = Union[str, "os.PathLike[str]", None]
 # An argument overrides the environment for its whole group, so that identities are never mixed.
 GROUPS = (
@@ -36,7 +41,7 @@ class ProviderCall:
 
     def __init__(self) -> None:
         self.started_at = time.monotonic()
-        self.outcome: futures.Future[None] = futures.Future()
+        self.outcome: futures.Future[str] = futures.Future()
 
     def age_s(self) -> float:
         return time.monotonic() - self.started_at
@@ -46,12 +51,15 @@ class ProviderCall:
 
 
 class Credentials:
-    """`settings` has the resolved values and the latest token. The watchdog gets a copy."""
+    """`settings` has the resolved values, and the last good token or password. The watchdog gets
+    a copy."""
 
     def __init__(self, settings: dict[str, str], provider: Callable[[], str] | None = None) -> None:
         self.settings = settings
         self.provider = provider
         self.latest_call: ProviderCall | None = None
+        self.last_context: ssl.SSLContext | None = None
+        self.failing: set[str] = set()  # what has failed and was warned of, such as "token"
         _forks.reset_in_forks(self, Credentials.forget_call)
 
     def forget_call(self) -> None:
@@ -86,7 +94,7 @@ class Credentials:
         limit_s = wait_s if "token" in self.settings else PROVIDER_TIMEOUT_S
         futures.wait([call.outcome], limit_s - call.age_s())
         if call.outcome.done():
-            call.outcome.result()  # raises the provider's error
+            self.or_last_good("token", call.outcome.result, self.settings.get("token"))
         elif "token" not in self.settings:
             raise TimeoutError(f"the token provider timed out after {PROVIDER_TIMEOUT_S} s")
 
@@ -95,29 +103,74 @@ class Credentials:
 
         def run() -> None:
             try:
-                # A new dictionary, so that the watchdog's copy is seen to differ.
-                self.settings = {**self.settings, "token": provider().strip()}
-                call.outcome.set_result(None)
+                token = checked_token(provider())
+                self.remember("token", token)
+                call.outcome.set_result(token)
+            except CredentialsError as error:
+                call.outcome.set_exception(error)
             except BaseException as error:
                 call.outcome.set_exception(CredentialsError(f"the token provider raised {error!r}"))
 
         self.latest_call = call
-        spawn("token", run)
+        try:
+            spawn("token", run)
+        except RuntimeError as error:  # The process is at its limit of threads.
+            call.outcome.set_exception(OSError(f"cannot call the token provider: {error}"))
         return call
 
+    def remember(self, name: str, value: str) -> None:
+        if self.settings.get(name) != value:
+            # A new dictionary, so that the watchdog's copy is seen to differ.
+            self.settings = {**self.settings, name: value}
+
+    def or_last_good(self, what: str, load: Callable[[], T], last_good: T | None) -> T:
+        """Returns what `load` returns. If that fails, it warns once and returns `last_good`, or
+        raises the error if there is none."""
+        try:
+            value = load()
+        except (CredentialsError, OSError) as error:
+            if last_good is None:
+                raise
+            if what not in self.failing:
+                self.failing.add(what)
+                queued_log.warning("using the last good %s: %s", what, error)
+            return last_good
+        self.failing.discard(what)
+        return value
+
+    def read_secret(self, what: str, load: Callable[[], str]) -> str:
+        value = self.or_last_good(what, load, self.settings.get(f"last_{what}"))
+        self.remember(f"last_{what}", value)
+        return value
+
+    def read_token(self) -> str:
+        return checked_token(self.first_line("token_file"))
+
+    def read_password(self) -> str:
+        password = self.first_line("password_file") or self.settings.get("password")
+        if not password:
+            raise CredentialsError(f"{self.settings['password_file']} is empty")
+        return password
+
     def headers(self) -> dict[str, str]:
-        if self.settings.keys() & {"token", "token_file"}:
-            token = (self.settings.get("token") or self.first_line("token_file")).strip()
-            if not re.fullmatch(r"[ -~]+", token):  # The error of http.client would quote it.
-                raise CredentialsError("the token is empty, or is not printable ASCII")
-            return {"Authorization": "Bearer " + token}
+        if "token" in self.settings:
+            return {"Authorization": "Bearer " + checked_token(self.settings["token"])}
+        if "token_file" in self.settings:
+            return {"Authorization": "Bearer " + self.read_secret("token", self.read_token)}
         if user := self.settings.get("user"):
-            password = self.first_line("password_file") or self.settings.get("password", "")
+            password = self.settings.get("password", "")
+            if "password_file" in self.settings:
+                password = self.read_secret("password", self.read_password)
             pair = f"{user}:{password}"
             return {"Authorization": "Basic " + base64.b64encode(pair.encode()).decode()}
         return {}
 
     def tls_context(self) -> ssl.SSLContext:
+        context = self.or_last_good("TLS files", self.load_tls_context, self.last_context)
+        self.last_context = context
+        return context
+
+    def load_tls_context(self) -> ssl.SSLContext:
         names = "ca_file", "cert_file", "key_file"
         for name in names:
             self.first_line(name)  # The errors of ssl do not name the file.
@@ -140,3 +193,10 @@ class Credentials:
             if error.errno in (errno.EMFILE, errno.ENFILE):
                 raise  # The credentials may be fine, so the request is retried.
             raise CredentialsError(str(error)) from error
+
+
+def checked_token(text: str) -> str:
+    token = text.strip()
+    if not re.fullmatch(r"[ -~]+", token):  # The error of http.client would quote it.
+        raise CredentialsError("the token is empty, or is not printable ASCII")
+    return token

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import codecs
 import contextlib
+import ipaddress
 import os
 import selectors
 import socket
 import time
+from concurrent import futures
 
 from ._runtime import spawn
 
@@ -21,39 +23,67 @@ codecs.lookup("idna")
 
 
 class Dialer:
-    """Threads may share a dialer."""
+    """Connects to one host. Threads may share a dialer."""
 
-    def __init__(self) -> None:
-        self.addresses: list[str] = []  # the preferred one first
+    def __init__(self, host: str) -> None:
+        self.host = host
+        self.is_numeric = is_numeric(host)
+        # The last answer for the name, the preferred address first.
+        self.addresses = [host] if self.is_numeric else []
 
     def demote(self, address: str) -> None:
         self.addresses = sorted(self.addresses, key=lambda other: other == address)
 
-    def resolve(self, host: str) -> None:
+    def resolve(self) -> list[str]:
         """Known addresses keep their order, since DNS servers shuffle them."""
-        entries = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        entries = socket.getaddrinfo(self.host, None, type=socket.SOCK_STREAM)
         rank = {address: i for i, address in enumerate(self.addresses)}
         found = [str(socket_address[0]) for *_, socket_address in entries]
         self.addresses = sorted(found, key=lambda address: rank.get(address, -1))
+        return found
 
-    def refresh(self, host: str) -> None:
-        with contextlib.suppress(OSError):
-            self.resolve(host)
+    def start_lookup(self) -> futures.Future[list[str]]:
+        """Resolves the name in the background."""
+        lookup: futures.Future[list[str]] = futures.Future()
 
-    def dial(self, host: str, port: int, timeout_s: float) -> socket.socket:
-        is_numeric = self.addresses == [host]
+        def run() -> None:
+            try:
+                lookup.set_result(self.resolve())
+            except (OSError, ValueError) as error:
+                lookup.set_exception(error)
+
+        try:
+            spawn("lookup", run)
+        except RuntimeError as error:  # The process is at its limit of threads.
+            lookup.set_exception(error)
+        return lookup
+
+    def refresh(self) -> futures.Future[list[str]]:
+        """Starts a lookup, and waits briefly for it. If it fails or is slow, the last answer stays.
+        Raises OSError if there has never been one."""
+        lookup = self.start_lookup()
+        futures.wait([lookup], LOOKUP_WAIT_S)
         if not self.addresses:
-            self.resolve(host)
-        elif not is_numeric:
-            lookup = spawn("lookup", lambda: self.refresh(host))
-            lookup.join(LOOKUP_WAIT_S)
+            reason = lookup.exception() if lookup.done() else "the lookup is slow"
+            raise OSError(f"cannot resolve {self.host}: {reason}")
+        return lookup
 
+    def dial(self, port: int, timeout_s: float) -> socket.socket:
+        """Connects to one of the known addresses."""
         addresses = self.addresses
         with contextlib.closing(Attempts(addresses, port)) as attempts:
             sock, index = attempts.first_established(timeout_s)
         for skipped in addresses[:index]:
             self.demote(skipped)
         return sock
+
+
+def is_numeric(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
 
 
 class Attempts:

@@ -9,6 +9,7 @@ import queue
 from collections.abc import Callable, Collection
 from typing import Any
 
+from ._log_queue import queued_log
 from ._runtime import log, spawn
 from ._warmup import IncomingShard
 
@@ -32,26 +33,28 @@ class Events:
 
     def assigned(self, shards: list[str]) -> None:
         if shards:
-            log.info("assigned: %s", summary(shards))
+            queued_log.info("assigned: %s", summary(shards))
             self.pending.put(lambda: self.call(self.on_assigned, sorted(shards)))
 
     def revoked(self, shards: list[str]) -> None:
         if shards:
-            log.info("revoked: %s", summary(shards))
+            queued_log.info("revoked: %s", summary(shards))
             self.pending.put(lambda: self.call(self.on_revoked, sorted(shards)))
 
     def stalled(self, shards: list[str], stall_threshold_ms: int) -> None:
         if shards:
-            log.warning("stalled for more than %d ms: %s", stall_threshold_ms, summary(shards))
+            queued_log.warning(
+                "stalled for more than %d ms: %s", stall_threshold_ms, summary(shards)
+            )
 
     def leader_lost(self) -> None:
-        log.warning("lost the leader; work pauses unless the lease is renewed in time")
+        queued_log.warning("lost the leader; work pauses unless the lease is renewed in time")
         self.pending.put(lambda: self.call(self.on_leader_lost))
 
     def lease_expired(self, shards: list[str]) -> None:
         # It must not wait for a slow callback.
         spawn("lease-expired", lambda: self.call(self.on_lease_expired, sorted(shards)))
-        log.error("the lease has expired, but work still runs on %s", summary(shards))
+        queued_log.error("the lease has expired, but work still runs on %s", summary(shards))
 
     def dispatch(self) -> None:
         """Runs the callbacks in order, until close()."""

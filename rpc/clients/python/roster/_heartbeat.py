@@ -30,6 +30,12 @@ def next_batch(shards: Iterable[OwnedShard]) -> tuple[list[OwnedShard], set[str]
     return pending, set()
 
 
+def joins(member: Member, sent_at: float) -> bool:
+    """Version 0 asks for the whole assignment, and joins again if the session has expired. That must
+    wait until nothing runs, or this member could be given a shard that its old work still blocks."""
+    return sent_at >= member.lease.end and not member.busy
+
+
 def build(member: Member, sent_at: float, wait_s: float, deferred: set[str]) -> str:
     """`deferred` has the ids of the shards whose offsets wait for a later heartbeat."""
     shards = member.shards.values()
@@ -41,16 +47,13 @@ def build(member: Member, sent_at: float, wait_s: float, deferred: set[str]) -> 
     finished = [shard for shard in shards if shard.is_finished and shard.id not in held]
     for shard in finished:
         shard.finish_seq = member.sent_seq
-    # Version 0 asks for the whole assignment, and joins again if the session has expired. That must
-    # wait until nothing runs, or this member could be given a shard that its old work still blocks.
-    resyncs = sent_at >= member.lease.end and not member.busy
 
     body = {
         **member.config.join_fields,
         "process": member.process,
         "rejoin": member.is_rejoin,
         "former_cluster": member.history.former_cluster,
-        "version": 0 if resyncs else member.version,
+        "version": 0 if joins(member, sent_at) else member.version,
         "wait_ms": int(wait_s * 1000),
         # The shards of a worker that will be back must not move.
         "leaving": member.is_leaving and not member.config.restart_timeout_ms,

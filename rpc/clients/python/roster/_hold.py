@@ -64,10 +64,19 @@ class MemberHold(Hold):
         return self.begin(TaskShard)
 
     def begin(self, handle_class: type[H]) -> H:
+        if self.handle:
+            raise RuntimeError("a hold serves one block; call worker.hold() for each")
+        try:
+            return self.take(handle_class)
+        except BaseException:
+            # Whatever the error, even a KeyboardInterrupt, the block will neither run nor exit.
+            self.end_after_error()
+            raise
+
+    def take(self, handle_class: type[H]) -> H:
         member = self.current_member()
-        with member.changed:
-            if self.handle:
-                raise RuntimeError("a hold serves one block; call worker.hold() for each")
+        # Unlike the condition's, the lock's own __enter__ cannot be interrupted once it has it.
+        with member.lock:
             shard = holdable_shard(member, self.shard_id, self.owner_epoch)
             handle = handle_class(shard)
             self.handle = handle
@@ -76,24 +85,42 @@ class MemberHold(Hold):
             member.note_activity(shard)
             # That write waits while the watchdog's pipe is full, even beyond the lease.
             if not handle.may_run():
-                self.__exit__()
                 raise paused_error(shard.id)
         return handle
 
     def __exit__(self, *_: object) -> None:
+        try:
+            self.end()
+        except BaseException:
+            self.end_after_error()
+            raise
+
+    def end(self) -> None:
+        """It may be called again, and then completes what an interruption has left undone."""
         assert self.handle is not None
         shard = self.handle.shard
         if os.getpid() != shard.pid:
             return  # A fork leaves its copy of the block. The worker's process still has the hold.
         member = shard.member
-        with member.changed:
+        with member.lock:
             self.handle.stop()
-            del shard.holds[self.handle]
+            shard.holds.pop(self.handle, None)
             member.note_activity(shard)
             is_ending = shard.is_revoked or shard.is_finished
             if is_ending and not shard.holds:
                 shard.stop_in_order()
                 member.wakeup()  # The cluster should learn of a release or a finish at once.
+
+    def end_after_error(self) -> None:
+        if self.handle is None or os.getpid() != self.handle.shard.pid:
+            return
+        member = self.handle.shard.member
+        with member.lock:
+            self.end()
+            # An interrupted note_activity() may have changed the busy shards, and told nobody.
+            member.changed.notify_all()
+            if not member.has_ended.is_set():
+                member.update_watchdog()
 
 
 def holdable_shard(member: Member, shard_id: str, owner_epoch: int | None) -> OwnedShard:

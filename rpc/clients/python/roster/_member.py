@@ -24,13 +24,14 @@ from ._execution import Execution
 from ._handle import Handle
 from ._health import DEFAULT_STALL_MS, Health
 from ._lease import Lease
+from ._log_queue import queued_log
 from ._monitor import Monitor
 from ._owned_shard import OwnedShard
 from ._priority import Priority
 from ._runtime import log, now, spawn
 from ._shard import DEFAULT_TEXT_MAX_BYTES
-from ._status import Counters
-from ._transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Json, Response, Transport
+from ._status import ONLY_FAILED, Counters
+from ._transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Json, Purpose, Response, Transport
 from ._warmup import Warmup
 from ._watchdog import Watchdog
 
@@ -66,9 +67,17 @@ class History:
     owned_at: float | None = None  # the last time at which a router may have been sent here
     counters: Counters = dataclasses.field(default_factory=Counters)
 
+    def has_only_failed(self) -> bool:
+        return self.has_failed and not self.has_succeeded
+
     def is_ready(self) -> bool:
-        has_only_failed = self.has_failed and not self.has_succeeded
-        return self.has_joined and not has_only_failed
+        return self.has_joined and not self.has_only_failed()
+
+    def note_failure(self) -> None:
+        """Work has failed by itself."""
+        if not self.has_failed and not self.has_succeeded:
+            queued_log.warning("%s", ONLY_FAILED)
+        self.has_failed = True
 
 
 class Member:
@@ -81,7 +90,8 @@ class Member:
         self.history = history
         self.priority = Priority()
         self.has_ended = threading.Event()
-        self.changed = threading.Condition()  # guards all that follows, and the shards
+        self.lock = threading.RLock()  # guards all that follows, and the shards
+        self.changed = threading.Condition(self.lock)
 
         # From the latest response.
         self.version = 0
@@ -120,6 +130,7 @@ class Member:
         self.is_rejoin = is_rejoin
         self.watchdog = Watchdog(f"{self.path}?restart_timeout_ms={self.config.restart_timeout_ms}")
         try:
+            self.transport.resolve_all()
             self.update_watchdog()
             spawn("monitor", Monitor(self).run)
             self.send_heartbeats()
@@ -130,7 +141,7 @@ class Member:
         """Returns when the member has left or was removed. An exception ends the worker."""
         while not self.is_done():
             if self.is_shutdown_overdue():
-                log.error(
+                queued_log.error(
                     "the work on %s has not stopped within the release timeout, "
                     "so the lease is no longer renewed",
                     summary(list(self.busy)),
@@ -146,9 +157,9 @@ class Member:
             if self.is_fatal(response):
                 raise response.error()
             if may_lack_topic and response.status == HTTPStatus.NOT_FOUND:
-                log.info("waiting for the first sync")
+                queued_log.info("waiting for the first sync")
             else:
-                log.warning("a heartbeat was rejected: %s", response.error().message)
+                queued_log.warning("a heartbeat was rejected: %s", response.error().message)
             if response.status == HTTPStatus.GONE:
                 break
             time.sleep(BACKOFF_S)
@@ -193,9 +204,9 @@ class Member:
             self.note_ownership()
             self.changed.wait_for(lambda: not self.warmup.incoming)
         if self.acked_seq and has_left:
-            log.info("left the group %s", self.config.group)
+            queued_log.info("left the group %s", self.config.group)
         elif self.acked_seq:
-            log.info(
+            queued_log.info(
                 "stopped, but no node has confirmed the leave of the group %s", self.config.group
             )
 
@@ -216,7 +227,7 @@ class Member:
             elif status not in (HTTPStatus.OK, HTTPStatus.GONE, HTTPStatus.SERVICE_UNAVAILABLE):
                 break
         if lost := self.uncommitted():
-            log.warning("could not commit the last offsets of %s", summary(lost))
+            queued_log.warning("could not commit the last offsets of %s", summary(lost))
 
     def uncommitted(self) -> list[str]:
         return [shard.id for shard in self.shards.values() if shard.is_uncommitted()]
@@ -280,9 +291,16 @@ class Member:
             self.long_poll = responses if wait_s else None
             self.sent_seq += 1
             body = _heartbeat.build(self, sent_at, wait_s, deferred)
+            purpose = Purpose.JOIN_OR_CHANGE if _heartbeat.joins(self, sent_at) else Purpose.RENEW
 
-        # Another thread sends it, so that wakeup() can end the wait.
-        spawn("heartbeat", lambda: responses.put(self.send(body, wait_s, timeout_s)))
+        def send() -> None:
+            responses.put(self.send(body, wait_s, timeout_s, purpose))
+
+        try:
+            spawn("heartbeat", send)  # Another thread sends it, so that wakeup() can end the wait.
+        except RuntimeError:  # The process is at its limit of threads.
+            responses = queue.SimpleQueue()
+            send()
         response = responses.get()
         self.priority.claim()
 
@@ -297,7 +315,7 @@ class Member:
                 self.history.counters.request_failure_count += 1
                 self.history.last_error = response.error()
             took_s = now() - sent_at
-            log.debug(
+            queued_log.debug(
                 "heartbeat %d: status %d after %.3f s", self.sent_seq, response.status, took_s
             )
         return response
@@ -323,7 +341,7 @@ class Member:
                 wait_s = min(wait_s, backoff_s + RESTART_MARGIN_S)
         return wait_s, wait_s + response_s
 
-    def send(self, body: str, wait_s: float, timeout_s: float) -> Response:
+    def send(self, body: str, wait_s: float, timeout_s: float, purpose: Purpose) -> Response:
         return self.transport.attempt(
             "PUT",
             self.path,
@@ -332,6 +350,7 @@ class Member:
             on_sent=lambda: self.priority.release(wait_s),
             required=("version", "valid_ms"),
             token_wait_s=TOKEN_WAIT_S,
+            purpose=purpose,
         )
 
     # ---- Responses. The caller holds the lock. ----
@@ -353,7 +372,7 @@ class Member:
             self.warmup.update(body.get("prepare", {}), self.assignment)
         starting = self.claim_startable()
 
-        # The watchdog must have the new deadline before work starts, or a slow log delays us.
+        # The watchdog must have the new deadline before work starts.
         self.busy.update({shard.id: shard for shard in starting})
         self.update_watchdog()
         self.events.revoked(revoked)
@@ -372,7 +391,7 @@ class Member:
         if not self.acked_seq:
             self.history.has_joined = True
             name = self.config.join_fields.get("name", self.process)
-            log.info("joined the group %s as %s", self.config.group, name)
+            queued_log.info("joined the group %s as %s", self.config.group, name)
         if body.get("has_offsets"):
             self.history.former_cluster = body["cluster"]
 
@@ -431,7 +450,7 @@ class Member:
                 self.reject_finish(shard, rejections[shard_id])
 
     def reject_offset(self, shard: OwnedShard, reason: str) -> None:
-        log.warning("the offset of %s was rejected: %s", shard.id, reason)
+        queued_log.warning("the offset of %s was rejected: %s", shard.id, reason)
         shard.unconfirmed_seq = self.sent_seq
         shard.rejection = reason if self.is_covered(shard) else None
 
@@ -443,9 +462,9 @@ class Member:
         error = OffsetRejectedError(f"the finish of {shard.id} was rejected: {reason}")
         self.history.last_error = error
         if self.config.work is None:
-            log.warning("%s", error)  # No call of the work would ever clear a failure.
+            queued_log.warning("%s", error)  # No call of the work would ever clear a failure.
             return
-        log.error("the work on %s failed: %s", shard.id, error)
+        queued_log.error("the work on %s failed: %s", shard.id, error)
         # The return of the work has reset the count, but repeated rejections must add up.
         shard.failures = max(shard.failures, shard.rejected_finishes)
         shard.rejected_finishes += 1
@@ -518,7 +537,8 @@ class Member:
                 self.history.has_succeeded |= ended_by_itself
             else:
                 self.add_failure(shard, error)
-                self.history.has_failed |= ended_by_itself
+                if ended_by_itself:
+                    self.history.note_failure()
 
             if not was_stopped:
                 self.delay_restart(shard)
@@ -584,5 +604,6 @@ class Member:
             deadline=0 if self.events.on_lease_expired else deadline,
             running=summary(due),
             nodes=self.transport.nodes,
+            addresses=self.transport.addresses(),
             credentials=self.transport.credentials.settings,
         )

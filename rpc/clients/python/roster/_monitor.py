@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from ._events import MAX_LOGGED_SHARDS
 from ._handle import Handle
-from ._runtime import log, now
+from ._log_queue import queued_log
+from ._runtime import now
 from ._watchdog import POLL_S
 
 if TYPE_CHECKING:
@@ -47,12 +48,14 @@ class Monitor:
         if self.drain_warning_at is None:
             self.drain_warning_at = now() + DRAIN_WARNING_S
             self.shards_at_drain = len(member.shards)
-            log.info("draining for up to %g s in the group %s", member.drain_s, member.config.group)
+            queued_log.info(
+                "draining for up to %g s in the group %s", member.drain_s, member.config.group
+            )
         elif now() >= self.drain_warning_at:
             self.drain_warning_at = math.inf
             is_moving = bool(member.release) or len(member.shards) < self.shards_at_drain
             if not is_moving and not member.is_leaving:
-                log.warning(
+                queued_log.warning(
                     "the worker still holds %d shard(s) of the group %s; "
                     "it waits up to %g s in all for another member to take them",
                     len(member.shards),
@@ -71,7 +74,7 @@ class Monitor:
         if is_lost and not self.was_leader_lost:
             member.events.leader_lost()
         elif self.was_leader_lost and not is_lost:
-            log.info("reached a leader again")
+            queued_log.info("reached a leader again")
         self.was_leader_lost = is_lost
 
     def check_lease(self) -> None:
@@ -108,7 +111,7 @@ class Monitor:
         return True
 
     def warn_overdue(self, what: str, handle: Handle, where: str) -> None:
-        log.warning(
+        queued_log.warning(
             "%s on %s was asked to stop %.1f s ago. %s. %s",
             what,
             handle.id,

@@ -8,6 +8,11 @@ from typing import Literal
 State = Literal["joining", "active", "paused", "leaving", "stopped", "failed"]
 MetricType = Literal["gauge", "counter"]
 
+ONLY_FAILED = (
+    "the worker is not ready, because its work has only ever failed. It becomes ready when work on "
+    "a shard succeeds. If it has no shard left, fix the cause and restart it"
+)
+
 
 @dataclasses.dataclass(frozen=True)
 class Status:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import http.client
 import json
 import logging
@@ -9,14 +10,16 @@ import socket
 import time
 import weakref
 from collections.abc import Callable
+from concurrent.futures import Future
 from http import HTTPStatus
 from typing import Any, NamedTuple
+from urllib.parse import urlsplit
 
 from . import _forks
 from ._credentials import Credentials, CredentialsError
 from ._dialer import Dialer
 from ._errors import RequestError, request_error
-from ._runtime import log
+from ._log_queue import queued_log
 
 RETRY_S = 10  # A request is retried for this long.
 TIMEOUT_S = 3  # Per attempt, in addition to any long poll.
@@ -37,13 +40,41 @@ class Response(NamedTuple):
         return request_error(int(self.status), self.body.get("message", ""), self.body.get("error"))
 
 
+class Purpose(enum.Enum):
+    """What a request does, as far as that decides where it may go.
+
+    Without TLS, an address that the lookup for its connection did not return is only *remembered*.
+    A node of another cluster may have it by now.
+    """
+
+    RENEW = enum.auto()  # It may use a remembered address, and does not wait for a slow lookup.
+    READ_OR_LEAVE = enum.auto()  # It may use one too, but waits if there is none.
+    JOIN_OR_CHANGE = enum.auto()  # It must not, so it waits for the lookup.
+
+
+class Connection(NamedTuple):
+    client: http.client.HTTPConnection
+    address: str
+    # The lookup that must return the address, which may still run. None: the address is trusted.
+    lookup: Future[list[str]] | None
+
+    def is_remembered(self) -> bool:
+        if self.lookup is None:
+            return False
+        if not self.lookup.done() or self.lookup.exception():
+            return True
+        return self.address not in self.lookup.result()
+
+
 class Transport:
     """Threads may share a transport."""
 
     def __init__(self, nodes: list[str], credentials: Credentials) -> None:
         self.nodes = nodes  # URLs, the preferred one first
+        self.configured = frozenset(nodes)
+        self.named_node: str | None = None  # the one to which the last failure has redirected
         self.credentials = credentials
-        self.idle: dict[str, http.client.HTTPConnection] = {}
+        self.idle: dict[str, Connection] = {}
         self.dialers: dict[str, Dialer] = {}
         self.failures = 0  # consecutive ones
         # Two processes that shared a connection would read each other's responses.
@@ -52,6 +83,19 @@ class Transport:
     def discard_connections(self) -> None:
         self.idle = {}
 
+    def dialer(self, node: str) -> Dialer:
+        return self.dialers.setdefault(node, Dialer(urlsplit(node).hostname or ""))
+
+    def resolve_all(self) -> None:
+        """Looks up all names in the background, so that a later failover needs no DNS."""
+        for dialer in map(self.dialer, self.nodes):
+            if not dialer.addresses:
+                dialer.start_lookup()
+
+    def addresses(self) -> dict[str, list[str]]:
+        """The last answer for each node's name."""
+        return {node: self.dialer(node).addresses for node in self.nodes}
+
     def call(
         self,
         method: str,
@@ -59,12 +103,15 @@ class Transport:
         body: Json | None = None,
         wait_s: float = 0,
         required: tuple[str, ...] = (),
+        purpose: Purpose | None = None,
     ) -> Response:
         """Sends a request, with retries. Returns a success, or raises RequestError."""
         deadline = time.monotonic() + RETRY_S + wait_s
         content = None if body is None else json.dumps(body)
         while True:
-            response = self.attempt(method, path, content, TIMEOUT_S + wait_s, required=required)
+            response = self.attempt(
+                method, path, content, TIMEOUT_S + wait_s, required=required, purpose=purpose
+            )
             if response.status < 300:
                 return response
             if response.status != HTTPStatus.SERVICE_UNAVAILABLE or time.monotonic() > deadline:
@@ -79,10 +126,12 @@ class Transport:
         on_sent: Callable[[], None] = lambda: None,
         required: tuple[str, ...] = (),
         token_wait_s: float = TIMEOUT_S,
+        purpose: Purpose | None = None,
     ) -> Response:
         """Asks the first node. If that fails, the status is 503, and another node comes first.
 
         A success without the `required` fields is not from a node, and counts as a failure.
+        The default `purpose` follows from the method.
         """
         node = self.nodes[0]
         # If another thread discards the pool meanwhile, this connection is discarded with it.
@@ -90,27 +139,31 @@ class Transport:
         conn = None
         address = None
         leader = None
+        rejection = None
         try:
             self.credentials.refresh_token(token_wait_s)
             headers = {**HEADERS, **self.credentials.headers()}
-            conn = idle.pop(node, None)
-            if conn is None:
-                conn = self.connect(node, min(timeout_s, TIMEOUT_S))
-            address = conn.sock.getpeername()[0]
-            conn.sock.settimeout(timeout_s)
-            conn.request(method, path, content, headers)
+            conn = self.take_connection(idle, node, timeout_s, purpose or purpose_of(method))
+            address = conn.address
+            conn.client.sock.settimeout(timeout_s)
+            conn.client.request(method, path, content, headers)
             on_sent()
 
-            response = conn.getresponse()
+            response = conn.client.getresponse()
             body = decode(response)
             check_from_node(method, response.status, body, required)
-            if response.status != HTTPStatus.TEMPORARY_REDIRECT and response.status < 500:
+            failure = f"{node}: status {response.status} {body.get('message', '')}"
+            if conn.is_remembered() and response.status >= 300:
+                failure += " (at an address that no lookup has confirmed)"
+            elif response.status == HTTPStatus.UNAUTHORIZED:
+                rejection = Response(response.status, body)  # Only this node's clock may be wrong.
+            elif response.status == HTTPStatus.TEMPORARY_REDIRECT or response.status >= 500:
+                leader = redirect_target(node, response.getheader("Location", ""), body)
+            else:
                 self.failures = 0
-                if conn.sock:
+                if conn.client.sock:
                     idle[node] = conn
                 return Response(response.status, body)
-            failure = f"{node}: status {response.status} {body.get('message', '')}"
-            leader = redirect_target(node, response.getheader("Location", ""), body)
         except CredentialsError as error:
             message = f"unreadable credentials: {error}"
             return Response(HTTPStatus.UNAUTHORIZED, {"message": message})
@@ -118,19 +171,22 @@ class Transport:
             failure = f"{node}: {error}"
 
         if conn:
-            conn.close()
+            conn.client.close()
         self.discard_connections()  # Behind one address, a new connection may reach another node.
         self.demote(node, address, leader)
+        if rejection:
+            return rejection
         self.back_off(failure)
         return Response(HTTPStatus.SERVICE_UNAVAILABLE, {"message": failure})
 
     def demote(self, node: str, address: str | None, leader: str | None) -> None:
         """Puts a failed node and its address last, and the leader that it has named first."""
         if address:
-            self.dialers[node].demote(address)
+            self.dialer(node).demote(address)
         nodes = [other for other in self.nodes if other != node] + [node]
         if leader:
             nodes = [leader] + [other for other in nodes if other != leader]
+        self.named_node = leader
         self.nodes = nodes
 
     def back_off(self, failure: str) -> None:
@@ -138,31 +194,65 @@ class Transport:
         self.failures += 1
         is_warning = self.failures % FAILURES_PER_WARNING == FAILURES_BEFORE_WARNING
         level = logging.WARNING if is_warning else logging.DEBUG
-        log.log(level, "cannot reach a leader: %s", failure)
+        queued_log.log(level, "cannot reach a leader: %s", failure)
 
-    def connect(self, node: str, timeout_s: float) -> http.client.HTTPConnection:
+    def take_connection(
+        self, idle: dict[str, Connection], node: str, timeout_s: float, purpose: Purpose
+    ) -> Connection:
+        conn = idle.pop(node, None)
+        if conn and conn.is_remembered() and purpose is Purpose.JOIN_OR_CHANGE:
+            conn.client.close()
+            conn = None
+        return conn or self.connect(node, min(timeout_s, TIMEOUT_S), purpose)
+
+    def look_up(self, node: str, purpose: Purpose) -> Future[list[str]] | None:
+        """Gives the node's dialer addresses. Returns the new connection's `lookup`."""
+        dialer = self.dialer(node)
+        has_tls = node.startswith("https:")  # The certificate then shows whose address it is.
+        needs_lookup = purpose is Purpose.JOIN_OR_CHANGE and not has_tls
+        if dialer.is_numeric:
+            if has_tls or node in self.configured or node == self.named_node:
+                return None
+            # An address from an earlier redirect is only remembered, and no lookup will return it.
+            if needs_lookup:
+                raise OSError("the address is only known from an earlier redirect")
+            return Future()
+
+        waits_for_first = not dialer.addresses and purpose is not Purpose.RENEW
+        if needs_lookup or waits_for_first:
+            dialer.resolve()
+            return None
+        lookup = dialer.refresh()
+        return None if has_tls else lookup
+
+    def connect(self, node: str, timeout_s: float, purpose: Purpose) -> Connection:
         scheme, authority = node.split("://")
         if scheme == "http":
             context = None
-            conn = http.client.HTTPConnection(authority)
+            client = http.client.HTTPConnection(authority)
         else:
             context = self.credentials.tls_context()
-            conn = http.client.HTTPSConnection(authority, context=context)
+            client = http.client.HTTPSConnection(authority, context=context)
 
-        dialer = self.dialers.setdefault(node, Dialer())
-        sock = dialer.dial(conn.host, conn.port, timeout_s)
+        lookup = self.look_up(node, purpose)
+        dialer = self.dialer(node)
+        sock = dialer.dial(client.port, timeout_s)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.settimeout(timeout_s)
+        address = sock.getpeername()[0]
         if context:
-            address = sock.getpeername()[0]
             try:
-                sock = context.wrap_socket(sock, server_hostname=conn.host)
+                sock = context.wrap_socket(sock, server_hostname=client.host)
             except OSError:
                 dialer.demote(address)
                 raise
-        conn.sock = sock
-        weakref.finalize(conn, sock.close)
-        return conn
+        client.sock = sock
+        weakref.finalize(client, sock.close)
+        return Connection(client, address, lookup)
+
+
+def purpose_of(method: str) -> Purpose:
+    return Purpose.READ_OR_LEAVE if method == "GET" else Purpose.JOIN_OR_CHANGE
 
 
 def decode(response: http.client.HTTPResponse) -> Json:

@@ -6,6 +6,7 @@ Each line of its pipe is a JSON object with the fields that have changed:
     deadline                    when to kill, by now(); 0 is never
     running                     the shards to name after a kill
     nodes, credentials          for the DELETE
+    addresses                   the last answer for each node's name, in case DNS fails
     has_left                    the work has stopped in order
 """
 
@@ -22,8 +23,9 @@ from pathlib import Path
 from . import _children, _forks
 from ._credentials import Credentials
 from ._errors import RequestError
+from ._log_queue import queued_log
 from ._runtime import log, now
-from ._transport import Json, Transport
+from ._transport import Json, Purpose, Transport
 
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import main; main()"
@@ -68,11 +70,13 @@ class Watchdog(threading.Thread):
         changes = {name: value for name, value in fields.items() if self.sent.get(name) != value}
         if not changes:
             return
-        self.sent.update(changes)
+        # If a KeyboardInterrupt comes in between, the next update sends these fields again.
+        self.sent.update(dict.fromkeys(changes))
         line = json.dumps(changes).encode() + b"\n"
         while line:
             written = os.write(self.pipe, line)
             line = line[written:]
+        self.sent.update(changes)
 
     def close(self, wait_s: float) -> bool:
         """Returns whether the watchdog has deleted the member within `wait_s`."""
@@ -122,7 +126,7 @@ def main() -> None:
     state: Json = {}
     cause = supervise(worker, tag, state)
     if cause == "watchdog":
-        log.error(
+        queued_log.error(
             "roster: killed the worker (pid %d), since its lease expired while it worked on %s",
             worker,
             state["running"],
@@ -136,8 +140,12 @@ def delete_member(state: Json, cause: str | None) -> None:
     if cause:
         path += f"&cause={cause}"
     transport = Transport(state["nodes"], Credentials(state["credentials"]))
+    for node, addresses in state["addresses"].items():
+        transport.dialer(node).addresses = addresses
     try:
-        transport.call("DELETE", path)
+        transport.call("DELETE", path, purpose=Purpose.READ_OR_LEAVE)
     except RequestError as error:
-        log.error("roster: could not leave, so shards move when the session expires: %s", error)
+        queued_log.error(
+            "roster: could not leave, so shards move when the session expires: %s", error
+        )
         sys.exit(1)

@@ -22,6 +22,7 @@ from ._events import Events, ShardsCallback, WarmupCallback
 from ._execution import is_async
 from ._hold import Hold, MemberHold
 from ._hosting import host
+from ._log_queue import queued_log
 from ._member import BACKOFF_S, MAX_BACKOFF_S, Config, History, Member
 from ._runtime import log, now, spawn, to_ms
 from ._shard import AsyncShard, Shard
@@ -433,11 +434,12 @@ class Worker:
                 self._stopping.wait(BACKOFF_S)
             self._linger()
         except Exception as error:
-            log.error("the worker has failed: %s", error)
+            queued_log.error("the worker has failed: %s", error)
             self._error = error
             self._stopping.set()
         self._events.close()
         callbacks.join()
+        queued_log.flush()
 
     def _linger(self) -> None:
         """Keeps the application's port open until routers know the new owners.

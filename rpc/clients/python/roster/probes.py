@@ -5,6 +5,7 @@
   release therefore stops its own rollout.
 
 An outage of Roster fails neither. The status is 200 or 503, and the body is the worker's state.
+If the work has only ever failed, a second line says so.
 `/metrics` has `Worker.metrics` in Prometheus's text format. The paths may have any prefix.
 """
 
@@ -18,7 +19,7 @@ from typing import Any, NamedTuple
 
 from . import _forks
 from ._runtime import spawn
-from ._status import Metric
+from ._status import ONLY_FAILED, Metric
 from ._worker import Worker
 
 __all__ = ["start_http_server", "make_asgi_app", "make_wsgi_app"]
@@ -125,7 +126,10 @@ def _respond(worker: Worker, path: str) -> _Response:
     else:
         return _Response(HTTPStatus.NOT_FOUND, b"not found\n")
     code = HTTPStatus.OK if is_ok else HTTPStatus.SERVICE_UNAVAILABLE
-    return _Response(code, f"{status.state}\n".encode())
+    body = f"{status.state}\n"
+    if not is_ok and status.state != "failed" and worker._history.has_only_failed():
+        body += f"{ONLY_FAILED}\n"
+    return _Response(code, body.encode())
 
 
 def _format_metric(metric: Metric) -> str:

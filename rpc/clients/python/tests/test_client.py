@@ -2,12 +2,14 @@
 
 import resource
 import socket
+import threading
 from unittest import mock
 
 import pytest
-from support import GROUP, new_worker, spy_on_requests
+from support import GROUP, new_worker, spy_on_requests, wait_until
 
 import roster
+from roster._log_queue import MAX_RECORDS, queued_log
 
 
 def test_owners_are_looked_up_and_watched(client):
@@ -80,3 +82,67 @@ def test_a_lack_of_open_files_is_temporary():
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
     assert response.status == 503
     assert __file__ in response.body["message"]
+
+
+def test_a_change_of_shards_never_goes_to_a_remembered_address(node):
+    port = int(node.workers.split(":")[1])
+    transport = roster.Client(f"roster:{port}")._transport
+    with mock.patch("socket.getaddrinfo", return_value=socket.getaddrinfo("127.0.0.1", None)):
+        assert transport.attempt("GET", "/v1/groups/g/owners", None, 60).status == 200
+    transport.discard_connections()
+    with mock.patch("socket.getaddrinfo", side_effect=socket.gaierror("no such name")):
+        assert transport.attempt("GET", "/v1/groups/g/owners", None, 60).status == 200
+        assert transport.attempt("PUT", "/v1/topics/bots/shards/erin", None, 60).status == 503
+        assert transport.attempt("GET", "/v1/topics/missing/shards", None, 60).status == 503
+
+
+def test_a_slow_lookup_confirms_its_connection_later(node):
+    def look_up(*_, **__):
+        may_answer.wait()
+        return answer
+
+    answer, may_answer = socket.getaddrinfo("127.0.0.1", None), threading.Event()
+    transport = roster.Client("roster:" + node.workers.split(":")[1])._transport
+    transport.dialer(transport.nodes[0]).addresses = ["127.0.0.1"]
+    with mock.patch("socket.getaddrinfo", look_up):
+        assert transport.attempt("GET", "/v1/groups/g/owners", None, 60).status == 200
+        (conn,) = transport.idle.values()
+        assert conn.is_remembered()
+        may_answer.set()
+        wait_until(lambda: not conn.is_remembered())
+        assert transport.attempt("GET", "/v1/topics/missing/shards", None, 60).status == 404
+
+
+def test_an_address_from_an_earlier_redirect_is_only_remembered(node):
+    transport = roster.Client("127.0.0.1:1")._transport
+    learned, path = f"http://{node.workers}", "/v1/topics/bots/shards/erin"
+    transport.demote("http://127.0.0.1:1", None, learned)
+    assert transport.attempt("PUT", path, None, 60).status == 201
+    transport.discard_connections()
+    transport.demote("http://127.0.0.1:1", None, None)
+    assert transport.attempt("PUT", path, None, 60).status == 503
+
+
+@pytest.mark.parametrize("failure", [OSError("the vault is down"), ""])
+def test_a_failing_token_provider_leaves_the_last_good_token(failure, caplog):
+    provider = mock.Mock(side_effect=["old", failure, failure, "new"])
+    credentials = roster.Client("unused", token=provider)._transport.credentials
+    for expected in "old", "old", "old", "new":
+        credentials.refresh_token(60)
+        assert credentials.headers() == {"Authorization": f"Bearer {expected}"}
+    wait_until(lambda: not queued_log.records)
+    assert caplog.text.count("using the last good token") == 1
+
+
+def test_the_log_drops_what_exceeds_its_queue(caplog):
+    may_write = threading.Event()
+    wait_until(lambda: not queued_log.records)
+    with mock.patch("roster._log_queue.await_writable_streams", may_write.wait):
+        queued_log.warning("the blocked line")
+        for number in range(1, MAX_RECORDS + 1):
+            queued_log.warning("line %d", number)
+        may_write.set()
+        wait_until(lambda: not queued_log.records)
+    assert f"line {MAX_RECORDS - 1}" in caplog.messages
+    assert f"line {MAX_RECORDS}" not in caplog.messages
+    assert "dropped 1 lines while the log was blocked" in caplog.messages

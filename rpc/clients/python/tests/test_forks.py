@@ -154,7 +154,7 @@ assert _children.get_tag(os.getpid()) == _children.tags[os.getpid()]
 def test_a_fork_does_not_use_the_connections_of_its_parent(client):
     def local_addresses():
         client.list_shards("bots")
-        return [conn.sock.getsockname() for conn in client._transport.idle.values()]
+        return [conn.client.sock.getsockname() for conn in client._transport.idle.values()]
 
     def check():
         assert local_addresses() != of_parent

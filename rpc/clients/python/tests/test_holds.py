@@ -1,10 +1,12 @@
 """Holds. The conformance suite has the scenarios in which they meet the watchdog."""
 
 import asyncio
+import itertools
 import logging
 import multiprocessing
 import re
 import signal
+import sys
 import threading
 from unittest import mock
 
@@ -21,6 +23,7 @@ from support import (
 )
 
 import roster
+from roster._hold import MemberHold
 from roster.testing import FakeAsyncShard, FakeShard, FakeWorker
 
 ALICE = "bots/alice"
@@ -272,3 +275,41 @@ def test_a_fake_hold_needs_the_kind_of_shard_that_a_real_one_gives():
     assert asyncio.run(handle(FakeWorker(FakeAsyncShard(ALICE))))
     with pytest.raises(TypeError, match="FakeAsyncShard"):
         asyncio.run(handle(FakeWorker(FakeShard(ALICE))))
+
+
+def interrupt_at(count):
+    """Returns a profile function that raises KeyboardInterrupt at the nth point where CPython
+    handles signals: when a function begins, and after a call of a built-in one.
+
+    It spares the first instruction of __exit__, which no code can protect.
+    """
+    points = itertools.count(1)
+
+    def profile(frame, event, _argument):
+        is_exit = frame.f_code is MemberHold.__exit__.__code__
+        is_point = event in ("call", "c_return") and not is_exit
+        if is_point and next(points) == count:
+            raise KeyboardInterrupt
+
+    return profile
+
+
+def test_an_interrupt_at_any_point_leaves_no_hold(client):
+    with new_worker(client, None) as worker:
+        wait_until(worker.shards)
+        member = worker._member
+        for count in itertools.count(1):
+            hold, has_run = worker.hold(ALICE), False
+            try:
+                sys.setprofile(interrupt_at(count))
+                with hold:
+                    has_run = True
+                sys.setprofile(None)
+                break
+            except KeyboardInterrupt:
+                leaked = member.shards[ALICE].holds.copy()
+                member.shards[ALICE].holds.clear()  # Otherwise a failure would never end.
+                busy = member.busy.pop(ALICE, None)
+                assert not leaked and not busy, f"at point {count}"
+                assert member.watchdog.sent["deadline"] == 0, f"at point {count}"
+        assert has_run and count > 20

@@ -42,7 +42,7 @@ def test_a_rejected_offset_fails_only_its_flush(holder, caplog):
     save_rejected_offset(shard)
     with pytest.raises(roster.OffsetRejectedError, match="bots/alice"):
         shard.flush()
-    assert "was rejected" in caplog.text
+    wait_until(lambda: "was rejected" in caplog.text)
     shard.save(1)
     shard.flush()
 

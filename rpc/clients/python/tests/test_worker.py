@@ -302,3 +302,13 @@ def test_hung_work_is_named_and_a_callback_replaces_the_kill(node, caplog, funct
             node._process.send_signal(signal.SIGCONT)
             hung.may_end.set()
     assert re.search(f"bots/alice was asked to stop.*{function}.*{line}", caplog.text, re.S)
+
+
+def test_heartbeats_go_on_at_the_limit_of_threads(client):
+    with new_worker(client, None) as worker:
+        wait_until(worker.shards)
+        with mock.patch("threading.Thread.start", side_effect=RuntimeError("no new thread")):
+            client.create_shards("bots", ["erin"])
+            wait_until(lambda: "bots/erin" in worker.shards())
+            client.create_shards("bots", ["frank"])
+            wait_until(lambda: "bots/frank" in worker.shards())
