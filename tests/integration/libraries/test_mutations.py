@@ -133,8 +133,8 @@ BUGS = [
         "retry",
         "Timed out",
         TRANSPORT,
-        'failure = f"{node}: {error}"',
-        "return Response(503, {})",
+        'failure = f"{node}: {error}"\n\n',
+        "return Response(503, {})\n\n",
     ),
     (
         "silent",
@@ -192,9 +192,9 @@ BUGS = [
         "resolver",
         "connect",
         "a new address",
-        TRANSPORT,
-        "if dialer.is_numeric:",
-        "if dialer.addresses:",
+        DIALER,
+        "self.addresses = sorted(found",
+        "self.addresses = self.addresses or sorted(found",
     ),
     ("resolver", "connect", "works on 5", DIALER, "[lookup], LOOKUP_WAIT_S", "[lookup]"),
     (

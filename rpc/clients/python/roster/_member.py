@@ -115,6 +115,7 @@ class Member:
         self.busy: dict[str, OwnedShard] = {}  # the shards with such a call, or with a hold
         self.is_leaving = False
         self.leaving_since = 0.0
+        self.join_cancelled: Future[None] = Future()  # A join may wait for DNS for a long time.
         self.drain_s = 0.0
         self.drain_end = 0.0  # 0 unless it is draining
         self.warmup = Warmup(self)
@@ -240,7 +241,7 @@ class Member:
     def drain(self, timeout_ms: int) -> None:
         """Keeps working until the shards have moved, the timeout, or the end of the lease."""
         with self.changed:
-            if timeout_ms > 0 and self.shards:
+            if timeout_ms > 0 and self.shards and not self.lease.has_expired():
                 self.drain_s = timeout_ms / 1000
                 self.drain_end = now() + self.drain_s
                 self.wakeup()
@@ -251,6 +252,7 @@ class Member:
         with self.changed:
             if not self.is_leaving:
                 self.leaving_since = now()
+                self.join_cancelled.set_result(None)
             self.is_leaving = True
             for shard in self.shards.values():
                 shard.revoke()
@@ -351,6 +353,7 @@ class Member:
             required=("version", "valid_ms"),
             token_wait_s=TOKEN_WAIT_S,
             purpose=purpose,
+            cancelled=self.join_cancelled,
         )
 
     # ---- Responses. The caller holds the lock. ----

@@ -69,7 +69,7 @@ class Monitor:
             member.note_contact_loss()
             is_in_session = member.lease.stop_at > 0
             is_paused = not member.lease.permits_work()
-        have_all_nodes_failed = member.transport.failures > len(member.transport.nodes)
+        have_all_nodes_failed = member.transport.node_failures > len(member.transport.nodes)
         is_lost = is_in_session and (is_paused or have_all_nodes_failed)
         if is_lost and not self.was_leader_lost:
             member.events.leader_lost()

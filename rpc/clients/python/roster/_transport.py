@@ -10,7 +10,7 @@ import socket
 import time
 import weakref
 from collections.abc import Callable
-from concurrent.futures import Future
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from http import HTTPStatus
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -52,6 +52,10 @@ class Purpose(enum.Enum):
     JOIN_OR_CHANGE = enum.auto()  # It must not, so it waits for the lookup.
 
 
+class UnconfirmedError(OSError):
+    """A join or a change has no node to go to, since no lookup has returned an address."""
+
+
 class Connection(NamedTuple):
     client: http.client.HTTPConnection
     address: str
@@ -77,6 +81,7 @@ class Transport:
         self.idle: dict[str, Connection] = {}
         self.dialers: dict[str, Dialer] = {}
         self.failures = 0  # consecutive ones
+        self.node_failures = 0  # those of them in which a node was tried
         # Two processes that shared a connection would read each other's responses.
         _forks.reset_in_forks(self, Transport.discard_connections)
 
@@ -127,12 +132,15 @@ class Transport:
         required: tuple[str, ...] = (),
         token_wait_s: float = TIMEOUT_S,
         purpose: Purpose | None = None,
+        cancelled: Future[Any] | None = None,
     ) -> Response:
         """Asks the first node. If that fails, the status is 503, and another node comes first.
 
         A success without the `required` fields is not from a node, and counts as a failure.
-        The default `purpose` follows from the method.
+        The default `purpose` follows from the method. A join or a change waits for its lookup only
+        until `cancelled` is done.
         """
+        purpose = purpose or purpose_of(method)
         node = self.nodes[0]
         # If another thread discards the pool meanwhile, this connection is discarded with it.
         idle = self.idle
@@ -143,7 +151,11 @@ class Transport:
         try:
             self.credentials.refresh_token(token_wait_s)
             headers = {**HEADERS, **self.credentials.headers()}
-            conn = self.take_connection(idle, node, timeout_s, purpose or purpose_of(method))
+            if purpose is Purpose.JOIN_OR_CHANGE:
+                node, conn = self.first_confirmed(idle, cancelled or Future())
+            else:
+                conn = idle.pop(node, None)
+            conn = conn or self.connect(node, min(timeout_s, TIMEOUT_S), purpose)
             address = conn.address
             conn.client.sock.settimeout(timeout_s)
             conn.client.request(method, path, content, headers)
@@ -160,13 +172,15 @@ class Transport:
             elif response.status == HTTPStatus.TEMPORARY_REDIRECT or response.status >= 500:
                 leader = redirect_target(node, response.getheader("Location", ""), body)
             else:
-                self.failures = 0
+                self.note_success(node)
                 if conn.client.sock:
                     idle[node] = conn
                 return Response(response.status, body)
         except CredentialsError as error:
             message = f"unreadable credentials: {error}"
             return Response(HTTPStatus.UNAUTHORIZED, {"message": message})
+        except UnconfirmedError as error:
+            return self.back_off(str(error))
         except Exception as error:
             failure = f"{node}: {error}"
 
@@ -176,8 +190,14 @@ class Transport:
         self.demote(node, address, leader)
         if rejection:
             return rejection
-        self.back_off(failure)
-        return Response(HTTPStatus.SERVICE_UNAVAILABLE, {"message": failure})
+        self.node_failures += 1
+        return self.back_off(failure)
+
+    def note_success(self, node: str) -> None:
+        self.failures = 0
+        self.node_failures = 0
+        if node != self.nodes[0]:
+            self.nodes = [node] + [other for other in self.nodes if other != node]
 
     def demote(self, node: str, address: str | None, leader: str | None) -> None:
         """Puts a failed node and its address last, and the leader that it has named first."""
@@ -189,41 +209,70 @@ class Transport:
         self.named_node = leader
         self.nodes = nodes
 
-    def back_off(self, failure: str) -> None:
+    def back_off(self, failure: str) -> Response:
+        """Pauses after a failed attempt, and returns its result."""
         time.sleep(min(PAUSE_STEP_S * self.failures, MAX_PAUSE_S))
         self.failures += 1
         is_warning = self.failures % FAILURES_PER_WARNING == FAILURES_BEFORE_WARNING
         level = logging.WARNING if is_warning else logging.DEBUG
         queued_log.log(level, "cannot reach a leader: %s", failure)
+        return Response(HTTPStatus.SERVICE_UNAVAILABLE, {"message": failure})
 
-    def take_connection(
-        self, idle: dict[str, Connection], node: str, timeout_s: float, purpose: Purpose
-    ) -> Connection:
-        conn = idle.pop(node, None)
-        if conn and conn.is_remembered() and purpose is Purpose.JOIN_OR_CHANGE:
-            conn.client.close()
-            conn = None
-        return conn or self.connect(node, min(timeout_s, TIMEOUT_S), purpose)
+    def first_confirmed(
+        self, idle: dict[str, Connection], cancelled: Future[Any]
+    ) -> tuple[str, Connection | None]:
+        """Returns the first node that a join or a change may use, and an idle connection to it.
+
+        A node that is skipped keeps its place and its connection. Otherwise a sync that retries
+        during an outage of DNS would take the heartbeats away from a good node.
+        """
+        for node in self.nodes:
+            conn = idle.pop(node, None)
+            if conn and not conn.is_remembered():
+                return node, conn
+            if conn:
+                idle[node] = conn
+            try:
+                self.confirm(node, cancelled)
+            except Exception as error:
+                failure = f"{node}: {error}"
+            else:
+                return node, None
+        raise UnconfirmedError(failure)
+
+    def confirm(self, node: str, cancelled: Future[Any]) -> None:
+        """Raises an error unless the addresses of the node's dialer are trusted now."""
+        if self.needs_no_confirmation(node):
+            return
+        dialer = self.dialer(node)
+        if dialer.is_numeric:
+            raise OSError("the address is only known from an earlier redirect")
+        lookup = dialer.start_lookup()
+        wait([lookup, cancelled], return_when=FIRST_COMPLETED)
+        if cancelled.done():
+            raise OSError("the request was cancelled")
+        lookup.result()
+
+    def needs_no_confirmation(self, node: str) -> bool:
+        if node.startswith("https:"):  # The certificate shows whose address it is.
+            return True
+        is_named = node in self.configured or node == self.named_node
+        return is_named and self.dialer(node).is_numeric
 
     def look_up(self, node: str, purpose: Purpose) -> Future[list[str]] | None:
         """Gives the node's dialer addresses. Returns the new connection's `lookup`."""
         dialer = self.dialer(node)
-        has_tls = node.startswith("https:")  # The certificate then shows whose address it is.
-        needs_lookup = purpose is Purpose.JOIN_OR_CHANGE and not has_tls
+        is_trusted = self.needs_no_confirmation(node)
+        if purpose is Purpose.JOIN_OR_CHANGE and not is_trusted:
+            return None  # confirm() has just looked it up.
         if dialer.is_numeric:
-            if has_tls or node in self.configured or node == self.named_node:
-                return None
-            # An address from an earlier redirect is only remembered, and no lookup will return it.
-            if needs_lookup:
-                raise OSError("the address is only known from an earlier redirect")
-            return Future()
-
-        waits_for_first = not dialer.addresses and purpose is not Purpose.RENEW
-        if needs_lookup or waits_for_first:
+            # No lookup will ever return an address from an earlier redirect.
+            return None if is_trusted else Future()
+        if not dialer.addresses and purpose is not Purpose.RENEW:
             dialer.resolve()
             return None
         lookup = dialer.refresh()
-        return None if has_tls else lookup
+        return None if is_trusted else lookup
 
     def connect(self, node: str, timeout_s: float, purpose: Purpose) -> Connection:
         scheme, authority = node.split("://")

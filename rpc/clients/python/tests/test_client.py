@@ -96,6 +96,38 @@ def test_a_change_of_shards_never_goes_to_a_remembered_address(node):
         assert transport.attempt("GET", "/v1/topics/missing/shards", None, 60).status == 503
 
 
+def test_a_change_without_dns_leaves_the_heartbeats_their_node_and_connection(node):
+    port = int(node.workers.split(":")[1])
+    transport = roster.Client(f"roster:{port},other:{port}")._transport
+    nodes = transport.nodes
+    transport.dialer(nodes[0]).addresses = ["127.0.0.1"]
+    with mock.patch("socket.getaddrinfo", side_effect=socket.gaierror("no such name")):
+        assert transport.attempt("GET", "/v1/groups/g/owners", None, 60).status == 200
+        assert transport.attempt("PUT", "/v1/topics/bots/shards/erin", None, 60).status == 503
+    assert transport.nodes == nodes
+    assert list(transport.idle) == nodes[:1]
+    assert transport.node_failures == 0
+
+
+def test_a_change_skips_a_name_that_does_not_resolve(node):
+    transport = roster.Client(f"roster,{node.workers}")._transport
+    with mock.patch("socket.getaddrinfo", side_effect=socket.gaierror("no such name")):
+        assert transport.attempt("PUT", "/v1/topics/bots/shards/erin", None, 60).status == 201
+    assert transport.nodes[0] == f"http://{node.workers}"
+
+
+def test_a_worker_stops_while_its_join_waits_for_dns():
+    def look_up(*_, **__):
+        lookups.append(None)
+        may_answer.wait()
+        raise socket.gaierror("no such name")
+
+    lookups, may_answer = [], threading.Event()
+    with mock.patch("socket.getaddrinfo", look_up), new_worker(roster.Client("roster")):
+        wait_until(lambda: len(lookups) > 1)  # The first one is that of the start.
+    may_answer.set()
+
+
 def test_a_slow_lookup_confirms_its_connection_later(node):
     def look_up(*_, **__):
         may_answer.wait()
