@@ -102,3 +102,14 @@ bool addresses_finish(struct addresses *addresses, CURL *curl, CURLcode code)
     }
     return false;
 }
+
+void addresses_demote(CURL *curl)
+{
+    const char *ip = NULL;
+    long port = 0;
+    curl_easy_getinfo(curl, CURLINFO_PRIMARY_IP, &ip);
+    curl_easy_getinfo(curl, CURLINFO_PRIMARY_PORT, &port);
+    if (ip != NULL && port > 0) {
+        set_failed(ip, port, true);
+    }
+}

@@ -23,4 +23,7 @@ void addresses_apply(struct addresses *addresses, CURL *curl);
  * to but skipped some. Nothing was sent then, and the caller must perform it again. */
 bool addresses_finish(struct addresses *addresses, CURL *curl, CURLcode code);
 
+/* Counts the address of a finished request as failed, although it has responded. */
+void addresses_demote(CURL *curl);
+
 #endif

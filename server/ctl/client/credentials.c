@@ -15,6 +15,9 @@ enum setting { CA_FILE, CERT_FILE, KEY_FILE, PASSWORD_FILE, TOKEN_FILE, USER, PA
 /* A node accepts no longer token. */
 enum { SECRET_BYTES_MAX = 32768 };
 
+/* The last token or password that was read from its file, or "". */
+static char secret[SECRET_BYTES_MAX + 1];
+
 static const struct {
     const char *variable;
     const char *option;
@@ -68,36 +71,57 @@ bool credentials_has_entry(const char *entry)
     return false;
 }
 
-static bool is_regular_file(const char *path)
+const char *credentials_path(const char *option)
 {
-    struct stat about;
-    return stat(path, &about) == 0 && S_ISREG(about.st_mode);
+    for (enum setting i = 0; i <= TOKEN_FILE; i++) {
+        if (strcmp(option, settings[i].option) == 0) {
+            return value_of(i);
+        }
+    }
+    return NULL;
 }
 
-/* Returns the first line of the token or password file. If it has none, returns the last secret
- * that was read, or "". */
-static const char *read_secret(const char *path)
+bool credentials_is_read_once(const char *path)
 {
-    static char secret[SECRET_BYTES_MAX + 1];
-    /* A pipe can be read only once. */
-    if (secret[0] != '\0' && !is_regular_file(path)) {
-        return secret;
+    struct stat about;
+    return stat(path, &about) == 0 && !S_ISREG(about.st_mode);
+}
+
+struct span credentials_secret(void)
+{
+    return span_from_cstr(secret);
+}
+
+bool credentials_set_secret(struct span text)
+{
+    if (text.len == 0 || text.len > SECRET_BYTES_MAX) {
+        return false;
+    }
+    memcpy(secret, text.data, text.len);
+    secret[text.len] = '\0';
+    return true;
+}
+
+/* Takes the first line of the token or password file as [secret]. Returns false if there is none,
+ * and keeps the last one. */
+static bool read_secret(const char *path)
+{
+    if (secret[0] != '\0' && credentials_is_read_once(path)) {
+        return true;
     }
     FILE *file = fopen(path, "re");
     if (file == NULL) {
-        return secret;
+        return false;
     }
 
     char line[SECRET_BYTES_MAX + 2] = "";
-    if (fgets(line, sizeof line, file) != NULL) {
-        size_t len = strcspn(line, "\r\n");
-        if (len > 0 && len <= SECRET_BYTES_MAX) {
-            memcpy(secret, line, len);
-            secret[len] = '\0';
-        }
-    }
+    bool has_line = fgets(line, sizeof line, file) != NULL;
     fclose(file);
-    return secret;
+    if (!has_line) {
+        return false;
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    return credentials_set_secret(span_from_cstr(line));
 }
 
 static const char *check_files(void)
@@ -118,7 +142,7 @@ static const char *check_files(void)
     if (path == NULL) {
         return NULL;
     }
-    const char *secret = read_secret(path);
+    read_secret(path);
     if (secret[0] == '\0') {
         snprintf(problem, sizeof problem, "%.300s: the first line must have 1 to %d bytes", path,
                  SECRET_BYTES_MAX);
@@ -147,7 +171,7 @@ const char *credentials_check(void)
     return check_files();
 }
 
-void credentials_apply(CURL *curl)
+bool credentials_apply(CURL *curl)
 {
     if (value_of(CA_FILE) != NULL) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, value_of(CA_FILE));
@@ -158,22 +182,25 @@ void credentials_apply(CURL *curl)
     curl_easy_setopt(curl, CURLOPT_SSLCERT, value_of(CERT_FILE));
     curl_easy_setopt(curl, CURLOPT_SSLKEY, value_of(KEY_FILE));
     curl_easy_setopt(curl, CURLOPT_KEYPASSWD, ""); /* OpenSSL would prompt for a passphrase */
-    /* Threads share the buffer of read_secret(), until libcurl has copied it. */
+    /* Threads share [secret], until libcurl has copied it. */
     static pthread_mutex_t secret_mutex = PTHREAD_MUTEX_INITIALIZER;
     pthread_mutex_lock(&secret_mutex);
+    bool is_current = true;
     if (value_of(TOKEN_FILE) != NULL) {
-        const char *token = read_secret(value_of(TOKEN_FILE));
+        is_current = read_secret(value_of(TOKEN_FILE));
         curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token);
+        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, secret);
     } else if (value_of(USER) != NULL) {
         const char *password = value_of(PASSWORD);
         if (value_of(PASSWORD_FILE) != NULL) {
-            password = read_secret(value_of(PASSWORD_FILE));
+            is_current = read_secret(value_of(PASSWORD_FILE));
+            password = secret;
         }
         curl_easy_setopt(curl, CURLOPT_USERNAME, value_of(USER));
         curl_easy_setopt(curl, CURLOPT_PASSWORD, password);
     }
     pthread_mutex_unlock(&secret_mutex);
+    return is_current;
 }
 
 const char *credentials_hint_on_failure(CURLcode code, const char *error)

@@ -9,6 +9,8 @@
 #include <curl/curl.h>
 #include <stdbool.h>
 
+#include "rpc/base/span.h"
+
 /* Takes the value of the option with this name. Ignores other options. */
 void credentials_set_option(const char *option, const char *value);
 
@@ -21,10 +23,21 @@ bool credentials_are_given(void);
 /* Whether an entry "NAME=value" of the environment is one of the variables. */
 bool credentials_has_entry(const char *entry);
 
-/* Sets the credentials on a request. Rereads the password or token file each time, and keeps the
- * last content if the file is missing or empty. The CA, certificate and key are read for each new
- * connection. */
-void credentials_apply(CURL *curl);
+/* The file of the option with this name, such as "ca-file", or NULL. */
+const char *credentials_path(const char *option);
+
+/* Whether the file is a pipe or the like, which has its content only for the first read. */
+bool credentials_is_read_once(const char *path);
+
+/* Sets the credentials on a request. Rereads the password or token file each time. If that is
+ * missing or empty, it uses the last content, and returns false. The CA, certificate and key are
+ * read for each new connection. */
+bool credentials_apply(CURL *curl);
+
+/* That last content, which is empty if there is none. Not for use while other threads send. */
+struct span credentials_secret(void);
+/* Replaces it. Returns false, and changes nothing, if [text] is empty or too long. */
+bool credentials_set_secret(struct span text);
 
 /* Return a hint, with a leading space, for a failed TLS handshake or a status of 401 or 403;
  * otherwise "". [error] is libcurl's message. */

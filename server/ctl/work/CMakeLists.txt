@@ -11,6 +11,7 @@ add_library(ctlwork STATIC
     entrypoint.c
     environment.c
     failures.c
+    last_good.c
     lease.c
     lines.c
     log_dedup.c
@@ -19,6 +20,7 @@ add_library(ctlwork STATIC
     options.c
     output.c
     probe_port.c
+    resolver.c
     shim.c
     signals.c
     stall.c
@@ -42,4 +44,4 @@ add_library(ctlwork STATIC
     ../client/kafka_port.c
     ../client/nodes.c)
 target_link_libraries(ctlwork PUBLIC http_request_parser rpc roster_options PkgConfig::UV PkgConfig::CURL
-    PkgConfig::JANSSON PkgConfig::CRYPTO)
+    PkgConfig::JANSSON PkgConfig::CRYPTO Threads::Threads)

@@ -12,6 +12,7 @@
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
+#include "server/ctl/work/last_good.h"
 #include "server/ctl/work/signals.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
@@ -224,6 +225,7 @@ static void tick(uv_prepare_t *prepare)
         int64_t step_due_ms = steps[i](worker, now_ms);
         due_ms = min(due_ms, step_due_ms);
     }
+    stats_warn_if_only_failed(worker);
 
     if (due_ms == INT64_MAX) {
         uv_timer_stop(&worker->timer);
@@ -262,8 +264,26 @@ static void raise_files_limit(struct worker *worker)
     setrlimit(RLIMIT_NOFILE, &max);
 }
 
+/* Returns false after an error, which it has printed. */
+static bool keep_credentials(const struct nodes *nodes)
+{
+    bool uses_tls = false;
+    for (size_t i = 0; i < nodes->count; i++) {
+        uses_tls |= nodes_has_tls(nodes->urls[i]);
+    }
+    const char *empty_path = last_good_open(uses_tls);
+    if (empty_path != NULL) {
+        terminal_print_to(stderr, "rosterctl work: %s: the file is empty or cannot be read\n",
+                          empty_path);
+    }
+    return empty_path == NULL;
+}
+
 int loop_run(struct worker *worker)
 {
+    if (!keep_credentials(&worker->options.nodes)) {
+        return WORK_USAGE;
+    }
     signal(SIGPIPE, SIG_IGN);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
         terminal_print_to(

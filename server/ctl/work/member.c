@@ -259,8 +259,11 @@ static void create_shard(struct worker *worker)
     char *path = transport_path("/v1/topics/", worker->options.topics[0], "/shards/leader");
     json_t *body = json_object();
     send_request(worker,
-                 (struct transport_request){
-                     .method = "PUT", .path = path, .body = body, .is_valid = is_shard},
+                 (struct transport_request){.method = "PUT",
+                                            .path = path,
+                                            .body = body,
+                                            .needs_confirmed_address = true,
+                                            .is_valid = is_shard},
                  ASSIGNMENT_URGENT);
     json_decref(body);
     free(path);
@@ -373,6 +376,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
                                         .path = member->path,
                                         .body = body,
                                         .wait_ms = wait_ms,
+                                        .needs_confirmed_address = member->version == 0,
                                         .is_valid = is_assignment};
     /* Without a long poll the response comes at once, so nothing needs to supersede the request. */
     send_request(worker, request, wait_ms == 0 ? ASSIGNMENT_URGENT : urgency);
@@ -404,8 +408,9 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     }
 
     /* Only something more urgent supersedes a request, and new offsets do so at most once per
-     * --commit-interval. */
-    if (member->is_in_flight && urgency <= member->urgency) {
+     * --commit-interval. A shutdown does not wait for a join that waits for DNS. */
+    bool cancels_join = leaves && transport_is_held_back(worker->transport);
+    if (member->is_in_flight && urgency <= member->urgency && !cancels_join) {
         return INT64_MAX;
     }
 

@@ -13,7 +13,7 @@ static enum action actions[NSIG] = {
     [SIGUSR2] = ACTION_FORWARD,
 };
 
-/* The handler may also run in one of libcurl's threads. */
+/* The handler may also run in the thread of a lookup. */
 static atomic_bool is_pending[NSIG];
 static atomic_int stop_count;
 

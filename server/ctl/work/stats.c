@@ -3,15 +3,34 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/exposition.h"
+#include "server/system/log/log.h"
 #include "server/system/tier.h"
+
+static const char only_failed[] =
+    "the worker is not ready, because its work has only ever failed. It becomes ready when work on "
+    "a shard succeeds. If it has no shard left, fix the cause and restart it";
+
+static bool has_only_failed(const struct work_stats *stats)
+{
+    return stats->failures > 0 && !stats->has_succeeded;
+}
+
+void stats_warn_if_only_failed(struct worker *worker)
+{
+    if (has_only_failed(&worker->stats) && !worker->stats.has_warned) {
+        worker->stats.has_warned = true;
+        log_event(LOG_LEVEL_WARN, "not_ready group=%s reason=\"%s\"", worker->options.group,
+                  only_failed);
+    }
+}
 
 const char *stats_unready_reason(const struct worker *worker)
 {
     if (!worker->has_ever_joined) {
         return "the worker has not joined its group; see its log";
     }
-    if (worker->stats.failures > 0 && !worker->stats.has_succeeded) {
-        return "the command has failed and never succeeded; see the worker's log";
+    if (has_only_failed(&worker->stats)) {
+        return only_failed;
     }
     return NULL;
 }

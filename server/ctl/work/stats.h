@@ -18,10 +18,14 @@ struct work_stats {
     uint64_t starts;
     uint64_t failures;
     bool has_succeeded; /* a command has exited with 0, advanced its offset, or kept running */
+    bool has_warned;    /* that the work has only ever failed */
 };
 
 /* Returns NULL if the worker is ready. */
 const char *stats_unready_reason(const struct worker *worker);
+
+/* Logs, once, that the worker is not ready because its work has only ever failed. */
+void stats_warn_if_only_failed(struct worker *worker);
 
 void stats_write_metrics(const struct worker *worker, struct buf *text);
 

@@ -14,11 +14,17 @@
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/work/backoff.h"
+#include "server/ctl/work/last_good.h"
 #include "server/ctl/work/log_dedup.h"
+#include "server/ctl/work/resolver.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
 enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, RESPONSE_BYTES_MAX = 256 << 20 };
+enum { STATUS_UNAUTHORIZED = 401 };
+
+/* After this time, a request that may do so uses the name's previous addresses. */
+enum { LOOKUP_WAIT_MS = 200 };
 
 /* The timeout of a TCP handshake. It starts above the last round-trip time, and grows with each
  * expiry until a request succeeds, so that a distant node is reached, too. libcurl's connect
@@ -30,8 +36,23 @@ struct watched_socket {
     uv_timer_t connect_timer;
 };
 
+/* A transfer to a name goes through these stages, unless it finds a connection in the first. */
+enum stage {
+    STAGE_REUSING,      /* it may only use a connection from the pool */
+    STAGE_NEEDS_LOOKUP, /* it has found none */
+    STAGE_CONNECTING,   /* it may connect; a transfer to an address begins here */
+};
+
 struct transfer {
     CURL *curl; /* NULL: none is under way */
+    struct work_transport *transport;
+    struct resolver_name *name; /* NULL: the node's host needs no lookup */
+    struct curl_slist *resolve; /* for CURLOPT_RESOLVE */
+    enum stage stage;
+    int64_t timeout_ms; /* for all stages together, without the wait for the lookup */
+    int64_t began_ms;
+    bool needs_confirmed_address;
+    bool follows_redirect; /* the previous response has named its node */
     struct addresses addresses;
     bool keeps_connection; /* although the request has failed */
     struct buf response;
@@ -41,13 +62,15 @@ struct transfer {
 struct work_transport {
     uv_timer_t timer;
     CURLM *multi; /* owns the connections */
-    CURLSH *dns_cache;
+    struct resolver *resolver;
     bool must_reconnect;
     int64_t unavailable_since_ms; /* the first 503 or 504 since the last success, or 0 */
     struct curl_slist *headers;
     const struct nodes *nodes;
     size_t at;                  /* the last one of [nodes] that was tried */
     char node[NODES_URL_BYTES]; /* target of the next request */
+    bool is_redirected;         /* the last response has named [node], which has had no request */
+    bool has_reconnected;       /* to [node], after the request that has followed the redirect */
     /* A superseded request runs to completion, so that its connection can be reused. */
     struct transfer transfers[2];
     size_t newest;
@@ -60,6 +83,71 @@ struct work_transport {
     struct log_dedup failure_log;
 };
 
+/* ---- Remembered addresses ---- */
+
+static bool is_newest(const struct transfer *transfer)
+{
+    return transfer == &transfer->transport->transfers[transfer->transport->newest];
+}
+
+static bool is_configured(const struct work_transport *transport)
+{
+    for (size_t i = 0; i < transport->nodes->count; i++) {
+        if (strcmp(transport->nodes->urls[i], transport->node) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether a node of another cluster may be at [ip], to which the newest transfer is connected. */
+static bool is_remembered(const struct transfer *transfer, const char *ip)
+{
+    const struct work_transport *transport = transfer->transport;
+    if (nodes_has_tls(transport->node)) {
+        return false; /* the certificate identifies the node */
+    }
+    /* Each new connection starts a lookup, so the newest is at least as recent as its own. */
+    if (transfer->name != NULL) {
+        return !resolver_confirms(transfer->name, ip);
+    }
+    return transport->has_reconnected && !is_configured(transport);
+}
+
+/* libcurl calls this when it has a connection, new or old, and has sent nothing on it yet. */
+static int on_connected(void *ctx, char *ip, char *local_ip, int port, int local_port)
+{
+    struct transfer *transfer = ctx;
+    (void)local_ip;
+    (void)port;
+    (void)local_port;
+    long new_connections = 0;
+    curl_easy_getinfo(transfer->curl, CURLINFO_NUM_CONNECTS, &new_connections);
+    if (new_connections > 0 && !transfer->follows_redirect) {
+        transfer->transport->has_reconnected = true;
+    }
+
+    if (!transfer->needs_confirmed_address) {
+        return CURL_PREREQFUNC_OK;
+    }
+    if (is_newest(transfer) && !is_remembered(transfer, ip)) {
+        return CURL_PREREQFUNC_OK;
+    }
+    if (transfer->stage == STAGE_REUSING) {
+        transfer->stage = STAGE_NEEDS_LOOKUP;
+    }
+    return CURL_PREREQFUNC_ABORT;
+}
+
+/* Whether the response is to be ignored, because another cluster may have sent it. A success shows
+ * that the cluster knows the member. */
+static bool is_untrusted(const struct transfer *transfer, long status)
+{
+    const char *ip = NULL;
+    curl_easy_getinfo(transfer->curl, CURLINFO_PRIMARY_IP, &ip);
+    return status >= 300 && is_remembered(transfer, ip == NULL ? "" : ip);
+}
+
 /* ---- Responses ---- */
 
 static void end_transfer(struct work_transport *transport, struct transfer *transfer)
@@ -67,22 +155,38 @@ static void end_transfer(struct work_transport *transport, struct transfer *tran
     if (transfer->curl != NULL) {
         curl_multi_remove_handle(transport->multi, transfer->curl);
         curl_easy_cleanup(transfer->curl);
+        curl_slist_free_all(transfer->resolve);
         buf_close(&transfer->response);
         *transfer = (struct transfer){0};
     }
 }
 
-static void choose_node(struct work_transport *transport, CURL *curl, const json_t *response)
+static void choose_next_node(struct work_transport *transport)
 {
-    if (nodes_follow(transport->node, curl, response)) {
-        return;
-    }
     transport->at = (transport->at + 1) % transport->nodes->count;
     /* After a redirect, the next node of the list may be the one that has just failed. */
     if (strcmp(transport->nodes->urls[transport->at], transport->node) == 0) {
         transport->at = (transport->at + 1) % transport->nodes->count;
     }
     memcpy(transport->node, transport->nodes->urls[transport->at], sizeof transport->node);
+}
+
+static void choose_node(struct work_transport *transport, CURL *curl, const json_t *response)
+{
+    if (nodes_follow(transport->node, curl, response)) {
+        transport->is_redirected = true;
+        transport->has_reconnected = false;
+    } else {
+        choose_next_node(transport);
+    }
+}
+
+/* Moves on from a node that has responded. Another one may be behind the same name or address. */
+static void avoid_node(struct work_transport *transport, CURL *curl)
+{
+    addresses_demote(curl);
+    transport->must_reconnect = true;
+    choose_next_node(transport);
 }
 
 /* The timeout grows quickly when it expires, and otherwise returns slowly to its minimum. */
@@ -123,7 +227,12 @@ static void describe(char *text,
     const char *message = json_string_value(json_object_get(response->body, "message"));
     const char *hint = credentials_hint_on_failure(code, transfer->error);
     const char *name = json_string_value(json_object_get(response->body, "error"));
-    if (code == CURLE_OK && message == NULL) {
+    if (code == CURLE_ABORTED_BY_CALLBACK) {
+        snprintf(text, size, "the address is only remembered, and may be another cluster's");
+    } else if (is_untrusted(transfer, response->status)) {
+        snprintf(text, size, "HTTP status %ld from an address that is only remembered",
+                 response->status);
+    } else if (code == CURLE_OK && message == NULL) {
         snprintf(text, size, "HTTP status %ld%s", response->status,
                  response->status / 100 == 2 ? ", but not from Roster" : "");
     } else if (code == CURLE_OK && name == NULL) {
@@ -191,7 +300,8 @@ static void deliver_response(struct work_transport *transport,
     response.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     adapt_timeout(transport, code == CURLE_OPERATION_TIMEDOUT);
 
-    bool has_failed = is_failure(transport, code, &response);
+    bool is_ignored = is_untrusted(transfer, response.status);
+    bool has_failed = is_ignored || is_failure(transport, code, &response);
     if (has_failed) {
         note_failure(transport, transfer, code, response.message);
     }
@@ -201,14 +311,98 @@ static void deliver_response(struct work_transport *transport,
         response.pause_ms = backoff_next(&transport->pause);
     }
 
-    /* The callback comes first, because choose_node() overwrites the text of response.node. */
+    /* The callback comes first, because a change of node overwrites the text of response.node. */
     transport->request.done(transport->request.ctx, &response);
-    if (response.status == 0) {
+    /* After a 401, only this node's clock may be wrong. */
+    if (is_ignored || response.status == STATUS_UNAUTHORIZED) {
+        avoid_node(transport, transfer->curl);
+    } else if (response.status == 0) {
         choose_node(transport, transfer->curl, response.body);
     } else {
         note_success(transport);
     }
     json_decref(response.body);
+}
+
+/* ---- Lookups ---- */
+
+/* Gives libcurl the [addresses] of the transfer's name, or with NULL makes it forget them. */
+static void set_addresses(struct transfer *transfer, const char *addresses)
+{
+    char *entry;
+    const char *authority = resolver_authority(transfer->name);
+    if (addresses == NULL) {
+        ensure(asprintf(&entry, "-%s", authority) > 0);
+    } else {
+        ensure(asprintf(&entry, "%s:%s", authority, addresses) > 0);
+    }
+    curl_slist_free_all(transfer->resolve);
+    transfer->resolve = curl_slist_append(NULL, entry);
+    ensure(transfer->resolve != NULL);
+    free(entry);
+    curl_easy_setopt(transfer->curl, CURLOPT_RESOLVE, transfer->resolve);
+}
+
+/* libcurl wants a new connection, also if it has silently given up an old one. The result 1 ends
+ * the transfer. */
+static int on_resolve(void *state, void *reserved, void *ctx)
+{
+    struct transfer *transfer = ctx;
+    (void)state;
+    (void)reserved;
+    if (transfer->stage == STAGE_REUSING) {
+        transfer->stage = STAGE_NEEDS_LOOKUP;
+    }
+    return 1;
+}
+
+bool transport_is_held_back(const struct work_transport *transport)
+{
+    const struct transfer *transfer = &transport->transfers[transport->newest];
+    if (transfer->stage != STAGE_NEEDS_LOOKUP || !transfer->needs_confirmed_address) {
+        return false;
+    }
+    bool has_addresses = resolver_addresses(transfer->name) != NULL;
+    return !nodes_has_tls(transport->node) || !has_addresses;
+}
+
+static void await_lookup(struct work_transport *transport, struct transfer *transfer)
+{
+    curl_multi_remove_handle(transport->multi, transfer->curl);
+    /* A connection may have broken late in a long poll. The request must still end in time. */
+    int64_t used_ms = clock_boottime_ms() - transfer->began_ms;
+    curl_easy_setopt(transfer->curl, CURLOPT_TIMEOUT_MS,
+                     (long)max(transfer->timeout_ms - used_ms, 1));
+    resolver_await(transfer->name,
+                   transport_is_held_back(transport) ? RESOLVER_NO_TIMEOUT : LOOKUP_WAIT_MS);
+}
+
+static void on_lookup_wait_end(void *ctx)
+{
+    struct work_transport *transport = ctx;
+    struct transfer *transfer = &transport->transfers[transport->newest];
+    const char *addresses = resolver_addresses(transfer->name);
+    bool has_failed = transport_is_held_back(transport) && !resolver_is_current(transfer->name);
+    if (addresses == NULL || has_failed) {
+        deliver_response(transport, transfer, CURLE_COULDNT_RESOLVE_HOST);
+        end_transfer(transport, transfer);
+        return;
+    }
+    transfer->stage = STAGE_CONNECTING;
+    set_addresses(transfer, addresses);
+    curl_easy_setopt(transfer->curl, CURLOPT_FRESH_CONNECT, 1L);
+    ensure(curl_multi_add_handle(transport->multi, transfer->curl) == CURLM_OK);
+}
+
+/* Looks up the names that have had no answer yet, so that a later failover needs no DNS. */
+static void prefetch_names(struct work_transport *transport)
+{
+    for (size_t i = 0; i < transport->nodes->count; i++) {
+        struct resolver_name *name = resolver_find(transport->resolver, transport->nodes->urls[i]);
+        if (name != NULL && resolver_addresses(name) == NULL) {
+            resolver_start(name);
+        }
+    }
 }
 
 /* ---- libcurl in the loop ---- */
@@ -217,6 +411,15 @@ static void finish_transfer(struct work_transport *transport,
                             struct transfer *transfer,
                             CURLcode code)
 {
+    if (transfer->stage == STAGE_NEEDS_LOOKUP) {
+        if (is_newest(transfer)) {
+            await_lookup(transport, transfer);
+        } else {
+            end_transfer(transport, transfer);
+        }
+        return;
+    }
+
     /* addresses_finish() would drop the connection after a 5xx. */
     bool must_repeat = false;
     transfer->keeps_connection = awaits_election(transport, transfer->curl, code);
@@ -224,8 +427,7 @@ static void finish_transfer(struct work_transport *transport,
         must_repeat = addresses_finish(&transfer->addresses, transfer->curl, code);
     }
 
-    bool is_superseded = transfer != &transport->transfers[transport->newest];
-    if (is_superseded) {
+    if (!is_newest(transfer)) {
         end_transfer(transport, transfer);
     } else if (must_repeat) {
         /* Nothing was sent. Adding the handle again starts it over. */
@@ -377,7 +579,7 @@ struct work_transport *transport_new(uv_loop_t *loop, const struct nodes *nodes,
     ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
     *transport = (struct work_transport){
         .timer.data = transport,
-        .dns_cache = curl_share_init(),
+        .resolver = resolver_new(loop, on_lookup_wait_end, transport),
         .headers = curl_slist_append(NULL, "Content-Type: application/json"),
         .nodes = nodes,
         .pause = {.first_ms = PAUSE_FIRST_MS, .max_ms = PAUSE_MAX_MS},
@@ -385,10 +587,9 @@ struct work_transport *transport_new(uv_loop_t *loop, const struct nodes *nodes,
         .timeout_ms = timeout_ms,
         .connect_ms = CONNECT_FIRST_MS,
     };
-    ensure(transport->dns_cache != NULL && transport->headers != NULL);
+    ensure(transport->headers != NULL);
     memcpy(transport->node, nodes->urls[0], sizeof transport->node);
     uv_timer_init(loop, &transport->timer);
-    curl_share_setopt(transport->dns_cache, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS);
     open_pool(transport);
     return transport;
 }
@@ -397,7 +598,7 @@ void transport_free(struct work_transport *transport)
 {
     close_pool(transport);
     log_dedup_reset(&transport->failure_log);
-    curl_share_cleanup(transport->dns_cache);
+    resolver_free(transport->resolver);
     curl_slist_free_all(transport->headers);
     uv_close((uv_handle_t *)&transport->timer, on_closed); /* the timer is the first field */
 }
@@ -411,9 +612,15 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
     return response->len > RESPONSE_BYTES_MAX ? 0 : size * count;
 }
 
-void transport_send(struct work_transport *transport, const struct transport_request *request)
+/* Supersedes the newest transfer, and returns the next one. */
+static struct transfer *begin_transfer(struct work_transport *transport,
+                                       const struct transport_request *request)
 {
-    char *url;
+    struct transfer *previous = &transport->transfers[transport->newest];
+    if (previous->stage == STAGE_NEEDS_LOOKUP) {
+        resolver_cancel_wait(transport->resolver);
+        end_transfer(transport, previous);
+    }
     /* Any pooled connection may lead to the node that has failed: see note_failure(). */
     if (transport->must_reconnect) {
         transport->must_reconnect = false;
@@ -426,28 +633,63 @@ void transport_send(struct work_transport *transport, const struct transport_req
     transport->newest = 1 - transport->newest;
     struct transfer *transfer = &transport->transfers[transport->newest];
     end_transfer(transport, transfer);
-    CURL *curl = curl_easy_init();
-    ensure(curl != NULL);
-    transfer->curl = curl;
+    *transfer = (struct transfer){
+        .curl = curl_easy_init(),
+        .transport = transport,
+        .name = resolver_find(transport->resolver, transport->node),
+        .timeout_ms = request->wait_ms + transport->timeout_ms,
+        .began_ms = clock_boottime_ms(),
+        .needs_confirmed_address = request->needs_confirmed_address,
+        .follows_redirect = transport->is_redirected,
+    };
+    ensure(transfer->curl != NULL);
+    transport->is_redirected = false;
+    return transfer;
+}
 
+/* Decides how the transfer gets its connection. */
+static void set_up_connection(struct transfer *transfer)
+{
+    CURL *curl = transfer->curl;
+    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_connected);
+    curl_easy_setopt(curl, CURLOPT_PREREQDATA, transfer);
+    addresses_apply(&transfer->addresses, curl);
+    if (transfer->name == NULL) {
+        transfer->stage = STAGE_CONNECTING;
+        return;
+    }
+    /* Without addresses, libcurl cannot connect before it has called on_resolve(). */
+    transfer->stage = STAGE_REUSING;
+    set_addresses(transfer, NULL);
+    curl_easy_setopt(curl, CURLOPT_RESOLVER_START_FUNCTION, on_resolve);
+    curl_easy_setopt(curl, CURLOPT_RESOLVER_START_DATA, transfer);
+}
+
+void transport_send(struct work_transport *transport, const struct transport_request *request)
+{
+    /* Not only the first join does this, since a name may appear together with its node. */
+    if (request->needs_confirmed_address) {
+        prefetch_names(transport);
+    }
+    struct transfer *transfer = begin_transfer(transport, request);
+    CURL *curl = transfer->curl;
+
+    char *url;
     ensure(asprintf(&url, "%s%s", transport->node, request->path) > 0);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     free(url);
-    curl_easy_setopt(curl, CURLOPT_SHARE, transport->dns_cache); /* it outlives the pool */
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L); /* libcurl would drop a name such as ".." */
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, transport->headers);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "rosterctl/" ROSTER_VERSION);
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");             /* ignores http_proxy and the like */
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);          /* leaves our signal handlers alone */
-    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);        /* never waits for a name server */
-    curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, 1L); /* a pod comes back at another address */
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(request->wait_ms + transport->timeout_ms));
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");    /* ignores http_proxy and the like */
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L); /* leaves our signal handlers alone */
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)transfer->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->error);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer->response);
-    credentials_apply(curl);
-    addresses_apply(&transfer->addresses, curl);
+    last_good_apply(curl, nodes_has_tls(transport->node));
+    set_up_connection(transfer);
     if (request->body != NULL) {
         char *text = json_dumps(request->body, JSON_COMPACT);
         ensure(text != NULL);

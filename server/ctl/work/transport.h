@@ -6,7 +6,10 @@
  *
  * One name or virtual address may lead to several nodes, of which one is silent. So TCP handshakes
  * have a short timeout of their own, and a retry uses a new connection, except during an election.
- */
+ *
+ * libcurl resolves no name here. When it needs a new connection, the request waits for resolver.h,
+ * and starts over with the name's last addresses. Without TLS, such an address may be only
+ * remembered: see "Remembered addresses" in docs/reference/workers.md. */
 #ifndef SERVER_CTL_WORK_TRANSPORT_H
 #define SERVER_CTL_WORK_TRANSPORT_H
 
@@ -34,6 +37,8 @@ struct transport_request {
     const char *path;
     const json_t *body; /* NULL: none */
     int64_t wait_ms;    /* long-poll timeout */
+    /* It joins or changes shards, so it must not go to a remembered address. */
+    bool needs_confirmed_address;
     /* Whether a 2xx response is a node's. Any other comes from a proxy, and counts as none. */
     bool (*is_valid)(const struct transport_response *response);
     /* Called from the loop, never from inside transport_send(). It must not call into the client.
@@ -42,7 +47,8 @@ struct transport_request {
     void *ctx;
 };
 
-/* Borrows [nodes]. [timeout_ms] is the request timeout; it grows up to fourfold after timeouts. */
+/* Needs last_good.h. Borrows [nodes]. [timeout_ms] is the request timeout; it grows up to fourfold
+ * after timeouts. */
 struct work_transport *transport_new(uv_loop_t *loop,
                                      const struct nodes *nodes,
                                      int64_t timeout_ms);
@@ -51,6 +57,9 @@ void transport_free(struct work_transport *transport);
 
 /* Copies [request]. It supersedes a request in flight, whose done() is then never called. */
 void transport_send(struct work_transport *transport, const struct transport_request *request);
+
+/* Whether the request waits for a lookup without a time limit. Superseding it cancels it. */
+bool transport_is_held_back(const struct work_transport *transport);
 
 /* An is_valid() for requests whose success is 204. */
 bool transport_is_no_content(const struct transport_response *response);

@@ -9,6 +9,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/ctl/cli/terminal.h"
+#include "server/ctl/work/last_good.h"
 #include "server/ctl/work/transport.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
@@ -20,6 +21,9 @@ enum {
 };
 
 enum { ARGUMENT_NODES = 1, ARGUMENT_SESSION_MS, ARGUMENT_LOG_FORMAT, ARGUMENTS };
+
+/* The watchdog's descriptors: the standard streams, and then those of last_good.h. */
+enum { FIRST_ITEM_FD = STDERR_FILENO + 1, DESCRIPTORS = FIRST_ITEM_FD + LAST_GOOD_ITEMS };
 
 /* ---- In the worker ---- */
 
@@ -78,18 +82,22 @@ int64_t watchdog_tick(struct watchdog *watchdog,
              (long long)options->session_timeout_ms);
     const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_timeout_ms,
                                        options->logs_json ? "json" : "text"};
-    uv_stdio_container_t stdio[] = {
+    uv_stdio_container_t stdio[DESCRIPTORS] = {
         {.flags = UV_INHERIT_FD, .data.fd = watchdog->read_end},
         {.flags = UV_IGNORE},
         {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
     };
+    for (enum last_good_item item = 0; item < LAST_GOOD_ITEMS; item++) {
+        stdio[FIRST_ITEM_FD + item].flags = UV_INHERIT_FD;
+        stdio[FIRST_ITEM_FD + item].data.fd = last_good_fd(item);
+    }
     uv_process_options_t how = {
         .exit_cb = on_end,
         .file = "/proc/self/exe",
         .args = (char **)(uintptr_t)argv,
         .env = environment_with(member),
         .flags = UV_PROCESS_DETACHED,
-        .stdio_count = sizeof stdio / sizeof stdio[0],
+        .stdio_count = DESCRIPTORS,
         .stdio = stdio,
     };
     watchdog->start_at_ms = now_ms + RESTART_MS;
@@ -188,12 +196,13 @@ int watchdog_run(int argc, char **argv)
     /* systemd sends SIGTERM to what is left of a service whose main process has died. */
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
-    closefrom(STDERR_FILENO + 1); /* libcurl's sockets, and what the worker has inherited */
+    closefrom(DESCRIPTORS); /* libcurl's sockets, and what the worker has inherited */
     prctl(PR_SET_NAME, WATCHDOG_NAME);
 
     /* After a read error the commands may still run, so the shards must not be freed. */
     bool has_left = false;
     if (wait_for_eof()) {
+        last_good_inherit(FIRST_ITEM_FD);
         has_left = leave(&nodes, member, strtoll(argv[ARGUMENT_SESSION_MS], NULL, 10));
     }
     log_event(LOG_LEVEL_WARN, "worker_died member=%s effect=\"its shards are free %s\"", id,

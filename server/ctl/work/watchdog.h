@@ -44,7 +44,8 @@ int64_t watchdog_tick(struct watchdog *watchdog,
 /* Kills the watchdog, because its member has left. The loop waits for its end. */
 void watchdog_stop(struct watchdog *watchdog);
 
-/* The watchdog's main function. Its descriptor 0 is the pipe. */
+/* The watchdog's main function. Its descriptor 0 is the pipe, and those from 3 on are the items of
+ * last_good.h. */
 int watchdog_run(int argc, char **argv);
 
 #endif

@@ -214,6 +214,13 @@ class Work(Rotations, Case):
             COUNT,
         ]
 
+    def test_the_watchdog_has_the_last_good_files(self):
+        self.begin_cluster()
+        self.begin_worker(**self.use_certificate(self.ca.client("bob")))
+        for name in "ca.pem", "client.crt", "client.key":
+            (self.files / name).unlink()
+        self.check_worker_and_watchdog()
+
 
 class Watch(Case):
     def test_rosterctl_follows_a_new_ca(self):

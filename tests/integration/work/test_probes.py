@@ -77,11 +77,12 @@ class Probes(fixtures.WorkTest):
         self.coordinator.assign({"jobs/0": 1})
         worker = self.start("echo roster::alive; echo roster::offset $ROSTER_OFFSET; exit 1")
         worker.wait_log("ended shard")
-        self.check(503, "never succeeded")
+        self.check(503, "only ever failed")
         self.assertEqual((self.metric("shards"), self.metric("failing_shards")), (1, 1))
         self.coordinator.assign({})
         self.wait(lambda: not self.metric("shards"), "the shard stays")
-        self.check(503, "never succeeded")
+        self.check(503, "fix the cause and restart it")
+        self.assertEqual(worker.log().count("only ever failed"), 1)
 
     def test_a_stopped_command_has_not_failed(self):
         self.coordinator.assign({"jobs/0": 1})
@@ -97,7 +98,7 @@ class Probes(fixtures.WorkTest):
             f"[ $ROSTER_SHARD = 1 ] || exit 1; {script}", "--restart-backoff-max=200ms", *options
         )
         worker.wait_log("ended shard")
-        self.check(503, "never succeeded")
+        self.check(503, "only ever failed")
         self.coordinator.assign({"jobs/0": 1, "jobs/1": 1})
         self.wait(lambda: self.metric("ready"), "not ready", seconds)
         self.wait_increase("failures_total")
