@@ -30,6 +30,7 @@ add_executable(rosterctl
     client/port_probe.c
     client/probe.c
     client/retry.c
+    client/survey.c
     commands/acls.c
     commands/backup.c
     commands/certificate.c
@@ -39,6 +40,7 @@ add_executable(rosterctl
     commands/cluster_init.c
     commands/cron_repeat.c
     commands/doctor.c
+    commands/doctor_clusters.c
     commands/doctor_events.c
     commands/doctor_listeners.c
     commands/gateway.c

@@ -196,6 +196,12 @@ void cluster_respond(struct exchange *exchange, const void *response)
 
     struct buf *out = respond_begin_json(exchange);
     json_writer_set_string(out, "cluster_id", server->config->cluster_id);
+    const char *identity = server->driver.cluster_identity.text;
+    if (identity[0] == '\0') {
+        json_writer_set_null(out, "cluster_identity");
+    } else {
+        json_writer_set_string(out, "cluster_identity", identity);
+    }
     json_writer_set_unsigned(out, "node_id", server->driver.node_id);
     json_writer_set_optional(out, "leader_id", leader == 0 ? -1 : (int64_t)leader);
     json_writer_set_unsigned(out, "config_epoch", stats.config_epoch);

@@ -346,3 +346,15 @@ json_t *attempt_json(const struct client *client, enum attempt_outcome outcome)
     }
     return json_loadb((const char *)client->response.data, client->response.len, 0, NULL);
 }
+
+void attempt_await_all(CURLM *multi, int timeout_ms)
+{
+    for (;;) {
+        int running = 0;
+        CURLMcode code = curl_multi_perform(multi, &running);
+        if (code != CURLM_OK || running == 0) {
+            return;
+        }
+        curl_multi_poll(multi, NULL, 0, timeout_ms, NULL);
+    }
+}

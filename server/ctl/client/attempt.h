@@ -92,4 +92,7 @@ long attempt_status(const struct client *client);
 /* Its body, which the caller frees. NULL: it has failed, or the body is not JSON. */
 json_t *attempt_json(const struct client *client, enum attempt_outcome outcome);
 
+/* Returns when all transfers of [multi] have ended. [timeout_ms] is the one that they have. */
+void attempt_await_all(CURLM *multi, int timeout_ms);
+
 #endif

@@ -29,19 +29,6 @@ static CURL *begin_connecting(CURLM *multi, const struct port_probe *probe, int 
     return curl;
 }
 
-/* Returns when each connection is made or has failed. */
-static void await_connections(CURLM *multi, int connect_ms)
-{
-    for (;;) {
-        int running = 0;
-        CURLMcode code = curl_multi_perform(multi, &running);
-        if (code != CURLM_OK || running == 0) {
-            return;
-        }
-        curl_multi_poll(multi, NULL, 0, connect_ms, NULL);
-    }
-}
-
 static enum port_probe_result result_of(CURL *curl)
 {
     struct pollfd socket = {.fd = CURL_SOCKET_BAD, .events = POLLIN};
@@ -65,7 +52,7 @@ void port_probe_run(struct port_probe *probes, size_t count, int connect_ms)
     for (size_t i = 0; i < count; i++) {
         handles[i] = begin_connecting(multi, &probes[i], connect_ms);
     }
-    await_connections(multi, connect_ms);
+    attempt_await_all(multi, connect_ms);
     retry_pause(PORT_PROBE_HOLD_MS);
 
     for (size_t i = 0; i < count; i++) {

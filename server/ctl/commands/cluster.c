@@ -282,6 +282,22 @@ static void mark_partitioned(json_t *finding, const json_t *view)
                                               "message", message, "advice", advice));
 }
 
+/* A node that has joined no cluster yet has no identity, and conflicts with none. */
+static bool has_other_identity(const json_t *own, const json_t *view)
+{
+    const json_t *theirs = json_object_get(own, "cluster_identity");
+    const json_t *ours = json_object_get(view, "cluster_identity");
+    return json_is_string(theirs) && json_is_string(ours) && !json_equal(theirs, ours);
+}
+
+static void mark_foreign(json_t *finding)
+{
+    const char *message = "A node of another cluster responds at its address";
+    const char *advice = "Run the doctor with the addresses of all nodes in --bootstrap.";
+    json_object_update_new(
+        finding, json_pack("{ss ss sn}", "message", message, "advice", advice, "command"));
+}
+
 /* Queries the nodes that [view] reports as down: one that responds is partitioned instead. With
  * [seeks_leader], returns true as soon as one has a leader, and the client continues there. */
 static bool find_partition(struct client *client, json_t *view, bool seeks_leader)
@@ -298,7 +314,13 @@ static bool find_partition(struct client *client, json_t *view, bool seeks_leade
             continue;
         }
         json_t *own = fetch_own_view(client, node);
-        if (json_equal(json_object_get(own, "cluster_id"), json_object_get(view, "cluster_id"))) {
+        bool has_same_id =
+            json_equal(json_object_get(own, "cluster_id"), json_object_get(view, "cluster_id"));
+        if (has_other_identity(own, view)) {
+            if (finding != NULL) {
+                mark_foreign(finding);
+            }
+        } else if (has_same_id) {
             if (finding != NULL) {
                 mark_partitioned(finding, view);
             }

@@ -8,6 +8,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/cluster.h"
+#include "server/ctl/commands/doctor_clusters.h"
 #include "server/ctl/commands/doctor_events.h"
 #include "server/ctl/commands/doctor_listeners.h"
 #include "server/ctl/commands/group_members.h"
@@ -344,11 +345,18 @@ static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, co
 static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *name)
 {
     struct diagnosis diagnosis = {.scope = scope, .name = name};
-    enum ctl_status status = cluster_diagnose(ctl, &diagnosis.view);
-    if (diagnosis.view == NULL) {
-        return status;
+    enum ctl_status status;
+    /* Any other check would describe one of several clusters, and give advice as if it were the
+     * right one. */
+    diagnosis.view = doctor_clusters_check(ctl->client);
+    bool is_one_cluster = diagnosis.view == NULL;
+    if (is_one_cluster) {
+        status = cluster_diagnose(ctl, &diagnosis.view);
+        if (diagnosis.view == NULL) {
+            return status;
+        }
+        doctor_listeners_check(diagnosis.view);
     }
-    doctor_listeners_check(diagnosis.view);
     diagnosis.findings = json_object_get(diagnosis.view, "findings");
     bool is_cluster_checked = diagnosis.findings != NULL;
     diagnosis.cluster_verdict = verdict_of(diagnosis.findings, is_cluster_checked);
@@ -356,7 +364,7 @@ static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *n
     /* A missing leader is a finding, and not a failure of this command. */
     status = CTL_OK;
     bool has_leader = count(diagnosis.findings, "code", "no_leader") == 0;
-    if (scope == CLUSTER_AND_GROUPS && has_leader) {
+    if (scope == CLUSTER_AND_GROUPS && is_one_cluster && has_leader) {
         status = check_groups(ctl, &diagnosis);
     }
     merge_findings(ctl, &diagnosis);

@@ -61,6 +61,59 @@ class Case(worker_api.Case):
         self.cluster.spawn(node)
 
 
+class SeveralAddresses(Case):
+    def diagnose(self, *nodes):
+        addresses = ",".join(self.address(node) for node in nodes)
+        done = rosterctl("-b", addresses, "doctor", "-o", "json")
+        return done.returncode, json.loads(done.stdout)["findings"]
+
+    def address(self, node):
+        return f"127.0.0.1:{self.cluster.admin_ports[node]}"
+
+    def identity(self, node):
+        done = self.ctl("cluster", "status", "-o", "json", node=node)
+        return json.loads(done.stdout)["cluster_identity"]
+
+    def test_a_node_that_has_founded_a_second_cluster(self):
+        self.begin(3)
+        self.wait_findings()
+        self.cluster.kill(1)
+        self.cluster.wipe(1)
+        self.cluster.reconfigure(
+            {"cluster.nodes": f"1@127.0.0.1:{self.cluster.peer_ports[1]}"}, [1]
+        )
+        self.cluster.restart(1)
+        self.wait_findings(node=1)
+
+        for order in (1, 2, 3), (2, 1, 3):
+            status, findings = self.diagnose(*order)
+            found = [(one["code"], one["severity"], one["command"]) for one in findings]
+            self.assertEqual((status, found), (REJECTED, [("multiple_clusters", "error", None)]))
+            one, two, three = (f"node {node} at {self.address(node)}" for node in (1, 2, 3))
+            self.assertIn(f"{self.identity(1)} has {one}", findings[0]["message"])
+            self.assertIn(f"{self.identity(2)} has {two}, {three}", findings[0]["message"])
+            self.assertIn("Keep all data directories", findings[0]["advice"])
+
+        self.wait_findings(("node_down", "1"), node=2)
+        self.assertIn("A node of another cluster", self.ctl("doctor", node=2).stdout)
+
+    def test_a_silent_or_empty_node_is_no_second_cluster(self):
+        def is_empty_node_up():
+            done = self.ctl("cluster", "status", "-o", "json", node=1)
+            return done.stdout
+
+        self.begin(3)
+        self.cluster.kill(3, signal.SIGSTOP)
+        self.cluster.kill(1)
+        self.cluster.wipe(1)
+        self.cluster.reconfigure({"cluster.id": "another"}, [1])  # It can then join nobody.
+        self.cluster.spawn(1)
+        self.wait(is_empty_node_up, 20, "node 1 does not respond")
+        self.assertIsNone(self.identity(1))
+        _, findings = self.diagnose(2, 1, 3)
+        self.assertNotIn("multiple_clusters", [one["code"] for one in findings])
+
+
 class Nodes(Case):
     def isolate(self, node):
         secret = self.cluster.directory / "other.secret"
