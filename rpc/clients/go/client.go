@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,12 +31,13 @@ type Config struct {
 // Client manages shards and looks up owners. A call tries the nodes for ten seconds, and then fails
 // with [ErrUnavailable]. Create a client with [NewClient]. It is safe for concurrent use.
 type Client struct {
-	nodes       atomic.Pointer[[]string] // URLs, the presumed leader first
-	failures    atomic.Int64             // consecutive failed attempts
-	endpoints   sync.Map                 // an *endpoint for each URL
-	credentials Credentials
-	tokens      tokenSource
-	log         *slog.Logger
+	nodes      atomic.Pointer[[]string] // URLs, the presumed leader first
+	failures   atomic.Int64             // consecutive failed attempts
+	endpoints  sync.Map                 // an *endpoint for each URL
+	configured []string                 // the URLs of Config.Nodes
+	auth       *authenticator
+	log        *slog.Logger
+	logQueue   *logQueue // in front of log, for the heartbeat's path
 }
 
 // NewClient returns a client, which connects on first use. It fails if the config is invalid.
@@ -44,22 +46,55 @@ func NewClient(config Config) (*Client, error) {
 		return nil, errors.New("roster: at least one node is required")
 	}
 
-	c := &Client{credentials: config.Credentials, log: config.Logger}
+	c := &Client{log: config.Logger}
 	if c.log == nil {
 		c.log = slog.Default().With("logger", "roster")
 	}
-	c.credentials.setDefaults()
-	c.tokens.provider = c.credentials.TokenProvider
-	if c.tokens.provider == nil {
-		c.tokens.last = strings.TrimSpace(c.credentials.Token)
-	}
+	c.logQueue = &logQueue{target: c.log}
+	c.auth = newAuthenticator(config.Credentials, c.logQueue.logger())
 
-	var urls []string
 	for _, node := range config.Nodes {
-		urls = append(urls, c.urlOf(node))
+		c.configured = append(c.configured, c.urlOf(node))
 	}
-	c.nodes.Store(&urls)
+	c.nodes.Store(&c.configured)
 	return c, nil
+}
+
+// fork returns a client with its own connections and its own order of nodes, for heartbeats.
+// Otherwise a change of shards that fails for lack of DNS would lead them away from their leader.
+func (c *Client) fork() *Client {
+	forked := &Client{configured: c.configured, auth: c.auth, log: c.log, logQueue: c.logQueue}
+	forked.nodes.Store(c.nodes.Load())
+	return forked
+}
+
+func (c *Client) endpointOf(node string) *endpoint {
+	stored, isKnown := c.endpoints.Load(node)
+	if !isKnown {
+		created := newEndpoint(c.auth, newDialer(node), slices.Contains(c.configured, node))
+		stored, _ = c.endpoints.LoadOrStore(node, created)
+	}
+	return stored.(*endpoint)
+}
+
+// resolveAll looks up all names in the background, so that a later failover needs no DNS.
+func (c *Client) resolveAll() {
+	for _, node := range *c.nodes.Load() {
+		if via := c.endpointOf(node); len(via.known()) == 0 {
+			via.startLookup()
+		}
+	}
+}
+
+// addresses returns the last answer for each node that has a name.
+func (c *Client) addresses() map[string][]string {
+	addresses := map[string][]string{}
+	for _, node := range *c.nodes.Load() {
+		if via := c.endpointOf(node); !via.isNumeric {
+			addresses[node] = via.known()
+		}
+	}
+	return addresses
 }
 
 // Close closes the idle connections. Stop the client's workers, watches and routers first.
@@ -85,7 +120,7 @@ func (c *Client) urlOf(node string) string {
 	if strings.Contains(node, "://") {
 		return node
 	}
-	if c.credentials.areGiven() {
+	if c.auth.areGiven() {
 		return "https://" + node
 	}
 	return "http://" + node

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"strings"
@@ -14,7 +15,8 @@ import (
 var errCredentials = errors.New("unreadable credentials")
 
 // Credentials authenticate a client, and imply https. Empty fields default to ROSTER_TOKEN_FILE,
-// ROSTER_USER and so on. Files are read for each use, so they can be renewed.
+// ROSTER_USER and so on. Files are read for each use, so they can be renewed. While a file or
+// the TokenProvider fails or gives nothing, the last good value is used, with one warning.
 type Credentials struct {
 	// TokenProvider returns a bearer token. It is called for each request, and should cache. While
 	// a call is slow, requests use the previous token. It takes precedence over Token, TokenFile
@@ -65,47 +67,91 @@ func (c *Credentials) areGiven() bool {
 	return c.TokenProvider != nil || c.Token+c.TokenFile+c.User+c.CAFile+c.CertFile != ""
 }
 
-// authorize sets the Authorization header.
-func (c *Credentials) authorize(request *http.Request, token string) (err error) {
-	secret := c.Password
-	switch {
-	case token != "" || c.TokenProvider != nil:
-		request.Header.Set("Authorization", "Bearer "+token)
-	case c.TokenFile != "":
-		secret, err = firstLine(c.TokenFile)
-		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(secret))
-	case c.User != "":
-		if c.PasswordFile != "" {
-			secret, err = firstLine(c.PasswordFile)
-		}
-		request.SetBasicAuth(c.User, secret)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", errCredentials, err)
-	}
-	return nil
+// authenticator has the current values of a client's credentials.
+type authenticator struct {
+	Credentials
+	log        *slog.Logger // It only queues.
+	tokens     tokenSource
+	fileSecret lastGood[string] // from TokenFile, or else from PasswordFile
+	tlsFiles   lastGood[*tls.Config]
 }
 
+func newAuthenticator(credentials Credentials, log *slog.Logger) *authenticator {
+	credentials.setDefaults()
+	a := &authenticator{Credentials: credentials, log: log}
+	a.tokens.provider = credentials.TokenProvider
+	a.tokens.log = log
+	if credentials.TokenProvider == nil {
+		a.tokens.last.value = strings.TrimSpace(credentials.Token)
+	}
+	return a
+}
+
+// authorize sets the Authorization header. The token is that of the tokenSource, if any.
+func (a *authenticator) authorize(request *http.Request, token string) (err error) {
+	switch {
+	case token != "":
+		request.Header.Set("Authorization", "Bearer "+token)
+	case a.TokenFile != "":
+		token, err = readToken(a.TokenFile)
+		token, err = a.fileSecret.update(token, err, "token", a.log)
+		request.Header.Set("Authorization", "Bearer "+token)
+	case a.User != "":
+		password := a.Password
+		if a.PasswordFile != "" {
+			password, err = firstLine(a.PasswordFile)
+			password, err = a.fileSecret.update(password, err, "password", a.log)
+		}
+		request.SetBasicAuth(a.User, password)
+	}
+	return err
+}
+
+// tlsConfig returns a config that the caller may change.
+func (a *authenticator) tlsConfig() (*tls.Config, error) {
+	config, err := a.readTLSFiles()
+	config, err = a.tlsFiles.update(config, err, "TLS files", a.log)
+	return config.Clone(), err
+}
+
+func readToken(path string) (string, error) {
+	line, err := firstLine(path)
+	if err != nil {
+		return "", err
+	}
+	return checkedToken(line)
+}
+
+// firstLine fails if that line is empty.
 func firstLine(path string) (string, error) {
 	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
 	line, _, _ := strings.Cut(string(text), "\n")
-	return strings.TrimSuffix(line, "\r"), err
+	line = strings.TrimSuffix(line, "\r")
+	if line == "" {
+		return "", fmt.Errorf("%s is empty", path)
+	}
+	return line, nil
 }
 
-func (c *Credentials) tlsConfig() (*tls.Config, error) {
+func (c *Credentials) readTLSFiles() (*tls.Config, error) {
 	config := new(tls.Config)
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errCredentials, err)
+			return nil, err
 		}
 		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM(pem)
+		if !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s has no certificate", c.CAFile)
+		}
 	}
 	if c.CertFile != "" {
 		own, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s: %w", errCredentials, c.CertFile, err)
+			return nil, fmt.Errorf("%s: %w", c.CertFile, err)
 		}
 		config.Certificates = []tls.Certificate{own}
 	}

@@ -3,6 +3,8 @@ package roster
 import (
 	"context"
 	"net"
+	"net/netip"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -18,8 +20,47 @@ var lookupHost = net.DefaultResolver.LookupHost
 
 // dialer connects to a host name, by the rule "connect" of docs/reference/workers.md.
 type dialer struct {
+	host      string
+	isNumeric bool
+
 	sync.Mutex
-	addresses []string // the preferred one first
+	addresses []string // the last answer for the name, the preferred address first
+	pending   *lookup  // Connections share it, so that a silent DNS server piles nothing up.
+}
+
+// lookup is one resolution of a name. Read its result only after done is closed.
+type lookup struct {
+	done  chan struct{}
+	found []string
+	err   error
+}
+
+func finishedLookup(found []string, err error) *lookup {
+	l := &lookup{done: make(chan struct{}), found: found, err: err}
+	close(l.done)
+	return l
+}
+
+func (l *lookup) isDone() bool {
+	select {
+	case <-l.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// newDialer takes a node's URL. If that is invalid, its requests fail before they dial.
+func newDialer(node string) *dialer {
+	d := new(dialer)
+	if parsed, err := url.Parse(node); err == nil {
+		d.host = parsed.Hostname()
+	}
+	if _, err := netip.ParseAddr(d.host); err == nil {
+		d.isNumeric = true
+		d.addresses = []string{d.host}
+	}
+	return d
 }
 
 func (d *dialer) known() []string {
@@ -41,44 +82,41 @@ func sortLike(items, order []string) {
 	})
 }
 
-func (d *dialer) resolve(ctx context.Context, host string) error {
-	found, err := lookupHost(ctx, host)
-	if err == nil {
-		d.Lock()
-		defer d.Unlock()
-		sortLike(found, d.addresses) // DNS servers shuffle them.
-		d.addresses = found
+// startLookup resolves the name in the background. If that fails, the last answer stays.
+func (d *dialer) startLookup() *lookup {
+	d.Lock()
+	defer d.Unlock()
+	if d.pending == nil {
+		d.pending = &lookup{done: make(chan struct{})}
+		go d.resolve(d.pending)
 	}
-	return err
+	return d.pending
 }
 
-func (d *dialer) dial(ctx context.Context, network, target string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	host, port, _ := net.SplitHostPort(target)
-	if err := d.refresh(ctx, host); err != nil {
-		return nil, err
-	}
-	return d.connectToAny(ctx, network, port)
+func (d *dialer) isLookingUp() bool {
+	d.Lock()
+	defer d.Unlock()
+	return d.pending != nil
 }
 
-// refresh looks the host up. Once addresses are known, a slow or failed lookup does not matter.
-func (d *dialer) refresh(ctx context.Context, host string) error {
-	if len(d.known()) == 0 {
-		return d.resolve(ctx, host)
+func (d *dialer) resolve(l *lookup) {
+	defer close(l.done)
+	l.found, l.err = lookupHost(context.Background(), d.host)
+
+	d.Lock()
+	defer d.Unlock()
+	d.pending = nil
+	if l.err == nil {
+		addresses := slices.Clone(l.found)
+		sortLike(addresses, d.addresses) // DNS servers shuffle them.
+		d.addresses = addresses
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		d.resolve(context.Background(), host) // A late result serves the next dial.
-	}()
-	sleep(done, lookupWait)
-	return nil
 }
 
 // connectToAny starts overlapping attempts, and returns the first connection. It tries an address
 // more than once, since a virtual address may lead to another machine each time.
-func (d *dialer) connectToAny(ctx context.Context, network, port string) (net.Conn, error) {
+func (d *dialer) connectToAny(ctx context.Context, network, port string) (conn net.Conn,
+	address string, err error) {
 	type result struct {
 		conn  net.Conn
 		err   error
@@ -111,12 +149,12 @@ func (d *dialer) connectToAny(ctx context.Context, network, port string) (net.Co
 		case r := <-results:
 			if r.err == nil {
 				d.demote(addresses[:r.index])
-				return r.conn, nil
+				return r.conn, addresses[r.index], nil
 			}
 			failed++
 			hasTriedAll := started >= min(len(addresses), maxAttempts)
 			if hasTriedAll && failed == started {
-				return nil, r.err
+				return nil, "", r.err
 			}
 		}
 	}

@@ -5,6 +5,7 @@ package roster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -35,7 +36,7 @@ func (m *member) invoke(callback func()) {
 		return nil
 	})
 	if err != nil {
-		m.log.Error("a callback failed", "error", err)
+		m.workLog.Error("a callback failed", "error", err)
 	}
 }
 
@@ -50,10 +51,10 @@ func (m *member) announce(event string, ids []string, callback func([]string)) {
 	}
 }
 
-func (m *member) announceFailure(id string, err error) {
+func (m *member) announceFailure(log *slog.Logger, id string, err error) {
 	m.counters.failures.Add(1)
 	m.setLastError(err)
-	m.log.Error("the work failed", "shard", id, "error", err)
+	log.Error("the work failed", "shard", id, "error", err)
 }
 
 func (m *member) reachLeader() {

@@ -112,10 +112,11 @@ func (m *member) onWorkDone(s *ownedShard, err error) {
 		failure = nil
 	}
 	if failure != nil {
-		m.announceFailure(s.id, failure)
+		m.announceFailure(m.workLog, s.id, failure)
 	} else if err != nil && wasMine {
 		// It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
-		m.log.Warn("the work reports a lost shard, but still owns its own", "shard", s.id, "error", err)
+		m.workLog.Warn("the work reports a lost shard, but still owns its own",
+			"shard", s.id, "error", err)
 	}
 
 	m.Lock()
@@ -132,7 +133,7 @@ func (m *member) onWorkDone(s *ownedShard, err error) {
 		if err == nil {
 			m.readiness.hasSucceeded.Store(true)
 		} else if failure != nil {
-			m.readiness.hasFailed.Store(true)
+			m.noteFailure()
 		}
 	}
 	if !s.work.isMine() || failure != nil {

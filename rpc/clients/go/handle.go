@@ -154,7 +154,7 @@ func (h *handle) Finish() {
 	h.endCall()
 
 	if isIgnored {
-		h.member.log.Warn("the finish is ignored: its work has ended or was told to stop",
+		h.member.workLog.Warn("the finish is ignored: its work has ended or was told to stop",
 			"shard", h.id, "hint", "the next call must find the end again")
 	}
 }

@@ -55,6 +55,9 @@ func (m *member) heartbeat() outcome {
 
 	var response heartbeatResponse
 	r := request{method: http.MethodPut, path: m.path, body: body, response: &response, wait: wait}
+	if body.Version != 0 {
+		r.purpose = renew
+	}
 	result, isAbandoned := m.sendUnlocked(r, timeout)
 	if result.status == http.StatusOK {
 		m.counters.heartbeats.Add(1)
@@ -82,7 +85,7 @@ func (m *member) sendUnlocked(r request, timeout time.Duration) (result outcome,
 		abandon = m.urgent
 	}
 	done := make(chan outcome, 1)
-	go func() { done <- m.Client.attempt(context.Background(), r, timeout) }()
+	go func() { done <- m.client.attempt(context.Background(), r, timeout) }()
 	select {
 	case result := <-done:
 		return result, false

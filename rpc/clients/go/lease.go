@@ -155,9 +155,11 @@ func (m *member) reportExpiry(l *lease) {
 // updateWatchdog sends the end of the earliest lease under which anything runs.
 func (m *member) updateWatchdog() {
 	message := watchdogMessage{
-		KillAt: never,
-		Nodes:  *m.Client.nodes.Load(),
-		Token:  m.Client.tokens.latest(),
+		KillAt:     never,
+		Nodes:      *m.client.nodes.Load(),
+		Addresses:  m.client.addresses(),
+		Token:      m.client.auth.tokens.latest(),
+		FileSecret: m.client.auth.fileSecret.latest(),
 	}
 	if m.OnLeaseExpired == nil {
 		for l := range m.busyLeases {

@@ -27,10 +27,12 @@ const (
 type member struct {
 	*Worker
 	sync.Mutex
-	changed sync.Cond // signals a response, a pause, or the end of work, a hold or a warm-up
-	log     *slog.Logger
-	process string // "host:pid"
-	path    string // It contains the member's secret.
+	changed sync.Cond    // signals a response, a pause, or the end of work, a hold or a warm-up
+	client  *Client      // a fork of the worker's, for heartbeats
+	log     *slog.Logger // It only queues, so it may be used under the lock.
+	workLog *slog.Logger // for the goroutines of the application's code, which wait for it
+	process string       // "host:pid"
+	path    string       // It contains the member's secret.
 
 	ctx        context.Context // It ends when the member begins to leave.
 	leave      context.CancelFunc
@@ -60,11 +62,13 @@ type member struct {
 	profiledAt time.Time
 }
 
-func newMember(ctx context.Context, w *Worker, hasJoined bool) *member {
+func newMember(ctx context.Context, w *Worker, client *Client, hasJoined bool) *member {
 	host, _ := os.Hostname() // It only labels the member, and may be empty.
 	m := &member{
 		Worker:        w,
-		log:           w.Client.log.With("group", w.Group),
+		client:        client,
+		log:           client.logQueue.logger().With("group", w.Group),
+		workLog:       client.log.With("group", w.Group),
 		process:       fmt.Sprintf("%s:%d", host, os.Getpid()),
 		hasJoined:     hasJoined,
 		urgent:        make(chan struct{}, 1),
@@ -99,7 +103,8 @@ func (m *member) runSession(ctx context.Context) error {
 	}
 	m.path = pathOf("groups", m.Group, "members", id)
 	leavePath := fmt.Sprintf("%s?restart_timeout_ms=%d", m.path, m.RestartTimeout.Milliseconds())
-	if err := m.watchdog.start(leavePath, &m.Client.credentials); err != nil {
+	m.client.resolveAll()
+	if err := m.watchdog.start(leavePath, &m.client.auth.Credentials); err != nil {
 		return fmt.Errorf("roster: the watchdog did not start: %w", err)
 	}
 

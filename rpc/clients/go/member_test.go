@@ -36,7 +36,8 @@ func (p *pipeToWatchdog) last() watchdogMessage { return p.messages[len(p.messag
 
 // owning returns a member without work, which owns t/a and t/b under epoch 1.
 func owning() (*member, *pipeToWatchdog) {
-	m := newMember(context.Background(), &Worker{Client: clientOf("node")}, false)
+	client := clientOf("node")
+	m := newMember(context.Background(), &Worker{Client: client}, client, false)
 	pipe := new(pipeToWatchdog)
 	m.watchdog.pipe = pipe
 	respond(m, `{"shards": {"t/a": {"owner_epoch": 1}, "t/b": {"owner_epoch": 1}}}`)

@@ -108,7 +108,7 @@ func (m *member) rejectFinish(s *ownedShard, reason string) {
 		m.log.Warn("the finish of a hold was rejected", "shard", s.id, "reason", reason)
 		return
 	}
-	m.announceFailure(s.id, err)
+	m.announceFailure(m.log, s.id, err)
 	s.restartAt = now() + s.failures.finishRejected(err)
 	m.wakeup()
 }

@@ -48,9 +48,18 @@ type readiness struct {
 	hasJoined, hasFailed, hasSucceeded atomic.Bool
 }
 
-func (r *readiness) isReady() bool {
-	hasOnlyFailed := r.hasFailed.Load() && !r.hasSucceeded.Load()
-	return r.hasJoined.Load() && !hasOnlyFailed
+const onlyFailed = "the worker is not ready, because its work has only ever failed. It becomes " +
+	"ready when work on a shard succeeds. If it has no shard left, fix the cause and restart it"
+
+func (r *readiness) hasOnlyFailed() bool { return r.hasFailed.Load() && !r.hasSucceeded.Load() }
+func (r *readiness) isReady() bool       { return r.hasJoined.Load() && !r.hasOnlyFailed() }
+
+// noteFailure records that work has failed by itself.
+func (m *member) noteFailure() {
+	hadFailed := m.readiness.hasFailed.Swap(true)
+	if !hadFailed && m.readiness.hasOnlyFailed() {
+		m.log.Warn(onlyFailed)
+	}
 }
 
 // Status returns the worker's current status. See also [Worker.HealthHandler].

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"time"
@@ -18,7 +19,8 @@ var errNoToken = errors.New("the token provider timed out")
 type tokenSource struct {
 	sync.Mutex
 	provider func(context.Context) (string, error) // If it is nil, last never changes.
-	last     string
+	log      *slog.Logger
+	last     lastGood[string]
 	pending  *tokenCall
 }
 
@@ -28,11 +30,7 @@ type tokenCall struct {
 	err   error
 }
 
-func (t *tokenSource) latest() string {
-	t.Lock()
-	defer t.Unlock()
-	return t.last
-}
+func (t *tokenSource) latest() string { return t.last.latest() }
 
 // get returns a token, which is stale if the provider is still working on the next one.
 func (t *tokenSource) get(ctx context.Context) (token string, isStale bool, err error) {
@@ -73,14 +71,23 @@ func (t *tokenSource) run(call *tokenCall) {
 		token, err = t.provider(ctx)
 		return err
 	})
+	if err == nil {
+		token, err = checkedToken(token)
+	}
+	_, call.err = t.last.update(token, err, "token", t.log)
+
 	t.Lock()
 	defer t.Unlock()
 	if t.pending == call {
 		t.pending = nil
 	}
-	if err != nil {
-		call.err = fmt.Errorf("%w: %w", errCredentials, err)
-	} else {
-		t.last = strings.TrimSpace(token)
+}
+
+func checkedToken(text string) (string, error) {
+	token := strings.TrimSpace(text)
+	isUnprintable := func(r rune) bool { return r < ' ' || r > '~' }
+	if token == "" || strings.ContainsFunc(token, isUnprintable) {
+		return "", errors.New("the token is empty, or is not printable ASCII")
 	}
+	return token, nil
 }

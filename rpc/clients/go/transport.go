@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -26,6 +27,16 @@ type request struct {
 	method, path   string
 	body, response any           // Both may be nil.
 	wait           time.Duration // how long the node may hold a long poll
+	purpose        purpose       // A GET needs none.
+}
+
+// purposeAt returns the purpose whose rules apply to the request at that node.
+func (r request) purposeAt(node string) purpose {
+	mayGoAnywhere := r.method == http.MethodGet || strings.HasPrefix(node, "https:")
+	if r.purpose == joinOrChange && mayGoAnywhere {
+		return readOrLeave
+	}
+	return r.purpose
 }
 
 // outcome is the result of one attempt. The exported fields are the body of an error response.
@@ -69,8 +80,7 @@ func (c *Client) send(ctx context.Context, r request) (status int, err error) {
 // attempt asks the first node. If that fails, the status is 503, and another node comes first.
 func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) outcome {
 	node := (*c.nodes.Load())[0]
-	stored, _ := c.endpoints.LoadOrStore(node, newEndpoint(&c.credentials, new(dialer)))
-	via := stored.(*endpoint)
+	via := c.endpointOf(node)
 
 	limited, cancel := context.WithTimeout(ctx, r.wait+timeout)
 	defer cancel()
@@ -78,13 +88,20 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 
 	// A lack of open files passes, unlike other reasons why credentials cannot be read.
 	lacksFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+	needsLookup := r.purposeAt(node) == joinOrChange && via.isLookingUp()
 	switch {
 	case errors.Is(err, errCredentials) && !lacksFiles:
 		return outcome{status: http.StatusUnauthorized, Message: err.Error()}
 	case errors.Is(err, context.Canceled):
 		return unavailable(err.Error()) // The node is not at fault.
+	case errors.Is(err, context.DeadlineExceeded) && needsLookup:
+		// The next attempt waits for the same lookup. At another node it would miss the answer.
+		return unavailable(fmt.Sprintf("the lookup of %s is slow", via.host))
 	case err != nil:
 		result = unavailable(err.Error())
+	}
+	if result.status == http.StatusUnauthorized {
+		c.failOver(node, via, "") // Only this node's clock may be wrong.
 	}
 	if class := result.status / 100; class == 2 || class == 4 {
 		c.failures.Store(0)
@@ -98,7 +115,7 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 	// A few failures are normal during an election, and a long outage must not flood the log.
 	failures := c.failures.Add(1)
 	if failures%100 == 10 {
-		c.log.Warn("cannot reach a leader", "error", result.asError())
+		c.logQueue.logger().Warn("cannot reach a leader", "error", result.asError())
 	}
 	sleep(ctx.Done(), min(time.Duration(failures-1)*retryDelayStep, maxRetryDelay))
 	return result
@@ -107,12 +124,13 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 // failOver moves the failed node to the end of the list, and any redirect to its front.
 func (c *Client) failOver(failed string, via *endpoint, redirect string) {
 	// Concurrent requests fail together. Only one of them may skip to the next address.
-	if c.endpoints.CompareAndSwap(failed, via, newEndpoint(&c.credentials, via.dialer)) {
+	if c.endpoints.CompareAndSwap(failed, via, newEndpoint(c.auth, via.dialer, via.isConfigured)) {
 		via.retire()
 	}
 
 	var nodes []string
 	if redirect != "" {
+		c.endpointOf(redirect).noteRedirect()
 		nodes = append(nodes, redirect)
 	}
 	for _, node := range *c.nodes.Load() {
@@ -139,15 +157,15 @@ func (c *Client) exchange(ctx context.Context, via *endpoint, node string,
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "roster-go")
 
-	token, isStale, err := c.tokens.get(ctx)
+	token, isStale, err := c.auth.tokens.get(ctx)
 	if err != nil {
 		return outcome{}, err
 	}
-	if err := c.credentials.authorize(req, token); err != nil {
+	if err := c.auth.authorize(req, token); err != nil {
 		return outcome{}, err
 	}
 
-	resp, err := via.transport.RoundTrip(req)
+	resp, err := via.roundTrip(req, r.purposeAt(node))
 	if err != nil {
 		return outcome{}, err
 	}

@@ -101,7 +101,7 @@ func (m *member) closeWarmups() {
 func (m *member) runWarmup(w *warmup, shard IncomingShard) {
 	err := catchPanic(func() error { return m.Prepare(w.pending, shard) })
 	if err != nil && !errors.Is(err, w.pending.Err()) {
-		m.log.Error("Prepare failed", "shard", shard.ID, "error", err)
+		m.workLog.Error("Prepare failed", "shard", shard.ID, "error", err)
 	}
 	m.Lock()
 	defer m.Unlock()

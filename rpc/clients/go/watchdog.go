@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"io"
 	"log"
+	"maps"
 	"os"
 	"os/exec"
 	"runtime"
@@ -26,16 +27,25 @@ const (
 // watchdogMessage is a line of JSON on the pipe. An omitted field keeps its value.
 type watchdogMessage struct {
 	KillAt  time.Duration
-	Shards  string   // those whose lease ends at KillAt, for the log
-	Nodes   []string `json:",omitempty"`
-	Token   string   `json:",omitempty"`
-	HasLeft bool     `json:",omitempty"`
+	Shards  string // those whose lease ends at KillAt, for the log
+	HasLeft bool   `json:",omitempty"`
+
+	// These are for the DELETE.
+	Nodes      []string            `json:",omitempty"`
+	Addresses  map[string][]string `json:",omitempty"` // of each node, in case DNS fails
+	Token      string              `json:",omitempty"`
+	FileSecret string              `json:",omitempty"` // the last good token or password of a file
 }
 
 func (a watchdogMessage) equals(b watchdogMessage) bool {
 	hasSameKill := a.KillAt == b.KillAt && a.Shards == b.Shards
-	hasSameLeave := slices.Equal(a.Nodes, b.Nodes) && a.Token == b.Token && a.HasLeft == b.HasLeft
-	return hasSameKill && hasSameLeave
+	hasSameNodes := slices.Equal(a.Nodes, b.Nodes) && a.hasSameAddresses(b)
+	hasSameSecrets := a.Token == b.Token && a.FileSecret == b.FileSecret
+	return hasSameKill && hasSameNodes && hasSameSecrets && a.HasLeft == b.HasLeft
+}
+
+func (a watchdogMessage) hasSameAddresses(b watchdogMessage) bool {
+	return maps.EqualFunc(a.Addresses, b.Addresses, slices.Equal[[]string])
 }
 
 // watchdog is the worker's end of the pipe.
@@ -94,8 +104,16 @@ func (k *watchdog) update(message watchdogMessage) {
 		return
 	}
 	k.last = message
+
+	// These may be long, and each hold sends messages.
 	if message.Token == last.Token {
-		message.Token = "" // It may be long.
+		message.Token = ""
+	}
+	if message.FileSecret == last.FileSecret {
+		message.FileSecret = ""
+	}
+	if message.hasSameAddresses(last) {
+		message.Addresses = nil
 	}
 	json.NewEncoder(k.pipe).Encode(message) // If the watchdog is gone, the worker ends anyway.
 }

@@ -5,7 +5,7 @@ package roster
 import (
 	"context"
 	"encoding/json"
-	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"os/signal"
@@ -20,12 +20,19 @@ const watchdogPollInterval = 100 * time.Millisecond
 
 func init() {
 	if len(os.Args) == 1 && os.Args[0] == watchdogName {
-		watchdogMain(os.Getenv(leavePathVariable))
-		os.Exit(0)
+		queue := &logQueue{target: slog.Default()} // The DELETE must not wait for the log.
+		status := 0
+		if err := watchdogMain(os.Getenv(leavePathVariable), queue.logger()); err != nil {
+			queue.logger().Error("roster: could not leave", "error", err)
+			status = 1
+		}
+		queue.flush()
+		os.Exit(status)
 	}
 }
 
-func watchdogMain(leavePath string) {
+// watchdogMain returns the error of the DELETE.
+func watchdogMain(leavePath string, log *slog.Logger) error {
 	signal.Ignore() // A service manager signals all processes, and this one must end last.
 	closeInheritedDescriptors()
 	syscall.SetNonblock(syscall.Stdin, true)
@@ -56,23 +63,21 @@ func watchdogMain(leavePath string) {
 		}
 		// A worker that cannot be killed, like a container's first process, exits when we do.
 		if worker == 1 {
-			return
+			return nil
 		}
 		if err := syscall.Kill(worker, syscall.SIGKILL); err != nil {
-			return
+			return nil
 		}
 		state.KillAt = never
 		cause = "watchdog"
-		log.Print("roster: killed the worker, which was still working when its lease expired for ",
+		log.Error("roster: killed the worker, which was still working when its lease expired for " +
 			state.Shards)
 	}
 
 	if !state.HasLeft {
 		leavePath += "&cause=" + cause
 	}
-	if err := deleteMember(state, leavePath); err != nil {
-		log.Fatal("roster: could not leave: ", err)
-	}
+	return deleteMember(state, leavePath)
 }
 
 // closeInheritedDescriptors releases the worker's ports and locks, since this process outlives it.
@@ -118,5 +123,11 @@ func deleteMember(state watchdogMessage, leavePath string) error {
 	if err != nil {
 		return err
 	}
-	return client.Call(context.Background(), http.MethodDelete, leavePath, nil, nil)
+	client.auth.fileSecret.value = state.FileSecret
+	for node, addresses := range state.Addresses {
+		client.endpointOf(node).addresses = addresses
+	}
+	leave := request{method: http.MethodDelete, path: leavePath, purpose: readOrLeave}
+	_, err = client.send(context.Background(), leave)
+	return err
 }

@@ -122,6 +122,7 @@ func (w *Worker) Run(ctx context.Context) error {
 
 	err := w.validate()
 	if err == nil {
+		defer w.Client.logQueue.flush()
 		stopSyncs := w.startSyncs(ctx)
 		defer stopSyncs()
 		err = w.runSessions(ctx)
@@ -184,9 +185,11 @@ func (w *Worker) startSyncs(ctx context.Context) (stop func()) {
 
 // runSessions joins as a new member whenever the cluster has removed the last one.
 func (w *Worker) runSessions(ctx context.Context) error {
+	client := w.Client.fork()
+	defer client.Close()
 	hasJoined := false
 	for ctx.Err() == nil {
-		if err := newMember(ctx, w, hasJoined).runSession(ctx); err != nil {
+		if err := newMember(ctx, w, client, hasJoined).runSession(ctx); err != nil {
 			return err
 		}
 		hasJoined = true

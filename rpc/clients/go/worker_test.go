@@ -116,8 +116,9 @@ func TestAWorkerReportsEventsAndFailuresAndOutlasts403And502(t *testing.T) {
 	stop()
 
 	expect(t, []int{assigned, revoked, lost}, []int{2, 2, 1})
+	expectMatch(t, proxy, `(?s)joined.*assigned.*lost the.*revoked`)
 	// The watchdog leaves with "Bearer " and the provider's token.
-	expectMatch(t, proxy, `(?s)joined.*assigned.*lost the.*revoked.*DELETE restart_timeout_ms=0 10007`)
+	expectMatch(t, proxy, `DELETE restart_timeout_ms=0 10007`)
 }
 
 func TestAPanicInACallbackIsLogged(t *testing.T) {
@@ -193,6 +194,19 @@ func TestAWorkerIsLiveUntilItFails(t *testing.T) {
 	expect(t, probe(worker, "/other"), 404)
 	expectMatch(t, worker.Run(background), "Client is required")
 	expect(t, probe(worker, "/livez"), 503)
+}
+
+func TestAWorkerWhoseWorkHasOnlyFailedSaysSo(t *testing.T) {
+	proxy, worker := startProxied(t)
+	worker.Work = func(context.Context, roster.Shard) error { return errors.New("a test") }
+	stop := run(t, worker)
+	until(func() bool { return worker.Status().FailingShardCount == 2 })
+
+	response := httptest.NewRecorder()
+	worker.HealthHandler().ServeHTTP(response, httptest.NewRequest("GET", "/readyz", nil))
+	expectMatch(t, response.Body, "^active\n.*only ever failed.*restart it\n$")
+	stop()
+	expect(t, strings.Count(proxy.String(), "only ever failed"), 1)
 }
 
 func TestAWatchdogThatDoesNotStartIsAnError(t *testing.T) {

@@ -1,4 +1,9 @@
 // Counter is the program that the conformance suite tests.
+//
+// It resolves names with the C library. The suite changes /etc/hosts, which Go's own resolver
+// caches for five seconds.
+//
+//go:debug netdns=cgo
 package main
 
 import (
