@@ -1,9 +1,11 @@
 'use strict';
 // Credentials from arguments, with the environment as the default. Files are read for each
-// request, so they can be renewed.
+// request, so they can be renewed. While a file or the token provider fails or gives nothing, the
+// last good value is used.
 
 const { readFileSync } = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
+const tls = require('node:tls');
 
 const PROVIDER_WAIT_MS = 250; // After this, requests use the previous token.
 const PROVIDER_TIMEOUT_MS = 10000; // After this, a provider that has not returned is called again.
@@ -21,13 +23,44 @@ const CONFLICTS = { tokenFile: 'user', passwordFile: 'password', keyFile: 'certF
 
 class CredentialsError extends Error {}
 
+// Keeps a credential for the times at which its source fails.
+class LastGood {
+  value; // undefined until there has been a good one
+  #isFailing = false;
+  #logger;
+
+  constructor(logger) {
+    this.#logger = logger;
+  }
+
+  // Returns what `load` returns, or else the last good value, with one warning for each run of
+  // failures. Throws if there has never been one.
+  update(what, load) {
+    try {
+      this.value = load();
+      this.#isFailing = false;
+    } catch (error) {
+      if (this.value === undefined) {
+        throw error;
+      }
+      if (!this.#isFailing) {
+        this.#isFailing = true;
+        this.#logger.warn({}, `using the last good ${what}: ${error.message}`);
+      }
+    }
+    return this.value;
+  }
+}
+
 class Credentials {
   #settings = {};
   #token;
   #lastToken;
+  #fileSecret; // from tokenFile, or else from passwordFile
+  #tlsFiles;
   #refresh; // the pending call of the provider
 
-  constructor({ token, ...given }) {
+  constructor({ token, ...given }, logger) {
     for (const name of Object.keys(given)) {
       if (!(name in VARIABLES)) {
         throw new TypeError(`unknown option ${name} for Client`);
@@ -41,6 +74,9 @@ class Credentials {
       }
     }
     this.#token = token;
+    this.#lastToken = new LastGood(logger);
+    this.#fileSecret = new LastGood(logger);
+    this.#tlsFiles = new LastGood(logger);
   }
 
   get areGiven() {
@@ -50,7 +86,16 @@ class Credentials {
 
   // The watchdog cannot call a token provider, so it uses the latest result.
   get lastToken() {
-    return this.#lastToken;
+    return this.#lastToken.value;
+  }
+
+  // The watchdog reads the file itself, and falls back on this.
+  get fileSecret() {
+    return this.#fileSecret.value;
+  }
+
+  set fileSecret(value) {
+    this.#fileSecret.value = value;
   }
 
   environment() {
@@ -60,24 +105,45 @@ class Credentials {
   }
 
   async headers() {
-    const { tokenFile, user, password = '', passwordFile } = this.#settings;
+    const { tokenFile, user } = this.#settings;
     if (this.#token) {
       return { Authorization: `Bearer ${await this.#currentToken()}` };
     }
     if (tokenFile) {
-      return { Authorization: `Bearer ${firstLine(tokenFile).trim()}` };
+      const token = this.#fileSecret.update('token', () => checkedToken(firstLine(tokenFile)));
+      return { Authorization: `Bearer ${token}` };
     }
     if (!user) {
       return {};
     }
-    const pair = `${user}:${passwordFile ? firstLine(passwordFile) : password}`;
+    const pair = `${user}:${this.#currentPassword()}`;
     return { Authorization: `Basic ${Buffer.from(pair).toString('base64')}` };
   }
 
   tlsOptions() {
+    return this.#tlsFiles.update('TLS files', () => this.#readTlsFiles());
+  }
+
+  #readTlsFiles() {
     const { caFile, certFile, keyFile = certFile } = this.#settings;
-    // In a list, an empty file trusts nobody. Alone it would select the system's authorities.
-    return { ca: caFile && [read(caFile)], cert: read(certFile), key: read(keyFile) };
+    const [ca, cert, key] = [caFile, certFile, keyFile].map(read);
+    const last = this.#tlsFiles.value;
+    if (last && last.ca === ca && last.cert === cert && last.key === key) {
+      return last; // A context is too slow to create for each request.
+    }
+    // Node would accept that, and then trust nobody.
+    if (caFile && !/-----END .*CERTIFICATE-----/.test(ca)) {
+      throw new CredentialsError(`${caFile} has no certificate`);
+    }
+    return { ca, cert, key, secureContext: tls.createSecureContext({ ca, cert, key }) };
+  }
+
+  #currentPassword() {
+    const { password = '', passwordFile } = this.#settings;
+    if (!passwordFile) {
+      return password;
+    }
+    return this.#fileSecret.update('password', () => firstLine(passwordFile));
   }
 
   // Concurrent requests share a call of the provider, and a slow call must not delay heartbeats.
@@ -93,31 +159,55 @@ class Credentials {
     }
     const { token, timeout } = this.#refresh;
     await Promise.race([token, timeout]);
-    return this.#lastToken ?? token; // The first call has no earlier token to fall back on.
+    return this.lastToken ?? token; // The first call has no earlier token to fall back on.
   }
 
   async #fetchToken() {
-    try {
-      const token = typeof this.#token === 'function' ? await this.#token() : this.#token;
-      this.#lastToken = token.trim();
-      return this.#lastToken;
-    } catch (error) {
-      throw new CredentialsError(`the token provider failed: ${error}`);
-    }
+    const [{ status, value, reason }] = await Promise.allSettled([this.#callProvider()]);
+    return this.#lastToken.update('token', () => {
+      if (status === 'rejected') {
+        throw new CredentialsError(`the token provider failed: ${reason}`);
+      }
+      return checkedToken(value);
+    });
+  }
+
+  async #callProvider() {
+    return typeof this.#token === 'function' ? this.#token() : this.#token;
   }
 }
 
-const firstLine = (path) => read(path).split(/\r?\n/)[0];
+function checkedToken(text) {
+  const token = typeof text === 'string' ? text.trim() : '';
+  if (!/^[ -~]+$/.test(token)) {
+    throw new CredentialsError('the token is empty, or is not printable ASCII');
+  }
+  return token;
+}
 
+function firstLine(path) {
+  const [line] = read(path).split(/\r?\n/);
+  if (line === '') {
+    throw new CredentialsError(`the first line of ${path} is empty`);
+  }
+  return line;
+}
+
+// Returns undefined without a path. Throws if the file is empty.
 function read(path) {
+  let text;
   try {
-    return path && readFileSync(path, 'utf8');
+    text = path && readFileSync(path, 'utf8');
   } catch (error) {
     if (error.code === 'EMFILE' || error.code === 'ENFILE') {
-      throw error;
-    } // Retriable.
+      throw error; // The credentials may be fine, so the request is retried.
+    }
     throw new CredentialsError(`${path} (${error.code})`);
   }
+  if (text === '') {
+    throw new CredentialsError(`${path} is empty`);
+  }
+  return text;
 }
 
 module.exports = { Credentials, CredentialsError };

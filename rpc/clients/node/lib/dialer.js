@@ -11,41 +11,87 @@ const ATTEMPT_DELAY_MS = 100;
 const MAX_ATTEMPTS = 10;
 const TIMEOUT_MS = 3000;
 
-exports.Dialer = class Dialer {
-  #addresses = []; // the preferred one first
-  #lookup; // Slow lookups would queue up in Node's thread pool, so dials share one.
+// Resolves to the addresses of the name.
+async function lookUpHere(host) {
+  const entries = await dns.lookup(host, { all: true });
+  return entries.map(({ address }) => address);
+}
+
+// One resolution of a name. `settled` is a promise, which never rejects.
+class Lookup {
+  found = []; // until it has succeeded
+  error;
+
+  constructor(answer) {
+    this.settled = answer.then(
+      (found) => (this.found = found),
+      (error) => (this.error = error),
+    );
+  }
+}
+
+class Dialer {
+  addresses = []; // the last answer for the name, the preferred address first
+  #pending; // Slow lookups would queue up in Node's thread pool, so dials share one.
+  #lookUp;
+
+  // `lookUp` is a function like lookUpHere.
+  constructor(host, lookUp) {
+    this.host = host;
+    this.isNumeric = net.isIP(host) !== 0;
+    this.#lookUp = lookUp;
+    if (this.isNumeric) {
+      this.addresses = [host];
+    }
+  }
 
   // Moves the address to the end.
-  demote(address = this.#addresses[0]) {
-    const index = this.#addresses.indexOf(address);
+  demote(address = this.addresses[0]) {
+    const index = this.addresses.indexOf(address);
     if (index >= 0) {
-      this.#addresses.splice(index, 1);
-      this.#addresses.push(address);
+      this.addresses.splice(index, 1);
+      this.addresses.push(address);
     }
+  }
+
+  isLookingUp() {
+    return this.#pending !== undefined;
+  }
+
+  // Resolves the name in the background. If that fails, the last answer stays.
+  startLookup() {
+    this.#pending ??= new Lookup(this.#resolve().finally(() => (this.#pending = undefined)));
+    return this.#pending;
   }
 
   // Known addresses keep their order, since DNS servers shuffle them.
-  async #resolve(host) {
-    const found = (await dns.lookup(host, { all: true })).map(({ address }) => address);
-    this.#addresses = found.sort((a, b) => this.#addresses.indexOf(a) - this.#addresses.indexOf(b));
+  async #resolve() {
+    const found = await this.#lookUp(this.host);
+    const rank = (address) => this.addresses.indexOf(address);
+    this.addresses = [...found].sort((a, b) => rank(a) - rank(b));
+    return found;
   }
 
-  async dial(host, port) {
-    this.#lookup ??= this.#resolve(host).finally(() => {
-      this.#lookup = undefined;
-    });
-    if (this.#addresses.length === 0) {
-      await this.#lookup;
-    } else {
-      // Once addresses are known, a slow or failed lookup does not matter.
-      await Promise.race([this.#lookup.catch(() => {}), delay(LOOKUP_WAIT_MS)]);
+  // Waits until the lookup has succeeded, however slow it is.
+  async awaitAnswer(lookup) {
+    await lookup.settled;
+    if (lookup.error) {
+      throw lookup.error;
     }
-    return this.#connectToAny([...this.#addresses], port);
   }
 
-  // Starts overlapping attempts, and resolves to the first connection. It tries an address more
-  // than once, since a virtual address may lead to another machine each time.
-  async #connectToAny(addresses, port) {
+  // Waits briefly. A slow or failed lookup is an error only if there has never been an answer.
+  async awaitAnyAddress(lookup) {
+    await Promise.race([lookup.settled, delay(LOOKUP_WAIT_MS)]);
+    if (this.addresses.length === 0) {
+      throw lookup.error ?? new Error(`the lookup of ${this.host} is slow`);
+    }
+  }
+
+  // Starts overlapping attempts, and resolves to the first { socket, address }. It tries an
+  // address more than once, since a virtual address may lead to another machine each time.
+  async dial(port) {
+    const addresses = [...this.addresses];
     const deadline = performance.now() + TIMEOUT_MS;
     const pending = new Map();
     let started = 0;
@@ -67,7 +113,7 @@ exports.Dialer = class Dialer {
           for (const skipped of addresses.slice(0, outcome.index)) {
             this.demote(skipped);
           }
-          return outcome.socket;
+          return { socket: outcome.socket, address: addresses[outcome.index] };
         }
         const hasTriedAll = started >= Math.min(addresses.length, MAX_ATTEMPTS);
         if (hasTriedAll && pending.size === 0) {
@@ -81,7 +127,7 @@ exports.Dialer = class Dialer {
       }
     }
   }
-};
+}
 
 // The loser of a race must not keep the process alive.
 function delay(ms) {
@@ -96,3 +142,5 @@ async function outcomeOf(socket, index) {
     return { socket, error };
   }
 }
+
+module.exports = { Dialer, Lookup, lookUpHere };

@@ -4,22 +4,48 @@
 const http = require('node:http');
 const https = require('node:https');
 const tls = require('node:tls');
-const { Dialer } = require('./dialer');
-const { abortable } = require('./time');
+const { Lookup } = require('./dialer');
+const { abortable, now } = require('./time');
 
 const IDLE_TIMEOUT_MS = 60000;
 
-exports.Endpoint = class Endpoint {
+// A redirect confirms a numeric address for the connections that are opened within this time. It
+// must end, since the agent replaces a closed connection without any request failing.
+const REDIRECT_VALIDITY_MS = 3000;
+
+// Where a request may go, by the rule "address" of docs/reference/workers.md. Without TLS, an
+// address that the lookup for its connection did not return is only remembered. A node of another
+// cluster may have it by now.
+const Purpose = Object.freeze({
+  JOIN_OR_CHANGE: 'change', // It must not use a remembered address, so it waits for the lookup.
+  READ_OR_LEAVE: 'read', // It may use one, and waits for the lookup if there is none.
+  RENEW: 'renew', // It may use one, and never waits for a slow lookup.
+});
+
+// The { address, lookup } of each socket without TLS. The lookup may confirm the address late.
+const origins = new WeakMap();
+
+function isRemembered(socket) {
+  const origin = origins.get(socket);
+  return origin !== undefined && !origin.lookup.found.includes(origin.address);
+}
+
+class TimeoutError extends Error {}
+
+class Endpoint {
   #url;
   #credentials;
-  #dialer;
+  #isConfigured; // Otherwise it is known from a redirect.
+  #redirectedAt = -Infinity;
   #agent;
 
-  constructor(url, credentials, dialer = new Dialer()) {
+  constructor(url, credentials, dialer, isConfigured) {
     this.#url = url;
     this.#credentials = credentials;
-    this.#dialer = dialer;
-    const { Agent } = /^http:/i.test(url) ? http : https;
+    this.dialer = dialer;
+    this.#isConfigured = isConfigured;
+    this.hasTls = !/^http:/i.test(url);
+    const { Agent } = this.hasTls ? https : http;
     this.#agent = new Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS });
     this.#agent.createConnection = (options, done) => {
       this.#connect(options).then((socket) => done(null, socket), done);
@@ -29,7 +55,7 @@ exports.Endpoint = class Endpoint {
   // Closes the idle connections. Running requests continue.
   close() {
     this.#agent.maxFreeSockets = 0;
-    for (const socket of Object.values(this.#agent.freeSockets).flat()) {
+    for (const socket of this.#idleSockets()) {
       socket.destroy();
     }
   }
@@ -37,18 +63,27 @@ exports.Endpoint = class Endpoint {
   // Returns the endpoint to use after this one has failed.
   next() {
     this.close();
-    this.#dialer.demote();
-    return new Endpoint(this.#url, this.#credentials, this.#dialer);
+    this.dialer.demote();
+    return new Endpoint(this.#url, this.#credentials, this.dialer, this.#isConfigured);
+  }
+
+  noteRedirect() {
+    this.#redirectedAt = now();
   }
 
   // The timeout also covers name resolution and the token provider.
-  async send(method, path, content, timeoutMs, signal) {
+  // At a remembered address, any response but a success is an error.
+  async send({ method, path, content, purpose }, timeoutMs, signal) {
     const controller = new AbortController();
-    const abort = () => controller.abort(new Error('the request timed out'));
+    const abort = () => controller.abort(new TimeoutError('the request timed out'));
     const timer = setTimeout(abort, timeoutMs);
     signal?.addEventListener('abort', abort);
     try {
-      const exchange = this.#exchange(path, { method, signal: controller.signal }, content);
+      const exchange = this.#exchange(
+        path,
+        { method, purpose, signal: controller.signal },
+        content,
+      );
       return await abortable(exchange, controller.signal);
     } finally {
       clearTimeout(timer);
@@ -65,25 +100,66 @@ exports.Endpoint = class Endpoint {
     };
     options.agent = this.#agent;
     let request;
-    if (url.protocol === 'http:') {
-      request = http.request(url, options);
-    } else {
+    if (this.hasTls) {
       request = https.request(url, { ...options, ...this.#credentials.tlsOptions() });
+    } else {
+      // A request takes an idle socket right now, or else dials its own.
+      if (options.purpose === Purpose.JOIN_OR_CHANGE) {
+        this.#closeRemembered();
+      }
+      request = http.request(url, options);
     }
     const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
+    if (response.statusCode >= 300 && isRemembered(response.socket)) {
+      response.destroy();
+      throw new Error(`status ${response.statusCode} at an address that no lookup has confirmed`);
+    }
     const text = Buffer.concat(await response.toArray()).toString();
     return { status: response.statusCode, location: response.headers.location, text };
   }
 
-  async #connect({ host, port, servername, ca, cert, key }) {
-    if (!(this.#agent instanceof https.Agent)) {
-      return this.#dialer.dial(host, port);
-    }
-    // An invalid key throws here, before there is a socket to leak.
-    const secureContext = tls.createSecureContext({ ca, cert, key });
-    const socket = await this.#dialer.dial(host, port);
-    return tls.connect({ socket, host, servername, secureContext });
+  #idleSockets() {
+    return Object.values(this.#agent.freeSockets).flat();
   }
-};
+
+  #closeRemembered() {
+    for (const socket of this.#idleSockets().filter(isRemembered)) {
+      socket.destroy();
+    }
+  }
+
+  // The configuration or a recent redirect takes the place of a lookup for a numeric address.
+  #lookUp() {
+    if (!this.dialer.isNumeric) {
+      return this.dialer.startLookup();
+    }
+    if (this.#isConfigured || now() < this.#redirectedAt + REDIRECT_VALIDITY_MS) {
+      return new Lookup(Promise.resolve([this.dialer.host]));
+    }
+    const error = new Error('the address is only known from an earlier redirect');
+    return new Lookup(Promise.reject(error));
+  }
+
+  // The agent passes the options of the request.
+  async #connect({ host, port, purpose, servername, secureContext }) {
+    const { dialer } = this;
+    const lookup = this.#lookUp();
+    const hasNothingElse = purpose === Purpose.READ_OR_LEAVE && dialer.addresses.length === 0;
+    if (purpose === Purpose.JOIN_OR_CHANGE || hasNothingElse) {
+      await dialer.awaitAnswer(lookup);
+    } else {
+      await dialer.awaitAnyAddress(lookup);
+    }
+
+    const { socket, address } = await dialer.dial(port);
+    if (this.hasTls) {
+      return tls.connect({ socket, host, servername, secureContext });
+    }
+    origins.set(socket, { address, lookup });
+    return socket;
+  }
+}
+
+module.exports = { Endpoint, Purpose, TimeoutError };

@@ -4,9 +4,13 @@
 const { toError } = require('./errors');
 
 const MAX_LOGGED_SHARDS = 10;
+const ONLY_FAILED =
+  'the worker is not ready, because its work has only ever failed. It becomes ready when work on ' +
+  'a shard succeeds. If it has no shard left, fix the cause and restart it';
 
 class Events {
   #logger;
+  #queuedLogger;
   #options;
   lastError;
   firstSyncs = new Set(); // the entries of syncShards that are in their first round
@@ -14,7 +18,7 @@ class Events {
   // These outlast shards and sessions, so that a broken release stays unready when its shards have
   // moved away.
   hasJoined = false;
-  hasFailed = false;
+  #hasFailed = false;
   hasSucceeded = false;
 
   counters = {
@@ -25,14 +29,26 @@ class Events {
     contactLossCount: 0,
   };
 
-  constructor(logger, options) {
+  constructor({ logger, queuedLogger }, options) {
     this.#logger = logger;
+    this.#queuedLogger = queuedLogger;
     this.#options = options;
   }
 
+  hasOnlyFailed() {
+    return this.#hasFailed && !this.hasSucceeded;
+  }
+
   isReady() {
-    const hasOnlyFailed = this.hasFailed && !this.hasSucceeded;
-    return this.hasJoined && !hasOnlyFailed;
+    return this.hasJoined && !this.hasOnlyFailed();
+  }
+
+  // Work has failed by itself.
+  noteFailure() {
+    if (!this.#hasFailed && !this.hasSucceeded) {
+      this.warn({}, ONLY_FAILED);
+    }
+    this.#hasFailed = true;
   }
 
   // Runs the callback of that name, if there is one, and logs its failure with the fields.
@@ -42,7 +58,7 @@ class Events {
       await callback?.(...values);
     } catch (error) {
       const subject = fields.shard ? `${name} of ${fields.shard}` : name;
-      this.warn({ ...fields, err: toError(error) }, `${subject} failed`);
+      this.warnOfWork({ ...fields, err: toError(error) }, `${subject} failed`);
     }
   }
 
@@ -56,16 +72,27 @@ class Events {
   }
 
   info(fields, message) {
-    this.#logger.info({ group: this.#options.group, ...fields }, message);
+    this.#queuedLogger.info({ group: this.#options.group, ...fields }, message);
   }
 
   warn(fields, message) {
+    this.#queuedLogger.warn({ group: this.#options.group, ...fields }, message);
+  }
+
+  // A line about the application's own code is not queued, so it is never dropped.
+  warnOfWork(fields, message) {
     this.#logger.warn({ group: this.#options.group, ...fields }, message);
   }
 
   // Logs a warning, and keeps its error for the status.
   reportError(fields, message) {
     this.warn(fields, message);
+    this.lastError = fields.err;
+  }
+
+  // The same for an error of the application's own code.
+  reportErrorOfWork(fields, message) {
+    this.warnOfWork(fields, message);
     this.lastError = fields.err;
   }
 }
@@ -81,4 +108,4 @@ function summarize(ids) {
   return rest > 0 ? `${listed} and ${rest} more` : listed;
 }
 
-module.exports = { Events, MAX_LOGGED_SHARDS, shardFields, summarize };
+module.exports = { Events, MAX_LOGGED_SHARDS, ONLY_FAILED, shardFields, summarize };

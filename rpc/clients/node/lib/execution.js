@@ -118,10 +118,10 @@ class Execution {
     const fields = { shard: shard.id, err: error };
     if (failure) {
       events.counters.failureCount++;
-      events.reportError(fields, `the work on ${shard.id} failed`);
+      events.reportErrorOfWork(fields, `the work on ${shard.id} failed`);
     } else if (error && run.mayContinue()) {
       // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.
-      events.warn(fields, `the work reports a lost shard, but still owns ${shard.id}`);
+      events.warnOfWork(fields, `the work reports a lost shard, but still owns ${shard.id}`);
     }
     if (shard.failures.hasRecovered()) {
       events.hasSucceeded = true;
@@ -135,7 +135,7 @@ class Execution {
       if (!error) {
         events.hasSucceeded = true;
       } else if (failure) {
-        events.hasFailed = true;
+        events.noteFailure();
       }
     }
     if (!run.mayContinue() || failure) {

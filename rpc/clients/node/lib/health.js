@@ -1,7 +1,11 @@
 'use strict';
 // The HTTP endpoints for the probes and metrics of workers.
 
+const { ONLY_FAILED } = require('./events');
 const { CONTENT_TYPE, formatMetrics } = require('./metrics');
+
+// The Events of each worker. Applications cannot reach them.
+const workerEvents = new WeakMap();
 
 // Each function takes the workers, and returns a response as { status, contentType, body }.
 const ENDPOINTS = new Map([
@@ -12,10 +16,18 @@ const ENDPOINTS = new Map([
 
 function probe(workers, passes) {
   const statuses = workers.map((worker) => worker.status());
+  const lines = [];
+  for (const [index, status] of statuses.entries()) {
+    lines.push(status.state);
+    const isUnready = !passes(status) && status.state !== 'failed';
+    if (isUnready && workerEvents.get(workers[index]).hasOnlyFailed()) {
+      lines.push(ONLY_FAILED);
+    }
+  }
   return {
     status: statuses.every(passes) ? 200 : 503,
     contentType: 'text/plain',
-    body: statuses.map(({ state }) => `${state}\n`).join(''),
+    body: lines.map((line) => `${line}\n`).join(''),
   };
 }
 
@@ -41,4 +53,4 @@ function healthHandler(worker) {
   };
 }
 
-module.exports = { ENDPOINTS, healthHandler };
+module.exports = { ENDPOINTS, healthHandler, workerEvents };

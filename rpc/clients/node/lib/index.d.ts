@@ -147,7 +147,8 @@ export interface ClientOptions {
   nodes: readonly string[];
   /**
    * A bearer token, or a provider that is called for each request and should cache. While a call
-   * takes longer than 250 ms, requests use the previous token.
+   * takes longer than 250 ms, requests use the previous token. While a provider or a file fails
+   * or gives nothing, the last good value is used, with one warning.
    */
   token?: string | (() => string | Promise<string>) | undefined;
   tokenFile?: string | undefined;
@@ -461,6 +462,7 @@ export class Worker implements AsyncDisposable {
   /**
    * Serves the probes /readyz and /livez, under any prefix, with 200 or 503. A worker is ready as
    * its status says, and live unless run() has failed. An outage of Roster changes neither.
+   * The body is the worker's state. If its work has only ever failed, /readyz also says so.
    * It also serves /metrics, in Prometheus's text format. Other paths go to `next`, or get 404.
    */
   healthHandler(): HealthHandler;

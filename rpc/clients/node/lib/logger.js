@@ -5,6 +5,8 @@
 const { Console } = require('node:console');
 const { debuglog, inspect } = require('node:util');
 const { RequestError } = require('./errors');
+const { LogQueue } = require('./log-queue');
+const stderr = require('./stderr');
 
 const DEFAULT_OUTPUT = {
   info: debuglog('roster'),
@@ -18,6 +20,38 @@ function toLogger(option) {
   }
   // A console would print the fields first, and the message only after the error's stack.
   return option instanceof Console ? textLogger(option) : option;
+}
+
+// Takes the same option, and returns the logger for the heartbeat's path.
+function toQueuedLogger(option) {
+  const logger = toLogger(option);
+  return new LogQueue(({ level, fields, message }) => {
+    stderr.unblock();
+    if (option === undefined && level === 'warn' && onlyPrintsWarnings() && stderr.isPipe()) {
+      return stderr.tryWrite(`(node:${process.pid}) Roster: ${toText(fields, message)}\n`);
+    }
+    if (streamsOf(option).some((stream) => stream.writableNeedDrain)) {
+      return false;
+    }
+    logger[level](fields, message);
+    return true;
+  });
+}
+
+// Whether process.emitWarning() would do nothing but print a warning in the usual way.
+function onlyPrintsWarnings() {
+  const listeners = process.listeners('warning');
+  const hasOnlyNodesListener = listeners.length === 1 && listeners[0].name === 'onWarning';
+  const flags = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
+  return hasOnlyNodesListener && !/--(disable|redirect|trace)-warning/.test(flags);
+}
+
+// The streams to which a logger writes, as far as they are known.
+function streamsOf(option) {
+  if (option === undefined) {
+    return [process.stderr];
+  }
+  return option === console ? [process.stdout, process.stderr] : [];
 }
 
 function textLogger(output) {
@@ -38,4 +72,4 @@ function toText({ group, shard, err }, message) {
   return `${text}: ${isOwnRequest ? err.message : inspect(err)}`;
 }
 
-module.exports = { toLogger };
+module.exports = { toLogger, toQueuedLogger };

@@ -5,6 +5,7 @@ const { randomUUID } = require('node:crypto');
 const { EventEmitter, once } = require('node:events');
 const { setImmediate: nextTurn } = require('node:timers/promises');
 const { Deadlines } = require('./deadlines');
+const { Purpose } = require('./endpoint');
 const { NameTakenError, requestError } = require('./errors');
 const { shardFields, summarize } = require('./events');
 const { Execution } = require('./execution');
@@ -74,7 +75,9 @@ class Member extends EventEmitter {
   async runSession() {
     const leavePath = `${this.#path}?restart_timeout_ms=${this.options.restartTimeoutMs}`;
     await this.watchdog.start(leavePath, this.#transport.credentials);
+    this.#transport.lookUp = (host) => this.watchdog.lookUp(host);
     try {
+      this.#transport.resolveAll();
       // The watchdog needs the nodes before a heartbeat can create the member.
       this.deadlines.enforce();
       await this.#heartbeatLoop();
@@ -150,7 +153,9 @@ class Member extends EventEmitter {
       killAt,
       shards,
       nodes: this.#transport.nodes,
+      addresses: this.#transport.addresses,
       token: this.#transport.credentials.lastToken,
+      fileSecret: this.#transport.credentials.fileSecret,
     });
   }
 
@@ -301,7 +306,8 @@ class Member extends EventEmitter {
     const response = await new Promise((resolve, reject) => {
       // Only a long poll is abandoned. Otherwise frequent wakeups could prevent every renewal.
       this.#abandonLongPoll = waitMs > 0 ? () => resolve(ABANDONED) : undefined;
-      const options = { body, waitMs, timeoutMs, isFromRoster: grantsLease };
+      const purpose = body.version === 0 ? Purpose.JOIN_OR_CHANGE : Purpose.RENEW;
+      const options = { body, waitMs, timeoutMs, purpose, isFromRoster: grantsLease };
       this.#transport.attempt('PUT', this.#path, options).then(resolve, reject);
     });
     if (response.status === 200) {

@@ -113,7 +113,7 @@ class OwnedShard {
         hold.stop();
       }
     } else if (!this.isFinished) {
-      this.#member.events.warn(
+      this.#member.events.warnOfWork(
         { shard: this.id },
         `the finish of ${this.id} is ignored: its work or hold has ended or was told to stop; ` +
           'the next call must find the end again',

@@ -85,7 +85,8 @@ async function syncRepeatedly(client, entry, events, signal) {
       if (signal.aborted) {
         return;
       }
-      events.reportError({ topic, err: toError(thrown) }, `could not sync the shards of ${topic}`);
+      const fields = { topic, err: toError(thrown) };
+      events.reportErrorOfWork(fields, `could not sync the shards of ${topic}`);
       // The worker cannot join until a sync has created its topic.
       delayMs = Math.min(backoffMs, intervalMs);
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);

@@ -2,9 +2,10 @@
 // Sends requests to the leader, with failover.
 
 const { Credentials, CredentialsError } = require('./credentials');
-const { Endpoint } = require('./endpoint');
+const { Dialer, lookUpHere } = require('./dialer');
+const { Endpoint, Purpose, TimeoutError } = require('./endpoint');
 const { requestError } = require('./errors');
-const { toLogger } = require('./logger');
+const { toLogger, toQueuedLogger } = require('./logger');
 const { sleep } = require('./time');
 
 const DEFAULT_PORT = 9095;
@@ -17,10 +18,13 @@ const MAX_RETRY_DELAY_MS = 250;
 // Besides `body` and `signal`, a request has these options:
 // - waitMs: how long the node may hold it as a long poll;
 // - timeoutMs: how much longer an attempt may take;
+// - purpose: a Purpose, by default JOIN_OR_CHANGE, unless the method is GET;
 // - isFromRoster(body, status): tells a success from the 200 with which a proxy may respond.
 // The result is { status, body }.
 class Transport {
   nodes; // URLs, the presumed leader first
+  lookUp = lookUpHere; // resolves the nodes' names
+  #configured; // the URLs of the option `nodes`
   #failures = 0; // consecutive failed attempts
   #endpoints = new Map();
 
@@ -29,9 +33,41 @@ class Transport {
       throw new TypeError("the option nodes must be an array like ['roster-1:9095']");
     }
     this.logger = toLogger(logger);
-    this.credentials = new Credentials(credentials);
+    this.queuedLogger = toQueuedLogger(logger);
+    this.credentials = new Credentials(credentials, this.queuedLogger);
     const scheme = this.credentials.areGiven ? 'https' : 'http';
-    this.nodes = nodes.map((node) => urlOf(node, scheme));
+    this.#configured = nodes.map((node) => urlOf(node, scheme));
+    this.nodes = this.#configured;
+  }
+
+  // Returns a transport with its own connections and its own order of nodes, for heartbeats.
+  // Otherwise a change of shards that fails for lack of DNS would lead them away from their leader.
+  fork() {
+    const { nodes, logger, queuedLogger, credentials } = this;
+    const forked = new Transport({ nodes: this.#configured });
+    return Object.assign(forked, { nodes, logger, queuedLogger, credentials });
+  }
+
+  // Looks up all names in the background, so that a later failover needs no DNS.
+  resolveAll() {
+    for (const node of this.nodes) {
+      const { dialer } = this.#endpointOf(node);
+      if (dialer.addresses.length === 0) {
+        dialer.startLookup();
+      }
+    }
+  }
+
+  // An object with the last answer for each node's name.
+  get addresses() {
+    const addressesOf = (node) => this.#endpointOf(node).dialer.addresses;
+    return Object.fromEntries(this.nodes.map((node) => [node, addressesOf(node)]));
+  }
+
+  set addresses(answers) {
+    for (const [node, addresses] of Object.entries(answers)) {
+      this.#endpointOf(node).dialer.addresses = addresses;
+    }
   }
 
   // Repeats the request until a leader responds. Rejects unless that is a success.
@@ -56,14 +92,18 @@ class Transport {
     signal?.throwIfAborted();
     const content = JSON.stringify(options.body);
     const [node] = this.nodes;
-    const endpoint = this.#endpoints.get(node) ?? new Endpoint(node, this.credentials);
-    this.#endpoints.set(node, endpoint);
+    const endpoint = this.#endpointOf(node);
+    const purpose = purposeAt(endpoint, method, options.purpose);
 
     let message;
     let redirect;
     try {
-      const response = await endpoint.send(method, path, content, waitMs + timeoutMs, signal);
+      const request = { method, path, content, purpose };
+      const response = await endpoint.send(request, waitMs + timeoutMs, signal);
       const body = parse(response, isFromRoster);
+      if (response.status === 401) {
+        this.#failOver(node, endpoint); // Only this node's clock may be wrong.
+      }
       if (response.status !== 307 && response.status < 500) {
         this.#failures = 0;
         return { status: response.status, body };
@@ -74,6 +114,11 @@ class Transport {
       signal?.throwIfAborted(); // The node is not at fault.
       if (error instanceof CredentialsError || /^ERR_OSSL_/.test(error.code)) {
         return { status: 401, body: { message: `unreadable credentials: ${error.message}` } };
+      }
+      const needsLookup = purpose === Purpose.JOIN_OR_CHANGE && endpoint.dialer.isLookingUp();
+      if (error instanceof TimeoutError && needsLookup) {
+        // The next attempt waits for the same lookup. At another node it would miss the answer.
+        return { status: 503, body: { message: `the lookup of ${endpoint.dialer.host} is slow` } };
       }
       message = `${node}: ${error.message || error.code}`;
     }
@@ -90,6 +135,15 @@ class Transport {
     this.#endpoints.clear();
   }
 
+  #endpointOf(node) {
+    if (!this.#endpoints.has(node)) {
+      const dialer = new Dialer(hostOf(node), (host) => this.lookUp(host));
+      const isConfigured = this.#configured.includes(node);
+      this.#endpoints.set(node, new Endpoint(node, this.credentials, dialer, isConfigured));
+    }
+    return this.#endpoints.get(node);
+  }
+
   #failOver(failed, endpoint, redirect) {
     // Concurrent requests fail together. Only one of them may skip to the next address.
     if (this.#endpoints.get(failed) === endpoint) {
@@ -97,6 +151,7 @@ class Transport {
     }
     const nodes = [...this.nodes.filter((node) => node !== failed), failed];
     if (redirect) {
+      this.#endpointOf(redirect).noteRedirect();
       nodes.unshift(redirect);
     }
     this.nodes = [...new Set(nodes)];
@@ -107,7 +162,7 @@ class Transport {
     this.#failures++;
     // A few failures are normal during an election, and a long outage must not flood the log.
     if (this.#failures % 100 === 10) {
-      this.logger.warn({ err: requestError(503, { message }) }, 'cannot reach a leader');
+      this.queuedLogger.warn({ err: requestError(503, { message }) }, 'cannot reach a leader');
     }
     await sleep(delayMs, signal);
   }
@@ -122,6 +177,24 @@ function urlOf(node, defaultScheme) {
     url = `${url}:${DEFAULT_PORT}`;
   }
   return url;
+}
+
+function hostOf(url) {
+  try {
+    return new URL(url).hostname.replace(/^\[|\]$/g, '');
+  } catch {
+    return url; // Each request to it fails, and says why.
+  }
+}
+
+// Returns the Purpose whose rules apply to a request. With TLS, the certificate shows whose an
+// address is.
+function purposeAt(endpoint, method, purpose = Purpose.JOIN_OR_CHANGE) {
+  const mayGoAnywhere = method === 'GET' || endpoint.hasTls;
+  if (purpose === Purpose.JOIN_OR_CHANGE && mayGoAnywhere) {
+    return Purpose.READ_OR_LEAVE;
+  }
+  return purpose;
 }
 
 function pathOf(...segments) {

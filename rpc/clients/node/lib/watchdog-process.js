@@ -1,9 +1,12 @@
 'use strict';
 // The program of the watchdog, which watchdog.js describes. Its argument is the worker's pid.
 
-const { once } = require('node:events');
 const fs = require('node:fs');
 const timers = require('node:timers/promises');
+const { lookUpHere } = require('./dialer');
+const { Purpose } = require('./endpoint');
+const { FLUSH_TIMEOUT_MS } = require('./log-queue');
+const stderr = require('./stderr');
 const { CLOCK_POLL_MS, now } = require('./time');
 const { Transport } = require('./transport');
 
@@ -12,6 +15,7 @@ const O_CLOEXEC = 0o2000000;
 
 const workerPid = Number(process.argv[2]);
 const state = { killAt: null, hasLeft: false, cause: 'crash' }; // Messages are merged into it.
+let pendingLookupCount = 0;
 
 async function enforceLease() {
   for (;;) {
@@ -21,7 +25,7 @@ async function enforceLease() {
     await timers.setImmediate();
 
     // The pid of a dead worker may belong to another process by now.
-    if (!process.connected || process.ppid !== workerPid) {
+    if (state.hasLeft || !process.connected || process.ppid !== workerPid) {
       return;
     }
     const leftMs = (state.killAt ?? Infinity) - time;
@@ -39,11 +43,56 @@ function killWorker() {
   }
   process.kill(workerPid, 'SIGKILL');
   state.cause = 'watchdog';
-  console.error(`roster: killed the worker, whose lease expired during work on ${state.shards}`);
+  log(`killed the worker, whose lease expired during work on ${state.shards}`);
+}
+
+// It does not wait for the reader.
+function log(message) {
+  stderr.unblock();
+  console.error(`roster: ${message}`);
+}
+
+// Resolves when the message is on its way, or the worker is gone.
+function tellWorker(message) {
+  return new Promise((resolve) => process.send(message, resolve));
+}
+
+async function lookUp(host) {
+  pendingLookupCount++;
+  try {
+    return await lookUpHere(host);
+  } finally {
+    pendingLookupCount--;
+  }
+}
+
+async function lookUpForWorker(host) {
+  try {
+    tellWorker({ host, found: await lookUp(host) });
+  } catch (error) {
+    tellWorker({ host, error: error.message });
+  }
+}
+
+// Resolves when the worker has left or is gone.
+function serveWorker() {
+  return new Promise((resolve) => {
+    process.on('disconnect', resolve);
+    process.on('message', (message) => {
+      if (message.lookUp) {
+        lookUpForWorker(message.lookUp);
+        return;
+      }
+      Object.assign(state, message);
+      if (state.hasLeft) {
+        resolve();
+      }
+    });
+  });
 }
 
 async function deleteMember() {
-  const { nodes, token, hasLeft, cause } = state;
+  const { nodes, addresses, token, fileSecret, hasLeft, cause } = state;
   if (!nodes) {
     return; // No heartbeat was sent.
   }
@@ -53,9 +102,14 @@ async function deleteMember() {
   }
   try {
     const transport = new Transport({ nodes, token });
-    await transport.send('DELETE', path, { isFromRoster: (_, status) => status !== 200 });
+    transport.lookUp = lookUp;
+    transport.addresses = addresses;
+    transport.credentials.fileSecret = fileSecret;
+    const isFromRoster = (_, status) => status !== 200;
+    await transport.send('DELETE', path, { purpose: Purpose.READ_OR_LEAVE, isFromRoster });
+    await tellWorker({ hasDeleted: true });
   } catch ({ message }) {
-    console.error(`roster: could not leave, so shards move when the session expires: ${message}`);
+    log(`could not leave, so shards move when the session expires: ${message}`);
     process.exitCode = 1;
   }
 }
@@ -85,17 +139,20 @@ async function main() {
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2']) {
     process.on(signal, () => {});
   }
-  process.on('message', (message) => {
-    Object.assign(state, message);
-    if (state.hasLeft && process.connected) {
-      process.disconnect();
+  // An exit would wait for a pending lookup. A worker that cannot be killed ends only when we do.
+  process.on('exit', () => {
+    if (pendingLookupCount > 0) {
+      process.kill(process.pid, 'SIGKILL');
     }
   });
+  const served = serveWorker();
   enforceLease();
   process.send('ready');
 
-  await once(process, 'disconnect');
+  await served;
   await deleteMember();
+  setTimeout(() => process.exit(), FLUSH_TIMEOUT_MS); // The log may be blocked.
+  process.stderr.write('', () => process.exit());
 }
 
 main();

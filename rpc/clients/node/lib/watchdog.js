@@ -2,21 +2,33 @@
 // The watchdog, a second process. It kills a worker that works beyond its lease, and it deletes the
 // member when the worker is gone or has left.
 //
-// Each message on its channel has the time at which to kill or null, some of the shards whose lease
-// ends then, the nodes, and the token if it has changed. The last one of an orderly leave has
-// `hasLeft`.
+// An update on its channel has the time at which to kill or null, some of the shards whose lease
+// ends then, and the nodes with their last addresses. It has `token` and `fileSecret` if one of
+// them has changed. The last message of an orderly leave has `hasLeft`. The watchdog sends
+// `hasDeleted` when a node has confirmed the leave.
+//
+// The watchdog also resolves the nodes' names: it responds to { lookUp: host } with { host, found }
+// or { host, error }. Node cannot cancel a lookup, and runs only two at once. In the worker's own
+// process, silent ones would delay the application's lookups, and even process.exit().
 
 const { fork } = require('node:child_process');
 const { once } = require('node:events');
 const { writeSync } = require('node:fs');
 const { join } = require('node:path');
+const stderr = require('./stderr');
+
+// Lookups may take half of the watchdog's threads, so five names never wait for each other.
+const THREAD_POOL_SIZE = 10;
 
 // The worker's end of the channel.
 class Watchdog {
   #child;
-  #token; // the last one that was sent
-  #lastUpdate; // as JSON, without the token
+  #secrets = {}; // the last ones that were sent
+  #lastUpdate; // as JSON, without the secrets
   #lastWrite; // a promise
+  #lookups = new Map(); // for each pending host, the callbacks that take the response
+  #isClosed = false;
+  #hasDeleted = false;
 
   async start(leavePath, credentials) {
     // A bundle that is an ES module has no __filename.
@@ -30,6 +42,7 @@ class Watchdog {
         ...credentials.environment(),
         NODE_OPTIONS: '',
         ROSTER_LEAVE_PATH: leavePath,
+        UV_THREADPOOL_SIZE: THREAD_POOL_SIZE,
       },
       execArgv: [],
       detached: true,
@@ -39,24 +52,40 @@ class Watchdog {
       const failure = new Error(`the watchdog did not start under ${process.execPath}`);
       this.#child.on('error', reject).on('exit', () => reject(failure));
       this.#child.once('message', () => {
-        this.#child.on('exit', endWorker);
+        this.#child.on('exit', endWorker).on('message', (message) => this.#receive(message));
         resolve();
       });
     });
   }
 
   // Sends nothing unless something has changed.
-  update({ token, ...message }) {
+  update({ token, fileSecret, ...message }) {
     const update = JSON.stringify(message);
-    if (update === this.#lastUpdate && token === this.#token) {
+    const hasNewSecret = token !== this.#secrets.token || fileSecret !== this.#secrets.fileSecret;
+    if (update === this.#lastUpdate && !hasNewSecret) {
       return;
     }
     this.#lastUpdate = update;
-    if (token !== this.#token) {
-      message.token = token;
-      this.#token = token;
+    if (hasNewSecret) {
+      this.#secrets = { token, fileSecret };
+      Object.assign(message, this.#secrets);
     }
     this.#send(message);
+  }
+
+  // Resolves to the addresses of the name.
+  async lookUp(host) {
+    if (this.#isClosed) {
+      throw new Error('the watchdog has ended');
+    }
+    const { found, error } = await new Promise((resolve) => {
+      this.#lookups.set(host, [...(this.#lookups.get(host) ?? []), resolve]);
+      this.#send({ lookUp: host });
+    });
+    if (error) {
+      throw new Error(error);
+    }
+    return found;
   }
 
   // Resolves when all updates have left this process. Node queues them while the channel is full.
@@ -66,16 +95,36 @@ class Watchdog {
 
   // Resolves to whether the watchdog has deleted the member within waitMs.
   async close(waitMs) {
+    this.#isClosed = true;
     this.#child.off('exit', endWorker);
     this.#send({ hasLeft: true });
     try {
-      await once(this.#child, 'exit', { signal: AbortSignal.timeout(Math.ceil(waitMs)) });
+      await once(this.#child, 'close', { signal: AbortSignal.timeout(Math.ceil(waitMs)) });
     } catch {
       // It still tries to delete the member, and can do so without this process.
       this.#child.unref();
       this.#child.channel?.unref();
     }
-    return this.#child.exitCode === 0;
+    // The next member must not wait for them.
+    for (const host of this.#lookups.keys()) {
+      this.#endLookups({ host, error: 'the watchdog has ended' });
+    }
+    return this.#hasDeleted;
+  }
+
+  #receive(message) {
+    if (message.hasDeleted) {
+      this.#hasDeleted = true;
+    } else {
+      this.#endLookups(message);
+    }
+  }
+
+  #endLookups(response) {
+    for (const resolve of this.#lookups.get(response.host) ?? []) {
+      resolve(response);
+    }
+    this.#lookups.delete(response.host);
   }
 
   #send(message) {
@@ -93,7 +142,7 @@ class Watchdog {
 // Without the watchdog, nothing would enforce the lease.
 function endWorker() {
   try {
-    process.stderr._handle?.setBlocking?.(false); // A log that nobody reads must not hold us.
+    stderr.unblock(); // A log that nobody reads must not hold us.
     writeSync(2, 'roster: the watchdog exited; stopping the worker\n');
   } finally {
     process.exit(1);

@@ -7,7 +7,7 @@ const { CallSite } = require('./call-site');
 const { transports } = require('./client');
 const { Events } = require('./events');
 const { BACKOFF_MS } = require('./failures');
-const { healthHandler } = require('./health');
+const { healthHandler, workerEvents } = require('./health');
 const { holdRequest } = require('./hold');
 const { Member } = require('./member');
 const { metricsOf } = require('./metrics');
@@ -20,6 +20,7 @@ const LINGER_MS = 1000;
 
 class Worker {
   #options;
+  #transport; // a fork of the client's, for heartbeats
   #events;
   #member;
   #stopper = new AbortController();
@@ -32,9 +33,10 @@ class Worker {
     for (const name of ['work', 'prepare', 'discard']) {
       this.#options[name] &&= this.#awaitedCalls.wrap(this.#options[name]);
     }
-    const transport = transports.get(options.client);
-    this.#events = new Events(transport.logger, this.#options);
-    this.#member = new Member(transport, this.#options, this.#events);
+    this.#transport = transports.get(options.client).fork();
+    this.#events = new Events(this.#transport, this.#options);
+    workerEvents.set(this, this.#events);
+    this.#member = new Member(this.#transport, this.#options, this.#events);
     setMaxListeners(0, this.#stopper.signal); // Each synced topic has a listener.
   }
 
@@ -119,7 +121,9 @@ class Worker {
     } finally {
       this.#stopper.abort();
       this.#awaitedCalls.close();
+      this.#transport.close();
       await Promise.all(syncs);
+      await this.#transport.queuedLogger.flush();
     }
   }
 

@@ -4,7 +4,9 @@ import { Console } from 'node:console';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import http from 'node:http';
+import { createRequire } from 'node:module';
 import os from 'node:os';
+import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +15,12 @@ import { Throwaway } from 'roster-client/testing';
 
 export const GROUP = 'night crew'; // The space must be escaped in paths.
 export const SILENT = { info() {}, warn() {} };
+
+// Loads a file of the library that the package does not export.
+export function internal(file) {
+  const require = createRequire(import.meta.url);
+  return require(join(dirname(require.resolve('roster-client')), file));
+}
 
 // Returns a console that appends each message to the array.
 export function consoleInto(log) {

@@ -4,6 +4,7 @@ import { Client } from 'roster-client';
 import {
   GROUP,
   consoleInto,
+  internal,
   newWorker,
   runScripted,
   serve,
@@ -84,4 +85,31 @@ test('the errors of a warm-up and of a sync are fields', async (t) => {
   const message = 'could not sync the shards of bots';
   await whileRunning(syncing, () => until(() => log.has(message)));
   assert.deepEqual(log.get(message), { group: GROUP, topic: 'bots', err: error });
+});
+
+test('a blocked log drops and counts what exceeds its queue', async () => {
+  const { LogQueue, MAX_QUEUED_LINES } = internal('log-queue.js');
+  const lines = (length) => Array.from({ length }, (_, i) => `line ${i}`);
+  for (const excess of [0, 1]) {
+    const written = [];
+    let isBlocked = true;
+    const queue = new LogQueue(({ message }) => !isBlocked && written.push(message) > 0);
+    for (const line of lines(MAX_QUEUED_LINES + excess)) {
+      queue.info({}, line);
+    }
+    await queue.flush(); // It gives up.
+    isBlocked = false;
+    await until(() => written.length > 0);
+    const notice = excess ? ['dropped 1 lines while the log was blocked'] : [];
+    assert.deepEqual(written, [...lines(MAX_QUEUED_LINES), ...notice]);
+  }
+});
+
+test('without a logger, a listener gets the warnings about the membership', async (t) => {
+  const messages = [];
+  const listener = ({ name, message }) => messages.push(`${name}: ${message}`);
+  process.on('warning', listener);
+  t.after(() => process.off('warning', listener));
+  await runFailing(t, undefined);
+  assert.match(messages.join(), /Roster: group night crew: a heartbeat was rejected/);
 });

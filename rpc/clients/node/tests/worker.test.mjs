@@ -233,6 +233,19 @@ test('a worker is live until a mistake ends it', async (t) => {
   assert.equal(await probe('/livez'), 503);
 });
 
+test('a worker whose work has only ever failed says so', async (t) => {
+  const proxy = await startProxy(t);
+  const worker = newWorker(proxy.client, { work: () => assert.fail('a test') });
+  const url = await serve(t, worker.healthHandler());
+  const probe = async (path) => (await fetch(url + path)).text();
+  await whileRunning(worker, async () => {
+    await until(() => worker.status().failingShardCount === 2);
+    assert.match(await probe('/readyz'), /^active\n.*only ever failed.*restart it\n$/);
+    assert.equal(await probe('/livez'), 'active\n');
+  });
+  assert.equal(proxy.log.filter((line) => line.includes('only ever failed')).length, 1);
+});
+
 test('stop() resolves when the worker has stopped', async (t) => {
   const { client } = await start(t);
   const worker = newWorker(client);
