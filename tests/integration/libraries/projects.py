@@ -109,7 +109,7 @@ class Java:
     # The example has the library on the module path, and the other programs on the class path.
     modules = "--module-path target/dependency --add-modules roster.client"
     example = [*jvm.split(), *modules.split(), "-cp", ".", "Example"]
-    counter = [*java.split(), "-Dsun.net.inetaddr.ttl=1", "Counter"]
+    counter = [*java.split(), "Counter"]
 
     @staticmethod
     def maven(arguments, directory="."):

@@ -208,6 +208,26 @@ def test_java_logs_after_sigterm(project, handler, level, tmp_path):
     assert (b"INFO: group crew: left" in end) == (level == "INFO")
 
 
+@pytest.mark.parametrize("project", ["java"], indirect=True)
+def test_java_exits_while_its_join_waits_for_dns(project, tmp_path):
+    hosts = tmp_path / "hosts"
+    os.mkfifo(hosts)
+    java = [*project.java.split(), f"-Djdk.net.hosts.file={hosts}"]
+    with spawn([*java, "Counter", "roster.test", "g", "jobs", "45000", "plain"]) as worker:
+
+        def is_joining():
+            names = []
+            for name in Path(f"/proc/{worker.pid}/task").glob("*/comm"):
+                with contextlib.suppress(OSError):
+                    names.append(name.read_text())
+            return any(name.startswith("roster heartbea") for name in names)  # Linux shortens it.
+
+        # The lookup never ends, since nobody opens the other end of its file.
+        wait_until(is_joining, TIMEOUT_S, "the worker does not join")
+        worker.terminate()
+        assert worker.wait() == 128 + signal.SIGTERM
+
+
 def test_probes_of_the_example(project, monkeypatch):
     def status(path):
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as conn:

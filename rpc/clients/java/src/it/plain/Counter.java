@@ -3,6 +3,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.Security;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -229,6 +230,9 @@ public class Counter {
   }
 
   public static void main(String[] args) throws InterruptedException {
+    // The scenarios change what names resolve to.
+    Security.setProperty("networkaddress.cache.ttl", "0");
+    Security.setProperty("networkaddress.cache.negative.ttl", "0");
     var client = Client.create(args[0].split(","));
     var mode = args[4];
     var builder =

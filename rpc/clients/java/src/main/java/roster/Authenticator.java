@@ -22,7 +22,10 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Turns credentials and the environment into an Authorization header and a TLS context. */
+/**
+ * Turns credentials and the environment into an Authorization header and a TLS context. While a
+ * file or the token provider fails or gives nothing, the last good value is used.
+ */
 final class Authenticator {
   /** Each setting defaults to an environment variable. */
   enum Setting {
@@ -49,14 +52,14 @@ final class Authenticator {
   /** The effective settings as variables, for the watchdog. An empty value counts as absent. */
   final Map<String, String> environment = new HashMap<>();
 
-  /** The provider's latest result. The watchdog has no provider, and is sent this. */
-  volatile String token = "";
+  /** The Authorization header. The watchdog is sent its value, since it has no provider. */
+  final LastGood<String> header;
 
   private final Callable<String> tokenProvider;
+  private final LastGood<SSLSocketFactory> sockets = new LastGood<>("TLS files");
   private FutureTask<String> providerCall;
   private long providerCalledAtMs;
   private List<String> pems; // the contents from which sockets was built
-  private SSLSocketFactory sockets;
 
   /** The token provider may be null. */
   Authenticator(Map<Setting, String> given, Callable<String> tokenProvider) {
@@ -64,6 +67,13 @@ final class Authenticator {
     for (var setting : Setting.values()) {
       environment.put(setting.variable(), effectiveValue(setting, given));
     }
+    if (tokenProvider != null) {
+      // The provider overrides these, and the watchdog would prefer them to its token.
+      environment.put(Setting.TOKEN_FILE.variable(), "");
+      environment.put(Setting.USER.variable(), "");
+    }
+    boolean usesPassword = has(Setting.USER) && !has(Setting.TOKEN_FILE);
+    header = new LastGood<>(usesPassword ? "password" : "token");
   }
 
   private static String effectiveValue(Setting setting, Map<Setting, String> given) {
@@ -86,68 +96,105 @@ final class Authenticator {
   /** Returns the value of the header, or null. After waitMs the previous token is used. */
   String authorization(int waitMs) throws IOException, KeyException {
     if (tokenProvider != null) {
-      refreshToken(waitMs);
-    }
-    if (!token.isEmpty()) {
-      return "Bearer " + token;
+      return askProvider(waitMs);
     }
     if (has(Setting.TOKEN_FILE)) {
-      return "Bearer " + file(Setting.TOKEN_FILE).lines().findFirst().orElse("").strip();
+      return header.load(this::readToken);
     }
-    if (!has(Setting.USER)) {
-      return null;
+    if (has(Setting.USER)) {
+      return header.load(this::readLogin);
     }
-    var password =
-        file(Setting.PASSWORD_FILE).lines().findFirst().orElse(setting(Setting.PASSWORD));
+    return header.value;
+  }
+
+  private String readToken() throws IOException, KeyException {
+    return bearer(firstLine(Setting.TOKEN_FILE), setting(Setting.TOKEN_FILE));
+  }
+
+  private static String bearer(String token, String source) throws KeyException {
+    if (token == null || token.isBlank()) {
+      throw new KeyException(source + " gives no token");
+    }
+    return "Bearer " + token.strip();
+  }
+
+  private String readLogin() throws IOException, KeyException {
+    var password = firstLine(Setting.PASSWORD_FILE);
+    if (password.isEmpty()) {
+      password = setting(Setting.PASSWORD);
+    }
+    if (password.isEmpty() && has(Setting.PASSWORD_FILE)) {
+      throw new KeyException(setting(Setting.PASSWORD_FILE) + " gives no password");
+    }
     var login = (setting(Setting.USER) + ":" + password).getBytes(StandardCharsets.UTF_8);
     return "Basic " + Base64.getEncoder().encodeToString(login);
   }
 
-  private void refreshToken(int waitMs) throws IOException, KeyException {
+  private String askProvider(int waitMs) throws IOException, KeyException {
     FutureTask<String> call;
     long leftMs;
     synchronized (this) {
       // Requests share a call, so that a hung provider does not pile up threads.
       if (providerCall == null || providerCall.isDone()) {
-        providerCall = new FutureTask<>(this::callProvider);
+        // The call stores the token itself, so that one that arrives late serves the next request.
+        var next = new FutureTask<>(() -> header.load(this::callProvider));
+        if (Threads.trySpawn("token", next).isEmpty()) {
+          return previousToken("no thread can be started for the token provider");
+        }
+        providerCall = next;
         providerCalledAtMs = Clock.nowMs();
-        Threads.spawn("token", providerCall);
       }
       call = providerCall;
       leftMs = providerCalledAtMs + waitMs - Clock.nowMs();
     }
     // Without a previous token to fall back on, it is worth waiting longer.
-    long timeoutMs = token.isEmpty() ? Nodes.TIMEOUT_MS : leftMs;
+    long timeoutMs = header.value == null ? Nodes.TIMEOUT_MS : leftMs;
     try {
-      call.get(timeoutMs, TimeUnit.MILLISECONDS);
+      return call.get(timeoutMs, TimeUnit.MILLISECONDS);
     } catch (ExecutionException error) {
-      throw new KeyException("the token provider failed: " + error.getCause(), error);
+      throw new KeyException(error.getCause().getMessage(), error);
     } catch (TimeoutException | InterruptedException error) {
       if (error instanceof InterruptedException) {
         Thread.currentThread().interrupt();
       }
-      if (token.isEmpty()) {
-        throw new IOException("the token provider timed out", error);
-      }
+      return previousToken("the token provider timed out");
     }
   }
 
-  /** Stores the token itself, so that one that arrives late serves the next request. */
-  private String callProvider() throws Exception {
-    token = tokenProvider.call().strip();
-    return token;
+  /** If there is none, it throws the problem as a failure that is retried. */
+  private String previousToken(String problem) throws IOException {
+    if (header.value == null) {
+      throw new IOException(problem);
+    }
+    return header.value;
   }
 
-  /** Returns a factory for the files as they are now. KeyException says that they are unusable. */
+  private String callProvider() throws KeyException {
+    String token;
+    try {
+      token = tokenProvider.call();
+    } catch (Throwable error) {
+      throw new KeyException("the token provider failed: " + error, error);
+    }
+    return bearer(token, "the token provider");
+  }
+
+  /** Returns a factory for the files. KeyException says that they have never been usable. */
   synchronized SSLSocketFactory sockets() throws IOException, KeyException {
+    return sockets.load(this::readTlsFiles);
+  }
+
+  private SSLSocketFactory readTlsFiles() throws IOException, KeyException {
     var ca = file(Setting.CA_FILE);
     var cert = file(Setting.CERT_FILE);
     var key = file(Setting.KEY_FILE);
     if (List.of(ca, cert, key).equals(pems)) {
-      return sockets;
+      return sockets.value;
     }
     try {
-      sockets = context(ca, cert, has(Setting.KEY_FILE) ? key : cert).getSocketFactory();
+      var factory = context(ca, cert, has(Setting.KEY_FILE) ? key : cert).getSocketFactory();
+      pems = List.of(ca, cert, key);
+      return factory;
     } catch (GeneralSecurityException error) {
       var paths =
           Stream.of(Setting.CA_FILE, Setting.CERT_FILE, Setting.KEY_FILE)
@@ -156,8 +203,6 @@ final class Authenticator {
               .toList();
       throw new KeyException(paths + ": " + error.getMessage(), error);
     }
-    pems = List.of(ca, cert, key);
-    return sockets;
   }
 
   private SSLContext context(String ca, String cert, String key)
@@ -194,13 +239,17 @@ final class Authenticator {
     return !setting(name).isEmpty();
   }
 
+  private String firstLine(Setting name) throws IOException, KeyException {
+    return file(name).lines().findFirst().orElse("");
+  }
+
   private String file(Setting name) throws IOException, KeyException {
     if (!has(name)) {
       return "";
     }
     var file = new File(setting(name));
     if (!file.canRead() || file.isDirectory()) {
-      throw new KeyException(file.getPath());
+      throw new KeyException("cannot read " + file.getPath());
     }
     try (var content = new FileInputStream(file)) { // Other failures are retriable.
       return new String(content.readAllBytes(), StandardCharsets.UTF_8);

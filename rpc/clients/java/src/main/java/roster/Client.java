@@ -200,7 +200,8 @@ public final class Client implements AutoCloseable {
    * <p>Credentials imply https. They default to the environment variables {@code
    * ROSTER_TOKEN_FILE}, {@code ROSTER_USER}, {@code ROSTER_PASSWORD}, {@code ROSTER_PASSWORD_FILE},
    * {@code ROSTER_CA_FILE}, {@code ROSTER_CERT_FILE} and {@code ROSTER_KEY_FILE}. Files are read
-   * for each use, so they can be renewed.
+   * for each use, so they can be renewed. While one is missing or empty, its last good content is
+   * used.
    */
   public static final class Builder {
     private final Map<Setting, String> settings = new EnumMap<>(Setting.class);
@@ -232,7 +233,7 @@ public final class Client implements AutoCloseable {
     /**
      * Sets a provider of bearer tokens. It is called for each request, on another thread, and
      * should cache. While a call is overdue no other is made, and requests carry the previous
-     * token.
+     * token. They also do while the provider throws or returns nothing.
      */
     public Builder tokenProvider(Callable<String> provider) {
       tokenProvider = Objects.requireNonNull(provider);

@@ -9,20 +9,23 @@ import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.FutureTask;
 
 /** Connects to a host name, by the rule "connect" of docs/reference/workers.md. */
 final class Dialer {
-  private static final int LOOKUP_WAIT_MS = 200; // After this, the previous addresses are used.
   private static final int ATTEMPT_DELAY_MS = 100;
   private static final int MAX_ATTEMPTS = 10;
 
   private volatile List<InetAddress> addresses = List.of(); // the preferred one first
+  private Lookup lookup; // the latest one, or null
+
+  /** Returns the name's last answer, which is empty if there has never been one. */
+  List<InetAddress> addresses() {
+    return addresses;
+  }
 
   /** Tries the preferred address last from now on, because a request to it has failed. */
   void demoteFirst() {
@@ -34,26 +37,23 @@ final class Dialer {
   }
 
   /** Known addresses keep their order, since DNS servers shuffle them. */
-  private synchronized List<InetAddress> update(InetAddress... found) {
-    addresses = Arrays.stream(found).sorted(Comparator.comparing(addresses::indexOf)).toList();
-    return addresses;
+  synchronized void update(List<InetAddress> found) {
+    addresses = found.stream().sorted(Comparator.comparing(addresses::indexOf)).toList();
   }
 
-  private List<InetAddress> resolve(String host) throws IOException, InterruptedException {
-    if (addresses.isEmpty()) {
-      return update(InetAddress.getAllByName(host));
+  /** Connections share a lookup that still runs, so that a silent server piles up no threads. */
+  synchronized Lookup lookUp(String host) {
+    if (lookup == null || lookup.hasEnded()) {
+      lookup = Lookup.start(host, this::update);
     }
-    // A lookup cannot be given a timeout. If it is slow or fails, the known addresses serve.
-    var lookup = new FutureTask<>(() -> update(InetAddress.getAllByName(host)));
-    Threads.spawn("lookup", lookup).join(LOOKUP_WAIT_MS);
-    return addresses;
+    return lookup;
   }
 
-  /** Starts staggered attempts, and returns the first connection that is established. */
-  Socket dial(String host, int port, int timeoutMs) throws IOException, InterruptedException {
-    var targets = resolve(host);
+  /** Starts staggered attempts at the addresses, and returns the first established connection. */
+  Socket dial(int port, int timeoutMs) throws IOException, InterruptedException {
+    var targets = addresses;
     var sockets = new ArrayList<Socket>();
-    var results = new ExecutorCompletionService<Integer>(task -> Threads.spawn("connect", task));
+    var results = new ExecutorCompletionService<Integer>(Dialer::startAttempt);
     long deadlineMs = Clock.nowMs() + timeoutMs;
     int failed = 0;
     try {
@@ -66,7 +66,7 @@ final class Dialer {
           sockets.add(socket);
           results.submit(
               () -> {
-                socket.connect(target);
+                socket.connect(target, timeoutMs);
                 return attempt;
               });
         }
@@ -93,6 +93,13 @@ final class Dialer {
       for (var socket : sockets) {
         socket.close();
       }
+    }
+  }
+
+  /** At the process's limit of threads, the attempts are made one after the other. */
+  private static void startAttempt(Runnable attempt) {
+    if (Threads.trySpawn("connect", attempt).isEmpty()) {
+      attempt.run();
     }
   }
 }

@@ -1,11 +1,17 @@
 package roster;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.net.URISyntaxException;
+import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.security.KeyException;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
 import org.apache.hc.core5.http.HttpException;
@@ -19,114 +25,206 @@ import org.apache.hc.core5.http.message.BasicClassicHttpRequest;
 import org.apache.hc.core5.http.protocol.HttpCoreContext;
 import org.apache.hc.core5.io.CloseMode;
 import org.apache.hc.core5.util.Timeout;
+import roster.Request.Purpose;
 
-/** The connections to one URL, until a request fails. */
+/**
+ * The connections to one URL, until a request fails. They follow the rule "address" of
+ * docs/reference/workers.md.
+ */
 final class Endpoint {
-  record RawResponse(int status, String location, String text) {}
+  /** It is unconfirmed if it comes from an address that is only remembered. */
+  record RawResponse(int status, String location, String text, boolean isUnconfirmed) {}
+
+  /** A late answer of the connection's lookup can still confirm its address. */
+  private record Connection(
+      DefaultBHttpClientConnection http, InetAddress address, Predicate<InetAddress> isConfirmed) {
+    boolean isRemembered() {
+      return !isConfirmed.test(address);
+    }
+
+    void close() {
+      http.close(CloseMode.IMMEDIATE);
+    }
+  }
 
   private static final int MAX_IDLE_CONNECTIONS = 4;
+  private static final int LOOKUP_WAIT_MS = 200; // After this, the previous addresses are used.
+  private static final Pattern NUMERIC_HOST = Pattern.compile(".*:.*|\\d+(\\.\\d+){3}");
 
   final String url;
+  final Dialer dialer;
 
+  /** A node has redirected here, and no connection has failed or been closed by its peer since. */
+  volatile boolean isRedirectTarget;
+
+  private final boolean isConfigured;
+  private final boolean hasTls;
   private final Authenticator authenticator;
-  private final Dialer dialer;
-  private final Queue<DefaultBHttpClientConnection> idle =
-      new ArrayBlockingQueue<>(MAX_IDLE_CONNECTIONS);
+  private final Queue<Connection> idle = new ArrayBlockingQueue<>(MAX_IDLE_CONNECTIONS);
   private volatile boolean isClosed;
 
-  Endpoint(String url, Authenticator authenticator, Dialer dialer) {
+  Endpoint(String url, boolean isConfigured, Authenticator authenticator, Dialer dialer) {
     this.url = url;
+    this.isConfigured = isConfigured;
     this.authenticator = authenticator;
     this.dialer = dialer;
+    hasTls = !url.startsWith("http:");
   }
 
   /** Returns the endpoint to use after this one has failed. */
   Endpoint next() {
-    close();
     dialer.demoteFirst();
-    return new Endpoint(url, authenticator, dialer);
+    return reopen();
   }
 
-  /** Closes the idle connections, and keeps no further ones. */
-  void close() {
+  /** Closes the idle connections, and keeps no further ones. The result keeps the addresses. */
+  Endpoint reopen() {
     isClosed = true;
     for (var connection = idle.poll(); connection != null; connection = idle.poll()) {
-      connection.close(CloseMode.IMMEDIATE);
+      connection.close();
+    }
+    return new Endpoint(url, isConfigured, authenticator, dialer);
+  }
+
+  /** Looks the name up in the background, unless it has an answer. */
+  void resolve() {
+    try {
+      var host = HttpHost.create(url).getHostName();
+      if (dialer.addresses().isEmpty() && !NUMERIC_HOST.matcher(host).matches()) {
+        dialer.lookUp(host);
+      }
+    } catch (URISyntaxException | IllegalArgumentException ignored) {
+      // A request to this node reports it.
     }
   }
 
-  /** Sends one request. The body and the authorization may be null. */
-  RawResponse send(String method, String path, Object body, String authorization, int timeoutMs)
+  /**
+   * Sends one request. The authorization may be null. UnknownHostException says that nothing was
+   * sent, because no address is known that the request may use.
+   */
+  RawResponse send(Request request, String authorization, int timeoutMs)
       throws IOException, HttpException, KeyException, URISyntaxException, InterruptedException {
     var host = HttpHost.create(url);
-    var request = new BasicClassicHttpRequest(method, host, path);
-    request.setHeader("Host", host.toHostString());
-    request.setHeader("Content-Type", "application/json");
-    request.setHeader("User-Agent", "roster-java");
-    if (authorization != null) {
-      request.setHeader("Authorization", authorization);
+    var message = encode(request, host, authorization);
+    var connection = takeIdle(request.purpose());
+    if (connection == null) {
+      connection = connect(host, request.purpose(), Math.min(timeoutMs, Nodes.TIMEOUT_MS));
     }
-    var json = body == null ? "" : Json.write(body);
-    var content = json.getBytes(StandardCharsets.UTF_8);
-    request.setHeader("Content-Length", content.length);
-    request.setEntity(new ByteArrayEntity(content, null));
-
-    var connection = connect(host, Math.min(timeoutMs, Nodes.TIMEOUT_MS));
     boolean isKept = false;
     try {
-      connection.setSocketTimeout(Timeout.ofMilliseconds(timeoutMs));
+      connection.http().setSocketTimeout(Timeout.ofMilliseconds(timeoutMs));
       var executor = new HttpRequestExecutor();
       var context = HttpCoreContext.create();
-      var response = executor.execute(request, connection, context);
+      var response = executor.execute(message, connection.http(), context);
       var entity = response.getEntity();
       var text = entity == null ? "" : EntityUtils.toString(entity, StandardCharsets.UTF_8);
-      var location = response.getFirstHeader("Location");
-      boolean isReusable = executor.keepAlive(request, response, connection, context);
+      var header = response.getFirstHeader("Location");
+      var location = header == null ? "" : header.getValue();
+      boolean isReusable = executor.keepAlive(message, response, connection.http(), context);
       if (isReusable && !isClosed) {
         isKept = idle.offer(connection);
       }
-      return new RawResponse(response.getCode(), location == null ? "" : location.getValue(), text);
+      return new RawResponse(response.getCode(), location, text, connection.isRemembered());
     } finally {
       if (!isKept) {
-        connection.close(CloseMode.IMMEDIATE);
+        connection.close();
       }
     }
   }
 
-  private DefaultBHttpClientConnection connect(HttpHost host, int timeoutMs)
-      throws IOException, KeyException, InterruptedException {
+  private static BasicClassicHttpRequest encode(
+      Request request, HttpHost host, String authorization) {
+    var message = new BasicClassicHttpRequest(request.method(), host, request.path());
+    message.setHeader("Host", host.toHostString());
+    message.setHeader("Content-Type", "application/json");
+    message.setHeader("User-Agent", "roster-java");
+    if (authorization != null) {
+      message.setHeader("Authorization", authorization);
+    }
+    var json = request.body() == null ? "" : Json.write(request.body());
+    var content = json.getBytes(StandardCharsets.UTF_8);
+    message.setHeader("Content-Length", content.length);
+    message.setEntity(new ByteArrayEntity(content, null));
+    return message;
+  }
+
+  /** Returns null if no idle connection may be used. */
+  private Connection takeIdle(Purpose purpose) throws IOException {
     for (var pooled = idle.poll(); pooled != null; pooled = idle.poll()) {
-      if (!pooled.isStale()) {
+      if (pooled.http().isStale()) {
+        isRedirectTarget = false; // The node may have gone, and another may have its address.
+      } else if (purpose != Purpose.JOIN_OR_CHANGE || !pooled.isRemembered()) {
         return pooled;
       }
-      pooled.close(CloseMode.IMMEDIATE);
+      pooled.close();
     }
+    return null;
+  }
+
+  private Connection connect(HttpHost host, Purpose purpose, int timeoutMs)
+      throws IOException, KeyException, InterruptedException {
     SSLSocketFactory tls = null;
-    if (!url.startsWith("http:")) {
+    if (hasTls) {
       tls = authenticator.sockets();
     }
     // Only the URL of a redirect can lack a port.
-    int defaultPort = tls == null ? 80 : 443;
+    int defaultPort = hasTls ? 443 : 80;
     int port = host.getPort() >= 0 ? host.getPort() : defaultPort;
-    var connection = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
-    var socket = dialer.dial(host.getHostName(), port, timeoutMs);
+    var isConfirmed = findAddresses(host.getHostName(), purpose, timeoutMs);
+    var http = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
+    var socket = dialer.dial(port, timeoutMs);
     try {
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(timeoutMs);
-      if (tls == null) {
-        connection.bind(socket);
+      if (hasTls) {
+        http.bind(secure(tls, socket, host.getHostName()), socket);
       } else {
-        var secured = (SSLSocket) tls.createSocket(socket, host.getHostName(), port, true);
-        var parameters = secured.getSSLParameters();
-        parameters.setEndpointIdentificationAlgorithm("HTTPS"); // Verifies the name.
-        secured.setSSLParameters(parameters);
-        secured.startHandshake();
-        connection.bind(secured, socket);
+        http.bind(socket);
       }
-      return connection;
+      return new Connection(http, socket.getInetAddress(), isConfirmed);
     } catch (IOException | RuntimeException error) {
       socket.close();
       throw error;
     }
+  }
+
+  private static SSLSocket secure(SSLSocketFactory tls, Socket socket, String host)
+      throws IOException {
+    var secured = (SSLSocket) tls.createSocket(socket, host, socket.getPort(), true);
+    var parameters = secured.getSSLParameters();
+    parameters.setEndpointIdentificationAlgorithm("HTTPS"); // Verifies the name.
+    secured.setSSLParameters(parameters);
+    secured.startHandshake();
+    return secured;
+  }
+
+  /**
+   * Gives the dialer addresses for a new connection, and returns which of them are confirmed. With
+   * TLS all are, since the certificate shows whose address it is.
+   */
+  private Predicate<InetAddress> findAddresses(String host, Purpose purpose, int timeoutMs)
+      throws UnknownHostException, InterruptedException {
+    boolean needsConfirmation = purpose == Purpose.JOIN_OR_CHANGE && !hasTls;
+    if (NUMERIC_HOST.matcher(host).matches()) {
+      boolean isConfirmed = hasTls || isConfigured || isRedirectTarget;
+      if (needsConfirmation && !isConfirmed) {
+        throw new UnknownHostException("the address is only known from an earlier redirect");
+      }
+      dialer.update(List.of(InetAddress.getByName(host)));
+      return address -> isConfirmed;
+    }
+
+    var lookup = dialer.lookUp(host);
+    if (needsConfirmation) {
+      lookup.awaitAnswer();
+    } else if (dialer.addresses().isEmpty() && purpose != Purpose.RENEW) {
+      lookup.await(timeoutMs);
+    } else {
+      lookup.await(LOOKUP_WAIT_MS);
+    }
+    if (dialer.addresses().isEmpty()) {
+      throw lookup.toException();
+    }
+    return address -> hasTls || lookup.hasReturned(address);
   }
 }

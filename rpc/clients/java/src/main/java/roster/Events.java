@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** What a worker tells the application: logs, callbacks and the last error. */
+/**
+ * What a worker tells the application: logs, callbacks and the last error. Lines are queued, except
+ * by warnNow().
+ */
 final class Events {
   static final int MAX_LOGGED_SHARDS = 10;
 
@@ -34,14 +37,19 @@ final class Events {
   }
 
   void info(String message) {
-    Log.write(Level.INFO, prefix + message);
+    LogQueue.SHARED.log(Level.INFO, prefix + message, null);
   }
 
   void warn(String message) {
-    Log.write(Level.WARNING, prefix + message);
+    warn(message, null);
   }
 
   void warn(String message, Throwable cause) {
+    LogQueue.SHARED.log(Level.WARNING, prefix + message, cause);
+  }
+
+  /** For the application's threads, outside the member's lock. It may block, but drops no line. */
+  void warnNow(String message, Throwable cause) {
     Log.write(Level.WARNING, prefix + message, cause);
   }
 
@@ -61,7 +69,8 @@ final class Events {
   }
 
   void failed(RosterException error) {
-    Log.write(Level.ERROR, prefix + "the worker has failed", error);
+    LogQueue.SHARED.log(Level.ERROR, prefix + "the worker has failed", error);
+    LogQueue.SHARED.flush(); // The callback may end the process.
     if (onFailure != null) {
       enqueue(() -> onFailure.accept(error));
     }

@@ -18,8 +18,9 @@ import java.util.Objects;
  * }</pre>
  *
  * <p>A path that ends in {@code /readyz} gets 200 if {@link Status#ready} is true, and otherwise
- * 503. {@code /livez} does the same for {@link Status#live}. {@code /metrics} gets the {@link
- * #metricsText}. Other paths get 404.
+ * 503, with any {@link Status#unreadyReason} as its body. {@code /livez} does the same for {@link
+ * Status#live}, without a body. {@code /metrics} gets the {@link #metricsText}. Other paths get
+ * 404.
  */
 public final class HealthHandler implements HttpHandler {
   /** The content type of {@link #metricsText}. */
@@ -65,15 +66,23 @@ public final class HealthHandler implements HttpHandler {
   public void handle(HttpExchange exchange) throws IOException {
     try (exchange) {
       var path = exchange.getRequestURI().getPath();
-      if (!isMetrics(path) || "HEAD".equals(exchange.getRequestMethod())) {
+      var body = bodyOf(path).getBytes(UTF_8);
+      if (body.length == 0 || "HEAD".equals(exchange.getRequestMethod())) {
         exchange.sendResponseHeaders(statusCode(path), NO_BODY);
         return;
       }
-      var body = metricsText().getBytes(UTF_8);
-      exchange.getResponseHeaders().set("Content-Type", METRICS_CONTENT_TYPE);
-      exchange.sendResponseHeaders(Response.OK, body.length);
+      var type = isMetrics(path) ? METRICS_CONTENT_TYPE : "text/plain; charset=utf-8";
+      exchange.getResponseHeaders().set("Content-Type", type);
+      exchange.sendResponseHeaders(statusCode(path), body.length);
       exchange.getResponseBody().write(body);
     }
+  }
+
+  private String bodyOf(String path) {
+    if (path.endsWith("/readyz")) {
+      return worker.status().unreadyReason().map(reason -> reason + "\n").orElse("");
+    }
+    return isMetrics(path) ? metricsText() : "";
   }
 
   private static boolean isMetrics(String path) {

@@ -8,10 +8,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import roster.Request.Purpose;
 
 /**
  * One membership of a worker, from its join to its leave. It implements the rules of a client in
@@ -46,6 +48,13 @@ final class Member {
     FATAL
   }
 
+  /** A heartbeat that is ready to be sent, and its future response. */
+  private record Heartbeat(
+      Map<String, Object> body,
+      Purpose purpose,
+      int timeoutMs,
+      CompletableFuture<Response> response) {}
+
   /** The part of a worker's status that belongs to its current membership. */
   record Snapshot(Status.State state, boolean leaseValid, int shards, int failing, int stalled) {
     static Snapshot withoutMember(Status.State state) {
@@ -70,6 +79,7 @@ final class Member {
   private Map<String, Object> lastResponse = Map.of();
   private Map<String, Object> assignment = Map.of();
   private CompletableFuture<Response> longPoll; // null unless the last heartbeat was one
+  private Optional<Thread> joiner = Optional.empty(); // sends the last heartbeat, if that joins
   private long sentSeq; // the sequence number of the last heartbeat
   private long drainEndMs = Clock.NEVER;
   private long drainWarningAtMs = Clock.NEVER;
@@ -355,6 +365,10 @@ final class Member {
           drainWarningAtMs = Clock.NEVER;
           warnUnlessMoving();
         }
+        // A join waits for DNS without a limit, and a shutdown has no use for it.
+        if (isDone()) {
+          joiner.ifPresent(Thread::interrupt);
+        }
       }
       Threads.pause(MONITOR_INTERVAL_MS);
     }
@@ -381,7 +395,7 @@ final class Member {
 
   private Response heartbeat() {
     long sentAtMs = Clock.nowMs();
-    var response = send(sentAtMs).join();
+    var response = send(nextHeartbeat(sentAtMs));
     // The response may end a pause that the monitor has not seen yet.
     countContactLoss();
     if (response.status() == Response.OK) {
@@ -405,7 +419,31 @@ final class Member {
   }
 
   /** Sends a heartbeat from another thread, so that wakeup() can end the wait for its response. */
-  private synchronized CompletableFuture<Response> send(long nowMs) {
+  private Response send(Heartbeat heartbeat) {
+    Runnable exchange = () -> exchange(heartbeat);
+    var sender = Threads.trySpawn("heartbeat", exchange);
+    synchronized (this) {
+      joiner = heartbeat.purpose() == Purpose.RENEW ? Optional.empty() : sender;
+    }
+    // The lease must be renewed even while the process is at its limit of threads.
+    if (sender.isEmpty()) {
+      exchange.run();
+    }
+    return heartbeat.response().join();
+  }
+
+  private void exchange(Heartbeat heartbeat) {
+    try {
+      var response =
+          context.nodes.heartbeat(
+              path, heartbeat.body(), heartbeat.purpose(), heartbeat.timeoutMs());
+      heartbeat.response().complete(response);
+    } catch (Throwable error) {
+      heartbeat.response().completeExceptionally(error);
+    }
+  }
+
+  private synchronized Heartbeat nextHeartbeat(long nowMs) {
     sentSeq++;
     var heartbeat = membershipFields(nowMs);
     var report = new ShardReport(shards, sentSeq);
@@ -425,13 +463,19 @@ final class Member {
     int timeoutMs = waitMs + responseTimeoutMs(leftMs);
     heartbeat.put("wait_ms", waitMs);
 
-    var response =
-        CompletableFuture.supplyAsync(
-            () -> context.nodes.heartbeat(path, heartbeat, timeoutMs),
-            task -> Threads.spawn("heartbeat", task));
+    var response = new CompletableFuture<Response>();
     longPoll = waitMs > 0 ? response : null;
     isUrgent = report.hasDeferredOffsets();
-    return response;
+    var purpose = resyncs(nowMs) ? Purpose.JOIN_OR_CHANGE : Purpose.RENEW;
+    return new Heartbeat(heartbeat, purpose, timeoutMs, response);
+  }
+
+  /**
+   * Version 0 asks for the whole assignment, and joins again if the session has expired. That must
+   * wait until nothing runs, or this member could get a shard that its old work blocks.
+   */
+  private boolean resyncs(long nowMs) {
+    return nowMs >= lease.endMs() && deadlines.isEmpty();
   }
 
   private static int responseTimeoutMs(int leftMs) {
@@ -448,10 +492,7 @@ final class Member {
     if (context.formerCluster != null) {
       fields.put("former_cluster", context.formerCluster);
     }
-    // Version 0 asks for the whole assignment, and joins again if the session has expired. That
-    // must wait until nothing runs, or this member could get a shard that its old work blocks.
-    boolean resyncs = nowMs >= lease.endMs() && deadlines.isEmpty();
-    fields.put("version", resyncs ? 0 : lastResponse.get("version"));
+    fields.put("version", resyncs(nowMs) ? 0 : lastResponse.get("version"));
     // "leaving" would move the shards that are to be reserved for a restart.
     fields.put("leaving", isLeaving && context.restartTimeoutMs == 0);
     if (isDraining()) {
@@ -466,7 +507,7 @@ final class Member {
     if (response.containsKey("shards")) {
       assignment = Json.object(response.get("shards"));
     }
-    // This comes before any logging, which may be slow: the watchdog still has the old deadline.
+    // This comes first, since the watchdog still has the old deadline.
     renewLeases(Lease.granted(sentAtMs, (Long) response.get("valid_ms")));
     context.heartbeatAccepted(response);
     if (!hasLeader) {

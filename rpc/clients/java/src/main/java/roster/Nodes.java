@@ -5,14 +5,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.gson.JsonParseException;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.net.InetAddress;
 import java.net.URLEncoder;
+import java.net.UnknownHostException;
 import java.security.KeyException;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import roster.Request.Purpose;
 
 /**
  * Sends requests to the worker ports of a cluster, and follows its leader. It is thread-safe. A
@@ -31,14 +36,16 @@ final class Nodes {
   private static final int FAILURES_PER_LOG = 100;
 
   final Authenticator authenticator;
-  volatile List<String> urls; // the presumed leader first
+  final List<String> configuredUrls;
 
+  private volatile List<String> urls; // the presumed leader first
   private final AtomicInteger consecutiveFailures = new AtomicInteger();
   private final Map<String, Endpoint> endpoints = new ConcurrentHashMap<>();
 
   Nodes(List<String> nodes, Authenticator authenticator) {
     this.authenticator = authenticator;
-    urls = nodes.stream().map(this::toUrl).toList();
+    configuredUrls = nodes.stream().map(this::toUrl).toList();
+    urls = configuredUrls;
   }
 
   /** Escapes a segment of a path, or a value of a query. */
@@ -46,39 +53,63 @@ final class Nodes {
     return URLEncoder.encode(part, UTF_8).replace("+", "%20");
   }
 
-  /** Tries the nodes for ten seconds, in addition to a long poll of waitMs. See attempt(). */
-  Response request(String method, String path, Object body, int waitMs, String... required) {
-    long deadlineMs = Clock.nowMs() + waitMs + RETRY_PERIOD_MS;
-    while (true) {
-      var response = attempt(method, path, body, waitMs + TIMEOUT_MS, required);
-      boolean mayRetry = Clock.nowMs() <= deadlineMs && !Threads.isInterrupted();
-      if (response.status() != Response.UNAVAILABLE || !mayRetry) {
-        return response;
+  /** Looks up all names in the background, so that a later failover needs no DNS. */
+  void resolveAll() {
+    urls.forEach(url -> endpoint(url).resolve());
+  }
+
+  /** Returns the nodes in their order, with their last addresses: "URL ADDRESS ADDRESS,URL". */
+  String snapshot() {
+    var nodes = new StringJoiner(",");
+    for (var url : urls) {
+      var words = new StringJoiner(" ").add(url);
+      endpoint(url).dialer.addresses().forEach(address -> words.add(address.getHostAddress()));
+      nodes.add(words.toString());
+    }
+    return nodes.toString();
+  }
+
+  /** Takes over the snapshot() of another process. Its addresses are only remembered here. */
+  void restore(String snapshot) throws UnknownHostException {
+    var order = new ArrayList<String>();
+    for (var node : snapshot.split(",")) {
+      var words = node.split(" ");
+      order.add(words[0]);
+      var addresses = new ArrayList<InetAddress>();
+      for (int i = 1; i < words.length; i++) {
+        addresses.add(InetAddress.getByName(words[i])); // It is numeric, so this needs no DNS.
+      }
+      if (!addresses.isEmpty()) {
+        endpoint(words[0]).dialer.update(addresses);
       }
     }
+    urls = List.copyOf(order);
+  }
+
+  /** Tries the nodes for ten seconds, in addition to a long poll of waitMs. See attempt(). */
+  Response request(String method, String path, Object body, int waitMs, String... required) {
+    return retry(Request.of(method, path, body, required), waitMs);
+  }
+
+  /** Deletes a member. Like request(), but it may use a remembered address. */
+  Response leave(String path) {
+    return retry(new Request("DELETE", path, null, Purpose.READ_OR_LEAVE, List.of()), 0);
   }
 
   /** Like attempt(), but a slow token provider cannot use up the lease. */
-  Response heartbeat(String path, Object body, int timeoutMs) {
-    return exchange("PUT", path, body, timeoutMs, HEARTBEAT_TOKEN_WAIT_MS, "version", "valid_ms");
+  Response heartbeat(String path, Object body, Purpose purpose, int timeoutMs) {
+    var request = new Request("PUT", path, body, purpose, List.of("version", "valid_ms"));
+    return exchange(request, timeoutMs, HEARTBEAT_TOKEN_WAIT_MS);
   }
 
-  /**
-   * Asks the first node. If that fails, another node comes first. A success without the required
-   * integer fields is not from Roster, and counts as a failure.
-   */
+  /** Asks the first node. If that fails, another node comes first. See {@link Request}. */
   Response attempt(String method, String path, Object body, int timeoutMs, String... required) {
-    return exchange(method, path, body, timeoutMs, TIMEOUT_MS, required);
+    return exchange(Request.of(method, path, body, required), timeoutMs, TIMEOUT_MS);
   }
 
   /** Closes the idle connections now, and the others when their requests end. */
   void disconnect() {
-    for (var url : endpoints.keySet()) {
-      var endpoint = endpoints.remove(url);
-      if (endpoint != null) {
-        endpoint.close();
-      }
-    }
+    endpoints.replaceAll((url, endpoint) -> endpoint.reopen());
   }
 
   private String toUrl(String node) {
@@ -91,32 +122,84 @@ final class Nodes {
     return hasPort ? url : url + ":" + DEFAULT_PORT;
   }
 
-  private Response exchange(
-      String method, String path, Object body, int timeoutMs, int tokenWaitMs, String... required) {
-    var endpoint =
-        endpoints.computeIfAbsent(
-            urls.get(0), url -> new Endpoint(url, authenticator, new Dialer()));
+  private Endpoint endpoint(String url) {
+    return endpoints.computeIfAbsent(
+        url, key -> new Endpoint(url, configuredUrls.contains(url), authenticator, new Dialer()));
+  }
+
+  private Response retry(Request request, int waitMs) {
+    long deadlineMs = Clock.nowMs() + waitMs + RETRY_PERIOD_MS;
+    while (true) {
+      var response = exchange(request, waitMs + TIMEOUT_MS, TIMEOUT_MS);
+      boolean mayRetry = Clock.nowMs() <= deadlineMs && !Threads.isInterrupted();
+      if (response.status() != Response.UNAVAILABLE || !mayRetry) {
+        return response;
+      }
+    }
+  }
+
+  /**
+   * Asks the first node that has an address for the request. One without has not failed. Otherwise
+   * a sync that retries during an outage of DNS would take the heartbeats away from a good node.
+   */
+  private Response exchange(Request request, int timeoutMs, int tokenWaitMs) {
+    var order = urls;
+    UnknownHostException firstError = null;
+    for (var url : order) {
+      try {
+        var response = exchangeWith(endpoint(url), request, timeoutMs, tokenWaitMs);
+        boolean hasSkippedNodes = firstError != null;
+        if (hasSkippedNodes && response.isSuccess()) {
+          prefer(url);
+        }
+        return response;
+      } catch (UnknownHostException error) {
+        if (firstError == null) {
+          firstError = error;
+        }
+      }
+    }
+    return backOff(order.get(0), firstError);
+  }
+
+  private Response exchangeWith(Endpoint endpoint, Request request, int timeoutMs, int tokenWaitMs)
+      throws UnknownHostException {
     try {
       var authorization = authenticator.authorization(tokenWaitMs);
-      var raw = endpoint.send(method, path, body, authorization, timeoutMs);
-      var response = parse(method, raw, required);
-      if (response.status() == Response.REDIRECT) {
-        return failOver(endpoint, redirectTarget(endpoint.url, raw.location(), response), response);
-      }
-      if (response.status() >= Response.SERVER_ERROR) {
-        return failOver(endpoint, Optional.empty(), response);
-      }
-      consecutiveFailures.set(0);
-      return response;
+      var raw = endpoint.send(request, authorization, timeoutMs);
+      return interpret(endpoint, raw, parse(request, raw));
+    } catch (UnknownHostException error) {
+      throw error;
     } catch (KeyException error) {
       return Response.failure(
           Response.UNAUTHORIZED, "unreadable credentials: " + error.getMessage());
     } catch (InterruptedException error) {
       Thread.currentThread().interrupt();
-      return failOver(endpoint, Optional.empty(), error);
+      return failOver(endpoint, error);
     } catch (Exception error) {
-      return failOver(endpoint, Optional.empty(), error);
+      return failOver(endpoint, error);
     }
+  }
+
+  private Response interpret(Endpoint endpoint, Endpoint.RawResponse raw, Response response) {
+    if (raw.isUnconfirmed() && !response.isSuccess()) {
+      return failOver(endpoint, response + " (at an address that no lookup has confirmed)");
+    }
+    if (response.status() == Response.REDIRECT) {
+      demote(endpoint);
+      redirectTarget(endpoint.url, raw.location(), response)
+          .filter(target -> !target.equals(endpoint.url))
+          .ifPresent(this::followRedirect);
+      return backOff(endpoint.url, response);
+    }
+    if (response.status() >= Response.SERVER_ERROR) {
+      return failOver(endpoint, response);
+    }
+    if (response.status() == Response.UNAUTHORIZED) {
+      demote(endpoint); // The credentials may be fine, and this node's clock wrong.
+    }
+    consecutiveFailures.set(0);
+    return response;
   }
 
   /**
@@ -133,8 +216,24 @@ final class Nodes {
     return Optional.empty();
   }
 
-  /** Puts the leader first if it is known, and the failed node last. Then it backs off. */
-  private Response failOver(Endpoint failed, Optional<String> leader, Object cause) {
+  private void followRedirect(String target) {
+    endpoint(target).isRedirectTarget = true;
+    prefer(target);
+  }
+
+  private Response failOver(Endpoint failed, Object cause) {
+    demote(failed);
+    return backOff(failed.url, cause);
+  }
+
+  private synchronized void prefer(String url) {
+    var order = new LinkedHashSet<>(List.of(url));
+    order.addAll(urls);
+    urls = List.copyOf(order);
+  }
+
+  /** Puts the node last, and its address last among its addresses. */
+  private synchronized void demote(Endpoint failed) {
     // Concurrent requests fail together, but only one of them may advance to the next address.
     endpoints.computeIfPresent(
         failed.url,
@@ -144,26 +243,25 @@ final class Nodes {
           }
           return current;
         });
-    var order = new LinkedHashSet<String>();
-    leader.ifPresent(order::add);
-    order.addAll(urls);
+    var order = new LinkedHashSet<>(urls);
     order.remove(failed.url);
     order.add(failed.url);
     urls = List.copyOf(order);
+  }
 
+  private Response backOff(String url, Object cause) {
     int failures = consecutiveFailures.incrementAndGet();
     Threads.pause(Math.min(BACKOFF_STEP_MS * (failures - 1), MAX_BACKOFF_MS));
-    var message = "no leader at %s: %s".formatted(failed.url, cause);
+    var message = "no leader at %s: %s".formatted(url, cause);
     if (failures % FAILURES_PER_LOG == FIRST_LOGGED_FAILURE) {
-      Log.write(Level.WARNING, message);
+      LogQueue.SHARED.log(Level.WARNING, message, null);
     }
     return Response.failure(Response.UNAVAILABLE, message);
   }
 
   /** A proxy's error page is not JSON, and counts as a failure of that node. */
-  private static Response parse(String method, Endpoint.RawResponse raw, String... required)
-      throws IOException {
-    if (raw.status() == Response.OK && method.equals("DELETE")) {
+  private static Response parse(Request request, Endpoint.RawResponse raw) throws IOException {
+    if (raw.status() == Response.OK && "DELETE".equals(request.method())) {
       throw new IOException("status 200 to a DELETE"); // A node responds with 202 or 204.
     }
     if (raw.status() == Response.OK && raw.text().isBlank()) {
@@ -171,7 +269,7 @@ final class Nodes {
     }
     try {
       var response = new Response(raw.status(), Json.parse(raw.text()));
-      for (var field : required) {
+      for (var field : request.required()) {
         if (response.isSuccess() && !(response.body().get(field) instanceof Long)) {
           throw new IOException("status " + raw.status() + " without " + field);
         }

@@ -27,7 +27,7 @@ record PeriodicSync(String topic, long intervalMs, Round round) {
           return;
         }
         context.events.lastError = error;
-        context.events.warn("could not sync the shards of " + topic, error);
+        context.events.warnNow("could not sync the shards of " + topic, error);
         // The worker cannot join until a sync has created its topic.
         delayMs = Math.min(backoffMs, intervalMs);
         backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);

@@ -124,7 +124,7 @@ abstract class ShardHandle implements Shard {
     var message =
         "the finish of %s is ignored: its work has ended or was told to stop;"
             + " the next call must find the end again";
-    member.context.events.warn(message.formatted(id()));
+    member.context.events.warnNow(message.formatted(id()), null);
   }
 
   @Override

@@ -82,12 +82,12 @@ final class ShardWork extends ShardHandle {
       if (!isLost) {
         failure = error;
         events.lastError = error;
-        events.warn("the work on %s failed".formatted(id()), error);
+        events.warnNow("the work on %s failed".formatted(id()), error);
       } else if (!stop.isRaised()) {
         // It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
-        events.warn("the work reports a lost shard, but still owns " + id(), error);
+        events.warnNow("the work reports a lost shard, but still owns " + id(), error);
       } else if (error.getSuppressed().length > 0) {
-        events.warn("the work on %s has stopped with further errors".formatted(id()), error);
+        events.warnNow("the work on %s has stopped with further errors".formatted(id()), error);
       }
     } finally {
       synchronized (member) {
@@ -114,7 +114,7 @@ final class ShardWork extends ShardHandle {
       if (failure == null) {
         context.hasSucceeded = true;
       } else {
-        context.hasFailed = true;
+        context.workFailed();
       }
     }
     if (failures.hasRecovered()) {

@@ -9,6 +9,7 @@ import java.util.Optional;
  * @param state where the worker is in its life cycle
  * @param ready for a readiness probe: the worker has joined and not failed, and its work has not
  *     only ever failed
+ * @param unreadyReason if the work has only ever failed, a text that says so and gives the cure
  * @param lastError the latest error of a heartbeat, a sync or the work; it is kept after a recovery
  * @param leaseValid whether the lease permits work, which it may also do while the worker leaves
  * @param shardCount how many shards the worker holds, including those that it is handing over
@@ -23,6 +24,7 @@ import java.util.Optional;
 public record Status(
     State state,
     boolean ready,
+    Optional<String> unreadyReason,
     Optional<Throwable> lastError,
     boolean leaseValid,
     int shardCount,

@@ -1,6 +1,7 @@
 package roster;
 
 import java.util.Arrays;
+import java.util.Optional;
 
 /** Starts and pauses the library's daemon threads. */
 final class Threads {
@@ -12,6 +13,15 @@ final class Threads {
     thread.setDaemon(true);
     thread.start();
     return thread;
+  }
+
+  /** Like spawn(), but returns nothing if the process is at its limit of threads. */
+  static Optional<Thread> trySpawn(String purpose, Runnable task) {
+    try {
+      return Optional.of(spawn(purpose, task));
+    } catch (OutOfMemoryError noThread) {
+      return Optional.empty();
+    }
   }
 
   /** Sleeps. An interrupt ends the sleep, and remains set for the caller's loop to see. */

@@ -118,7 +118,7 @@ final class Warmup {
         step.run(shard);
       }
     } catch (Throwable error) {
-      member.context.events.warn("could not %s %s".formatted(name, shard.id()), error);
+      member.context.events.warnNow("could not %s %s".formatted(name, shard.id()), error);
     }
   }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /** The worker's side of a {@link WatchdogProcess}: it starts that, and sends it the deadlines. */
@@ -20,7 +21,7 @@ final class Watchdog {
 
   private final Process process;
   private final Nodes nodes;
-  private String sentToken = "";
+  private String sentAuthorization = "";
   private volatile boolean isClosed;
 
   /** Returns when the process is ready. It will send a DELETE to leavePath at its end. */
@@ -40,19 +41,19 @@ final class Watchdog {
    * Sets the time of the kill, which may be Clock.NEVER, and the shards that its log line names.
    */
   void update(long killAtMs, String shards) {
-    var token = nodes.authenticator.token;
+    var authorization = Objects.requireNonNullElse(nodes.authenticator.header.value, "");
     // A token can be large, so it is sent only when it has changed.
-    var changedToken = token.equals(sentToken) ? "" : token;
-    var tokenBytes = changedToken.getBytes(UTF_8);
+    var changed = authorization.equals(sentAuthorization) ? "" : authorization;
+    var changedBytes = changed.getBytes(UTF_8);
     try {
       var pipe = new DataOutputStream(process.getOutputStream());
       pipe.writeLong(killAtMs);
-      pipe.writeUTF(String.join(",", nodes.urls));
+      pipe.writeUTF(nodes.snapshot());
       pipe.writeUTF(shards);
-      pipe.writeInt(tokenBytes.length);
-      pipe.write(tokenBytes);
+      pipe.writeInt(changedBytes.length);
+      pipe.write(changedBytes);
       pipe.flush();
-      sentToken = token;
+      sentAuthorization = authorization;
     } catch (IOException ignored) {
       // The watchdog is gone, which haltIfWatchdogEnds() handles.
     }
@@ -75,9 +76,8 @@ final class Watchdog {
   private Process launch(String classPath, String leavePath) throws IOException {
     var java = System.getProperty("java.home") + "/bin/java";
     var mainClass = WatchdogProcess.class.getName();
-    var builder =
-        new ProcessBuilder(
-            "/bin/sh", "-c", DETACH, java, "-cp", classPath, mainClass, nodes.urls.get(0));
+    var builder = new ProcessBuilder("/bin/sh", "-c", DETACH, java, "-cp", classPath, mainClass);
+    builder.command().addAll(nodes.configuredUrls);
     // Secrets go into the environment, since all users can read a command line.
     builder.environment().putAll(nodes.authenticator.environment);
     builder.environment().put(WatchdogProcess.LEAVE_PATH_VARIABLE, leavePath);

@@ -13,7 +13,7 @@ import java.util.Map;
  * A second JVM, which kills a worker that runs past its lease. When the worker has died or left, it
  * deletes the member, which frees the shards.
  *
- * <p>Its argument is a node's URL. Its standard input carries the updates of {@link Watchdog}.
+ * <p>Its arguments are the configured URLs. Its standard input has the updates of {@link Watchdog}.
  */
 final class WatchdogProcess {
   static final String READY = "ready";
@@ -33,13 +33,14 @@ final class WatchdogProcess {
   private final Nodes nodes;
   private volatile long killAtMs = Clock.NEVER;
   private volatile String runningShards;
+  private volatile String nodesSnapshot; // null before the first update
 
-  private WatchdogProcess(String node) {
-    nodes = new Nodes(List.of(node), new Authenticator(Map.of(), null));
+  private WatchdogProcess(String... urls) {
+    nodes = new Nodes(List.of(urls), new Authenticator(Map.of(), null));
   }
 
   public static void main(String[] args) throws IOException, InterruptedException {
-    new WatchdogProcess(args[0]).run();
+    new WatchdogProcess(args).run();
   }
 
   private void run() throws IOException, InterruptedException {
@@ -82,8 +83,12 @@ final class WatchdogProcess {
     worker.destroyForcibly();
     // A container's first process cannot be killed. It halts when this output ends.
     System.out.close();
-    System.err.println(
-        "roster: killed the worker, whose lease expired during work on " + runningShards);
+    log("killed the worker, whose lease expired during work on " + runningShards);
+  }
+
+  /** Standard error may block, which must not delay the DELETE. */
+  private static void log(String message) {
+    LogQueue.SHARED.add(() -> System.err.println("roster: " + message));
   }
 
   private void readUpdates() {
@@ -91,12 +96,12 @@ final class WatchdogProcess {
       while (true) {
         // The deadline comes first, so the pipe is not empty until it has been stored.
         killAtMs = pipe.readLong();
-        nodes.urls = List.of(pipe.readUTF().split(","));
+        nodesSnapshot = pipe.readUTF();
         runningShards = pipe.readUTF();
-        var token = new byte[pipe.readInt()];
-        pipe.readFully(token);
-        if (token.length > 0) {
-          nodes.authenticator.token = new String(token, UTF_8);
+        var authorization = new byte[pipe.readInt()];
+        pipe.readFully(authorization);
+        if (authorization.length > 0) {
+          nodes.authenticator.header.value = new String(authorization, UTF_8);
         }
       }
     } catch (IOException ignored) {
@@ -104,13 +109,20 @@ final class WatchdogProcess {
     }
   }
 
-  private void deleteMember(String query) {
+  /** Ends the process, with the status 0 if a node has confirmed the leave. */
+  private void deleteMember(String query) throws IOException {
+    if (nodesSnapshot != null) {
+      nodes.restore(nodesSnapshot);
+    }
     // The first use of "+" on strings is slow, and would delay the takeover.
     var path = System.getenv(LEAVE_PATH_VARIABLE).concat(query);
-    var response = nodes.request("DELETE", path, null, 0);
-    if (response.status() != Response.NO_CONTENT) {
-      System.err.println("roster: could not leave: " + response);
-      Runtime.getRuntime().halt(1);
+    var response = nodes.leave(path);
+    boolean hasLeft = response.status() == Response.NO_CONTENT;
+    if (!hasLeft) {
+      log("could not leave: " + response);
     }
+    LogQueue.SHARED.flush();
+    // An ordinary exit would run the hook of java.util.logging, which waits for standard error.
+    Runtime.getRuntime().halt(hasLeft ? 0 : 1);
   }
 }

@@ -104,6 +104,7 @@ public final class Worker implements Holder, AutoCloseable {
         throw new IllegalStateException("the worker was started or closed before");
       }
       stateWithoutMember = Status.State.JOINING;
+      Log.rememberConfiguration(); // A signal may come before the first queued line is written.
       var thread = new Thread(this::runToTermination, "roster worker " + context.group);
       thread.setDaemon(false);
       thread.start();
@@ -227,10 +228,11 @@ public final class Worker implements Holder, AutoCloseable {
         Optional.ofNullable(member)
             .map(Member::snapshot)
             .orElseGet(() -> Member.Snapshot.withoutMember(stateWithoutMember));
-    boolean isReady = context.isReady() && membership.state() != Status.State.FAILED;
+    boolean isLive = membership.state() != Status.State.FAILED;
     return new Status(
         membership.state(),
-        isReady,
+        isLive && context.isReady(),
+        isLive ? context.unreadyReason() : Optional.empty(),
         Optional.ofNullable(context.events.lastError),
         membership.leaseValid(),
         membership.shards(),
@@ -293,11 +295,13 @@ public final class Worker implements Holder, AutoCloseable {
     } finally {
       shutdown(); // After a failure, the syncs are still running.
       context.events.awaitCallbacks();
+      LogQueue.SHARED.flush();
       terminated.countDown();
     }
   }
 
   private void runMembership(boolean isRejoin) throws IOException, InterruptedException {
+    context.nodes.resolveAll();
     member = new Member(context, isRejoin);
     try {
       // A shutdown() during the start of the watchdog has not seen this member.

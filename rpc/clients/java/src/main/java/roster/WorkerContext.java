@@ -2,6 +2,7 @@ package roster;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
@@ -10,6 +11,10 @@ import java.util.concurrent.atomic.LongAdder;
 final class WorkerContext {
   /** The same as the cluster gives a leaving worker that has set no release timeout. */
   private static final long DEFAULT_LEAVE_TIMEOUT_MS = 60_000;
+
+  private static final String ONLY_FAILED =
+      "the worker is not ready, because its work has only ever failed. It becomes ready when work"
+          + " on a shard succeeds. If it has no shard left, fix the cause and restart it";
 
   final Nodes nodes;
   final String group;
@@ -38,8 +43,8 @@ final class WorkerContext {
   volatile Long releasedAtNs;
 
   // These decide the readiness, and are never reset.
-  volatile boolean hasFailed;
   volatile boolean hasSucceeded;
+  private volatile boolean hasFailed;
   private volatile boolean hasJoined;
 
   WorkerContext(Worker.Builder builder) {
@@ -70,8 +75,23 @@ final class WorkerContext {
     }
   }
 
+  /** Notes that work has failed by itself. The caller holds the member's lock. */
+  void workFailed() {
+    if (!hasFailed && !hasSucceeded) {
+      events.warn(ONLY_FAILED);
+    }
+    hasFailed = true;
+  }
+
   boolean isReady() {
-    boolean hasOnlyFailed = hasFailed && !hasSucceeded;
-    return hasJoined && !hasOnlyFailed;
+    return hasJoined && !hasOnlyFailed();
+  }
+
+  Optional<String> unreadyReason() {
+    return hasOnlyFailed() ? Optional.of(ONLY_FAILED) : Optional.empty();
+  }
+
+  private boolean hasOnlyFailed() {
+    return hasFailed && !hasSucceeded;
   }
 }

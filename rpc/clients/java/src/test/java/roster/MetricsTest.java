@@ -2,10 +2,12 @@ package roster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
@@ -51,6 +53,31 @@ class MetricsTest extends ServerFixture {
     } finally {
       server.stop(0);
     }
+  }
+
+  @Test
+  void workThatHasOnlyFailedIsExplainedInTheProbeAndOnceInTheLog() throws Exception {
+    Worker.Work fails =
+        shard -> {
+          throw new IOException("the sink is down");
+        };
+    var worker = start(worker(restartedPromptly(fails)));
+    await(() -> worker.status().failureCount() >= 2);
+    var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.createContext("/", new HealthHandler(worker));
+    server.start();
+    try {
+      var url = "http://127.0.0.1:" + server.getAddress().getPort() + "/readyz";
+      var response = (HttpURLConnection) URI.create(url).toURL().openConnection();
+
+      assertEquals(503, response.getResponseCode());
+      var text = new String(response.getErrorStream().readAllBytes(), UTF_8);
+      assertTrue(text.matches(".*only ever failed.*restart it\n"), text);
+    } finally {
+      server.stop(0);
+    }
+    assertTrue(transcript.contains("only ever failed"));
+    assertFalse(transcript.contains("only ever failed.*only ever failed"));
   }
 
   @Test

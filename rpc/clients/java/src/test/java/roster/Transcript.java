@@ -10,6 +10,7 @@ final class Transcript implements AutoCloseable {
   private final StringBuffer text = new StringBuffer();
 
   Transcript() {
+    LogQueue.SHARED.flush(); // An earlier test's lines do not belong here.
     logger.setFilter(
         entry -> {
           add(new SimpleFormatter().format(entry));
@@ -22,6 +23,7 @@ final class Transcript implements AutoCloseable {
   }
 
   boolean contains(String regex) {
+    LogQueue.SHARED.flush();
     return Pattern.compile(regex, Pattern.DOTALL).matcher(text.toString()).find();
   }
 

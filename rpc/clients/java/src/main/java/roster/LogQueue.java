@@ -1,0 +1,95 @@
+package roster;
+
+import java.lang.System.Logger.Level;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Writes log lines in a thread of its own, for the code that renews or enforces the lease. That
+ * must never wait for the log, which blocks if nobody reads it, as under Docker's blocking drivers.
+ */
+final class LogQueue {
+  static final int MAX_LINES = 1000; // Further ones are dropped, and counted.
+  static final LogQueue SHARED = new LogQueue();
+
+  private static final long FLUSH_TIMEOUT_MS = 1000;
+
+  /** Each element writes a line, and stays in the queue until it has. */
+  private final Queue<Runnable> lines = new ArrayDeque<>();
+
+  private long droppedCount;
+  private boolean hasThread;
+  private boolean isBlocked; // A flush has timed out, and no line was written since.
+
+  /** Queues a line for the {@link Log}. The cause may be null. */
+  void log(Level level, String message, Throwable cause) {
+    var time = Instant.now();
+    add(
+        () -> {
+          Log.awaitRoom();
+          Log.write(level, message, cause, time);
+        });
+  }
+
+  synchronized void add(Runnable line) {
+    if (lines.size() < MAX_LINES) {
+      lines.add(line);
+    } else {
+      droppedCount++;
+    }
+    if (!hasThread) {
+      // If this fails, the next line tries again.
+      hasThread = Threads.trySpawn("log", this::writeLines).isPresent();
+    }
+    notifyAll();
+  }
+
+  /** Waits until all lines are written, for a second at most. An interrupt remains set. */
+  synchronized void flush() {
+    long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(FLUSH_TIMEOUT_MS);
+    try {
+      while (!lines.isEmpty() && !isBlocked) {
+        long leftNs = deadlineNs - System.nanoTime();
+        isBlocked = leftNs <= 0;
+        TimeUnit.NANOSECONDS.timedWait(this, leftNs);
+      }
+    } catch (InterruptedException interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void writeLines() {
+    while (true) {
+      try {
+        awaitLine().run();
+      } catch (Throwable ignored) {
+        // An error of the application's handler must not end this thread, and cannot be logged.
+      }
+      lineWritten();
+    }
+  }
+
+  private synchronized Runnable awaitLine() {
+    while (lines.isEmpty()) {
+      try {
+        wait();
+      } catch (InterruptedException ignored) {
+        // A handler may have left the interrupt set. This thread ends only with the JVM.
+      }
+    }
+    return lines.element();
+  }
+
+  private synchronized void lineWritten() {
+    lines.remove();
+    isBlocked = false;
+    if (droppedCount > 0) {
+      var message = "dropped %d lines while the log was blocked".formatted(droppedCount);
+      droppedCount = 0;
+      log(Level.WARNING, message, null);
+    }
+    notifyAll();
+  }
+}
