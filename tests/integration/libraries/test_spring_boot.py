@@ -195,6 +195,7 @@ def worker_metrics(text):
 def test_an_outage_shows_in_the_metrics_and_fails_no_probe(service):
     settings = (
         "--management.endpoint.health.show-details=always",
+        "--roster.affects-readiness=true",
         "--roster.worker.session-timeout=8s",
     )
     with Deployment(with_settings(service, *settings)) as deployment:
@@ -218,7 +219,11 @@ def test_an_outage_shows_in_the_metrics_and_fails_no_probe(service):
 
 
 def test_a_worker_that_ends_with_an_error_fails_all_probes(service):
-    settings = "--management.endpoint.health.show-components=always", "--roster.worker.name=twin"
+    settings = (
+        "--management.endpoint.health.show-components=always",
+        "--roster.affects-readiness=true",
+        "--roster.worker.name=twin",
+    )
     with Deployment(with_settings(service, *settings)) as deployment:
         [port] = free_ports(1)
         deployment.start(port)

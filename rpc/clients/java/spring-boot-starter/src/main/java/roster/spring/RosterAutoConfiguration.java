@@ -32,8 +32,8 @@ import roster.Worker;
  * holds can inject the bean as a {@code Holder}.
  *
  * <p>The workers join after the web server has opened its port. They have handed over before the
- * server or a connection factory stops. The application is ready only while its workers are, and is
- * not live once one has ended with an error.
+ * server or a connection factory stops. The application is not live once a worker has ended with an
+ * error. Its readiness follows that of the workers only with {@code roster.affects-readiness=true}.
  *
  * <p>With the Actuator, the health indicator {@code roster} describes the workers, and Micrometer
  * has their metrics. A {@code Client} or {@code ApplicationAvailability} of the application
@@ -91,8 +91,9 @@ public final class RosterAutoConfiguration {
 
   @Bean
   @ConditionalOnMissingBean(ApplicationAvailability.class)
-  WorkerAvailability rosterAvailability(ObjectProvider<Worker> workers) {
-    return new WorkerAvailability(workers);
+  WorkerAvailability rosterAvailability(
+      ObjectProvider<Worker> workers, RosterProperties properties) {
+    return new WorkerAvailability(workers, properties.affectsReadiness());
   }
 
   /** An empty value counts as unset, as in the placeholder ${POD_NAME:}. */

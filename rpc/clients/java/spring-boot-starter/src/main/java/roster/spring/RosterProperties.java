@@ -12,6 +12,8 @@ import roster.StartFrom;
  *
  * @param nodes Nodes of the cluster, each as [https://]host[:port].
  * @param autoStartup Whether to start the Worker beans with the application.
+ * @param affectsReadiness Whether the application is ready only while its workers are. This suits a
+ *     pure worker, and not a service behind a load balancer.
  * @param token Bearer token.
  * @param tokenFile File whose first line is a bearer token.
  * @param user User for authentication with a password.
@@ -26,6 +28,7 @@ import roster.StartFrom;
 public record RosterProperties(
     @DefaultValue("127.0.0.1:9095") List<String> nodes,
     @DefaultValue("true") boolean autoStartup,
+    @DefaultValue("false") boolean affectsReadiness,
     String token,
     String tokenFile,
     String user,

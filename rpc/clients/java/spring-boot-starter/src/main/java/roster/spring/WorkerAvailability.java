@@ -10,16 +10,19 @@ import roster.Status;
 import roster.Worker;
 
 /**
- * Makes Spring's readiness and liveness, and with them the Actuator's probes, follow the workers.
+ * Makes Spring's liveness, and with it the Actuator's probe, follow the workers. The readiness does
+ * so only on request, since a service can serve calls while its worker is not ready.
  *
  * <p>An AvailabilityChangeEvent would not do, since the last event wins. Spring's own
  * ACCEPTING_TRAFFIC would hide a worker that has not joined, and a worker's would hide a shutdown.
  */
 final class WorkerAvailability extends ApplicationAvailabilityBean {
   private final ObjectProvider<Worker> workers;
+  private final boolean affectsReadiness;
 
-  WorkerAvailability(ObjectProvider<Worker> workers) {
+  WorkerAvailability(ObjectProvider<Worker> workers, boolean affectsReadiness) {
     this.workers = workers;
+    this.affectsReadiness = affectsReadiness;
   }
 
   @Override
@@ -28,7 +31,8 @@ final class WorkerAvailability extends ApplicationAvailabilityBean {
     if (published == LivenessState.CORRECT && !allStartedAre(Status::live)) {
       return type.cast(LivenessState.BROKEN);
     }
-    if (published == ReadinessState.ACCEPTING_TRAFFIC && !allStartedAre(Status::ready)) {
+    boolean followsWorkers = affectsReadiness && published == ReadinessState.ACCEPTING_TRAFFIC;
+    if (followsWorkers && !allStartedAre(Status::ready)) {
       return type.cast(ReadinessState.REFUSING_TRAFFIC);
     }
     return published;

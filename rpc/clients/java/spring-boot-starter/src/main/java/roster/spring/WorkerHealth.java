@@ -30,6 +30,7 @@ record WorkerHealth(String status, Map<String, Object> details) {
       description.put("group", worker.group());
       description.put("state", status.state());
       description.put("ready", status.ready());
+      status.unreadyReason().ifPresent(reason -> description.put("unreadyReason", reason));
       description.put("shardCount", status.shardCount());
       status.lastError().ifPresent(error -> description.put("lastError", error.toString()));
       descriptions.add(description);

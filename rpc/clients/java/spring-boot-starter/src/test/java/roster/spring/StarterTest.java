@@ -31,6 +31,7 @@ import roster.testing.Throwaway;
 /** The starter's beans. tests/integration/libraries/test_spring_boot.py tests whole services. */
 class StarterTest {
   private static final Duration LONG = Duration.ofMinutes(5);
+  private static final String AFFECTS_READINESS = "--roster.affects-readiness=true";
 
   @AutoClose private final Throwaway node = Throwaway.start();
 
@@ -38,6 +39,17 @@ class StarterTest {
     @Bean
     Worker worker(Worker.Builder builder) {
       return builder.work(shard -> shard.sleep(LONG)).build();
+    }
+  }
+
+  static class FailingWorker {
+    @Bean
+    Worker worker(Worker.Builder builder) {
+      return builder.work(FailingWorker::work).build();
+    }
+
+    private static void work(Shard shard) {
+      throw new IllegalStateException("the sink is down");
     }
   }
 
@@ -150,9 +162,48 @@ class StarterTest {
     assertEquals(Optional.empty(), node.client().owner("crew", "bots/alice"));
   }
 
+  private static ReadinessState readiness(ConfigurableApplicationContext context) {
+    return context.getBean(ApplicationAvailability.class).getReadinessState();
+  }
+
   @Test
-  void applicationWithoutAServerStartsButIsNotReady() {
+  void serviceThatStartsDuringAnOutageIsReady() {
     try (var context = run(OneWorker.class, "--roster.nodes=127.0.0.1:1")) {
+      assertEquals(ReadinessState.ACCEPTING_TRAFFIC, readiness(context));
+    }
+  }
+
+  @Test
+  void serviceWhoseShardFailsStaysReady() throws InterruptedException {
+    try (var context = run(FailingWorker.class)) {
+      await(() -> context.getBean(Worker.class).status().failureCount() > 0);
+
+      assertEquals(ReadinessState.ACCEPTING_TRAFFIC, readiness(context));
+    }
+  }
+
+  @Test
+  void pureWorkerWhoseShardFailsIsNotReadyAndSaysWhy() throws InterruptedException {
+    try (var context = run(FailingWorker.class, AFFECTS_READINESS)) {
+      var worker = context.getBean(Worker.class);
+      await(() -> worker.status().failureCount() > 0);
+
+      assertEquals(ReadinessState.REFUSING_TRAFFIC, readiness(context));
+      var details = WorkerHealth.of(List.of(worker)).details().toString();
+      assertTrue(details.matches(".*only ever failed.*restart it.*"), details);
+    }
+  }
+
+  @Test
+  void pureWorkerIsReadyOnceItHasJoined() throws InterruptedException {
+    try (var context = run(OneWorker.class, AFFECTS_READINESS)) {
+      await(() -> readiness(context) == ReadinessState.ACCEPTING_TRAFFIC);
+    }
+  }
+
+  @Test
+  void pureWorkerWithoutAServerStartsButIsNotReady() {
+    try (var context = run(OneWorker.class, "--roster.nodes=127.0.0.1:1", AFFECTS_READINESS)) {
       var availability = context.getBean(ApplicationAvailability.class);
       assertEquals(ReadinessState.REFUSING_TRAFFIC, availability.getReadinessState());
       assertEquals(LivenessState.CORRECT, availability.getLivenessState());
@@ -161,7 +212,7 @@ class StarterTest {
 
   @Test
   void workerThatIsNotStartedDoesNotAffectTheReadiness() {
-    try (var context = run(OneWorker.class, "--roster.auto-startup=false")) {
+    try (var context = run(OneWorker.class, "--roster.auto-startup=false", AFFECTS_READINESS)) {
       assertEquals(Status.State.CREATED, context.getBean(Worker.class).status().state());
       var availability = context.getBean(ApplicationAvailability.class);
       assertEquals(ReadinessState.ACCEPTING_TRAFFIC, availability.getReadinessState());
