@@ -31,8 +31,11 @@ def next_batch(shards: Iterable[OwnedShard]) -> tuple[list[OwnedShard], set[str]
 
 
 def joins(member: Member, sent_at: float) -> bool:
-    """Version 0 asks for the whole assignment, and joins again if the session has expired. That must
-    wait until nothing runs, or this member could be given a shard that its old work still blocks."""
+    """Version 0 asks for the whole assignment, and joins again if the session has expired.
+
+    That must wait until nothing runs, or this member could be given a shard that its old work still
+    blocks.
+    """
     return sent_at >= member.lease.end and not member.busy
 
 

@@ -89,7 +89,7 @@ def handlers() -> Iterator[logging.Handler]:
 
 
 def await_writable_streams() -> None:
-    """A blocked write would hold the handler's lock, for which the interpreter waits at its exit."""
+    """A blocked write would hold the handler's lock, for which the interpreter's exit waits."""
     for handler in handlers():
         if isinstance(handler, logging.StreamHandler):
             with contextlib.suppress(OSError, TypeError, ValueError):  # The stream is no open file.
