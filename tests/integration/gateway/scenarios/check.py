@@ -58,10 +58,12 @@ def play(testbed):
     testbed.rosterctl("gateway", "move", "billing", "--to", "roster", "--execute")
     with testbed.roster.connect(testbed.roster.wait_leader()) as client:
         logins.login(client, "roster", "secret", logins.SHA_512)
-        testbed.until(
-            lambda: call(client, "OffsetFetch", 7, group_id="billing", topics=None)["topics"],
-            "Roster serves the imported offset",
-        )
+
+        def serves_offsets():
+            response = call(client, "OffsetFetch", 7, group_id="billing", topics=None)
+            return response["error_code"] == 0 and response["topics"]
+
+        testbed.until(serves_offsets, "Roster serves the imported offset")
     testbed.rosterctl(
         "group", "seek", "billing", "--to", "7", "orders/0", "--allow-out-of-range", "--execute"
     )

@@ -122,6 +122,9 @@ def outcome(api, response, group):
     """What was rejected, and what the response reveals."""
     if api == "ListGroups":
         return group in [each["group_id"] for each in response["groups"]]
+    if api == "OffsetFetch" and response.get("error_code"):
+        # Unlike Kafka, Roster repeats this error in the partitions that the request has named.
+        return response["error_code"]
     denials = {each for each in errors_of(response) if each[1] in DENIALS}
     if api == "DescribeGroups":
         return denials, response["groups"][0]["authorized_operations"] & GROUP_OPERATIONS
