@@ -129,8 +129,10 @@ def session_expired(history, violation):
 
 
 def _has_cancelled_move(history, time):
+    """Whether a move to Roster has not completed, and no later one has."""
     moves = [move for move in history.controls("move") if move.began < time]
-    return any(move.response.get("status") != "done" for move in moves)
+    arrivals = [move for move in moves if move["to"] == "roster"]
+    return bool(arrivals) and arrivals[-1].response.get("status") != "done"
 
 
 def _stale_reports(history, member, partition):
@@ -155,7 +157,8 @@ def _reports_stale_by_itself(history, member, partition, until):
             continue
         if _leader_changed(history, granted, report.began):
             return True
-        if _has_cancelled_move(history, report.began):
+        is_from_kafka = report.response.get("side") == "kafka"
+        if is_from_kafka and _has_cancelled_move(history, report.began):
             return True
         between = [call for call in consumer.calls if granted <= call.began < report.began]
         heartbeats = [call for call in between if call["api"] in HEARTBEATS]

@@ -49,6 +49,15 @@ def _node_failures(cluster):
         shutil.rmtree(cluster.node_dir(i) / "data", ignore_errors=True)  # it is large
 
 
+def _rejections(events):
+    """A random control may not apply. A scene tests nothing unless its controls take effect."""
+    return [
+        f"a control has the outcome {event['status']}: {event.get('text', '')}"
+        for event in events
+        if event["event"] == "outcome" and event["status"] in ("rejected", "failed")
+    ]
+
+
 async def _perform(play, base_port, kafka, direct_lane):
     directory = DIRECTORY / play.name
     shutil.rmtree(directory, ignore_errors=True)
@@ -69,6 +78,8 @@ async def _perform(play, base_port, kafka, direct_lane):
             result.excuses[excuse] += 1
         else:
             result.failures.append(f"{rule}: {text}")
+    if play.is_scene:
+        result.failures += _rejections(stage.record.events)
     verdict = f"FAILED, {result.failures[0]}" if result.failures else "passed"
     excused = f"; excused: {dict(result.excuses)}" if result.excuses else ""
     seconds = stage.record.events[-1]["t"]

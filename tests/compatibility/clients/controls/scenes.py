@@ -169,4 +169,4 @@ def play(scene, variant, seed):
     """The seed selects only the delays."""
     fields = SCENES[scene](variant)
     fields["steps"].append(("settle",))
-    return Play(f"{scene}-{variant}-{seed}", [variant], **fields)
+    return Play(f"{scene}-{variant}-{seed}", [variant], is_scene=True, **fields)

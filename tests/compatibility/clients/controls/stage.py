@@ -37,6 +37,7 @@ class Play:
     site: str = "standalone"  # or the gateway, with the first coordinator: "roster" or "kafka"
     delay_ms: tuple = (0, 100)  # the range of a request's delay
     args: dict = dataclasses.field(default_factory=dict)  # further arguments of all programs
+    is_scene: bool = False  # Its steps are fixed, so each control must take effect.
 
 
 class Unsettled(Exception):

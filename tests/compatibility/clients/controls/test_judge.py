@@ -392,7 +392,6 @@ def test_session_expired(script, silence_s, verdict):
     [
         (lambda script: script.call("m1", error=None), True),
         (lambda script: script.change_leader(), True),
-        (lambda script: script.control("move", "abandoned", to="roster"), True),
         (lambda script: script.call("m1", error=NOT_AVAILABLE), False),
         (lambda script: script.add("disconnected", member="m2", lost=BEAT), False),
     ],
@@ -401,6 +400,18 @@ def test_stale_report(script, cause, is_excused):
     script.add("slow", member="m1", place="assign")
     cause(script)
     script.call("m1", owned=[])
+    script.start("m2", "t:0")
+    assert script.verdict() == {"exclusive (stale_report)" if is_excused else "exclusive"}
+
+
+@pytest.mark.parametrize(
+    ("to", "side", "is_excused"),
+    [("roster", "kafka", True), ("roster", "roster", False), ("kafka", "kafka", False)],
+)
+def test_stale_report_after_a_cancelled_move(script, to, side, is_excused):
+    script.add("slow", member="m1", place="assign")
+    script.control("move", "abandoned", to=to)
+    script.call("m1", owned=[], side=side)
     script.start("m2", "t:0")
     assert script.verdict() == {"exclusive (stale_report)" if is_excused else "exclusive"}
 
