@@ -83,6 +83,12 @@ const char *credentials_path(const char *option)
 
 bool credentials_is_read_once(const char *path)
 {
+    /* In a worker's watchdog, a descriptor with the same number is another file. */
+    bool is_descriptor = strncmp(path, "/dev/fd/", strlen("/dev/fd/")) == 0 ||
+                         strncmp(path, "/proc/self/fd/", strlen("/proc/self/fd/")) == 0;
+    if (is_descriptor) {
+        return true;
+    }
     struct stat about;
     return stat(path, &about) == 0 && !S_ISREG(about.st_mode);
 }

@@ -26,7 +26,7 @@ bool credentials_has_entry(const char *entry);
 /* The file of the option with this name, such as "ca-file", or NULL. */
 const char *credentials_path(const char *option);
 
-/* Whether the file is a pipe or the like, which has its content only for the first read. */
+/* Whether the file is a pipe, an inherited descriptor or the like, which is read only once. */
 bool credentials_is_read_once(const char *path);
 
 /* Sets the credentials on a request. Rereads the password or token file each time. If that is

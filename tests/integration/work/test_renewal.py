@@ -158,6 +158,19 @@ class Files(Case):
         self.assertEqual(self.coordinator.authorization, sent)
         self.assertEqual(worker.log().count("credentials_unreadable option=password-file"), 1)
 
+    def test_the_watchdog_has_a_token_that_came_through_a_descriptor(self):
+        """The watchdog's own descriptor 7 has the addresses of the nodes."""
+        hosts = pathlib.Path(self.directory) / "hosts"
+        hosts.write_text(f"127.0.0.1 {NAME}\n")
+        if not machine.allows([*WITH_HOSTS, hosts]):
+            self.skipTest(machine.NO_NAMESPACES)
+        under = (*WITH_HOSTS, hosts, "bash", "-c", 'exec "$@" 7< <(echo secret)', "-")
+        worker = self.work("true", "--token-file=/dev/fd/7", host=f"http://{NAME}", under=under)
+        worker.wait_log("joined group=g")
+        worker.signal(signal.SIGKILL)
+        self.wait(lambda: self.coordinator.of("leave"), "the watchdog does not leave")
+        self.assertEqual(self.coordinator.authorization, "Bearer secret")
+
     def test_an_empty_ca_file_fails_at_the_start(self):
         worker = self.work("true", "--ca-file=/dev/null")
         self.assertEqual(worker.wait(), USAGE)
