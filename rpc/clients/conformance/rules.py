@@ -33,8 +33,8 @@ RULES = {
     "connect": "After a failure, use a new connection, to the name's next address. Do not wait for "
     "a slow connection attempt or DNS lookup.",
     "renew": "Once joined, renew the lease from memory: wait for no DNS lookup and no log. Resolve "
-    "all names at the start. While credentials cannot be read, use the last good ones, "
-    "and warn once.",
+    "all names at the start, and every 30 s. While credentials cannot be read, use the last good "
+    "ones, and warn once.",
     "address": "Without TLS, an address that the lookup for its connection did not return is only "
     "remembered. There, only renew, read or leave, and take anything but a success for a failure.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "

@@ -21,6 +21,7 @@ from harness import GROUP, NAMES, SHORT_SESSION_MS, TOPIC
 
 SCENARIOS = {}
 ROUNDS = 3
+RESOLVE_INTERVAL_S = 30  # of the rule "renew"
 PAUSED_LEASE_MS = 9000  # A scenario has the last third of it to renew the lease.
 SHORT_LEASE_MS = 1000  # for a worker whose watchdog will not act on it
 STREAM = "clicks"  # a topic whose shards are declared with their parents
@@ -668,15 +669,20 @@ def await_new_shard(worker, rule):
         raise Violation(rule, f"{worker.name} has given up its membership.")
 
 
-def fail_over_without_dns(harness, is_silent):
+def fail_over_without_dns(harness, is_silent, has_moved=False):
     a = harness.worker()
     other = a.add_node(Request.forward, "127.0.0.10")
     wrapper, _ = harness.name_server(a.proxy.server_port, is_silent)
+    first_ip = "127.0.0.12" if has_moved else "127.0.0.10"
     a.start(
         nodes=[f"roster.test:{a.proxy.server_port}", f"other.test:{other.server_port}"],
-        wrapper=wrapper + harness.hosts("127.0.0.1", other="127.0.0.10"),
+        wrapper=wrapper + harness.hosts("127.0.0.1", other=first_ip),
     )
     a.await_shards(4).await_heartbeats(ROUNDS, "retry")
+    if has_moved:
+        harness.hosts("127.0.0.1", other="127.0.0.10")
+        time.sleep(RESOLVE_INTERVAL_S)
+        a.await_heartbeats(ROUNDS, "retry")
     harness.hosts()
     fail_node(a, a.proxy, hang_up)
     await_new_shard(a, "renew")
@@ -704,6 +710,12 @@ def unresolved(harness):
 def unanswered(harness):
     """The same while the DNS server is silent."""
     fail_over_without_dns(harness, is_silent=True)
+
+
+@scenario
+def moved(harness):
+    """The unused node gets a new address, as in a rolling restart. Only later does DNS fail."""
+    fail_over_without_dns(harness, is_silent=False, has_moved=True)
 
 
 @scenario
