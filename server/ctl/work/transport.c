@@ -25,6 +25,7 @@ enum { STATUS_UNAUTHORIZED = 401 };
 
 /* After this time, a request that may do so uses the name's previous addresses. */
 enum { LOOKUP_WAIT_MS = 200 };
+enum { PREFETCH_INTERVAL_MS = 30000 };
 
 /* The timeout of a TCP handshake. It starts above the last round-trip time, and grows with each
  * expiry until a request succeeds, so that a distant node is reached, too. libcurl's connect
@@ -63,6 +64,7 @@ struct work_transport {
     uv_timer_t timer;
     CURLM *multi; /* owns the connections */
     struct resolver *resolver;
+    int64_t prefetch_at_ms;
     bool must_reconnect;
     int64_t unavailable_since_ms; /* the first 503 or 504 since the last success, or 0 */
     struct curl_slist *headers;
@@ -394,12 +396,20 @@ static void on_lookup_wait_end(void *ctx)
     ensure(curl_multi_add_handle(transport->multi, transfer->curl) == CURLM_OK);
 }
 
-/* Looks up the names that have had no answer yet, so that a later failover needs no DNS. */
+/* Looks up the names of the other nodes from time to time, so that a failover needs no DNS. A
+ * lookup of the name in use would leave its connection unconfirmed. */
 static void prefetch_names(struct work_transport *transport)
 {
+    int64_t now_ms = clock_boottime_ms();
+    if (now_ms < transport->prefetch_at_ms) {
+        return;
+    }
+    transport->prefetch_at_ms = now_ms + PREFETCH_INTERVAL_MS;
+
+    const struct resolver_name *in_use = resolver_find(transport->resolver, transport->node);
     for (size_t i = 0; i < transport->nodes->count; i++) {
         struct resolver_name *name = resolver_find(transport->resolver, transport->nodes->urls[i]);
-        if (name != NULL && resolver_addresses(name) == NULL) {
+        if (name != NULL && name != in_use) {
             resolver_start(name);
         }
     }
@@ -667,10 +677,7 @@ static void set_up_connection(struct transfer *transfer)
 
 void transport_send(struct work_transport *transport, const struct transport_request *request)
 {
-    /* Not only the first join does this, since a name may appear together with its node. */
-    if (request->needs_confirmed_address) {
-        prefetch_names(transport);
-    }
+    prefetch_names(transport);
     struct transfer *transfer = begin_transfer(transport, request);
     CURL *curl = transfer->curl;
 
