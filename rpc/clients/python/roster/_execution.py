@@ -74,7 +74,7 @@ class Execution:
 
     def call_work(self) -> None:
         # Wait until the member has started all threads, since busy work would delay that.
-        with self.member.changed:
+        with self.member.lock:
             pass
         if not self.handle.may_run():
             return

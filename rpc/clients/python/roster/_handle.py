@@ -52,7 +52,7 @@ class Handle(BaseShard):
         self.check_process()
         self.called_at = now()
         position = checked_position(offset, text, timestamp, self.member.text_max_bytes)
-        with self.member.changed:
+        with self.member.lock:
             # A hold that saves must not hide work that keeps failing.
             is_work = self is self.shard.work
             if is_work and position.offset > self.offset:
@@ -62,14 +62,14 @@ class Handle(BaseShard):
 
     def save_cursor(self, cursor: str, *, timestamp: float | None = None) -> None:
         self.check_process()
-        with self.member.changed:  # Two threads must not save their cursors under one offset.
+        with self.member.lock:  # Two threads must not save their cursors under one offset.
             super().save_cursor(cursor, timestamp=timestamp)
 
     def finish(self) -> None:
         self.check_process()
         self.called_at = now()
         # With the lock, a new lease is not seen before the stop() for the pause that it ends.
-        with self.member.changed:
+        with self.member.lock:
             if self.may_run():
                 self.shard.is_finished = True
                 self.stop()

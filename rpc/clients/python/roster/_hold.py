@@ -75,7 +75,6 @@ class MemberHold(Hold):
 
     def take(self, handle_class: type[H]) -> H:
         member = self.current_member()
-        # Unlike the condition's, the lock's own __enter__ cannot be interrupted once it has it.
         with member.lock:
             shard = holdable_shard(member, self.shard_id, self.owner_epoch)
             handle = handle_class(shard)

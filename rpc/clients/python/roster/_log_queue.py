@@ -92,7 +92,7 @@ def await_writable_streams() -> None:
     """A blocked write would hold the handler's lock, for which the interpreter's exit waits."""
     for handler in handlers():
         if isinstance(handler, logging.StreamHandler):
-            with contextlib.suppress(OSError, TypeError, ValueError):  # The stream is no open file.
+            with contextlib.suppress(Exception):  # The stream is no open file.
                 select.select([], [handler.stream], [])
 
 

@@ -91,6 +91,7 @@ class Member:
         self.priority = Priority()
         self.has_ended = threading.Event()
         self.lock = threading.RLock()  # guards all that follows, and the shards
+        # Enter `lock`, never this. A KeyboardInterrupt in a condition's __enter__ leaks the lock.
         self.changed = threading.Condition(self.lock)
 
         # From the latest response.
@@ -131,7 +132,6 @@ class Member:
         self.is_rejoin = is_rejoin
         self.watchdog = Watchdog(f"{self.path}?restart_timeout_ms={self.config.restart_timeout_ms}")
         try:
-            self.transport.resolve_all()
             self.update_watchdog()
             spawn("monitor", Monitor(self).run)
             self.send_heartbeats()
@@ -148,6 +148,7 @@ class Member:
                     summary(list(self.busy)),
                 )
                 return
+            self.transport.resolve_all_if_due()
             may_lack_topic = bool(self.history.unsynced_topics)  # The first sync creates it.
             response = self.heartbeat()
             if response.status == HTTPStatus.OK:
@@ -186,7 +187,7 @@ class Member:
 
     def end_session(self) -> None:
         """The work stops first, so that its offsets are final. Only then may the shards move."""
-        with self.changed:
+        with self.lock:
             self.lease = self.lease.without_work()
             for shard in self.shards.values():
                 shard.lease = shard.lease.without_work()
@@ -201,7 +202,7 @@ class Member:
             self.events.revoked(list(self.shards))
             # The watchdog deletes the member, as it does after a crash.
             has_left = self.watchdog.close(max(self.lease.end - now(), BACKOFF_S))
-        with self.changed:
+        with self.lock:
             self.note_ownership()
             self.changed.wait_for(lambda: not self.warmup.incoming)
         if self.acked_seq and has_left:
@@ -218,7 +219,7 @@ class Member:
             status = self.heartbeat().status
             if status == HTTPStatus.GONE:
                 # A node commits the offsets of a removed member too, but does not confirm them.
-                with self.changed:
+                with self.lock:
                     for shard in self.batch:
                         shard.fail_commit(self.sent_seq)
             if not self.uncommitted():
@@ -240,7 +241,7 @@ class Member:
 
     def drain(self, timeout_ms: int) -> None:
         """Keeps working until the shards have moved, the timeout, or the end of the lease."""
-        with self.changed:
+        with self.lock:
             if timeout_ms > 0 and self.shards and not self.lease.has_expired():
                 self.drain_s = timeout_ms / 1000
                 self.drain_end = now() + self.drain_s
@@ -249,11 +250,12 @@ class Member:
                 self.leave()
 
     def leave(self) -> None:
-        with self.changed:
+        with self.lock:
             if not self.is_leaving:
                 self.leaving_since = now()
-                self.join_cancelled.set_result(None)
             self.is_leaving = True
+            if not self.join_cancelled.done():
+                self.join_cancelled.set_result(None)
             for shard in self.shards.values():
                 shard.revoke()
             self.warmup.update(announced={}, assigned=())
@@ -263,7 +265,7 @@ class Member:
 
     def wakeup(self) -> None:
         """Abandons the current long poll, so that the next heartbeat is sent at once."""
-        with self.changed:
+        with self.lock:
             self.is_urgent = True
             if self.long_poll:
                 self.priority.claim()
@@ -271,7 +273,7 @@ class Member:
 
     def pending_ack(self, shard: OwnedShard, seq: int) -> Future[None] | None:
         """Returns what to wait for, or None if the save at `seq` has a response or work pauses."""
-        with self.changed:
+        with self.lock:
             if shard.acked_seq < seq and shard.lease.permits_work():
                 return self.next_ack
             return None
@@ -283,7 +285,7 @@ class Member:
     def heartbeat(self) -> Response:
         """Sends one heartbeat, and applies its response."""
         responses: queue.SimpleQueue[Response] = queue.SimpleQueue()
-        with self.changed:
+        with self.lock:
             sent_at = now()
             for execution in self.running.values():
                 self.note_recovery(execution)
@@ -306,7 +308,7 @@ class Member:
         response = responses.get()
         self.priority.claim()
 
-        with self.changed:
+        with self.lock:
             if response.status == HTTPStatus.OK:
                 self.apply_response(response.body, sent_at)
             else:
@@ -525,7 +527,7 @@ class Member:
             log.error("the work on %s failed", shard.id, exc_info=error)
             self.history.last_error = error
 
-        with self.changed:
+        with self.lock:
             was_told_to_stop = not handle.may_run()  # also by its own finish
             handle.stop()
             shard.work = None

@@ -65,7 +65,7 @@ class Monitor:
 
     def check_leader(self) -> None:
         member = self.member
-        with member.changed:
+        with member.lock:
             member.note_contact_loss()
             is_in_session = member.lease.stop_at > 0
             is_paused = not member.lease.permits_work()
@@ -82,14 +82,14 @@ class Monitor:
         if not member.events.on_lease_expired:
             return  # The watchdog enforces the lease.
         reported = self.expired
-        with member.changed:
+        with member.lock:
             busy = member.busy.values()
             self.expired = {shard.id for shard in busy if shard.lease.has_expired()}
         if new := self.expired - reported:
             member.events.lease_expired(list(new))
 
     def check_overdue(self) -> None:
-        with self.member.changed:
+        with self.member.lock:
             executions = list(self.member.running.values())
             holds = [hold for shard in self.member.busy.values() for hold in shard.holds.items()]
         late_holds = [(hold, origin) for hold, origin in holds if self.is_newly_overdue(hold)]

@@ -26,10 +26,15 @@ TIMEOUT_S = 3  # Per attempt, in addition to any long poll.
 MAX_WAIT_S = 25  # The longest long poll that a node allows.
 PAUSE_STEP_S = 0.02  # Each consecutive failure adds this to the pause before the next attempt.
 MAX_PAUSE_S = 0.25
+RESOLVE_INTERVAL_S = 30  # A node that is not in use may get a new address too.
 FAILURES_BEFORE_WARNING = 10  # An ordinary failover takes fewer attempts.
 FAILURES_PER_WARNING = 100
 HEADERS = {"Content-Type": "application/json", "User-Agent": "roster-python"}
 Json = dict[str, Any]
+
+# No lookup will ever return an address from an earlier redirect.
+EMPTY_LOOKUP: Future[list[str]] = Future()
+EMPTY_LOOKUP.set_result([])
 
 
 class Response(NamedTuple):
@@ -62,6 +67,10 @@ class Connection(NamedTuple):
     # The lookup that must return the address, which may still run. None: the address is trusted.
     lookup: Future[list[str]] | None
 
+    def await_lookup(self, timeout_s: float) -> None:
+        if self.lookup:
+            wait([self.lookup], min(timeout_s, TIMEOUT_S))
+
     def is_remembered(self) -> bool:
         if self.lookup is None:
             return False
@@ -80,6 +89,7 @@ class Transport:
         self.credentials = credentials
         self.idle: dict[str, Connection] = {}
         self.dialers: dict[str, Dialer] = {}
+        self.next_resolve_at = 0.0
         self.failures = 0  # consecutive ones
         self.node_failures = 0  # those of them in which a node was tried
         # Two processes that shared a connection would read each other's responses.
@@ -91,10 +101,13 @@ class Transport:
     def dialer(self, node: str) -> Dialer:
         return self.dialers.setdefault(node, Dialer(urlsplit(node).hostname or ""))
 
-    def resolve_all(self) -> None:
+    def resolve_all_if_due(self) -> None:
         """Looks up all names in the background, so that a later failover needs no DNS."""
-        for dialer in map(self.dialer, self.nodes):
-            if not dialer.addresses:
+        if time.monotonic() < self.next_resolve_at:
+            return
+        self.next_resolve_at = time.monotonic() + RESOLVE_INTERVAL_S
+        for dialer in map(self.dialer, self.configured):
+            if not dialer.is_numeric:
                 dialer.start_lookup()
 
     def addresses(self) -> dict[str, list[str]]:
@@ -165,6 +178,8 @@ class Transport:
             body = decode(response)
             check_from_node(method, response.status, body, required)
             failure = f"{node}: status {response.status} {body.get('message', '')}"
+            if purpose is Purpose.READ_OR_LEAVE and response.status >= 300:
+                conn.await_lookup(timeout_s)  # Otherwise slow DNS would hide each 404.
             if conn.is_remembered() and response.status >= 300:
                 failure += " (at an address that no lookup has confirmed)"
             elif response.status == HTTPStatus.UNAUTHORIZED:
@@ -266,8 +281,7 @@ class Transport:
         if purpose is Purpose.JOIN_OR_CHANGE and not is_trusted:
             return None  # confirm() has just looked it up.
         if dialer.is_numeric:
-            # No lookup will ever return an address from an earlier redirect.
-            return None if is_trusted else Future()
+            return None if is_trusted else EMPTY_LOOKUP
         if not dialer.addresses and purpose is not Purpose.RENEW:
             dialer.resolve()
             return None

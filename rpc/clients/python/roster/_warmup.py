@@ -116,7 +116,7 @@ class Warmup:
         is_unclaimed = self.incoming.get(shard.id) is shard
         if is_unclaimed:
             events.call(events.discard, shard)
-            with member.changed:
+            with member.lock:
                 del self.incoming[shard.id]
                 member.wakeup()
                 member.changed.notify_all()

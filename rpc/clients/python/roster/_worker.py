@@ -271,7 +271,7 @@ class Worker:
         if self._warn_if_forked():
             return []
         member = self._member
-        with member.changed:
+        with member.lock:
             return sorted(shard.id for shard in member.shards.values() if shard.may_start())
 
     def status(self) -> Status:

@@ -10,6 +10,7 @@ from support import GROUP, new_worker, spy_on_requests, wait_until
 
 import roster
 from roster._log_queue import MAX_RECORDS, queued_log
+from roster._transport import decode
 
 
 def test_owners_are_looked_up_and_watched(client):
@@ -142,6 +143,26 @@ def test_a_slow_lookup_confirms_its_connection_later(node):
         assert conn.is_remembered()
         may_answer.set()
         wait_until(lambda: not conn.is_remembered())
+        assert transport.attempt("GET", "/v1/topics/missing/shards", None, 60).status == 404
+
+
+def test_a_read_waits_for_a_slow_lookup_before_it_distrusts_a_rejection(node):
+    def look_up(*_, **__):
+        has_response.wait()
+        return answer
+
+    def decode_and_tell(response):
+        threading.Timer(0.1, has_response.set).start()
+        return decode(response)
+
+    answer, has_response = socket.getaddrinfo("127.0.0.1", None), threading.Event()
+    transport = roster.Client("roster:" + node.workers.split(":")[1])._transport
+    transport.dialer(transport.nodes[0]).addresses = ["127.0.0.1"]
+    with (
+        mock.patch("socket.getaddrinfo", look_up),
+        mock.patch("roster._transport.decode", decode_and_tell),
+        mock.patch("roster._transport.TIMEOUT_S", 60),
+    ):
         assert transport.attempt("GET", "/v1/topics/missing/shards", None, 60).status == 404
 
 

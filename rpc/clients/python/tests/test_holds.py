@@ -302,14 +302,18 @@ def test_an_interrupt_at_any_point_leaves_no_hold(client):
             hold, has_run = worker.hold(ALICE), False
             try:
                 sys.setprofile(interrupt_at(count))
-                with hold:
+                with hold as shard:
                     has_run = True
+                    shard.save(count)
                 sys.setprofile(None)
                 break
             except KeyboardInterrupt:
+                is_locked = member.lock._is_owned()
+                if is_locked:
+                    member.lock.release()
                 leaked = member.shards[ALICE].holds.copy()
                 member.shards[ALICE].holds.clear()  # Otherwise a failure would never end.
                 busy = member.busy.pop(ALICE, None)
-                assert not leaked and not busy, f"at point {count}"
+                assert not is_locked and not leaked and not busy, f"at point {count}"
                 assert member.watchdog.sent["deadline"] == 0, f"at point {count}"
         assert has_run and count > 20
