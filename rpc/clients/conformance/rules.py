@@ -29,7 +29,7 @@ RULES = {
     "UUIDs. Send it as `former_cluster` with every version 0.",
     "retry": "Follow a 307. After a 5xx with any body, a 200 that is not Roster's, a broken "
     "connection or a timeout, ask the next node. "
-    "After joining, also retry a 401 or 403, and a 401 at the next node.",
+    "After joining, also retry a 403, and a 401 or 421 at the next node.",
     "connect": "After a failure, use a new connection, to the name's next address. Do not wait for "
     "a slow connection attempt or DNS lookup.",
     "renew": "Once joined, renew the lease from memory: wait for no DNS lookup and no log. Resolve "

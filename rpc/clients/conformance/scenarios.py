@@ -876,6 +876,15 @@ def skewed(harness):
 
 
 @scenario
+def misdirected(harness):
+    """The node in use no longer knows the worker's `Host`. The next one does."""
+    a = harness.worker()
+    a.start(nodes=[a.proxy.address, a.add_node(Request.forward).address]).await_shards(4)
+    fail_node(a, a.proxy, lambda _call: error_response(421, "INVALID_REQUEST", 42))
+    await_new_shard(a, "retry")
+
+
+@scenario
 def blocked(harness):
     """Nobody reads the worker's standard error. It takes shards, changes the node, and exits."""
     pipe = harness.folder / "log"

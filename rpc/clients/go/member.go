@@ -185,6 +185,8 @@ func (m *member) isRetriable(status int) bool {
 		return true
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return m.hasJoined // Credentials that have worked once are probably being rotated.
+	case http.StatusMisdirectedRequest:
+		return m.hasJoined // A node of another cluster may have taken the address.
 	}
 	return false
 }

@@ -100,8 +100,9 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 	case err != nil:
 		result = unavailable(err.Error())
 	}
-	if result.status == http.StatusUnauthorized {
-		c.failOver(node, via, "") // Only this node's clock may be wrong.
+	if result.status == http.StatusUnauthorized || result.status == http.StatusMisdirectedRequest {
+		// Only this node may have a wrong clock, or not know the name.
+		c.failOver(node, via, "")
 	}
 	if class := result.status / 100; class == 2 || class == 4 {
 		c.failures.Store(0)

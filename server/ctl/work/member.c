@@ -23,6 +23,7 @@ enum {
     STATUS_REQUEST_TIMEOUT = 408,
     STATUS_CONFLICT = 409,
     STATUS_GONE = 410,
+    STATUS_MISDIRECTED = 421,
     STATUS_TOO_MANY_REQUESTS = 429
 };
 
@@ -109,6 +110,9 @@ static bool is_retriable(const struct worker *worker, long status)
         case STATUS_UNAUTHORIZED:
         case STATUS_FORBIDDEN:
             /* Credentials and ACLs that have worked may be in the middle of a rotation. */
+            return worker->has_ever_joined;
+        case STATUS_MISDIRECTED:
+            /* A node of another cluster may have taken the address. */
             return worker->has_ever_joined;
         default:
             return false;

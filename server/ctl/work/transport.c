@@ -21,7 +21,7 @@
 #include "server/system/log/log.h"
 
 enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, RESPONSE_BYTES_MAX = 256 << 20 };
-enum { STATUS_UNAUTHORIZED = 401 };
+enum { STATUS_UNAUTHORIZED = 401, STATUS_MISDIRECTED = 421 };
 
 /* After this time, a request that may do so uses the name's previous addresses. */
 enum { LOOKUP_WAIT_MS = 200 };
@@ -315,8 +315,10 @@ static void deliver_response(struct work_transport *transport,
 
     /* The callback comes first, because a change of node overwrites the text of response.node. */
     transport->request.done(transport->request.ctx, &response);
-    /* After a 401, only this node's clock may be wrong. */
-    if (is_ignored || response.status == STATUS_UNAUTHORIZED) {
+    /* Only this node may have a wrong clock, or not know the name. */
+    bool may_be_local =
+        response.status == STATUS_UNAUTHORIZED || response.status == STATUS_MISDIRECTED;
+    if (is_ignored || may_be_local) {
         avoid_node(transport, transfer->curl);
     } else if (response.status == 0) {
         choose_node(transport, transfer->curl, response.body);

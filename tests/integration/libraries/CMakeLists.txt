@@ -11,7 +11,7 @@ set(scenarios alone handover slow finish lossy unseen nodes removed ousted denie
     killed dns token empty final drain deadline prepare discard pinned stalled resolver virtual pooled ready
     rebuilt cursor timed behind ended reopened rejected careless returned early listing
     progress metrics stranded covered expired occupied held cleanup
-    unresolved unanswered stranger tokenless skewed blocked)
+    unresolved unanswered stranger tokenless skewed misdirected blocked)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)
@@ -22,7 +22,7 @@ set_tests_properties(libraries.page libraries.python libraries.processes librari
 # tests/integration/work covers the other rules for `rosterctl work`.
 set(scenarios removed ousted denied proxy failing late killed dns token empty final drain deadline
     prepare pinned stalled rebuilt finish cursor timed behind ended reopened rejected careless returned early listing
-    progress metrics stranded resolver unresolved unanswered stranger tokenless skewed blocked)
+    progress metrics stranded resolver unresolved unanswered stranger tokenless skewed misdirected blocked)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.work COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)

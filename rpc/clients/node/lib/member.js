@@ -191,6 +191,9 @@ class Member extends EventEmitter {
     if (status === 401 || status === 403) {
       return this.hasJoined; // Credentials that have worked once are probably being rotated.
     }
+    if (status === 421) {
+      return this.hasJoined; // A node of another cluster may have taken the address.
+    }
     return [404, 409, 429].includes(status);
   }
 

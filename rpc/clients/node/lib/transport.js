@@ -101,8 +101,9 @@ class Transport {
       const request = { method, path, content, purpose };
       const response = await endpoint.send(request, waitMs + timeoutMs, signal);
       const body = parse(response, isFromRoster);
-      if (response.status === 401) {
-        this.#failOver(node, endpoint); // Only this node's clock may be wrong.
+      if (response.status === 401 || response.status === 421) {
+        // Only this node may have a wrong clock, or not know the name.
+        this.#failOver(node, endpoint);
       }
       if (response.status !== 307 && response.status < 500) {
         this.#failures = 0;

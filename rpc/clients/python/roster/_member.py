@@ -41,7 +41,7 @@ RESTART_MARGIN_S = 0.01  # A long poll ends this long after a back-off, and neve
 TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the previous token.
 DEFAULT_SHUTDOWN_MS = 60000  # as the cluster allows a worker that has sent `leaving`
 
-DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
+DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.MISDIRECTED_REQUEST)
 TEMPORARY = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT, HTTPStatus.TOO_MANY_REQUESTS)
 ABANDONED = Response(HTTPStatus.SERVICE_UNAVAILABLE, {})  # ends the wait for a long poll
 
@@ -181,7 +181,8 @@ class Member:
             # Another worker has taken this one's name. A rejoin would remove that one in turn.
             return isinstance(rejection.error(), NameTakenError)
         if rejection.status in DENIED:
-            # Credentials that have worked once are probably being rotated.
+            # Credentials that have worked once are probably being rotated. A node that does not
+            # know the name may belong to another cluster, and have taken the address.
             return not self.is_rejoin
         return rejection.status not in TEMPORARY
 

@@ -182,8 +182,9 @@ class Transport:
                 conn.await_lookup(timeout_s)  # Otherwise slow DNS would hide each 404.
             if conn.is_remembered() and response.status >= 300:
                 failure += " (at an address that no lookup has confirmed)"
-            elif response.status == HTTPStatus.UNAUTHORIZED:
-                rejection = Response(response.status, body)  # Only this node's clock may be wrong.
+            elif response.status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.MISDIRECTED_REQUEST):
+                # Only this node may have a wrong clock, or not know the name.
+                rejection = Response(response.status, body)
             elif response.status == HTTPStatus.TEMPORARY_REDIRECT or response.status >= 500:
                 leader = redirect_target(node, response.getheader("Location", ""), body)
             else:

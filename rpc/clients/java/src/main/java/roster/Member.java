@@ -252,6 +252,8 @@ final class Member {
       // Credentials that have worked once may be in the middle of a rotation.
       case Response.UNAUTHORIZED, Response.FORBIDDEN ->
           hasJoined ? Outcome.REJECTED : Outcome.FATAL;
+      // A node of another cluster may have taken the address.
+      case Response.MISDIRECTED -> hasJoined ? Outcome.REJECTED : Outcome.FATAL;
       default -> Outcome.FATAL;
     };
   }

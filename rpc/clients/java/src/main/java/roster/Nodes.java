@@ -195,8 +195,8 @@ final class Nodes {
     if (response.status() >= Response.SERVER_ERROR) {
       return failOver(endpoint, response);
     }
-    if (response.status() == Response.UNAUTHORIZED) {
-      demote(endpoint); // The credentials may be fine, and this node's clock wrong.
+    if (response.status() == Response.UNAUTHORIZED || response.status() == Response.MISDIRECTED) {
+      demote(endpoint); // Only this node may have a wrong clock, or not know the name.
     }
     consecutiveFailures.set(0);
     return response;

@@ -13,6 +13,7 @@ record Response(int status, Map<String, Object> body) {
   static final int NOT_FOUND = 404;
   static final int CONFLICT = 409;
   static final int GONE = 410;
+  static final int MISDIRECTED = 421;
   static final int TOO_MANY_REQUESTS = 429;
   static final int SERVER_ERROR = 500;
   static final int UNAVAILABLE = 503;
