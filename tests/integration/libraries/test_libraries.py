@@ -143,6 +143,7 @@ def test_conformance(project):
     short += ("thawed", "covered", "expired", "occupied", "reserved")
     short += ("held", "cleanup", "thawed_hold")
     short += ("unresolved", "unanswered", "stranger", "tokenless", "skewed", "blocked")
+    short += ("moved", "misdirected")
     only = [f"--scenario={name}" for name in short if not IS_FULL]
     command = [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
