@@ -329,8 +329,11 @@ class Outcomes(ServersTest):
                     paths.append(self.path)
                     self.send(503, b'{"message": "no leader"}')
 
-        self.run_lines(["doctor", "cluster health", "cluster status"], Recording)
+        self.run_one("cluster status", Recording)
         self.assertNotIn("/node", paths)
+        # Before they look for the leader, these ask each of the three nodes for its identity.
+        self.run_lines(["doctor", "cluster health"], Recording)
+        self.assertLessEqual(paths.count("/node"), 2 * 3)
         paths.clear()
         self.run_one("cluster status", Follower)
         self.assertIn("/node", paths)

@@ -267,7 +267,10 @@ class NoQuorum(base.ClusterTest):
             3,
             "it still leads",
         )
-        self.assertEqual(set(group_calls(clients[0]).values()), {groups.COORDINATOR_NOT_AVAILABLE})
+        errors = group_calls(clients[0])
+        # Some clients fail if an OffsetFetch gets COORDINATOR_NOT_AVAILABLE.
+        self.assertEqual(errors.pop("fetch"), groups.NOT_COORDINATOR)
+        self.assertEqual(set(errors.values()), {groups.COORDINATOR_NOT_AVAILABLE})
 
         def partition_leaders():
             """The node may close the connection instead, since it counts as cut off."""
