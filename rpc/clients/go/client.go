@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const defaultPort = "9095"
@@ -38,6 +39,8 @@ type Client struct {
 	auth       *authenticator
 	log        *slog.Logger
 	logQueue   *logQueue // in front of log, for the heartbeat's path
+
+	resolveAt time.Duration // when the heartbeat loop next looks up all names; a result of now
 }
 
 // NewClient returns a client, which connects on first use. It fails if the config is invalid.
@@ -77,10 +80,14 @@ func (c *Client) endpointOf(node string) *endpoint {
 	return stored.(*endpoint)
 }
 
-// resolveAll looks up all names in the background, so that a later failover needs no DNS.
-func (c *Client) resolveAll() {
+// resolveAllIfDue looks up all names in the background, so that a later failover needs no DNS.
+func (c *Client) resolveAllIfDue() {
+	if now() < c.resolveAt {
+		return
+	}
+	c.resolveAt = now() + resolveInterval
 	for _, node := range *c.nodes.Load() {
-		if via := c.endpointOf(node); len(via.known()) == 0 {
+		if via := c.endpointOf(node); !via.isNumeric {
 			via.startLookup()
 		}
 	}

@@ -14,6 +14,10 @@ const (
 	lookupWait   = 200 * time.Millisecond // before the previous addresses are used
 	attemptDelay = 100 * time.Millisecond // between the starts of two connection attempts
 	maxAttempts  = 10
+
+	// A late answer serves as the lookup of the connections that are opened within this time. That
+	// covers the attempt which the request is making at another node when the answer arrives.
+	lateAnswerValidity = 2 * requestTimeout
 )
 
 var lookupHost = net.DefaultResolver.LookupHost
@@ -26,6 +30,9 @@ type dialer struct {
 	sync.Mutex
 	addresses []string // the last answer for the name, the preferred address first
 	pending   *lookup  // Connections share it, so that a silent DNS server piles nothing up.
+
+	isOverdue bool          // A request has given up waiting for the pending lookup.
+	lateUntil time.Duration // Until then, addresses is a late answer; a result of now.
 }
 
 // lookup is one resolution of a name. Read its result only after done is closed.
@@ -93,10 +100,24 @@ func (d *dialer) startLookup() *lookup {
 	return d.pending
 }
 
-func (d *dialer) isLookingUp() bool {
+// keepLateAnswer keeps the answer of the pending lookup for the retry of a request that has given
+// up on it.
+func (d *dialer) keepLateAnswer() {
 	d.Lock()
 	defer d.Unlock()
-	return d.pending != nil
+	d.isOverdue = d.pending != nil
+}
+
+func (d *dialer) hasLateAnswer() bool {
+	d.Lock()
+	defer d.Unlock()
+	return now() < d.lateUntil
+}
+
+func (d *dialer) dropLateAnswer() {
+	d.Lock()
+	defer d.Unlock()
+	d.lateUntil = 0
 }
 
 func (d *dialer) resolve(l *lookup) {
@@ -110,7 +131,11 @@ func (d *dialer) resolve(l *lookup) {
 		addresses := slices.Clone(l.found)
 		sortLike(addresses, d.addresses) // DNS servers shuffle them.
 		d.addresses = addresses
+		if d.isOverdue {
+			d.lateUntil = now() + lateAnswerValidity
+		}
 	}
+	d.isOverdue = false
 }
 
 // connectToAny starts overlapping attempts, and returns the first connection. It tries an address

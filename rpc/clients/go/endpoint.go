@@ -87,16 +87,34 @@ func (e *endpoint) roundTrip(req *http.Request, p purpose) (*http.Response, erro
 	if err != nil {
 		return nil, err
 	}
-	if resp.StatusCode >= http.StatusMultipleChoices && isRemembered(conn) {
-		resp.Body.Close()
-		return nil, fmt.Errorf("status %d at an address that no lookup has confirmed", resp.StatusCode)
+	if resp.StatusCode >= http.StatusMultipleChoices {
+		if err := requireConfirmed(ctx, conn, p); err != nil {
+			resp.Body.Close()
+			return nil, fmt.Errorf("status %d: %w", resp.StatusCode, err)
+		}
 	}
 	return resp, nil
+}
+
+// requireConfirmed fails if a response other than a success came from a remembered address.
+func requireConfirmed(ctx context.Context, conn net.Conn, p purpose) error {
+	if plain, isPlain := conn.(*plainConn); isPlain && p == readOrLeave {
+		select {
+		case <-plain.lookup.done: // The node may be faster than DNS that works.
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if isRemembered(conn) {
+		return errors.New("no lookup has confirmed the address")
+	}
+	return nil
 }
 
 // retire closes the idle connections, and prefers the next address. Running requests continue.
 func (e *endpoint) retire() {
 	e.transport.CloseIdleConnections()
+	e.dropLateAnswer()
 	addresses := e.known()
 	e.demote(addresses[:min(1, len(addresses))])
 }
@@ -104,6 +122,9 @@ func (e *endpoint) retire() {
 // lookUp starts the lookup for a new connection. The configuration or a recent redirect takes its
 // place for a numeric address.
 func (e *endpoint) lookUp() *lookup {
+	if e.hasLateAnswer() {
+		return finishedLookup(e.known(), nil)
+	}
 	if !e.isNumeric {
 		return e.startLookup()
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -114,14 +115,82 @@ func TestASlowLookupConfirmsItsConnectionLater(t *testing.T) {
 	expectStatus(t, client, "GET", "/missing", 404)
 }
 
-func TestAChangeWaitsForItsLookupAcrossAttempts(t *testing.T) {
+// timeOutAtLookup lets a change give up on the lookup of the first node, which it returns.
+func timeOutAtLookup(client *Client) *lookup {
+	pending := client.endpointOf((*client.nodes.Load())[0]).startLookup()
+	client.attempt(context.Background(), request{method: "PUT", path: "/"}, time.Millisecond)
+	return pending
+}
+
+func TestAChangeMovesPastASilentLookup(t *testing.T) {
+	resolveWith(t, func() error { select {} })
+	client := clientOf("silent", "127.0.0.1:"+startRecordingNode(t).port)
+	timeOutAtLookup(client)
+	expectStatus(t, client, "PUT", "/", 204)
+}
+
+func TestAChangeReturnsToALateAnswerUntilThatIsOld(t *testing.T) {
 	answers := make(chan error)
 	resolveWith(t, func() error { return <-answers })
-	client := clientOf("roster:"+startRecordingNode(t).port, "127.0.0.1:1")
-	client.resolveAll()
-	client.attempt(context.Background(), request{method: "PUT", path: "/"}, time.Millisecond)
-	close(answers)
+	client := clientOf("roster:"+startRecordingNode(t).port, "b", "c")
+	pending := timeOutAtLookup(client)
+	answers <- nil
+	<-pending.done
+	via := client.endpointOf(client.configured[0])
+	setValidity := func(left time.Duration) {
+		via.Lock()
+		defer via.Unlock()
+		via.lateUntil += left - lateAnswerValidity
+	}
+	setValidity(time.Hour) // This test may be slow.
+	timeOutAtLookup(client)
 	expectStatus(t, client, "PUT", "/", 204)
+
+	setValidity(-time.Hour)
+	via.transport.CloseIdleConnections()
+	expectStatus(t, client, "PUT", "/", 503)
+}
+
+func TestARejectedReadWaitsForItsLookupAndARejectedRenewalDoesNot(t *testing.T) {
+	answers := make(chan error)
+	resolveWith(t, func() error { return <-answers })
+	node := startRecordingNode(t)
+	client, _ := remembering(node)
+	time.AfterFunc(2*lookupWait, func() { answers <- nil })
+	expectStatus(t, client, "GET", "/missing", 404)
+
+	client, _ = remembering(node)
+	renewal := request{method: "PUT", path: "/missing", purpose: renew}
+	result := client.attempt(context.Background(), renewal, time.Minute)
+	if !strings.Contains(result.Message, "no lookup has confirmed") {
+		t.Error(result)
+	}
+}
+
+func TestNamesAreResolvedAgainWhenThatIsDueAndAFailureChangesNothing(t *testing.T) {
+	answers := make(chan error, 1)
+	resolveWith(t, func() error { return <-answers })
+	client, via := remembering(startRecordingNode(t))
+	answers <- nil
+	expectStatus(t, client, "PUT", "/", 204)
+
+	for _, isDue := range []bool{true, false, true} {
+		client.resolveAllIfDue()
+		if isLookingUp := via.pending != nil; isLookingUp != isDue {
+			t.Fatalf("a lookup is due: %t, but runs: %t", isDue, !isDue)
+		}
+		if isDue {
+			pending := via.startLookup()
+			answers <- errors.New("no such name")
+			<-pending.done
+		} else {
+			client.resolveAt -= resolveInterval
+		}
+		expectStatus(t, client, "PUT", "/", 204) // Its connection stays confirmed.
+	}
+	if len(via.known()) == 0 {
+		t.Error("the last answer is lost")
+	}
 }
 
 func TestAnAddressFromAnEarlierRedirectIsOnlyRemembered(t *testing.T) {

@@ -103,7 +103,6 @@ func (m *member) runSession(ctx context.Context) error {
 	}
 	m.path = pathOf("groups", m.Group, "members", id)
 	leavePath := fmt.Sprintf("%s?restart_timeout_ms=%d", m.path, m.RestartTimeout.Milliseconds())
-	m.client.resolveAll()
 	if err := m.watchdog.start(leavePath, &m.client.auth.Credentials); err != nil {
 		return fmt.Errorf("roster: the watchdog did not start: %w", err)
 	}
@@ -152,6 +151,7 @@ func (m *member) heartbeatLoop() error {
 				"timeout", m.leaveTimeout())
 			return nil
 		}
+		m.client.resolveAllIfDue()
 		mayLackTopic := m.firstSyncs.Load() > 0 // The first sync creates it.
 		result := m.heartbeat()
 		if result.status == http.StatusOK || result.status == http.StatusServiceUnavailable {

@@ -21,6 +21,8 @@ const (
 	retryTime      = 10 * time.Second // for all attempts
 	retryDelayStep = 20 * time.Millisecond
 	maxRetryDelay  = 250 * time.Millisecond
+
+	resolveInterval = 30 * time.Second
 )
 
 type request struct {
@@ -88,15 +90,14 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 
 	// A lack of open files passes, unlike other reasons why credentials cannot be read.
 	lacksFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
-	needsLookup := r.purposeAt(node) == joinOrChange && via.isLookingUp()
 	switch {
 	case errors.Is(err, errCredentials) && !lacksFiles:
 		return outcome{status: http.StatusUnauthorized, Message: err.Error()}
 	case errors.Is(err, context.Canceled):
 		return unavailable(err.Error()) // The node is not at fault.
-	case errors.Is(err, context.DeadlineExceeded) && needsLookup:
-		// The next attempt waits for the same lookup. At another node it would miss the answer.
-		return unavailable(fmt.Sprintf("the lookup of %s is slow", via.host))
+	case errors.Is(err, context.DeadlineExceeded) && r.purpose != renew:
+		via.keepLateAnswer() // All lookups may be slower than an attempt.
+		result = unavailable(err.Error())
 	case err != nil:
 		result = unavailable(err.Error())
 	}
@@ -133,11 +134,18 @@ func (c *Client) failOver(failed string, via *endpoint, redirect string) {
 		c.endpointOf(redirect).noteRedirect()
 		nodes = append(nodes, redirect)
 	}
+	var others []string
 	for _, node := range *c.nodes.Load() {
-		if node != failed && node != redirect {
-			nodes = append(nodes, node)
+		if node == failed || node == redirect {
+			continue
+		}
+		if c.endpointOf(node).hasLateAnswer() {
+			nodes = append(nodes, node) // The answer would expire before the node's turn.
+		} else {
+			others = append(others, node)
 		}
 	}
+	nodes = append(nodes, others...)
 	nodes = append(nodes, failed)
 	c.nodes.Store(&nodes)
 }
