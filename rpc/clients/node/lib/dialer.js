@@ -5,11 +5,16 @@ const dns = require('node:dns/promises');
 const { once } = require('node:events');
 const net = require('node:net');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { now } = require('./time');
 
 const LOOKUP_WAIT_MS = 200; // After this, the previous addresses are used.
 const ATTEMPT_DELAY_MS = 100;
 const MAX_ATTEMPTS = 10;
 const TIMEOUT_MS = 3000;
+
+// A late answer serves as the lookup of the connections that are opened within this time. That
+// covers the attempt which the request is making at another node when the answer arrives.
+const LATE_ANSWER_VALIDITY_MS = 6000;
 
 // Resolves to the addresses of the name.
 async function lookUpHere(host) {
@@ -33,6 +38,8 @@ class Lookup {
 class Dialer {
   addresses = []; // the last answer for the name, the preferred address first
   #pending; // Slow lookups would queue up in Node's thread pool, so dials share one.
+  #isOverdue = false; // A request has given up waiting for the pending lookup.
+  #lateUntil = -Infinity; // Until then, `addresses` is a late answer.
   #lookUp;
 
   // `lookUp` is a function like lookUpHere.
@@ -54,14 +61,28 @@ class Dialer {
     }
   }
 
-  isLookingUp() {
-    return this.#pending !== undefined;
+  // Keeps the answer of the pending lookup for the retry of a request that has given up on it.
+  keepLateAnswer() {
+    this.#isOverdue = this.#pending !== undefined;
+  }
+
+  hasLateAnswer() {
+    return now() < this.#lateUntil;
+  }
+
+  dropLateAnswer() {
+    this.#lateUntil = -Infinity;
   }
 
   // Resolves the name in the background. If that fails, the last answer stays.
   startLookup() {
-    this.#pending ??= new Lookup(this.#resolve().finally(() => (this.#pending = undefined)));
+    this.#pending ??= new Lookup(this.#resolve().finally(() => this.#endLookup()));
     return this.#pending;
+  }
+
+  #endLookup() {
+    this.#pending = undefined;
+    this.#isOverdue = false;
   }
 
   // Known addresses keep their order, since DNS servers shuffle them.
@@ -69,6 +90,9 @@ class Dialer {
     const found = await this.#lookUp(this.host);
     const rank = (address) => this.addresses.indexOf(address);
     this.addresses = [...found].sort((a, b) => rank(a) - rank(b));
+    if (this.#isOverdue) {
+      this.#lateUntil = now() + LATE_ANSWER_VALIDITY_MS;
+    }
     return found;
   }
 

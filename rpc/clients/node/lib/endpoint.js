@@ -30,6 +30,16 @@ function isRemembered(socket) {
   return origin !== undefined && !origin.lookup.found.includes(origin.address);
 }
 
+// Rejects unless a response other than a success came from a confirmed address.
+async function requireConfirmed(socket, status, purpose) {
+  if (purpose === Purpose.READ_OR_LEAVE) {
+    await origins.get(socket)?.lookup.settled; // The node may be faster than DNS that works.
+  }
+  if (isRemembered(socket)) {
+    throw new Error(`status ${status} at an address that no lookup has confirmed`);
+  }
+}
+
 class TimeoutError extends Error {}
 
 class Endpoint {
@@ -64,6 +74,7 @@ class Endpoint {
   next() {
     this.close();
     this.dialer.demote();
+    this.dialer.dropLateAnswer();
     return new Endpoint(this.#url, this.#credentials, this.dialer, this.#isConfigured);
   }
 
@@ -112,11 +123,11 @@ class Endpoint {
     const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
-    if (response.statusCode >= 300 && isRemembered(response.socket)) {
-      response.destroy();
-      throw new Error(`status ${response.statusCode} at an address that no lookup has confirmed`);
-    }
+    const { socket } = response;
     const text = Buffer.concat(await response.toArray()).toString();
+    if (response.statusCode >= 300) {
+      await requireConfirmed(socket, response.statusCode, options.purpose);
+    }
     return { status: response.statusCode, location: response.headers.location, text };
   }
 
@@ -132,6 +143,9 @@ class Endpoint {
 
   // The configuration or a recent redirect takes the place of a lookup for a numeric address.
   #lookUp() {
+    if (this.dialer.hasLateAnswer()) {
+      return new Lookup(Promise.resolve([...this.dialer.addresses]));
+    }
     if (!this.dialer.isNumeric) {
       return this.dialer.startLookup();
     }

@@ -77,7 +77,6 @@ class Member extends EventEmitter {
     await this.watchdog.start(leavePath, this.#transport.credentials);
     this.#transport.lookUp = (host) => this.watchdog.lookUp(host);
     try {
-      this.#transport.resolveAll();
       // The watchdog needs the nodes before a heartbeat can create the member.
       this.deadlines.enforce();
       await this.#heartbeatLoop();
@@ -162,6 +161,7 @@ class Member extends EventEmitter {
   // Resolves when the member has handed all shards over, has failed to in time, or was removed.
   async #heartbeatLoop() {
     while (!this.#isDone() && !this.#hasLeaveTimedOut) {
+      this.#transport.resolveAllIfDue();
       const mayLackTopic = this.events.firstSyncs.size > 0; // The first sync creates it.
       const { status, body } = await this.#heartbeat(this.pending.batch());
       if (status === 200 || status === 503) {

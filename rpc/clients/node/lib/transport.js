@@ -6,7 +6,7 @@ const { Dialer, lookUpHere } = require('./dialer');
 const { Endpoint, Purpose, TimeoutError } = require('./endpoint');
 const { requestError } = require('./errors');
 const { toLogger, toQueuedLogger } = require('./logger');
-const { sleep } = require('./time');
+const { now, sleep } = require('./time');
 
 const DEFAULT_PORT = 9095;
 const RETRY_MS = 10000; // A request is retried for this long.
@@ -14,6 +14,7 @@ const TIMEOUT_MS = 3000; // Per attempt, in addition to any long poll.
 const MAX_WAIT_MS = 25000; // The longest long poll that a node allows.
 const RETRY_DELAY_STEP_MS = 20;
 const MAX_RETRY_DELAY_MS = 250;
+const RESOLVE_INTERVAL_MS = 30000;
 
 // Besides `body` and `signal`, a request has these options:
 // - waitMs: how long the node may hold it as a long poll;
@@ -26,6 +27,7 @@ class Transport {
   lookUp = lookUpHere; // resolves the nodes' names
   #configured; // the URLs of the option `nodes`
   #failures = 0; // consecutive failed attempts
+  #resolveAt = -Infinity; // when all names are next looked up
   #endpoints = new Map();
 
   constructor({ nodes, logger, ...credentials } = {}) {
@@ -49,10 +51,14 @@ class Transport {
   }
 
   // Looks up all names in the background, so that a later failover needs no DNS.
-  resolveAll() {
+  resolveAllIfDue() {
+    if (now() < this.#resolveAt) {
+      return;
+    }
+    this.#resolveAt = now() + RESOLVE_INTERVAL_MS;
     for (const node of this.nodes) {
       const { dialer } = this.#endpointOf(node);
-      if (dialer.addresses.length === 0) {
+      if (!dialer.isNumeric) {
         dialer.startLookup();
       }
     }
@@ -115,10 +121,8 @@ class Transport {
       if (error instanceof CredentialsError || /^ERR_OSSL_/.test(error.code)) {
         return { status: 401, body: { message: `unreadable credentials: ${error.message}` } };
       }
-      const needsLookup = purpose === Purpose.JOIN_OR_CHANGE && endpoint.dialer.isLookingUp();
-      if (error instanceof TimeoutError && needsLookup) {
-        // The next attempt waits for the same lookup. At another node it would miss the answer.
-        return { status: 503, body: { message: `the lookup of ${endpoint.dialer.host} is slow` } };
+      if (error instanceof TimeoutError && purpose !== Purpose.RENEW) {
+        endpoint.dialer.keepLateAnswer(); // All lookups may be slower than an attempt.
       }
       message = `${node}: ${error.message || error.code}`;
     }
@@ -149,7 +153,10 @@ class Transport {
     if (this.#endpoints.get(failed) === endpoint) {
       this.#endpoints.set(failed, endpoint.next());
     }
-    const nodes = [...this.nodes.filter((node) => node !== failed), failed];
+    const others = this.nodes.filter((node) => node !== failed);
+    // A late answer would expire before its node's turn.
+    const answered = others.filter((node) => this.#endpointOf(node).dialer.hasLateAnswer());
+    const nodes = [...answered, ...others, failed];
     if (redirect) {
       this.#endpointOf(redirect).noteRedirect();
       nodes.unshift(redirect);

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { SILENT, gate, internal, mockClock, serve } from './helpers.mjs';
 
 const { Credentials, CredentialsError } = internal('credentials.js');
+const { Purpose } = internal('endpoint.js');
 const { Transport } = internal('transport.js');
 
 // Resolves to a node that responds with 404 to the path /missing, and otherwise with 204.
@@ -55,14 +56,68 @@ test('a slow lookup confirms its connection later', async (t) => {
   assert.equal(await statusOf(transport, 'GET', '/missing'), 404);
 });
 
-test('a change waits for its lookup across attempts', async (t) => {
+test('a change moves past a silent lookup', async (t) => {
   const node = await startRecordingNode(t);
-  const transport = new Transport({ nodes: [node.namedUrl, '127.0.0.1:1'] });
+  const transport = new Transport({ nodes: ['silent', node.url] });
+  transport.lookUp = () => gate();
+  assert.equal(await statusOf(transport, 'PUT', '/', 1), 503);
+  assert.equal(transport.nodes[0], node.url);
+  assert.equal(await statusOf(transport, 'PUT', '/'), 204);
+});
+
+test('a change returns to a late answer, until that is old', async (t) => {
+  const skip = mockClock(t);
+  const node = await startRecordingNode(t);
+  const transport = new Transport({ nodes: [node.namedUrl, 'b', 'c'] });
   const answer = gate();
-  transport.lookUp = () => answer;
+  const answers = [gate(), answer];
+  transport.lookUp = () => answers.pop() ?? failLookup();
   assert.equal(await statusOf(transport, 'PUT', '/', 1), 503);
   answer.open(['127.0.0.1']);
+  assert.equal(await statusOf(transport, 'PUT', '/', 1), 503); // at b
+  assert.equal(await statusOf(transport, 'PUT', '/close'), 204);
+
+  skip(60);
+  assert.equal(await statusOf(transport, 'PUT', '/'), 503);
+  assert.deepEqual(node.methods, ['PUT']);
+});
+
+test('a rejected read waits for its lookup, and a rejected renewal does not', async (t) => {
+  let answer = gate();
+  const url = await serve(t, (request, response) => {
+    response.writeHead(404, { Connection: 'close' }).end();
+    if (request.method === 'GET') {
+      setTimeout(answer.open, 100, ['127.0.0.1']);
+    }
+  });
+  const transport = remembering({ namedUrl: url.replace('127.0.0.1', 'roster') }, () => answer);
+  assert.equal(await statusOf(transport, 'GET', '/'), 404);
+
+  answer = gate();
+  const { body } = await transport.attempt('PUT', '/', {
+    purpose: Purpose.RENEW,
+    timeoutMs: 60000,
+  });
+  assert.match(body.message, /no lookup has confirmed/);
+});
+
+test('names are resolved again when that is due, and a failure changes nothing', async (t) => {
+  const skip = mockClock(t);
+  const node = await startRecordingNode(t);
+  const lookUp = t.mock.fn(async () => ['127.0.0.1']);
+  const transport = remembering(node, lookUp);
   assert.equal(await statusOf(transport, 'PUT', '/'), 204);
+
+  lookUp.mock.mockImplementation(failLookup);
+  const counts = [];
+  for (const seconds of [0, 0, 30]) {
+    skip(seconds);
+    transport.resolveAllIfDue();
+    assert.equal(await statusOf(transport, 'PUT', '/'), 204); // Its connection stays confirmed.
+    counts.push(lookUp.mock.callCount());
+  }
+  assert.deepEqual(counts, [2, 2, 3]);
+  assert.deepEqual(transport.addresses, { [node.namedUrl]: ['127.0.0.1'] });
 });
 
 test('an address from an earlier redirect is only remembered', async (t) => {
