@@ -19,8 +19,13 @@ final class Dialer {
   private static final int ATTEMPT_DELAY_MS = 100;
   private static final int MAX_ATTEMPTS = 10;
 
+  private final Lookup.Resolver resolver;
   private volatile List<InetAddress> addresses = List.of(); // the preferred one first
   private Lookup lookup; // the latest one, or null
+
+  Dialer(Lookup.Resolver resolver) {
+    this.resolver = resolver;
+  }
 
   /** Returns the name's last answer, which is empty if there has never been one. */
   List<InetAddress> addresses() {
@@ -44,7 +49,7 @@ final class Dialer {
   /** Connections share a lookup that still runs, so that a silent server piles up no threads. */
   synchronized Lookup lookUp(String host) {
     if (lookup == null || lookup.hasEnded()) {
-      lookup = Lookup.start(host, this::update);
+      lookup = Lookup.start(resolver, host, this::update);
     }
     return lookup;
   }

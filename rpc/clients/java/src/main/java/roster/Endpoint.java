@@ -10,7 +10,6 @@ import java.security.KeyException;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
@@ -36,12 +35,7 @@ final class Endpoint {
   record RawResponse(int status, String location, String text, boolean isUnconfirmed) {}
 
   /** A late answer of the connection's lookup can still confirm its address. */
-  private record Connection(
-      DefaultBHttpClientConnection http, InetAddress address, Predicate<InetAddress> isConfirmed) {
-    boolean isRemembered() {
-      return !isConfirmed.test(address);
-    }
-
+  private record Connection(DefaultBHttpClientConnection http, InetAddress address, Lookup lookup) {
     void close() {
       http.close(CloseMode.IMMEDIATE);
     }
@@ -104,6 +98,7 @@ final class Endpoint {
    */
   RawResponse send(Request request, String authorization, int timeoutMs)
       throws IOException, HttpException, KeyException, URISyntaxException, InterruptedException {
+    long deadlineMs = Clock.nowMs() + timeoutMs;
     var host = HttpHost.create(url);
     var message = encode(request, host, authorization);
     var connection = takeIdle(request.purpose());
@@ -124,7 +119,12 @@ final class Endpoint {
       if (isReusable && !isClosed) {
         isKept = idle.offer(connection);
       }
-      return new RawResponse(response.getCode(), location, text, connection.isRemembered());
+      // The response may have overtaken a lookup that is about to confirm the address.
+      boolean needsConfirmation = !Response.isSuccess(response.getCode()) && !hasTls;
+      if (needsConfirmation && request.purpose() == Purpose.READ_OR_LEAVE) {
+        connection.lookup().awaitUntil(deadlineMs);
+      }
+      return new RawResponse(response.getCode(), location, text, isRemembered(connection));
     } finally {
       if (!isKept) {
         connection.close();
@@ -148,12 +148,17 @@ final class Endpoint {
     return message;
   }
 
+  /** With TLS no address is only remembered, since the certificate shows whose it is. */
+  private boolean isRemembered(Connection connection) {
+    return !hasTls && !connection.lookup().hasReturned(connection.address());
+  }
+
   /** Returns null if no idle connection may be used. */
   private Connection takeIdle(Purpose purpose) throws IOException {
     for (var pooled = idle.poll(); pooled != null; pooled = idle.poll()) {
       if (pooled.http().isStale()) {
         isRedirectTarget = false; // The node may have gone, and another may have its address.
-      } else if (purpose != Purpose.JOIN_OR_CHANGE || !pooled.isRemembered()) {
+      } else if (purpose != Purpose.JOIN_OR_CHANGE || !isRemembered(pooled)) {
         return pooled;
       }
       pooled.close();
@@ -170,7 +175,7 @@ final class Endpoint {
     // Only the URL of a redirect can lack a port.
     int defaultPort = hasTls ? 443 : 80;
     int port = host.getPort() >= 0 ? host.getPort() : defaultPort;
-    var isConfirmed = findAddresses(host.getHostName(), purpose, timeoutMs);
+    var lookup = findAddresses(host.getHostName(), purpose, timeoutMs);
     var http = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
     var socket = dialer.dial(port, timeoutMs);
     try {
@@ -181,7 +186,7 @@ final class Endpoint {
       } else {
         http.bind(socket);
       }
-      return new Connection(http, socket.getInetAddress(), isConfirmed);
+      return new Connection(http, socket.getInetAddress(), lookup);
     } catch (IOException | RuntimeException error) {
       socket.close();
       throw error;
@@ -198,20 +203,18 @@ final class Endpoint {
     return secured;
   }
 
-  /**
-   * Gives the dialer addresses for a new connection, and returns which of them are confirmed. With
-   * TLS all are, since the certificate shows whose address it is.
-   */
-  private Predicate<InetAddress> findAddresses(String host, Purpose purpose, int timeoutMs)
+  /** Gives the dialer addresses for a new connection. Returns the lookup that may confirm them. */
+  private Lookup findAddresses(String host, Purpose purpose, int timeoutMs)
       throws UnknownHostException, InterruptedException {
     boolean needsConfirmation = purpose == Purpose.JOIN_OR_CHANGE && !hasTls;
     if (NUMERIC_HOST.matcher(host).matches()) {
-      boolean isConfirmed = hasTls || isConfigured || isRedirectTarget;
+      boolean isConfirmed = isConfigured || isRedirectTarget;
       if (needsConfirmation && !isConfirmed) {
         throw new UnknownHostException("the address is only known from an earlier redirect");
       }
-      dialer.update(List.of(InetAddress.getByName(host)));
-      return address -> isConfirmed;
+      var addresses = List.of(InetAddress.getByName(host));
+      dialer.update(addresses);
+      return Lookup.endedWith(isConfirmed ? addresses : List.of());
     }
 
     var lookup = dialer.lookUp(host);
@@ -225,6 +228,6 @@ final class Endpoint {
     if (dialer.addresses().isEmpty()) {
       throw lookup.toException();
     }
-    return address -> hasTls || lookup.hasReturned(address);
+    return lookup;
   }
 }

@@ -9,6 +9,11 @@ import java.util.function.Consumer;
 
 /** One lookup of a host name. It has a thread of its own, since it cannot be given a timeout. */
 final class Lookup {
+  /** Returns the addresses of a host name. Tests replace the JVM's resolver with a slow one. */
+  interface Resolver {
+    InetAddress[] resolve(String host) throws UnknownHostException;
+  }
+
   private final long startedAtMs = Clock.nowMs();
   private final CountDownLatch ended = new CountDownLatch(1);
   private volatile List<InetAddress> answer = List.of();
@@ -17,12 +22,20 @@ final class Lookup {
   private Lookup() {}
 
   /** The listener gets the answer, however late, before any wait for it ends. */
-  static Lookup start(String host, Consumer<List<InetAddress>> listener) {
+  static Lookup start(Resolver resolver, String host, Consumer<List<InetAddress>> listener) {
     var lookup = new Lookup();
-    if (Threads.trySpawn("lookup", () -> lookup.run(host, listener)).isEmpty()) {
+    if (Threads.trySpawn("lookup", () -> lookup.run(resolver, host, listener)).isEmpty()) {
       lookup.failure = "no thread can be started for the lookup";
       lookup.ended.countDown();
     }
+    return lookup;
+  }
+
+  /** Returns a lookup that has ended with this answer, for a host that is itself an address. */
+  static Lookup endedWith(List<InetAddress> answer) {
+    var lookup = new Lookup();
+    lookup.answer = answer;
+    lookup.ended.countDown();
     return lookup;
   }
 
@@ -36,7 +49,12 @@ final class Lookup {
 
   /** Waits until the lookup has ended, or has run for maxAgeMs. */
   void await(long maxAgeMs) throws InterruptedException {
-    ended.await(startedAtMs + maxAgeMs - Clock.nowMs(), TimeUnit.MILLISECONDS);
+    awaitUntil(startedAtMs + maxAgeMs);
+  }
+
+  /** Waits until the lookup has ended, or the Clock has reached the deadline. */
+  void awaitUntil(long deadlineMs) throws InterruptedException {
+    ended.await(deadlineMs - Clock.nowMs(), TimeUnit.MILLISECONDS);
   }
 
   /** Waits without a limit, and throws if the lookup fails. */
@@ -52,9 +70,9 @@ final class Lookup {
     return new UnknownHostException(failure);
   }
 
-  private void run(String host, Consumer<List<InetAddress>> listener) {
+  private void run(Resolver resolver, String host, Consumer<List<InetAddress>> listener) {
     try {
-      var found = List.of(InetAddress.getAllByName(host));
+      var found = List.of(resolver.resolve(host));
       listener.accept(found);
       answer = found;
     } catch (UnknownHostException error) {

@@ -38,12 +38,18 @@ final class Nodes {
   final Authenticator authenticator;
   final List<String> configuredUrls;
 
+  private final Lookup.Resolver resolver;
   private volatile List<String> urls; // the presumed leader first
   private final AtomicInteger consecutiveFailures = new AtomicInteger();
   private final Map<String, Endpoint> endpoints = new ConcurrentHashMap<>();
 
   Nodes(List<String> nodes, Authenticator authenticator) {
+    this(nodes, authenticator, InetAddress::getAllByName);
+  }
+
+  Nodes(List<String> nodes, Authenticator authenticator, Lookup.Resolver resolver) {
     this.authenticator = authenticator;
+    this.resolver = resolver;
     configuredUrls = nodes.stream().map(this::toUrl).toList();
     urls = configuredUrls;
   }
@@ -124,7 +130,9 @@ final class Nodes {
 
   private Endpoint endpoint(String url) {
     return endpoints.computeIfAbsent(
-        url, key -> new Endpoint(url, configuredUrls.contains(url), authenticator, new Dialer()));
+        url,
+        key ->
+            new Endpoint(url, configuredUrls.contains(url), authenticator, new Dialer(resolver)));
   }
 
   private Response retry(Request request, int waitMs) {

@@ -23,6 +23,10 @@ record Response(int status, Map<String, Object> body) {
   }
 
   boolean isSuccess() {
+    return isSuccess(status);
+  }
+
+  static boolean isSuccess(int status) {
     return status < 300;
   }
 

@@ -7,18 +7,22 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import roster.Request.Purpose;
 
 /** The rule "address". The resource "hosts" has no name that ends in .test. */
 class RememberedAddressTest {
   /** Records the methods of its requests, and gives all the same response. */
   private static final class FakeNode implements AutoCloseable {
     final List<String> methods = new CopyOnWriteArrayList<>();
+    final CompletableFuture<Void> firstRequest = new CompletableFuture<>();
     final int port;
     volatile int status = Response.OK;
     volatile String location = "";
@@ -44,6 +48,7 @@ class RememberedAddressTest {
     private void handle(HttpExchange exchange) throws IOException {
       try (exchange) {
         methods.add(exchange.getRequestMethod());
+        firstRequest.complete(null);
         var body = "{\"error_code\":0}".getBytes(UTF_8);
         exchange.getResponseHeaders().set("Location", location);
         exchange.sendResponseHeaders(status, body.length);
@@ -64,9 +69,22 @@ class RememberedAddressTest {
 
   /** Returns nodes that each have the last address 127.0.0.1. */
   private static Nodes remembering(String... urls) throws IOException {
-    var nodes = new Nodes(List.of(urls), new Authenticator(Map.of(), null));
+    return remembering(InetAddress::getAllByName, urls);
+  }
+
+  private static Nodes remembering(Lookup.Resolver resolver, String... urls) throws IOException {
+    var nodes = new Nodes(List.of(urls), new Authenticator(Map.of(), null), resolver);
     nodes.restore(String.join(" 127.0.0.1,", urls) + " 127.0.0.1");
     return nodes;
+  }
+
+  /** Returns a resolver that gives the address only well after the node has got a request. */
+  private static Lookup.Resolver answeringAfter(FakeNode node, String address) {
+    return host -> {
+      node.firstRequest.join();
+      Threads.pause(400);
+      return InetAddress.getAllByName(address);
+    };
   }
 
   private static int attempt(Nodes nodes, String method) {
@@ -108,6 +126,35 @@ class RememberedAddressTest {
     assertEquals(Response.UNAVAILABLE, attempt(nodes, "GET"));
     assertEquals(Response.UNAVAILABLE, attempt(nodes, "GET"));
     assertEquals(List.of(), second.methods);
+  }
+
+  @Test
+  void rejectionOfAReadCountsOnceASlowLookupConfirmsTheAddress() throws IOException {
+    var nodes = remembering(answeringAfter(first, "127.0.0.1"), first.url("slow.test"));
+    first.status = Response.NOT_FOUND;
+
+    assertEquals(Response.NOT_FOUND, attempt(nodes, "GET"));
+  }
+
+  @Test
+  void rejectionOfAReadIsAFailureIfASlowLookupReturnsAnotherAddress() throws IOException {
+    var nodes = remembering(answeringAfter(first, "127.0.0.2"), first.url("slow.test"));
+    first.status = Response.NOT_FOUND;
+
+    assertEquals(Response.UNAVAILABLE, attempt(nodes, "GET"));
+  }
+
+  @Test
+  void silentLookupDelaysNoRenewalAndAReadOnlyUntilItsTimeout() throws IOException {
+    var answer = new CompletableFuture<InetAddress[]>();
+    var nodes = remembering(host -> answer.join(), first.url("silent.test"));
+    first.status = Response.GONE;
+
+    // A wait for this timeout would outlast the test's own.
+    var renewal = nodes.heartbeat("/v1/", null, Purpose.RENEW, 3_600_000);
+    assertEquals(Response.UNAVAILABLE, renewal.status());
+    assertEquals(Response.UNAVAILABLE, nodes.attempt("GET", "/v1/", null, 500).status());
+    answer.complete(new InetAddress[0]);
   }
 
   @Test
