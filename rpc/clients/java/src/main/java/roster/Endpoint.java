@@ -80,11 +80,11 @@ final class Endpoint {
     return new Endpoint(url, isConfigured, authenticator, dialer);
   }
 
-  /** Looks the name up in the background, unless it has an answer. */
+  /** Looks the name up in the background. If that fails, the last answer stays. */
   void resolve() {
     try {
       var host = HttpHost.create(url).getHostName();
-      if (dialer.addresses().isEmpty() && !NUMERIC_HOST.matcher(host).matches()) {
+      if (!NUMERIC_HOST.matcher(host).matches()) {
         dialer.lookUp(host);
       }
     } catch (URISyntaxException | IllegalArgumentException ignored) {

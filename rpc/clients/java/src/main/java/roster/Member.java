@@ -220,6 +220,7 @@ final class Member {
         warnOfLeaveTimeout();
         return;
       }
+      context.nodes.resolveAllIfDue();
       boolean mayLackTopic = !context.unsyncedTopics.isEmpty(); // The first sync creates it.
       var response = heartbeat();
       var outcome = outcomeOf(response);

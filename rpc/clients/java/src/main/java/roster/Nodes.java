@@ -29,6 +29,7 @@ final class Nodes {
 
   private static final int DEFAULT_PORT = 9095;
   private static final int RETRY_PERIOD_MS = 10_000;
+  private static final int RESOLVE_INTERVAL_MS = 30_000;
   private static final int HEARTBEAT_TOKEN_WAIT_MS = 100;
   private static final long BACKOFF_STEP_MS = 20;
   private static final long MAX_BACKOFF_MS = 250;
@@ -40,6 +41,7 @@ final class Nodes {
 
   private final Lookup.Resolver resolver;
   private volatile List<String> urls; // the presumed leader first
+  private long resolveAtMs = Long.MIN_VALUE; // when the names are next looked up
   private final AtomicInteger consecutiveFailures = new AtomicInteger();
   private final Map<String, Endpoint> endpoints = new ConcurrentHashMap<>();
 
@@ -59,8 +61,16 @@ final class Nodes {
     return URLEncoder.encode(part, UTF_8).replace("+", "%20");
   }
 
-  /** Looks up all names in the background, so that a later failover needs no DNS. */
-  void resolveAll() {
+  /**
+   * Looks up all names in the background, so that a later failover needs no DNS. That is due at
+   * first and then at intervals, since a node that is not in use may get a new address.
+   */
+  synchronized void resolveAllIfDue() {
+    long nowMs = Clock.nowMs();
+    if (nowMs < resolveAtMs) {
+      return;
+    }
+    resolveAtMs = nowMs + RESOLVE_INTERVAL_MS;
     urls.forEach(url -> endpoint(url).resolve());
   }
 

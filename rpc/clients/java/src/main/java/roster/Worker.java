@@ -301,7 +301,7 @@ public final class Worker implements Holder, AutoCloseable {
   }
 
   private void runMembership(boolean isRejoin) throws IOException, InterruptedException {
-    context.nodes.resolveAll();
+    context.nodes.resolveAllIfDue();
     member = new Member(context, isRejoin);
     try {
       // A shutdown() during the start of the watchdog has not seen this member.
