@@ -29,6 +29,7 @@ final class Nodes {
 
   private static final int DEFAULT_PORT = 9095;
   private static final int RETRY_PERIOD_MS = 10_000;
+  private static final int RESOLVE_INTERVAL_MS = 30_000;
   private static final int HEARTBEAT_TOKEN_WAIT_MS = 100;
   private static final long BACKOFF_STEP_MS = 20;
   private static final long MAX_BACKOFF_MS = 250;
@@ -38,12 +39,19 @@ final class Nodes {
   final Authenticator authenticator;
   final List<String> configuredUrls;
 
+  private final Lookup.Resolver resolver;
   private volatile List<String> urls; // the presumed leader first
+  private long resolveAtMs = Long.MIN_VALUE; // when the names are next looked up
   private final AtomicInteger consecutiveFailures = new AtomicInteger();
   private final Map<String, Endpoint> endpoints = new ConcurrentHashMap<>();
 
   Nodes(List<String> nodes, Authenticator authenticator) {
+    this(nodes, authenticator, InetAddress::getAllByName);
+  }
+
+  Nodes(List<String> nodes, Authenticator authenticator, Lookup.Resolver resolver) {
     this.authenticator = authenticator;
+    this.resolver = resolver;
     configuredUrls = nodes.stream().map(this::toUrl).toList();
     urls = configuredUrls;
   }
@@ -53,8 +61,16 @@ final class Nodes {
     return URLEncoder.encode(part, UTF_8).replace("+", "%20");
   }
 
-  /** Looks up all names in the background, so that a later failover needs no DNS. */
-  void resolveAll() {
+  /**
+   * Looks up all names in the background, so that a later failover needs no DNS. That is due at
+   * first and then at intervals, since a node that is not in use may get a new address.
+   */
+  synchronized void resolveAllIfDue() {
+    long nowMs = Clock.nowMs();
+    if (nowMs < resolveAtMs) {
+      return;
+    }
+    resolveAtMs = nowMs + RESOLVE_INTERVAL_MS;
     urls.forEach(url -> endpoint(url).resolve());
   }
 
@@ -124,7 +140,9 @@ final class Nodes {
 
   private Endpoint endpoint(String url) {
     return endpoints.computeIfAbsent(
-        url, key -> new Endpoint(url, configuredUrls.contains(url), authenticator, new Dialer()));
+        url,
+        key ->
+            new Endpoint(url, configuredUrls.contains(url), authenticator, new Dialer(resolver)));
   }
 
   private Response retry(Request request, int waitMs) {
