@@ -866,22 +866,23 @@ def tokenless(harness):
         raise Violation("renew", f"A has sent {set(sent)}, and at last {sent[-1]!r}.")
 
 
+def fail_over_after_rejection(harness, rejection):
+    a = harness.worker()
+    a.start(nodes=[a.proxy.address, a.add_node(Request.forward).address]).await_shards(4)
+    fail_node(a, a.proxy, lambda _call: rejection)
+    await_new_shard(a, "retry")
+
+
 @scenario
 def skewed(harness):
     """The node in use rejects the token, as if its clock were wrong. The next one accepts it."""
-    a = harness.worker()
-    a.start(nodes=[a.proxy.address, a.add_node(Request.forward).address]).await_shards(4)
-    fail_node(a, a.proxy, lambda _call: error_response(401, "SASL_AUTHENTICATION_FAILED", 58))
-    await_new_shard(a, "retry")
+    fail_over_after_rejection(harness, error_response(401, "SASL_AUTHENTICATION_FAILED", 58))
 
 
 @scenario
 def misdirected(harness):
     """The node in use no longer knows the worker's `Host`. The next one does."""
-    a = harness.worker()
-    a.start(nodes=[a.proxy.address, a.add_node(Request.forward).address]).await_shards(4)
-    fail_node(a, a.proxy, lambda _call: error_response(421, "INVALID_REQUEST", 42))
-    await_new_shard(a, "retry")
+    fail_over_after_rejection(harness, error_response(421, "INVALID_REQUEST", 42))
 
 
 @scenario
