@@ -18,11 +18,14 @@ add_library(http STATIC
     auth/authz.c
     auth/csrf.c
     auth/tokens.c
+    conn/address_limit.c
+    conn/flood_log.c
     conn/http_conn.c
     conn/idle_timeout.c
     conn/incoming.c
     conn/keepalive.c
     conn/outgoing.c
+    conn/run_queue.c
     conn/transport.c
     forward/envelope.c
     forward/forward.c

@@ -172,7 +172,7 @@ static void charge(void *data)
 static void add_task(struct exchange *exchange, const struct task_kind *kind)
 {
     exchange->is_suspended = true;
-    scheduler_add_for(exchange->env->scheduler, exchange->principal->address, kind, exchange);
+    scheduler_add_for(exchange->env->scheduler, exchange->conn->client.bytes, kind, exchange);
 }
 
 static void resume_after_task(struct exchange *exchange)

@@ -6,6 +6,20 @@ enum {
     /* The request line and the headers together (status 431). This leaves room for a bearer token
      * of LOGIN_TOKEN_BYTES. */
     HTTP_HEAD_BYTES = 40 << 10,
+    /* One step reads this much from a connection that has yet to log in. New connections wait for
+     * a step of each other one from their address, so these steps must be short. */
+    HTTP_ANONYMOUS_READ_BYTES = 4 << 10,
+    /* The turn of one client in a port's run queue (run_queue.h). */
+    HTTP_TURN_US = 1000,
+    /* While both have work, connections that have logged in get this many times as much time as
+     * the others. */
+    HTTP_LOGGED_IN_WEIGHT = 3,
+    /* A handshake and a login take fewer steps than HTTP_LOGIN_STEPS, unless the token is large.
+     * The log names a network that causes HTTP_FLOOD_STEPS further ones within HTTP_FLOOD_MS
+     * (flood_log.h). */
+    HTTP_LOGIN_STEPS = 12,
+    HTTP_FLOOD_STEPS = 2000,
+    HTTP_FLOOD_MS = 10000,
     /* Items on a page, and offsets that one request sets. More get status 400. */
     HTTP_PAGE_ITEMS = 500,
     /* A longer response leaves in chunks of this size. A request or a response that takes more
@@ -56,8 +70,8 @@ enum {
     /* The size of http.tokens.file. Of a longer one, no token counts. */
     HTTP_TOKENS_BYTES = 256 << 10,
     /* Of the connections reserved for other addresses, an address may use this percentage to
-     * receive status 429. Further ones are closed at once, because idle ones would fill the
-     * port. */
+     * receive status 429, or to log in (address_limit.h). It gets no further ones, because idle
+     * ones would fill the port. */
     HTTP_EXCESS_PERCENT = 25,
     /* Bytes of a request's path in the log. The rest is cut off. */
     HTTP_LINE_BYTES = 1024,

@@ -7,12 +7,14 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "server/http/auth/authn.h"
+#include "server/http/conn/address_limit.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/conn/idle_timeout.h"
 #include "server/http/limits.h"
 #include "server/http/port_env.h"
 #include "server/net/listener.h"
 #include "server/net/sources.h"
+#include "server/net/tls/tls_listeners.h"
 #include "server/system/clock.h"
 
 enum {
@@ -36,11 +38,22 @@ static int64_t now_of(const struct port *port)
     return (int64_t)uv_now(port->env.loop);
 }
 
-void port_report_limit(struct port *port, uint64_t *counter, const char *key, size_t limit)
+bool port_requires_login(const struct port *port)
+{
+    /* Ask the TLS listener: the configuration also has the values of a rejected reload. */
+    const struct config_listener *listener = port->options.listener;
+    return listener->has_sasl || port->env.tls->listener[listener->index].info.requires_certificate;
+}
+
+void port_report_limit(struct port *port,
+                       uint64_t *counter,
+                       const char *key,
+                       size_t limit,
+                       const char *host)
 {
     ++*counter;
-    log_limited(&port->limits, LOG_LEVEL_WARN, "limit key=%s.%s limit=%zu", port->options.name, key,
-                limit);
+    log_limited(&port->limits, LOG_LEVEL_WARN, "limit key=%s.%s limit=%zu client=%s",
+                port->options.name, key, limit, host);
 }
 
 /* ---- Accepting ---- */
@@ -52,35 +65,21 @@ static void resume_unless_full(struct port *port)
     }
 }
 
-/* Whether the port keeps another connection of the address, if only to respond with status 429. */
-static bool may_keep(const struct port *port, struct address address)
-{
-    const struct source *source = sources_find(&port->sources, &address);
-    if (source == NULL) {
-        return true;
-    }
-    size_t served = source->conns_count - source->excess_count;
-    if (served < port->options.connections_per_ip_max) {
-        return true;
-    }
-    size_t left_for_others = port->options.connections_max - served;
-    return source->excess_count * 100 < left_for_others * HTTP_EXCESS_PERCENT;
-}
-
 static bool on_accept(void *ctx, const struct listener_conn *accepted)
 {
     struct port *port = ctx;
-    if (may_keep(port, accepted->address)) {
+    bool has_room = address_limit_make_room(port, accepted->address);
+    if (has_room) {
         http_conn_open(port, accepted->fd, accepted->address);
     } else {
         close(accepted->fd);
-        port_report_limit(port, &port->counters.limit_connections_per_ip, "max.connections.per.ip",
-                          port->options.connections_per_ip_max);
     }
     if (port_is_full(port)) {
+        char host[ADDRESS_TEXT_BYTES];
+        address_format(&accepted->address, host);
         listener_pause(&port->listener);
         port_report_limit(port, &port->counters.limit_connections, "max.connections",
-                          port->conns_count);
+                          port->conns_count, host);
     }
     return true;
 }
@@ -111,14 +110,6 @@ static void on_alarm(void *ctx)
     set_alarm(port);
 }
 
-static struct http_conn *next_conn(const struct port *port)
-{
-    if (!TAILQ_EMPTY(&port->resumed)) {
-        return TAILQ_FIRST(&port->resumed);
-    }
-    return TAILQ_FIRST(&port->busy);
-}
-
 /* Twice the time that the rest of the loop has taken while connections were waiting. */
 static int64_t slice_us(const struct port *port, int64_t now_us)
 {
@@ -134,12 +125,15 @@ static void run_conns(uv_idle_t *idle)
     struct port *port = idle->data;
     int64_t now_us = clock_monotonic_us();
     int64_t end_us = now_us + slice_us(port, now_us);
-    while (next_conn(port) != NULL && now_us < end_us) {
-        http_conn_run(next_conn(port));
+    while (!run_queue_is_empty(&port->runnable) && now_us < end_us) {
+        int64_t began_us = now_us;
+        struct run_entry *next = run_queue_pop(&port->runnable);
+        http_conn_run(container_of(next, struct http_conn, in_runnable));
         now_us = clock_monotonic_us();
+        run_queue_charge(&port->runnable, now_us - began_us);
     }
 
-    port->paused_us = next_conn(port) == NULL ? 0 : now_us;
+    port->paused_us = run_queue_is_empty(&port->runnable) ? 0 : now_us;
     if (port->paused_us == 0) {
         uv_idle_stop(idle);
     }
@@ -212,8 +206,7 @@ void port_open(struct port *port, struct port_env env, const struct port_options
 {
     port->env = env;
     port->options = *options;
-    TAILQ_INIT(&port->resumed);
-    TAILQ_INIT(&port->busy);
+    run_queue_init(&port->runnable);
     TAILQ_INIT(&port->timed);
     tokens_open(&port->tokens, env.loop,
                 options->listener->has_sasl ? env.config->http_tokens_file : "");
@@ -249,6 +242,7 @@ void port_close(struct port *port)
     buf_close(&port->encrypted);
     buf_close(&port->scratch);
     ensure(port->conns_count == 0);
+    run_queue_close(&port->runnable);
     sources_close(&port->sources);
     addresses_close(&port->inflight);
 
@@ -261,5 +255,5 @@ void port_close(struct port *port)
 
 bool port_is_busy(const struct port *port)
 {
-    return port->held_count > 0 || next_conn(port) != NULL;
+    return port->held_count > 0 || !run_queue_is_empty(&port->runnable);
 }

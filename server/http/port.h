@@ -2,9 +2,8 @@
  * for operators (admin/) and one for workers (workers/).
  *
  * All connections are in one epoll set, which the loop watches. Runnable
- * connections are served round-robin, for at most a millisecond in each loop iteration. Resumed
- * connections go first, so that all long polls get a response before new requests are read. They
- * cannot starve the others, because each of their requests went through the normal queue.
+ * connections are served for at most a millisecond in each loop iteration, in the order of
+ * run_queue.h.
  *
  * The listener's settings (config/config_listener.h) select TLS (transport.h) and authentication
  * (authn.h). authz.h authorizes each request. */
@@ -21,6 +20,7 @@
 #include "server/config/endpoint.h"
 #include "server/core/state/node.h"
 #include "server/http/auth/tokens.h"
+#include "server/http/conn/run_queue.h"
 #include "server/http/port_env.h"
 #include "server/net/addresses.h"
 #include "server/net/listener.h"
@@ -29,8 +29,6 @@
 #include "server/system/log/log.h"
 
 struct route;
-
-TAILQ_HEAD(port_queue, http_conn);
 
 /* server/admin/metrics/metrics_expand.h explains the rows. */
 #define PORT_WORKERS_COUNTERS(X, LIMIT)                                                         \
@@ -97,8 +95,7 @@ struct port {
     uv_timer_t batch_timer; /* replaces [poll] while there are many connections */
     uv_idle_t idle;         /* keeps the loop from waiting while connections have work */
     struct alarm alarm;
-    struct port_queue resumed; /* connections whose wait is over */
-    struct port_queue busy;    /* other connections that have work */
+    struct run_queue runnable; /* the connections that have work */
     int64_t paused_us;         /* when the last iteration left work undone; 0: it did not */
     struct buf received, decrypted, encrypted; /* for one step of a transport */
     struct buf scratch;                        /* for a chunk of a response, or for a login */
@@ -118,6 +115,7 @@ struct port {
     struct port_counters counters;
     struct log_rate limits;
     struct log_rate floods;
+    struct log_rate unauthenticated_floods;
     struct log_rate hosts;
     struct log_rate failed_logins;
     struct log_rate tls_mismatches; /* plaintext on a TLS port, or the reverse */
@@ -146,9 +144,15 @@ static inline bool port_is_full(const struct port *port)
     return port->conns_count >= port->options.connections_max;
 }
 
-/* Schedules the run queues. */
+/* Whether every request but a probe needs credentials or a client certificate. */
+bool port_requires_login(const struct port *port);
+/* Schedules the run queue. */
 void port_wake(struct port *port);
-/* Counts and logs, rate-limited, that the limit [key] was reached. */
-void port_report_limit(struct port *port, uint64_t *counter, const char *key, size_t limit);
+/* Counts and logs, rate-limited, that the client at [host] has reached the limit [key]. */
+void port_report_limit(struct port *port,
+                       uint64_t *counter,
+                       const char *key,
+                       size_t limit,
+                       const char *host);
 
 #endif

@@ -102,7 +102,7 @@ static void reject_at_limit(struct exchange *exchange,
                             size_t limit,
                             const char *what)
 {
-    port_report_limit(exchange->port, counter, key, limit);
+    port_report_limit(exchange->port, counter, key, limit, exchange->client_host);
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_TOO_MANY_REQUESTS, KAFKA_POLICY_VIOLATION,
                   "%s. Try again later, or raise %s.%s, which is %zu.", what,
@@ -121,7 +121,7 @@ void reject_request_limit(struct exchange *exchange)
 {
     struct port *port = exchange->port;
     port_report_limit(port, &port->counters.limit_requests, "max.requests",
-                      port->options.requests_max);
+                      port->options.requests_max, exchange->client_host);
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_POLICY_VIOLATION,
                   "This node is processing %zu requests, and %zu of them are yours. Try again "

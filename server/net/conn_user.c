@@ -1,5 +1,6 @@
 #include "server/net/conn_user.h"
 
+#include "rpc/base/network.h"
 #include "server/core/containers/key_hash.h"
 #include "server/net/conn_unauth.h"
 #include "server/system/ip_text.h"
@@ -10,6 +11,21 @@ struct address conn_user_key(const struct principal *who)
 {
     struct address key = {0};
     uint64_t hash = key_hash(who->name);
+    memcpy(key.bytes, &hash, sizeof hash);
+    return key;
+}
+
+struct address conn_user_client_key(const struct principal *who)
+{
+    struct address address;
+    memcpy(address.bytes, who->address, sizeof address.bytes);
+    if (!principal_is_user(who)) {
+        return address;
+    }
+
+    network_from_address(address.bytes);
+    uint64_t hash = key_hash(who->name) ^ key_hash(span_of(address.bytes, sizeof address.bytes));
+    struct address key = {0};
     memcpy(key.bytes, &hash, sizeof hash);
     return key;
 }

@@ -10,6 +10,10 @@
 
 /* A hash of the user, which takes the place of an address in tables (addresses.h). */
 struct address conn_user_key(const struct principal *who);
+/* A hash of the user and its source network, which takes the place of an address in a fair queue
+ * (fair_queue.h). Neither a user's other machines nor its machine's other users then wait for it.
+ * For ANONYMOUS, it is the address itself. */
+struct address conn_user_client_key(const struct principal *who);
 
 /* Counts a connection of [who], also for the rate if it [is_new], and returns NULL. Or it logs the
  * limit that forbids this, and returns its key. ANONYMOUS has no limits. */

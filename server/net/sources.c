@@ -42,6 +42,7 @@ struct source *sources_add(struct sources *sources, struct address address)
     if (source == NULL) {
         source = memory_alloc(sizeof *source);
         *source = (struct source){.address = address, .network = network_of(sources, address)};
+        TAILQ_INIT(&source->evictable);
         address_format(&address, source->host);
         source->kafka_host[0] = '/';
         address_format(&address, source->kafka_host + 1);

@@ -18,6 +18,8 @@ struct source_network {
 
     /* HTTP */
     size_t logins_count; /* requests that wait for a credential check */
+    size_t flood_steps;  /* since [flood_began_ms] (flood_log.h) */
+    int64_t flood_began_ms;
 
     /* Kafka (conn_unauth.h) */
     TAILQ_HEAD(, conn) unauth; /* oldest first */
@@ -32,8 +34,10 @@ struct source {
     struct source_network *network;
     size_t conns_count;
 
-    /* HTTP */
-    size_t excess_count; /* those of conns_count that stay open only to receive status 429 */
+    /* HTTP. address_limit.h explains the first three. */
+    size_t excess_count;
+    size_t logged_in_count;
+    TAILQ_HEAD(, http_conn) evictable;
     size_t queued_bytes; /* its part of port.queued_bytes */
 };
 

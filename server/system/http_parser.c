@@ -343,6 +343,11 @@ static enum parser_event read_line(struct parser *parser,
     /* The head stays in [bytes] until an empty line ends it: [part] borrows from all of it. */
     parser->checked += line.len;
     if (line.len > CRLF_LEN) {
+        parser->lines_count++;
+        if (parser->lines_count > 1 + HTTP_HEADERS_MAX) {
+            return reject(part, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE,
+                          "it has too many headers");
+        }
         return PARSER_MORE;
     }
     struct span head = take(bytes, parser->checked);

@@ -12,8 +12,10 @@
 
 #include "rpc/base/span.h"
 
-/* A longer request line gets status 414. */
-enum { HTTP_REQUEST_LINE_BYTES = 16 << 10 };
+enum {
+    HTTP_REQUEST_LINE_BYTES = 16 << 10, /* a longer request line gets status 414 */
+    HTTP_HEADERS_MAX = 100,             /* more get status 431; Envoy's default is the same */
+};
 
 /* The headers that the node looks at. */
 enum parser_header {
@@ -51,6 +53,7 @@ struct parser {
     size_t head_bytes;
     enum { PARSER_IN_HEAD, PARSER_AT_CHUNK, PARSER_IN_CHUNK, PARSER_IN_TRAILER } place;
     size_t checked;     /* bytes of whole lines at the beginning of what is left */
+    size_t lines_count; /* of the head so far, with the request line */
     uint64_t data_left; /* of the body, or of its chunk */
     bool keeps_alive;   /* after the head: the client may send another request */
     bool is_complete;

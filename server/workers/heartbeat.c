@@ -116,7 +116,7 @@ static void advance(struct exchange *exchange)
     if (exchange->conn->has_hung_up && !heartbeat->has_ended_long_poll) {
         /* In a task, because thousands of clients may disconnect in one iteration of the loop. */
         heartbeat->is_calling = true;
-        scheduler_add_for(&exchange->server->dispatch.scheduler, exchange->principal->address,
+        scheduler_add_for(&exchange->server->dispatch.scheduler, exchange->conn->client.bytes,
                           &ending, heartbeat);
     }
 }

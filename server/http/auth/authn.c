@@ -77,12 +77,7 @@ static void audit(const struct exchange *exchange,
 static bool set_user(struct exchange *exchange, struct span name)
 {
     struct http_conn *conn = exchange->conn;
-    bool is_new = conn->user == NULL || !span_equal(conn->user->name, name);
-    if (is_new) {
-        principal_release(conn->user);
-        conn->user = principal_new(name, conn->source->address.bytes);
-        conn->user->listener = span_from_cstr(conn->port->options.name);
-    }
+    bool is_new = http_conn_set_user(conn, name);
     principal_release(exchange->principal);
     exchange->principal = principal_hold(conn->user);
     return is_new;
@@ -357,10 +352,7 @@ void authn_import(struct exchange *exchange, const struct envelope *envelope)
 
 bool authn_reject_imported(struct exchange *exchange)
 {
-    const struct config_listener *listener = exchange->port->options.listener;
-    bool is_required = listener->has_sasl ||
-                       exchange->env->tls->listener[listener->index].info.requires_certificate;
-    if (is_required && exchange->conn->user == NULL) {
+    if (http_conn_lacks_login(exchange->conn)) {
         challenge(exchange,
                   "The leader requires authentication on this port, but the forwarding node does "
                   "not. Give all nodes the same security settings.");

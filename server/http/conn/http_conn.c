@@ -5,9 +5,12 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/http/conn/address_limit.h"
+#include "server/http/conn/flood_log.h"
 #include "server/http/exchange.h"
 #include "server/http/port_env.h"
 #include "server/http/rate_limit.h"
+#include "server/net/conn_user.h"
 #include "server/net/sources.h"
 
 static void start_timeout(struct http_conn *conn, bool is_served)
@@ -15,47 +18,64 @@ static void start_timeout(struct http_conn *conn, bool is_served)
     conn->since_ms = (int64_t)uv_now(conn->port->env.loop);
     conn->is_served = is_served;
     TAILQ_INSERT_TAIL(&conn->port->timed, conn, link);
+    address_limit_allow_eviction(conn);
+}
+
+static void stop_timeout(struct http_conn *conn)
+{
+    TAILQ_REMOVE(&conn->port->timed, conn, link);
+    address_limit_prevent_eviction(conn);
 }
 
 void http_conn_reset_timeout(struct http_conn *conn, bool is_served)
 {
-    TAILQ_REMOVE(&conn->port->timed, conn, link);
+    stop_timeout(conn);
     start_timeout(conn, is_served);
 }
 
 void http_conn_suspend(struct http_conn *conn)
 {
-    TAILQ_REMOVE(&conn->port->timed, conn, link);
+    stop_timeout(conn);
     conn->is_held = true;
 }
 
-static void enqueue(struct http_conn *conn, struct port_queue *queue)
+static void enqueue(struct http_conn *conn, enum run_class class)
 {
-    if (conn->queue == NULL) {
-        conn->queue = queue;
-        TAILQ_INSERT_TAIL(queue, conn, queue_link);
-        port_wake(conn->port);
-    }
-}
-
-static void dequeue(struct http_conn *conn)
-{
-    if (conn->queue != NULL) {
-        TAILQ_REMOVE(conn->queue, conn, queue_link);
-        conn->queue = NULL;
-    }
+    run_queue_push(&conn->port->runnable, &conn->in_runnable, class, conn->client.bytes);
+    port_wake(conn->port);
 }
 
 void http_conn_resume(struct http_conn *conn)
 {
     conn->is_held = false;
     start_timeout(conn, true);
-    enqueue(conn, &conn->port->resumed);
+    enqueue(conn, RUN_RESUMED);
 }
 
 void http_conn_schedule(struct http_conn *conn)
 {
-    enqueue(conn, &conn->port->busy);
+    enqueue(conn, conn->user != NULL ? RUN_LOGGED_IN : RUN_ANONYMOUS);
+}
+
+bool http_conn_set_user(struct http_conn *conn, struct span name)
+{
+    bool is_first_login = conn->user == NULL;
+    if (!is_first_login && span_equal(conn->user->name, name)) {
+        return false;
+    }
+    if (is_first_login) {
+        address_limit_log_in(conn);
+    }
+    principal_release(conn->user);
+    conn->user = principal_new(name, conn->source->address.bytes);
+    conn->user->listener = span_from_cstr(conn->port->options.name);
+    conn->client = conn_user_client_key(conn->user);
+    return true;
+}
+
+bool http_conn_lacks_login(const struct http_conn *conn)
+{
+    return conn->user == NULL && port_requires_login(conn->port);
 }
 
 void http_conn_on_events(struct http_conn *conn, uint32_t events)
@@ -86,7 +106,6 @@ void http_conn_on_events(struct http_conn *conn, uint32_t events)
 
 void http_conn_run(struct http_conn *conn)
 {
-    dequeue(conn);
     conn->is_new = false;
 
     enum keepalive_need need;
@@ -94,6 +113,10 @@ void http_conn_run(struct http_conn *conn)
         need = remote_step(conn);
     } else {
         need = keepalive_step(conn);
+    }
+
+    if (http_conn_lacks_login(conn)) {
+        flood_log_count_step(conn, need == KEEPALIVE_END);
     }
 
     if (need == KEEPALIVE_AGAIN) {
@@ -106,16 +129,9 @@ void http_conn_run(struct http_conn *conn)
 static struct http_conn *new_conn(struct port *port, struct address address)
 {
     struct http_conn *conn = memory_alloc(sizeof *conn);
-    *conn = (struct http_conn){.port = port, .is_new = true};
+    *conn = (struct http_conn){.port = port, .client = address, .is_new = true};
     conn->source = sources_add(&port->sources, address);
-
-    /* A connection over its address's limit is kept only to respond with status 429. */
-    size_t served_count = conn->source->conns_count - conn->source->excess_count;
-    conn->is_excess = served_count > port->options.connections_per_ip_max;
-    if (conn->is_excess) {
-        conn->source->excess_count++;
-    }
-
+    address_limit_add(conn);
     conn->anonymous = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), address.bytes);
     conn->anonymous->listener = span_from_cstr(port->options.name);
     return conn;
@@ -126,7 +142,6 @@ struct http_conn *http_conn_open_remote(struct port *port, struct address addres
     struct http_conn *conn = new_conn(port, address);
     conn->is_remote = true;
     start_timeout(conn, true);
-    http_conn_schedule(conn);
     return conn;
 }
 
@@ -158,14 +173,12 @@ void http_conn_free(struct http_conn *conn)
         port->conns_count--;
     }
 
-    dequeue(conn);
-    TAILQ_REMOVE(&port->timed, conn, link);
+    run_queue_remove(&port->runnable, &conn->in_runnable);
+    stop_timeout(conn);
+    address_limit_remove(conn);
     rate_limit_detach_user(conn);
     principal_release(conn->anonymous);
     principal_release(conn->user);
-    if (conn->is_excess) {
-        conn->source->excess_count--;
-    }
     sources_remove(&port->sources, conn->source);
     free(conn);
 }

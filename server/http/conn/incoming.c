@@ -117,9 +117,6 @@ static void route_request(struct exchange *exchange)
 {
     struct span path = span_of(exchange->target.data, span_len_before(exchange->target, '?'));
     find_route(exchange, path);
-    if (!exchange->has_responded && exchange->conn->is_excess) {
-        reject_address_limit(exchange);
-    }
 }
 
 void incoming_head(struct exchange *exchange)
@@ -174,7 +171,10 @@ static void check_content_length(struct exchange *exchange)
 void incoming_admit(struct exchange *exchange)
 {
     /* The login, or any of these steps, may reject the request. The remaining steps are then
-     * skipped. */
+     * skipped. The address's limit comes after the login, which can lift it (address_limit.h). */
+    if (!exchange->has_responded && exchange->conn->is_excess) {
+        reject_address_limit(exchange);
+    }
     bool has_new_user = exchange->conn->user != exchange->conn->counted;
     if (!exchange->has_responded && has_new_user) {
         rate_limit_attach_user(exchange);

@@ -88,10 +88,11 @@ static void reject(struct http_conn *conn, const struct parser_part *part)
         keepalive->exchange = exchange_new(conn, &(struct parser_part){0});
     }
     if (!keepalive->exchange->has_responded) {
-        respond_error(keepalive->exchange, part->status, KAFKA_INVALID_REQUEST,
-                      "Malformed request: %s. This port accepts HTTP/1.1, with at most %d bytes "
-                      "for the request line, and %d including the headers.",
-                      part->error, HTTP_REQUEST_LINE_BYTES, HTTP_HEAD_BYTES);
+        respond_error(
+            keepalive->exchange, part->status, KAFKA_INVALID_REQUEST,
+            "Malformed request: %s. This port accepts HTTP/1.1, with at most %d headers, %d bytes "
+            "for the request line, and %d including the headers.",
+            part->error, HTTP_HEADERS_MAX, HTTP_REQUEST_LINE_BYTES, HTTP_HEAD_BYTES);
     }
 
     /* After malformed input, the start of the next request is unknown. */
@@ -144,6 +145,9 @@ static struct span gather(struct http_conn *conn)
          * kernel. */
         size_t head_room = keepalive->parser.head_bytes - kept->len;
         size_t wanted = (size_t)max(keepalive->parser.data_left, head_room);
+        if (http_conn_lacks_login(conn)) {
+            wanted = min(wanted, HTTP_ANONYMOUS_READ_BYTES);
+        }
         struct span bytes = transport_read(conn, wanted);
         if (transport_has_ended(&conn->transport)) {
             conn->has_hung_up = true;

@@ -121,6 +121,7 @@ static bool open_stream(struct downstream *downstream, uint32_t id, struct reade
     conn->keepalive.exchange = exchange_new(conn, &head);
     buf_append(&conn->keepalive.exchange->body, envelope.body.data, envelope.body.len);
     authn_import(conn->keepalive.exchange, &envelope);
+    http_conn_schedule(conn); /* after the import, since the user decides its place */
     return true;
 }
 

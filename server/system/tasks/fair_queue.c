@@ -9,6 +9,7 @@ struct fair_queue_flow {
     TAILQ_ENTRY(fair_queue_flow) link;
     TAILQ_HEAD(, fair_queue_entry) entries; /* never empty */
     uint8_t address[PRINCIPAL_ADDRESS_BYTES];
+    int64_t cost; /* of its current turn */
 };
 
 void fair_queue_init(struct fair_queue *queue)
@@ -53,6 +54,13 @@ void fair_queue_push(struct fair_queue *queue,
     TAILQ_INSERT_TAIL(&flow->entries, entry, link);
 }
 
+static void end_turn(struct fair_queue *queue, struct fair_queue_flow *flow)
+{
+    flow->cost = 0;
+    TAILQ_REMOVE(&queue->flows, flow, link);
+    TAILQ_INSERT_TAIL(&queue->flows, flow, link);
+}
+
 struct fair_queue_entry *fair_queue_pop(struct fair_queue *queue)
 {
     struct fair_queue_flow *flow = TAILQ_FIRST(&queue->flows);
@@ -61,10 +69,29 @@ struct fair_queue_entry *fair_queue_pop(struct fair_queue *queue)
     }
     struct fair_queue_entry *entry = TAILQ_FIRST(&flow->entries);
     /* The flow moves to the back first, because removing its last entry frees it. */
-    TAILQ_REMOVE(&queue->flows, flow, link);
-    TAILQ_INSERT_TAIL(&queue->flows, flow, link);
+    end_turn(queue, flow);
     fair_queue_remove(queue, entry);
     return entry;
+}
+
+struct fair_queue_entry *fair_queue_take(struct fair_queue *queue)
+{
+    queue->taken_from = TAILQ_FIRST(&queue->flows);
+    struct fair_queue_entry *entry = TAILQ_FIRST(&queue->taken_from->entries);
+    fair_queue_remove(queue, entry);
+    return entry;
+}
+
+void fair_queue_charge(struct fair_queue *queue, int64_t cost, int64_t quantum)
+{
+    struct fair_queue_flow *flow = queue->taken_from;
+    if (flow == NULL) {
+        return; /* its turn has ended with its last entry */
+    }
+    flow->cost += cost;
+    if (flow->cost >= quantum) {
+        end_turn(queue, flow);
+    }
 }
 
 void fair_queue_remove(struct fair_queue *queue, struct fair_queue_entry *entry)
@@ -76,6 +103,9 @@ void fair_queue_remove(struct fair_queue *queue, struct fair_queue_entry *entry)
     entry->flow = NULL;
     TAILQ_REMOVE(&flow->entries, entry, link);
     if (TAILQ_EMPTY(&flow->entries)) {
+        if (queue->taken_from == flow) {
+            queue->taken_from = NULL;
+        }
         TAILQ_REMOVE(&queue->flows, flow, link);
         table_remove(&queue->by_address, hash_of(flow->address), flow);
         free(flow);

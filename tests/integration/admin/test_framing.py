@@ -7,6 +7,7 @@ import socket
 from tests.harness import http_api, timing
 
 REQUEST_LINE_BYTES, HEAD_BYTES = 16 << 10, 40 << 10
+HEADERS_MAX = 100
 POST = b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
 CHUNKED = POST + b"Transfer-Encoding: chunked\r\n\r\n"
 PROBE = b"GET /livez HTTP/1.1\r\nHost: x\r\n"
@@ -132,6 +133,11 @@ class Framing(Case):
         for size, status in (REQUEST_LINE_BYTES, 404), (REQUEST_LINE_BYTES + 1, 414):
             line = b"GET /".ljust(size - 11, b"x") + b" HTTP/1.1\r\n"
             self.assertEqual(self.statuses(line + b"\r\n")[0], status)
+
+    def test_the_most_headers(self):
+        """HTTP_HEADERS_MAX. PROBE has one header already."""
+        for count, statuses in (HEADERS_MAX, [200, 200]), (HEADERS_MAX + 1, [431]):
+            self.assertEqual(self.statuses(PROBE + b"X:\r\n" * (count - 1) + b"\r\n"), statuses)
 
     def test_an_orderly_end_responds_to_what_has_arrived(self):
         clients = [self.enterContext(self.dial()) for _ in range(50)]
