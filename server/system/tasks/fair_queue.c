@@ -16,12 +16,18 @@ void fair_queue_init(struct fair_queue *queue)
 {
     *queue = (struct fair_queue){0};
     TAILQ_INIT(&queue->flows);
+    TAILQ_INIT(&queue->unused);
 }
 
 void fair_queue_close(struct fair_queue *queue)
 {
     ensure(TAILQ_EMPTY(&queue->flows));
     table_close(&queue->by_address);
+    while (!TAILQ_EMPTY(&queue->unused)) {
+        struct fair_queue_flow *flow = TAILQ_FIRST(&queue->unused);
+        TAILQ_REMOVE(&queue->unused, flow, link);
+        free(flow);
+    }
 }
 
 static uint64_t hash_of(const uint8_t *address)
@@ -35,6 +41,17 @@ static bool has_address(const void *item, const void *key)
     return memcmp(flow->address, key, PRINCIPAL_ADDRESS_BYTES) == 0;
 }
 
+static struct fair_queue_flow *new_flow(struct fair_queue *queue)
+{
+    struct fair_queue_flow *flow = TAILQ_FIRST(&queue->unused);
+    if (flow == NULL) {
+        return memory_new(sizeof *flow);
+    }
+    TAILQ_REMOVE(&queue->unused, flow, link);
+    flow->cost = 0;
+    return flow;
+}
+
 void fair_queue_push(struct fair_queue *queue,
                      const uint8_t address[PRINCIPAL_ADDRESS_BYTES],
                      struct fair_queue_entry *entry)
@@ -44,7 +61,7 @@ void fair_queue_push(struct fair_queue *queue,
     network_from_address(key);
     struct fair_queue_flow *flow = table_find(&queue->by_address, hash_of(key), has_address, key);
     if (flow == NULL) {
-        flow = memory_new(sizeof *flow);
+        flow = new_flow(queue);
         memcpy(flow->address, key, sizeof key);
         TAILQ_INIT(&flow->entries);
         TAILQ_INSERT_TAIL(&queue->flows, flow, link);
@@ -68,7 +85,7 @@ struct fair_queue_entry *fair_queue_pop(struct fair_queue *queue)
         return NULL;
     }
     struct fair_queue_entry *entry = TAILQ_FIRST(&flow->entries);
-    /* The flow moves to the back first, because removing its last entry frees it. */
+    /* The flow moves to the back first, because removing its last entry ends it. */
     end_turn(queue, flow);
     fair_queue_remove(queue, entry);
     return entry;
@@ -108,6 +125,6 @@ void fair_queue_remove(struct fair_queue *queue, struct fair_queue_entry *entry)
         }
         TAILQ_REMOVE(&queue->flows, flow, link);
         table_remove(&queue->by_address, hash_of(flow->address), flow);
-        free(flow);
+        TAILQ_INSERT_HEAD(&queue->unused, flow, link);
     }
 }

@@ -17,8 +17,9 @@ struct fair_queue_entry {
 
 struct fair_queue {
     struct table by_address;
-    TAILQ_HEAD(, fair_queue_flow) flows; /* one per network; the first is served next */
-    struct fair_queue_flow *taken_from;  /* by the last fair_queue_take(); NULL: it is empty */
+    TAILQ_HEAD(, fair_queue_flow) flows;  /* one per network; the first is served next */
+    TAILQ_HEAD(, fair_queue_flow) unused; /* kept, so that a heartbeat need not allocate one */
+    struct fair_queue_flow *taken_from;   /* by the last fair_queue_take(); NULL: it is empty */
 };
 
 void fair_queue_init(struct fair_queue *queue);
