@@ -265,7 +265,10 @@ static enum attempt_outcome handle_transport_error(struct client *client,
     if (is_write(request) && may_have_arrived) {
         client->has_lost_write = true;
     }
-    client->has_timed_out |= code == CURLE_OPERATION_TIMEDOUT;
+    if (code == CURLE_OPERATION_TIMEDOUT) {
+        client->has_timed_out = true;
+        client->may_await_login |= may_have_arrived && credentials_have_login();
+    }
     return is_lost ? ATTEMPT_LOST : ATTEMPT_TRY_NEXT;
 }
 

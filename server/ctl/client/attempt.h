@@ -42,6 +42,7 @@ struct client {
     bool is_too_long;
     bool reconnects;       /* after a failed attempt, so that a load balancer picks another node */
     bool has_timed_out;    /* a node of this round has not responded in time */
+    bool may_await_login;  /* a node has taken a login of this request, but not responded in time */
     size_t tls_failures;   /* attempts of this round that have failed in TLS */
     bool has_changed;      /* a change was made */
     bool has_response;     /* the message comes from a node */

@@ -60,6 +60,11 @@ bool credentials_are_given(void)
     return false;
 }
 
+bool credentials_have_login(void)
+{
+    return value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL;
+}
+
 bool credentials_has_entry(const char *entry)
 {
     for (enum setting i = 0; i < SETTINGS; i++) {
@@ -238,8 +243,7 @@ const char *credentials_hint_on_status(long status)
     if (status == 403) {
         return " A super user can grant permissions with rosterctl acl add.";
     }
-    bool has_login = value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL;
-    if (status != 401 || has_login) {
+    if (status != 401 || credentials_have_login()) {
         return "";
     }
     if (value_of(CERT_FILE) == NULL) {

@@ -20,6 +20,9 @@ const char *credentials_check(void);
 /* Whether any of the variables is set. */
 bool credentials_are_given(void);
 
+/* Whether requests have a password or a token. */
+bool credentials_have_login(void);
+
 /* Whether an entry "NAME=value" of the environment is one of the variables. */
 bool credentials_has_entry(const char *entry);
 

@@ -69,6 +69,7 @@ enum attempt_outcome retry_run(struct client *client,
     int64_t until_ms = clock_monotonic_ms() + total_ms;
     int64_t max_ms = ATTEMPT_MS + request->wait_ms;
     client->has_response = false;
+    client->may_await_login = false;
     begin_round(client);
 
     for (size_t tried = 1;; tried++) {
@@ -111,6 +112,12 @@ static void print_timeout(const struct client *client)
         ctl_error("timed out after %s", timeout.text);
     } else if (client->has_response) {
         ctl_error("timed out after %s: %s", timeout.text, client->message);
+    } else if (client->may_await_login) {
+        ctl_error(
+            "no node responded within %s; last error: %s\nA node has received the request, and "
+            "may be too busy to check the login. A client certificate, or a token from "
+            "http.tokens.file, needs no such check.",
+            timeout.text, client->message);
     } else {
         ctl_error(
             "no node responded within %s; last error: %s\nSpecify the nodes with "

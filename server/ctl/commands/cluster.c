@@ -9,6 +9,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/client/credentials.h"
 #include "server/ctl/commands/findings.h"
 #include "server/ctl/ctl.h"
 #include "server/system/clock.h"
@@ -240,8 +241,13 @@ static enum ctl_status fetch(struct client *client, enum freshness wanted, json_
     bool has_leader;
     bool is_stale;
     bool awaits_election;
+    /* The first round may have spent all its time on the login, so its probe shows nothing about
+     * the leader. The node that responded has cached the login for the second. */
+    int rounds_min = credentials_have_login() ? 2 : 1;
+    int rounds = 0;
     *view = NULL;
     do {
+        rounds++;
         int64_t age_ms = clock_monotonic_ms() - began_ms;
         json_decref(*view);
         enum ctl_status status = fetch_once(client, view, &has_leader);
@@ -255,7 +261,7 @@ static enum ctl_status fetch(struct client *client, enum freshness wanted, json_
         if (!is_stale && !awaits_election && !awaits_node) {
             break;
         }
-    } while (client_pause(began_ms));
+    } while (client_pause(began_ms) || rounds < rounds_min);
 
     if (is_stale) {
         /* A silent node counts as down after 5 s (PEER_CONTROL_SILENCE_MS). The advised timeout
