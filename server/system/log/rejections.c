@@ -12,6 +12,7 @@ enum { IPV6_NETWORK_BYTES = 8 };
 
 struct slot {
     uint64_t key, source;       /* hashes */
+    uint64_t application;       /* the hash of all in [key] but the address */
     int source_slots;           /* how many its source holds */
     struct rejection rejection; /* points to the fields below; a count of 0: unused */
     uint8_t address[PRINCIPAL_ADDRESS_BYTES];
@@ -30,16 +31,25 @@ static bool is_live(const struct slot *slot, int64_t now_ms)
     return slot->rejection.count > 0 && now_ms - slot->rejection.last_ms <= REJECTIONS_KEPT_MS;
 }
 
-static uint64_t key_of(const struct rejection *rejection)
+/* The hosts of one application get rejections that differ only in their address. */
+static uint64_t application_of(const struct rejection *rejection)
 {
     const uint64_t parts[] = {
         rejection->kind,
         (uint64_t)rejection->error,
-        key_hash(span_of(rejection->address, PRINCIPAL_ADDRESS_BYTES)),
         key_hash(rejection->user),
         key_hash(rejection->group),
         key_hash(rejection->topic),
         key_hash(rejection->listener),
+    };
+    return key_hash(span_of(parts, sizeof parts));
+}
+
+static uint64_t key_of(const struct rejection *rejection)
+{
+    const uint64_t parts[] = {
+        application_of(rejection),
+        key_hash(span_of(rejection->address, PRINCIPAL_ADDRESS_BYTES)),
     };
     return key_hash(span_of(parts, sizeof parts));
 }
@@ -82,6 +92,24 @@ static struct slot *choose_slot(struct slot *pool, int64_t now_ms)
     return chosen;
 }
 
+/* Returns the entry of [application] that was updated least recently. NULL: it has fewer than
+ * REJECTIONS_FLEET_SLOTS. All slots of [pool] must be live. */
+static struct slot *find_oldest_of_fleet(struct slot *pool, uint64_t application)
+{
+    struct slot *oldest = NULL;
+    int count = 0;
+    for (size_t i = 0; i < REJECTIONS_SLOTS; i++) {
+        if (pool[i].application != application) {
+            continue;
+        }
+        count++;
+        if (oldest == NULL || pool[i].rejection.last_ms < oldest->rejection.last_ms) {
+            oldest = &pool[i];
+        }
+    }
+    return count >= REJECTIONS_FLEET_SLOTS ? oldest : NULL;
+}
+
 static void set_source(struct slot *pool, struct slot *slot, uint64_t source)
 {
     slot->source_slots = 1;
@@ -121,8 +149,22 @@ static struct slot *find_or_insert(const struct rejection *rejection)
     }
 
     struct slot *slot = choose_slot(pool, rejection->last_ms);
+    uint64_t application = application_of(rejection);
+    int64_t first_ms = rejection->last_ms;
+    bool is_full = is_live(slot, rejection->last_ms);
+    if (is_full && rejection->kind == REJECTION_LOGIN) {
+        /* In a large fleet, each host's entry is evicted before the host tries again. The next
+         * host takes it over with its beginning, so that the failure is seen to last. */
+        struct slot *own = find_oldest_of_fleet(pool, application);
+        if (own != NULL) {
+            slot = own;
+            first_ms = own->rejection.first_ms;
+        }
+    }
+
     set_source(pool, slot, source_of(rejection));
     slot->key = key;
+    slot->application = application;
     memcpy(slot->address, rejection->address, sizeof slot->address);
     /* A truncated name would be that of another group, with other readers. */
     bool fits = rejection->group.len <= REJECTIONS_TEXT_BYTES;
@@ -134,7 +176,7 @@ static struct slot *find_or_insert(const struct rejection *rejection)
         .topic = copy_text(slot->topic, rejection->topic),
         .listener = copy_text(slot->listener, rejection->listener),
         .error = rejection->error,
-        .first_ms = rejection->last_ms,
+        .first_ms = first_ms,
     };
     return slot;
 }

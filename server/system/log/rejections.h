@@ -3,7 +3,8 @@
  *
  * Failed logins and authenticated requests each have their own slots. When these are full, the
  * source that holds the most loses one, so a flood displaces only its own entries. A source is a
- * user, or else an IPv4 address or an IPv6 /64 network. */
+ * user, or else an IPv4 address or an IPv6 /64 network. A fleet whose logins fail has many
+ * sources, so it reuses its own slots instead. */
 #ifndef SERVER_SYSTEM_LOG_REJECTIONS_H
 #define SERVER_SYSTEM_LOG_REJECTIONS_H
 
@@ -12,6 +13,7 @@
 enum {
     REJECTIONS_SLOTS = 64, /* for failed logins, and as many for authenticated requests */
     REJECTIONS_MAX = 2 * REJECTIONS_SLOTS,
+    REJECTIONS_FLEET_SLOTS = 4,  /* so many failed logins that differ only in address are a fleet */
     REJECTIONS_KEPT_MS = 600000, /* after the last occurrence */
     REJECTIONS_TEXT_BYTES = 256, /* a longer group is omitted, and other strings are truncated */
 };

@@ -49,6 +49,35 @@ Test(rejections, a_flood_displaces_only_its_own)
     cr_assert_eq(entries_of("ann", 0), 2);
 }
 
+/* Each host of the fleet fails once, a millisecond after the one before. */
+static void add_fleet(const char *user, int hosts, int64_t first_ms)
+{
+    for (int i = 0; i < hosts; i++) {
+        uint8_t address[PRINCIPAL_ADDRESS_BYTES] = {0xfd, (uint8_t)(i / 256), (uint8_t)i};
+        rejections_add(&(struct rejection){.kind = REJECTION_LOGIN,
+                                           .address = address,
+                                           .user = span_from_cstr(user),
+                                           .last_ms = first_ms + i});
+    }
+}
+
+Test(rejections, a_fleet_displaces_only_its_own_and_is_seen_to_last)
+{
+    enum { HOSTS = 5000 };
+    add_fleet("ann", 1, 0);
+    add_fleet("crawler", HOSTS, 1);
+    cr_assert_eq(entries_of("ann", HOSTS), 1);
+
+    size_t at = 0;
+    const struct rejection *rejection;
+    while ((rejection = rejections_next(&at, HOSTS)) != NULL) {
+        cr_assert_lt(rejection->first_ms, REJECTIONS_SLOTS);
+    }
+
+    add_fleet("mailer", REJECTIONS_FLEET_SLOTS + 1, HOSTS);
+    cr_assert_eq(entries_of("mailer", HOSTS), REJECTIONS_FLEET_SLOTS);
+}
+
 Test(rejections, a_long_group_is_not_taken_for_another)
 {
     static const uint8_t zeros[REJECTIONS_TEXT_BYTES + 1];
