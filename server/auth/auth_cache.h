@@ -1,5 +1,5 @@
-/* Caches verified credentials, so that the next login with them needs no thread. It stores only
- * their digest, keyed with a random per-process secret. */
+/* Caches the results of checks, so that the next login with the same credentials needs no thread.
+ * It stores only their digest, keyed with a random per-process secret. */
 #ifndef SERVER_AUTH_AUTH_CACHE_H
 #define SERVER_AUTH_AUTH_CACHE_H
 
@@ -15,7 +15,7 @@ struct cached_login {
     TAILQ_ENTRY(cached_login) link;
     uint8_t digest[AUTH_CACHE_DIGEST_BYTES];
     struct login_grant grant;
-    uint64_t basis; /* the hash of the user, or of the key set, by which it was accepted */
+    uint64_t basis; /* the hash of the users or keys that the result depends on */
     struct span name;
 };
 

@@ -50,7 +50,8 @@ void authenticator_close(void *ctx)
     uv_close((uv_handle_t *)&auth->prepare, NULL);
     alarm_close(&auth->alarm);
     read_waits_close(&auth->read_waits);
-    auth_cache_close(&auth->auth_cache);
+    auth_cache_close(&auth->accepted);
+    auth_cache_close(&auth->wrong_passwords);
     fair_queue_close(&auth->queue);
     fair_queue_close(&auth->keyless);
     deadlines_close(&auth->deadlines);
@@ -72,7 +73,8 @@ bool authenticator_open(struct authenticator *auth,
     thread_pool_init(&auth->threads, driver->loop, THREADS, THREAD_POOL_BELOW_LOOP);
     bool awaits_users = config->bootstrap_file[0] != '\0';
     read_waits_init(&auth->read_waits, driver, awaits_users);
-    auth_cache_init(&auth->auth_cache);
+    auth_cache_init(&auth->accepted);
+    auth_cache_init(&auth->wrong_passwords);
     entropy_fill(auth->own_secret, sizeof auth->own_secret);
     fair_queue_init(&auth->queue);
     fair_queue_init(&auth->keyless);

@@ -5,7 +5,7 @@
  * - sasl_session, sasl_mechanism, sasl_response: SASL on a Kafka connection
  * - login: verifies passwords and tokens for any listener
  * - alter_users, bootstrap_users: build the requests that change users
- * - read_wait, auth_cache: wait for current state; cache successful checks
+ * - read_wait, auth_cache: wait for current state; cache the results of checks
  * - jwks_fetcher, download: fetch the keys that sign tokens
  * - scram, jwt, jwks, sasl_parse, …: pure functions */
 #ifndef SERVER_AUTH_AUTHENTICATOR_H
@@ -60,7 +60,8 @@ struct authenticator {
     const struct config *config;
     struct thread_pool threads; /* one for checks, and one for the key source */
     struct read_waits read_waits;
-    struct auth_cache auth_cache;
+    struct auth_cache accepted;        /* passwords and tokens */
+    struct auth_cache wrong_passwords; /* apart, so that guesses evict nothing that was accepted */
     struct jwks_fetcher jwks_fetcher;
     struct bootstrap_users bootstrap_users;
     struct authenticator_relay relay;

@@ -22,7 +22,7 @@ enum {
      * reads together with the connection's end, and would never tell of a wrong password. */
     LOGIN_LINGER_MS = 100,
 
-    LOGIN_CACHE_ENTRIES = 20000, /* cached credentials; the oldest is evicted */
+    LOGIN_CACHE_ENTRIES = 20000, /* in each of the two caches; the oldest is evicted */
     LOGIN_BATCH = 50,            /* logins advanced or sessions closed in one iteration */
 
     /* scram.bootstrap.file. With more, the node does not start. */

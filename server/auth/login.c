@@ -1,6 +1,7 @@
 /* The stages of a check:
  *
- * - password: read index, queue, thread, delay on failure, done()
+ * - password: read index, queue, thread, delay on failure, done(). If it is cached, it skips the
+ *   queue and the thread.
  * - token: the same without the read index. With an unknown key, it waits for a JWKS refresh and is
  *   queued again. */
 #include "server/auth/login.h"
@@ -28,6 +29,7 @@ struct login {
     struct login_result result; /* LOGIN_UNDECIDED until more is known */
     bool is_current;            /* the state or key set used for the check is current */
     uint64_t basis;             /* their hash */
+    uint64_t users_hash;        /* of all users, when the keys of a password were copied */
 
     /* While [is_in_thread], the loop touches none of what follows. */
     struct thread_pool_job job;
@@ -71,7 +73,7 @@ bool login_from_cache(struct authenticator *auth,
     if (is_too_long(credentials)) {
         return false;
     }
-    const struct cached_login *known = auth_cache_find(&auth->auth_cache, credentials);
+    const struct cached_login *known = auth_cache_find(&auth->accepted, credentials);
     if (known == NULL) {
         return false;
     }
@@ -83,6 +85,18 @@ bool login_from_cache(struct authenticator *auth,
     }
     *result = (struct login_result){LOGIN_ACCEPTED, known->name, known->grant, NULL};
     return true;
+}
+
+bool login_is_known_wrong(const struct authenticator *auth,
+                          const struct login_credentials *credentials)
+{
+    if (credentials->kind != LOGIN_PASSWORD || is_too_long(credentials)) {
+        return false;
+    }
+    /* A client can tell a hit from a miss by its time. If an entry depended only on its own user,
+     * a miss after a change would show that this user exists. */
+    const struct cached_login *known = auth_cache_find(&auth->wrong_passwords, credentials);
+    return known != NULL && known->basis == user_hash_all(driver_state(auth->driver));
 }
 
 /* ---- Completion ---- */
@@ -135,13 +149,20 @@ static void fail(struct login *login, enum login_outcome outcome, const char *wh
     authenticator_set_deadline(auth, &login->end, login->began_ms + auth->config->failed_delay_ms);
 }
 
+static void fail_password(struct login *login, bool is_user)
+{
+    if (login->is_current) {
+        fail(login, LOGIN_REJECTED, is_user ? "wrong-password" : "unknown-user");
+    } else {
+        /* The password may be a new one that this node has not applied yet. */
+        fail(login, LOGIN_UNDECIDED, "no-leader");
+    }
+}
+
 static void succeed(struct login *login)
 {
     login->result.outcome = LOGIN_ACCEPTED;
     login->result.why = NULL;
-    if (login->salted == NULL) {
-        auth_cache_put(&login->auth->auth_cache, &login->credentials, &login->result, login->basis);
-    }
     complete(login);
 }
 
@@ -186,6 +207,19 @@ static void run(struct thread_pool_job *job)
     }
 }
 
+/* Each entry has the hash of what it was checked against, so a stale node may cache it too. */
+static void cache_password(const struct login *login)
+{
+    struct authenticator *auth = login->auth;
+    bool is_user = login->result.grant.user != 0;
+    if (is_user && login->password_matches) {
+        auth_cache_put(&auth->accepted, &login->credentials, &login->result, login->basis);
+    } else {
+        const struct login_result nameless = {.name = SPAN_LITERAL("")};
+        auth_cache_put(&auth->wrong_passwords, &login->credentials, &nameless, login->users_hash);
+    }
+}
+
 static void on_password_checked(struct login *login)
 {
     bool is_user = login->result.grant.user != 0;
@@ -193,11 +227,8 @@ static void on_password_checked(struct login *login)
         enqueue(login); /* the user has changed meanwhile */
     } else if (is_user && login->password_matches) {
         succeed(login);
-    } else if (login->is_current) {
-        fail(login, LOGIN_REJECTED, is_user ? "wrong-password" : "unknown-user");
     } else {
-        /* The password may be a new one that this node has not applied yet. */
-        fail(login, LOGIN_UNDECIDED, "no-leader");
+        fail_password(login, is_user);
     }
 }
 
@@ -213,6 +244,7 @@ static void on_token_checked(struct login *login)
     login->result.name = span_of(token_result->name, token_result->name_len);
     login->result.grant.ends_ms = token_result->ends_ms;
     if (token_result->why == NULL) {
+        auth_cache_put(&login->auth->accepted, &login->credentials, &login->result, login->basis);
         succeed(login);
     } else {
         fail(login, LOGIN_REJECTED, token_result->why);
@@ -229,11 +261,18 @@ static void on_run(struct thread_pool_job *job)
     jwks_release(login->jwks);
     login->jwks = NULL;
 
+    /* A cancelled login counts too. In a long queue, many reach the thread just before their
+     * deadline, and their next tries must not cost a derivation again. */
+    bool is_password_check = login->salted == NULL && login->credentials.kind == LOGIN_PASSWORD;
+    if (is_password_check) {
+        cache_password(login);
+    }
+
     if (login->is_cancelled) {
         login_cancel(login);
     } else if (login->salted != NULL) {
         succeed(login);
-    } else if (login->credentials.kind == LOGIN_PASSWORD) {
+    } else if (is_password_check) {
         on_password_checked(login);
     } else {
         on_token_checked(login);
@@ -256,6 +295,7 @@ struct scram_keys login_decoy(const struct authenticator *auth, int8_t mechanism
 static void prepare_password(struct login *login)
 {
     const struct state *state = driver_state(login->auth->driver);
+    login->users_hash = user_hash_all(state);
     const struct user *user = user_find(state, login->credentials.name);
     if (user != NULL) {
         login->keys[0] = scram_keys_copy(&user->credentials[0]);
@@ -287,16 +327,23 @@ static void prepare_token(struct login *login)
                                       .skew_ms = config->token_skew_s * 1000};
 }
 
-static bool complete_if_cached(struct login *login)
+/* Returns false if the login needs the thread. After true, it may have been freed. */
+static bool decide_from_cache(struct login *login)
 {
+    struct authenticator *auth = login->auth;
     if (login->salted != NULL) {
         return false;
     }
-    bool is_known = login_from_cache(login->auth, &login->credentials, &login->result);
-    if (is_known) {
+    if (login_from_cache(auth, &login->credentials, &login->result)) {
         complete(login);
+        return true;
     }
-    return is_known;
+    if (login_is_known_wrong(auth, &login->credentials)) {
+        bool is_user = user_find(driver_state(auth->driver), login->credentials.name) != NULL;
+        fail_password(login, is_user);
+        return true;
+    }
+    return false;
 }
 
 void login_next(struct authenticator *auth)
@@ -312,9 +359,10 @@ void login_next(struct authenticator *auth)
         }
         struct login *login = container_of(place, struct login, in_queue);
 
-        /* After a failover, thousands of clients present the same password. All but the first hit
-         * the cache here. */
-        if (complete_if_cached(login)) {
+        /* After a failover or a rotation, thousands of clients present the same password. All but
+         * the first hit a cache here. */
+        bool is_decided = decide_from_cache(login);
+        if (is_decided) {
             continue;
         }
 
@@ -374,7 +422,10 @@ static void on_read_wait(struct read_wait *read_wait, enum read_wait_result end)
     login->is_current = end == READ_WAIT_CURRENT;
     if (end == READ_WAIT_UNAVAILABLE) {
         complete(login);
-    } else if (!complete_if_cached(login)) {
+        return;
+    }
+    bool is_decided = decide_from_cache(login);
+    if (!is_decided) {
         enqueue(login);
     }
 }

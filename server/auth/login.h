@@ -4,6 +4,11 @@
  * round-robin, so a client that guesses passwords mostly delays itself. An unknown user takes as
  * long as a wrong password. Successes are cached until the user changes or the token expires.
  *
+ * A fleet with an old password has thousands of addresses, so round-robin does not contain it.
+ * Wrong passwords are therefore cached too, until any user changes. A hit saves only the key
+ * derivation: the login still waits for current state, and for the delay. A token's rejection is
+ * not cached, since time or a new key can make the token valid.
+ *
  * Some clients treat a rejection as fatal. So a node rejects a password only after confirming that
  * its state is current. If it cannot do so in time, the outcome is LOGIN_UNDECIDED.
  *
@@ -54,6 +59,11 @@ struct login_result {
 bool login_from_cache(struct authenticator *auth,
                       const struct login_credentials *credentials,
                       struct login_result *result);
+
+/* Whether the credentials are a cached wrong password. This node may be stale, so only
+ * login_check() can reject them. */
+bool login_is_known_wrong(const struct authenticator *auth,
+                          const struct login_credentials *credentials);
 
 /* The login is freed when this returns. */
 typedef void login_done(void *ctx, const struct login_result *result);

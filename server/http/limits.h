@@ -50,6 +50,9 @@ enum {
      * address gets half of that. Further such requests get status 503, unless they
      * can take the place of one from an address that has more. */
     HTTP_LOGINS_PERCENT = 50,
+    /* The lower limit for a password that is known to be wrong. Such a request never takes the
+     * place of another. */
+    HTTP_WRONG_LOGINS_PERCENT = 25,
     /* A client gets an in-flight slot (inflight.h) only while it has fewer than this many times the
      * free slots. So it can take three quarters, and a second client three quarters of the rest. */
     HTTP_SLOTS_PER_FREE = 3,

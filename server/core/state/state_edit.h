@@ -51,6 +51,7 @@ struct state {
     struct kafka_cluster *kafka; /* NULL: none */
     struct sorted_array users;   /* struct user */
     struct table users_by_name;
+    uint64_t users_hash;      /* the sum of their hashes */
     uint64_t user_deleted_at; /* node-local; see user_deletions() */
     struct staged *staged;
     struct staged **staged_last;

@@ -168,10 +168,15 @@ void authn_cancel_all(struct port *port)
 
 /* Suspended requests cannot be evicted for a health probe, so they get only a part of the port. If
  * that is full, a network with at least two more pending logins loses its newest one. */
-static bool reserve_login_slot(const struct exchange *exchange)
+static bool reserve_login_slot(const struct exchange *exchange,
+                               const struct login_credentials *credentials)
 {
     struct port *port = exchange->port;
-    size_t max_hundredths = port->options.connections_max * HTTP_LOGINS_PERCENT;
+    /* A fleet with an old password has one login at each address, so none would have to give way.
+     * It must leave slots for the logins that can succeed. */
+    bool is_known_wrong = login_is_known_wrong(exchange->env->auth, credentials);
+    size_t percent = is_known_wrong ? HTTP_WRONG_LOGINS_PERCENT : HTTP_LOGINS_PERCENT;
+    size_t max_hundredths = port->options.connections_max * percent;
     size_t own = exchange->conn->source->network->logins_count;
     bool has_half_of_slots = 2 * own * 100 >= max_hundredths;
     if (has_half_of_slots) {
@@ -180,6 +185,9 @@ static bool reserve_login_slot(const struct exchange *exchange)
     bool has_free_slot = port->logins_count * 100 < max_hundredths;
     if (has_free_slot) {
         return true;
+    }
+    if (is_known_wrong) {
+        return false;
     }
 
     /* The list begins with the newest login. */
@@ -205,7 +213,7 @@ static void check(struct exchange *exchange, const struct login_credentials *cre
         reject_unavailable(exchange, "it has not loaded the users yet; see /readyz");
     } else if (login_from_cache(env->auth, credentials, &login)) {
         on_result(exchange, &login);
-    } else if (!reserve_login_slot(exchange)) {
+    } else if (!reserve_login_slot(exchange, credentials)) {
         reject_unavailable(exchange, "too many logins are pending");
     } else {
         exchange->login = login_check(env->auth, exchange->conn->source->address.bytes, credentials,

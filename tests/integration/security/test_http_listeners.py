@@ -445,7 +445,8 @@ class Connections(https_api.Case):
             """Returns the address that gets the next response, and its status."""
             for _ in range(count):
                 link = self.link(source=f"127.0.0.{source}")
-                waiting[link.put("GET", "/", None, basic("bob", "x")).sock] = source
+                new_guess = basic("bob", str(uuid.uuid4()))
+                waiting[link.put("GET", "/", None, new_guess).sock] = source
             if time.monotonic() - began > 2:
                 self.skipTest("the machine is too busy to send all logins within the longest delay")
             while True:

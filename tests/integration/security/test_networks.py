@@ -90,8 +90,7 @@ class Networks(https_api.Case):
         )
         self.wait(lambda: http_api.send(self.port(), "GET", "/readyz").status == 200, 20, "ready")
         flood = [self.dial(self.port(), f"fd00::{i + 1}") for i in range(5)]
-        for sock in flood:
-            sock.sendall(
-                f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('bob', 'x')}\r\n\r\n".encode()
-            )
+        for i, sock in enumerate(flood):
+            guess = basic("bob", f"guess{i}")
+            sock.sendall(f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {guess}\r\n\r\n".encode())
         self.assertEqual(sorted(int(sock.recv(12)[9:]) for sock in flood), [401] * 4 + [503])

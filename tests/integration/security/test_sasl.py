@@ -5,6 +5,7 @@ import json
 import signal
 import socket
 import time
+import uuid
 
 from tests.harness import logins, timing
 from tests.harness.certificates import Authority
@@ -328,8 +329,8 @@ class Mechanisms(sasl.SaslTest):
         for client in (*guessers, honest):
             handshake(client, PLAIN)
         self.cluster.kill(1, signal.SIGSTOP)  # so that the requests arrive together
-        for client in guessers:
-            logins.step_begin(client, "\0alice\0guess")
+        for i, client in enumerate(guessers):
+            logins.step_begin(client, f"\0alice\0guess{i}")
         logins.step_begin(honest, "\0alice\0secret")
         self.cluster.kill(1, signal.SIGCONT)
         logins.step_end(honest)
@@ -347,7 +348,7 @@ class Mechanisms(sasl.SaslTest):
         def guess():
             client = self.connect()
             handshake(client, PLAIN)
-            logins.step_begin(client, "\0alice\0guess")
+            logins.step_begin(client, f"\0alice\0{uuid.uuid4()}")
             return client
 
         self.begin()

@@ -111,6 +111,11 @@ uint64_t user_deletions(const struct state *state)
     return state->user_deleted_at;
 }
 
+uint64_t user_hash_all(const struct state *state)
+{
+    return state->users_hash;
+}
+
 /* ---- Changes ---- */
 
 static uint64_t hash_of(const struct user *user)
@@ -148,6 +153,7 @@ static uint8_t *move(struct span *span, uint8_t *to)
 static void account(struct state *state, const struct user *user, int sign)
 {
     state->rows_hash += (uint64_t)sign * user->hash;
+    state->users_hash += (uint64_t)sign * user->hash;
     state->totals.stored_size += sign * user->size;
 }
 
@@ -213,5 +219,6 @@ uint64_t user_check(const struct state *state, int64_t *size)
         hash += hash_of(user);
         *size += STATE_SIZE_USER + (int64_t)bytes_of(user);
     }
+    ensure(hash == state->users_hash);
     return hash;
 }

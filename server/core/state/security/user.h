@@ -47,5 +47,7 @@ const struct user *user_next(const struct state *state, uint64_t *at);
 size_t user_count(const struct state *state);
 /* A node-local number that changes whenever a user may have been deleted. */
 uint64_t user_deletions(const struct state *state);
+/* A hash of all users. It changes when one is created or deleted, or gets a new password. */
+uint64_t user_hash_all(const struct state *state);
 
 #endif
