@@ -15,11 +15,8 @@ enum {
      * the others. */
     HTTP_LOGGED_IN_WEIGHT = 3,
     /* A handshake and a login take fewer steps than HTTP_LOGIN_STEPS, unless the token is large.
-     * The log names a network that causes HTTP_FLOOD_STEPS further ones within HTTP_FLOOD_MS
-     * (flood_log.h). */
+     * Further ones count as a flood (flood_log.h). */
     HTTP_LOGIN_STEPS = 12,
-    HTTP_FLOOD_STEPS = 2000,
-    HTTP_FLOOD_MS = 10000,
     /* Items on a page, and offsets that one request sets. More get status 400. */
     HTTP_PAGE_ITEMS = 500,
     /* A longer response leaves in chunks of this size. A request or a response that takes more

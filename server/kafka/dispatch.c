@@ -15,6 +15,7 @@
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_response.h"
+#include "server/net/conn_user.h"
 #include "server/net/conns_reaper.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
@@ -342,13 +343,13 @@ static void charge_task_quota(const struct dispatch_op *op)
 
 /* ---- Tasks ---- */
 
-/* Returns NULL if the client has disconnected or the request is internal. */
-static const uint8_t *client_address(const struct dispatch_op *op)
+/* False if the client has disconnected or the request is internal. */
+static bool has_client(const struct dispatch_op *op)
 {
     if (op->request != NULL) {
-        return op->request->conn == NULL ? NULL : op->request->conn->address.bytes;
+        return op->request->conn != NULL;
     }
-    return op->req->principal == NULL ? NULL : op->req->principal->address;
+    return op->req->principal != NULL;
 }
 
 static void begin_task(const struct dispatch_op *op, const struct task_kind *kind)
@@ -358,12 +359,12 @@ static void begin_task(const struct dispatch_op *op, const struct task_kind *kin
     *kept = *op;
 
     struct scheduler *scheduler = &op->dispatch->scheduler;
-    const uint8_t *address = client_address(op);
     struct scheduler_task *task;
-    if (address == NULL) {
-        task = scheduler_add(scheduler, kind, kept);
+    if (has_client(op)) {
+        struct address client = conn_user_client_key(op->req->principal);
+        task = scheduler_add_for(scheduler, client.bytes, kind, kept);
     } else {
-        task = scheduler_add_for(scheduler, address, kind, kept);
+        task = scheduler_add(scheduler, kind, kept);
     }
 
     if (op->request != NULL) {

@@ -57,6 +57,7 @@ struct conn *conn_open(struct conns *conns, const struct listener_conn *accepted
     conn->address = accepted->address;
     conn->principal = principal_new(span_from_cstr(PRINCIPAL_ANONYMOUS), conn->address.bytes);
     conn->principal->listener = span_from_cstr(conn->listener->name);
+    conn->socket.client = conn_user_client_key(conn->principal);
     address_format(&conn->address, conn->client_host);
     conn->client_host_len = (uint8_t)strlen(conn->client_host);
     link_conn(conns, conn);
@@ -86,6 +87,7 @@ void conn_close(struct conn *conn)
     struct conns *conns = conn->conns;
     conn->is_closed = true;
     conns->counters.connections_closed++;
+    conn_unauth_count_close(conn);
     conn_unauth_remove(conn);
     unlink_conn(conns, conn);
     conn_user_detach(conn);
@@ -151,6 +153,7 @@ void conn_end(struct conn *conn)
 static void take_requests(struct conn *conn, struct span chunk)
 {
     if (conn_input_take(conn, chunk)) {
+        conn_unauth_update_bytes(conn);
         update_reading(conn);
     } else {
         conn_close(conn);
@@ -238,6 +241,7 @@ void conn_read(struct conn *conn, ssize_t got)
     struct span bytes = span_of(conn->conns->read_buffer, (size_t)got);
     bool is_first = !conn->has_received;
     conn->has_received = true;
+    conn_unauth_count_step(conn);
     conn->active_ms = (int64_t)uv_now(conn->conns->loop);
     if (conn->tls != NULL) {
         decrypt(conn, bytes);

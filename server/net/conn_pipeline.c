@@ -4,6 +4,7 @@
 #include "server/net/conn_pending.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_response.h"
+#include "server/net/conn_unauth.h"
 
 /* Whether something other than the order of requests keeps the next one from starting. */
 static bool is_blocked(const struct conn *conn)
@@ -79,6 +80,7 @@ static void begin(struct conn *conn)
     struct conn_request *request = conn->todo;
     loop_budget_count(&conns->loop_budget, LOOP_WORK_REQUEST);
     conn->begun++;
+    conn_unauth_count_step(conn);
     conn->todo = request->next;
     request->state = CONN_REQUEST_RUNNING;
 

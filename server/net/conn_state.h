@@ -125,8 +125,10 @@ TAILQ_HEAD(conn_queue, conn);
 struct conns_unauth {
     struct conn_queue all; /* the oldest first */
     size_t count;
+    size_t bytes; /* the sum of their [unauth_bytes] */
     struct deadlines ranks;
     struct alarm alarm;
+    struct log_rate floods;
 };
 
 struct conns {
@@ -146,9 +148,10 @@ struct conns {
     struct token_buckets logins;  /* by user, for max.connection.creation.rate.per.user */
     struct token_buckets accepts; /* one, for max.connection.creation.rate */
     struct memory_budget budget;
-    struct conn_queue ready;   /* await conn_resume() at the end of the iteration */
-    struct conn_queue dirty;   /* conn_flush() is called for these: they have responses to send */
-    struct conn_queue waiting; /* their requests wait for loop budget */
+    struct conn_queue ready; /* await conn_resume() at the end of the iteration */
+    struct conn_queue dirty; /* conn_flush() is called for these: they have responses to send */
+    struct fair_queue dirty_backlog; /* replaces [dirty] while the loop does not keep up */
+    struct fair_queue waiting;       /* their requests wait for loop budget */
     struct loop_budget loop_budget;
     struct alarm wakeup; /* keeps the loop from blocking */
     size_t paused;       /* number of connections that are not read from because of the budget */
@@ -180,7 +183,8 @@ struct conn {
     struct read_poller_socket socket;
     struct conns *conns;
     LIST_ENTRY(conn) link; /* in conns->all */
-    TAILQ_ENTRY(conn) ready, dirty, waiting, unauth, in_network;
+    TAILQ_ENTRY(conn) ready, dirty, unauth, in_network;
+    struct fair_queue_entry dirty_backlog, waiting;
     struct conn_tls *tls;  /* NULL: its listener has no TLS */
     struct source *source; /* NULL once the connection is closed */
     int64_t accepted_ms;
@@ -193,9 +197,10 @@ struct conn {
     int32_t begun;                      /* requests started in iteration [begun_in] */
     uint32_t begun_in;
     struct outbox outbox;
-    size_t unsent;    /* bytes of responses that the socket has not taken yet */
-    size_t sent_kept; /* bytes that it has taken, of a buffer that is not freed yet */
-    size_t charged;   /* bytes that the connection holds of the budget */
+    size_t unsent;       /* bytes of responses that the socket has not taken yet */
+    size_t sent_kept;    /* bytes that it has taken, of a buffer that is not freed yet */
+    size_t charged;      /* bytes that the connection holds of the budget */
+    size_t unauth_bytes; /* conn_unauth_update_bytes() */
 
     int64_t active_ms;                      /* when the last byte passed in either direction */
     const struct config_listener *listener; /* the settings of its listener */
@@ -207,6 +212,7 @@ struct conn {
     struct conn_session *gateway; /* the same for gateway/listener/listener_session.h */
     char client_host[ADDRESS_TEXT_BYTES];
     uint8_t client_host_len;
+    uint8_t unauth_steps; /* conn_unauth_count_step() */
 
     bool has_received;    /* a byte has come */
     bool is_group_member; /* probably, since it has sent a coordinator request */
@@ -219,7 +225,7 @@ struct conn {
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */
     bool is_held;      /* conn_pipeline_hold() */
     bool is_ready;     /* in conns->ready */
-    bool is_dirty;     /* in conns->dirty */
+    bool is_dirty;     /* in conns->dirty or conns->dirty_backlog */
     bool is_waiting;   /* in conns->waiting */
     bool is_rejecting; /* a request was rejected; no later one is read or begun */
     bool is_shut;   /* the client has closed its side; closed after all requests get a response */

@@ -42,12 +42,59 @@ void conn_unauth_remove(struct conn *conn)
     TAILQ_REMOVE(&network->unauth, conn, in_network);
     TAILQ_REMOVE(&unauth->all, conn, unauth);
     unauth->count--;
+    unauth->bytes -= conn->unauth_bytes;
+    conn->unauth_bytes = 0;
     network->unauth_count--;
     if (network->unauth_count > 0) {
         rank(unauth, network);
     } else {
         deadline_clear(&unauth->ranks, &network->rank);
     }
+}
+
+static void count_flood_step(struct conn *conn)
+{
+    struct conns *conns = conn->conns;
+    sources_count_flood_step(conn->source, conn->listener->name, &conns->unauth.floods,
+                             (int64_t)uv_now(conns->loop));
+}
+
+void conn_unauth_count_step(struct conn *conn)
+{
+    if (!conn->is_unauth) {
+        return;
+    }
+    if (conn->unauth_steps < CONN_UNAUTH_LOGIN_STEPS) {
+        conn->unauth_steps++;
+    } else {
+        count_flood_step(conn);
+    }
+}
+
+void conn_unauth_count_close(struct conn *conn)
+{
+    if (conn->is_unauth) {
+        count_flood_step(conn);
+    }
+}
+
+void conn_unauth_update_bytes(struct conn *conn)
+{
+    struct conns_unauth *unauth = &conn->conns->unauth;
+    if (!conn->is_unauth) {
+        return;
+    }
+    unauth->bytes -= conn->unauth_bytes;
+    conn->unauth_bytes = 0;
+    if (conn->charged > MEMORY_BUDGET_ALLOWANCE_BYTES) {
+        conn->unauth_bytes = conn->charged - MEMORY_BUDGET_ALLOWANCE_BYTES;
+    }
+    unauth->bytes += conn->unauth_bytes;
+}
+
+bool conn_unauth_is_over_budget(const struct conns *conns)
+{
+    return conns->unauth.bytes > conns->budget.max / 100 * CONN_UNAUTH_BUDGET_PERCENT;
 }
 
 bool conn_unauth_is_flood(const struct conn *conn)

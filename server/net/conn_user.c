@@ -76,6 +76,7 @@ void conn_user_remove(struct conns *conns, const struct principal *who)
 
 void conn_user_attach(struct conn *conn)
 {
+    conn->socket.client = conn_user_client_key(conn->principal);
     const char *exceeded_limit = conn_user_add(conn->conns, conn->principal, true);
     conn->is_counted = exceeded_limit == NULL;
     conn->is_excess = !conn->is_counted;

@@ -14,12 +14,20 @@ enum {
     RELEASES_PER_ITERATION = 10000,
     ACCEPTS_BUCKET = 1, /* the key of the only bucket in conns->accepts */
     ACCEPTS_BURST_MS = 1000,
-    WAITING_REQUESTS = LOOP_BUDGET_REQUESTS / 2 /* the part for connections that had to wait */
+    /* The part of an iteration for connections that had to wait. */
+    WAITING_REQUESTS = LOOP_BUDGET_REQUESTS / 2,
+    WAITING_US = LOOP_BUDGET_US / 2,
 };
 
 static int64_t now_of(const struct conns *conns)
 {
     return (int64_t)uv_now(conns->loop);
+}
+
+static int64_t now_us(void *ctx)
+{
+    const struct conns *conns = ctx;
+    return conns->events.clocks.monotonic_us();
 }
 
 /* ---- Held responses ---- */
@@ -85,11 +93,12 @@ void conns_init(struct conns *conns,
     conns->events_ctx = events_ctx;
 
     memory_budget_init(&conns->budget, limits->queued_bytes_max);
-    static const struct read_poller_events poller = {may_read, on_read};
+    static const struct read_poller_events poller = {may_read, on_read, now_us};
     read_poller_init(&conns->poller, loop, &poller, conns, conns->read_buffer, CONNS_READ_BYTES);
     TAILQ_INIT(&conns->ready);
     TAILQ_INIT(&conns->dirty);
-    TAILQ_INIT(&conns->waiting);
+    fair_queue_init(&conns->dirty_backlog);
+    fair_queue_init(&conns->waiting);
     TAILQ_INIT(&conns->unauth.all);
     deadlines_init(&conns->unauth.ranks);
     loop_budget_init(&conns->loop_budget, events->clocks);
@@ -105,10 +114,11 @@ void conns_close(struct conns *conns)
 {
     ensure(conns->count == 0);
     ensure(TAILQ_EMPTY(&conns->ready) && TAILQ_EMPTY(&conns->dirty));
-    ensure(TAILQ_EMPTY(&conns->waiting));
     ensure(conns->budget.used == 0);
 
     read_poller_close(&conns->poller);
+    fair_queue_close(&conns->dirty_backlog);
+    fair_queue_close(&conns->waiting);
     alarm_close(&conns->hold_alarm);
     alarm_close(&conns->sweep_alarm);
     alarm_close(&conns->wakeup);
@@ -250,31 +260,43 @@ static void run_ready(struct conns *conns)
 
 static bool may_flush(struct conns *conns)
 {
-    return !TAILQ_EMPTY(&conns->dirty) &&
+    return conn_queue_has_dirty(conns) &&
            loop_budget_has_time(&conns->loop_budget, LOOP_WORK_WRITE);
 }
 
 static void run_dirty(struct conns *conns)
 {
     while (may_flush(conns)) {
-        struct conn *conn = TAILQ_FIRST(&conns->dirty);
+        struct conn *conn = conn_queue_pop_dirty(conns);
         loop_budget_count(&conns->loop_budget, LOOP_WORK_WRITE);
-        conn_queue_remove_dirty(conn);
         conn_flush(conn);
     }
 }
 
+/* Waiting connections get at most half of an iteration's requests and time. The rest is for those
+ * that have not been read from yet. */
 static void run_waiting(struct conns *conns)
 {
-    struct conn *conn;
-    while ((conn = TAILQ_FIRST(&conns->waiting)) != NULL) {
-        bool has_used_share = conns->loop_budget.done[LOOP_WORK_REQUEST] >= WAITING_REQUESTS;
-        if (has_used_share || !conn_pipeline_has_time(conn)) {
+    struct loop_budget *budget = &conns->loop_budget;
+    int64_t total_us = 0;
+    while (!fair_queue_is_empty(&conns->waiting)) {
+        bool has_used_share =
+            budget->done[LOOP_WORK_REQUEST] >= WAITING_REQUESTS || total_us >= WAITING_US;
+        if (has_used_share || !loop_budget_has_time(budget, LOOP_WORK_REQUEST)) {
             return;
         }
-        conn_queue_remove_waiting(conn);
+        struct conn *conn = conn_queue_take_waiting(conns);
+        if (!conn_pipeline_has_time(conn)) {
+            conn_queue_add_waiting(conn); /* it has run in this iteration already */
+            return;
+        }
+
+        int64_t began_us = now_us(conns);
         conn_resume(conn);
         conns_reaper_shed(conns);
+        int64_t used_us = now_us(conns) - began_us;
+        fair_queue_charge(&conns->waiting, used_us, LOOP_BUDGET_TURN_US);
+        total_us += used_us;
     }
 }
 
@@ -305,12 +327,13 @@ void conns_end_iteration(struct conns *conns)
 void conns_begin_iteration(struct conns *conns)
 {
     loop_budget_begin(&conns->loop_budget);
+    conn_queue_carry_dirty_over(conns);
     /* No socket event announces work that is left over, so the loop must not block. */
-    if (!TAILQ_EMPTY(&conns->waiting) || !TAILQ_EMPTY(&conns->dirty)) {
+    if (!fair_queue_is_empty(&conns->waiting) || conn_queue_has_dirty(conns)) {
         alarm_schedule(&conns->wakeup, now_of(conns));
     }
     listener_resume(&conns->listener);
-    run_waiting(conns); /* they get at most half of the iteration's requests */
+    run_waiting(conns);
 }
 
 void conns_finish_others(struct conns *conns)

@@ -5,8 +5,10 @@
  *   socket <-- conns_end_iteration() <-- conn_response() <---------------'
  *
  * A loop iteration does only a limited amount of work for connections (loop_budget.h), however many
- * sockets are ready at once, so that timers and the log get their time. Other connections wait in
- * order for the next iterations; until then they are neither read from nor served. */
+ * sockets are ready at once, so that timers and the log get their time. The reads, requests and
+ * responses that are left wait for later iterations. In each of these three queues clients take
+ * turns, so that one with thousands of busy connections does not delay the others. A client is a
+ * user at one source network, or that network's connections without a user (conn_user.h). */
 #ifndef SERVER_CONNS_H
 #define SERVER_CONNS_H
 

@@ -140,6 +140,9 @@ static void close_largest(struct conns *conns)
 
 void conns_reaper_shed(struct conns *conns)
 {
+    while (conn_unauth_is_over_budget(conns)) {
+        evict(conn_unauth_victim(conns), "queued.max.bytes");
+    }
     if (memory_budget_is_far_over(&conns->budget)) {
         close_largest(conns);
     }

@@ -34,6 +34,9 @@ enum {
     /* So that no kind of work starves, each gets this many units in any case, unless LOOP_BUDGET_US
      * have passed since its own first unit. */
     LOOP_BUDGET_MIN_UNITS = 16,
+    /* The turn of one client among those whose reads or requests wait for an iteration. It is a
+     * time and not a count, because a client chooses what its work costs. */
+    LOOP_BUDGET_TURN_US = 250,
 };
 
 struct loop_budget_clocks {

@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "server/core/containers/deadline.h"
+#include "server/net/loop_budget.h"
 
 static void read_from(struct read_poller *poller, struct read_poller_socket *socket)
 {
@@ -20,42 +22,46 @@ static void read_from(struct read_poller *poller, struct read_poller_socket *soc
     }
 }
 
-/* Returns where this iteration must continue. The kernel lists sockets that stay ready in the same
- * order again, so without this the last ones would never be read from. */
-static int find(const struct epoll_event *ready, int count, const struct read_poller_socket *next)
+/* Reads from the sockets that have had to wait, as far as this iteration has time. */
+static void serve_backlog(struct read_poller *poller)
 {
-    for (int i = 0; i < count; i++) {
-        if (ready[i].data.ptr == next) {
-            return i;
-        }
+    struct fair_queue *backlog = &poller->backlog;
+    while (!fair_queue_is_empty(backlog) && poller->events.may_read(poller->ctx)) {
+        struct fair_queue_entry *entry = fair_queue_take(backlog);
+        int64_t began_us = poller->events.now_us(poller->ctx);
+        read_from(poller, container_of(entry, struct read_poller_socket, in_backlog));
+        int64_t used_us = poller->events.now_us(poller->ctx) - began_us;
+        fair_queue_charge(backlog, used_us, LOOP_BUDGET_TURN_US);
     }
-    return 0;
 }
 
+/* A socket in the backlog stays ready, so the loop keeps calling this until the backlog is empty.
+ * The kernel moves the sockets that it has listed to the end of its list. A new one is therefore
+ * found after a few iterations, however many are ready. */
 static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct read_poller *poller = poll->data;
     struct epoll_event ready[READ_POLLER_SOCKETS];
     (void)events;
     ensure(status == 0);
-    if (!poller->events.may_read(poller->ctx)) {
-        return;
-    }
 
     int count = epoll_wait(poller->set, ready, READ_POLLER_SOCKETS, 0);
-    int first = find(ready, count, poller->next);
-    poller->next = NULL;
     for (int i = 0; i < count; i++) {
-        struct read_poller_socket *socket = ready[(first + i) % count].data.ptr;
+        struct read_poller_socket *socket = ready[i].data.ptr;
         if (socket->poller == NULL) {
             continue; /* events->read() of an earlier socket has removed this one */
         }
-        if (!poller->events.may_read(poller->ctx)) {
-            poller->next = socket;
-            return;
+        if (socket->in_backlog.flow != NULL) {
+            continue;
         }
-        read_from(poller, socket);
+        /* The backlog allocates memory, so a node that keeps up does not use it. */
+        if (fair_queue_is_empty(&poller->backlog) && poller->events.may_read(poller->ctx)) {
+            read_from(poller, socket);
+        } else {
+            fair_queue_push(&poller->backlog, socket->client.bytes, &socket->in_backlog);
+        }
     }
+    serve_backlog(poller);
 }
 
 void read_poller_init(struct read_poller *poller,
@@ -69,7 +75,7 @@ void read_poller_init(struct read_poller *poller,
     poller->ctx = ctx;
     poller->buffer = buffer;
     poller->room = room;
-    poller->next = NULL;
+    fair_queue_init(&poller->backlog);
     poller->set = epoll_create1(EPOLL_CLOEXEC);
     ensure(poller->set >= 0);
     ensure(uv_poll_init(loop, &poller->poll, poller->set) == 0);
@@ -81,6 +87,7 @@ void read_poller_close(struct read_poller *poller)
 {
     uv_close((uv_handle_t *)&poller->poll, NULL);
     close(poller->set);
+    fair_queue_close(&poller->backlog);
 }
 
 int read_poller_add(struct read_poller *poller, struct read_poller_socket *socket, void *owner)
@@ -102,8 +109,6 @@ void read_poller_remove(struct read_poller_socket *socket)
 {
     struct read_poller *poller = socket->poller;
     ensure(epoll_ctl(poller->set, EPOLL_CTL_DEL, socket->fd, NULL) == 0);
-    if (poller->next == socket) {
-        poller->next = NULL;
-    }
+    fair_queue_remove(&poller->backlog, &socket->in_backlog);
     socket->poller = NULL;
 }

@@ -2,8 +2,8 @@
  *
  * libuv would read from every ready socket before it does anything else, and ten thousand may be
  * ready. So these sockets are in an epoll set of their own (epoll(7)), and the loop sees the whole
- * set as one descriptor. Sockets that an iteration has no time for stay ready, and the next
- * iteration continues with them. */
+ * set as one descriptor. Sockets that an iteration has no time for wait in a backlog, in which
+ * clients take turns. */
 #ifndef SERVER_NET_READ_POLLER_H
 #define SERVER_NET_READ_POLLER_H
 
@@ -11,6 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
+
+#include "server/net/addresses.h"
+#include "server/system/tasks/fair_queue.h"
 
 enum { READ_POLLER_SOCKETS = 256 }; /* sockets that one iteration looks at */
 
@@ -20,6 +23,8 @@ struct read_poller_events {
     /* Handles [got] bytes in the buffer. If [got] is below 0, it is a libuv error: the connection
      * has ended. This function may remove any socket from the poller. */
     void (*read)(void *ctx, void *owner, ssize_t got);
+    /* A monotonic clock, which measures a client's turn. */
+    int64_t (*now_us)(void *ctx);
 };
 
 struct read_poller {
@@ -29,8 +34,7 @@ struct read_poller {
     void *ctx;
     uint8_t *buffer;
     size_t room;
-    /* The first socket for which the last iteration had no time, or NULL. */
-    struct read_poller_socket *next;
+    struct fair_queue backlog;
 };
 
 /* Part of a struct of its owner, who opens and closes the socket. */
@@ -40,6 +44,8 @@ struct read_poller_socket {
     void *owner;
     size_t room; /* the most bytes of one read; 0: what the buffer holds */
     int fd;
+    struct address client; /* its key in fair queues, which the owner sets */
+    struct fair_queue_entry in_backlog;
 };
 
 /* events->read() must use or copy all bytes in [buffer] before it returns. */

@@ -69,6 +69,24 @@ void sources_remove(struct sources *sources, struct source *source)
     }
 }
 
+void sources_count_flood_step(struct source *source,
+                              const char *listener,
+                              struct log_rate *lines,
+                              int64_t now_ms)
+{
+    struct source_network *network = source->network;
+    if (now_ms - network->flood_began_ms >= SOURCES_FLOOD_MS) {
+        network->flood_began_ms = now_ms;
+        network->flood_steps = 0;
+    }
+    network->flood_steps++;
+    if (network->flood_steps == SOURCES_FLOOD_STEPS) {
+        log_limited(lines, LOG_LEVEL_WARN,
+                    "unauthenticated_flood listener=%s client=%s connections=%zu", listener,
+                    source->host, network->conns_count);
+    }
+}
+
 void sources_close(struct sources *sources)
 {
     table_close(&sources->addresses);

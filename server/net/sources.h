@@ -10,16 +10,20 @@
 #include "server/core/containers/deadline.h"
 #include "server/core/containers/table.h"
 #include "server/net/addresses.h"
+#include "server/system/log/log.h"
+
+/* The log names a network that causes so many steps without a login within this time. */
+enum { SOURCES_FLOOD_STEPS = 2000, SOURCES_FLOOD_MS = 10000 };
 
 struct source_network {
     struct address address;
     size_t conns_count;
     size_t handshakes_count; /* TLS handshakes in progress */
+    size_t flood_steps;      /* since [flood_began_ms] */
+    int64_t flood_began_ms;
 
     /* HTTP */
     size_t logins_count; /* requests that wait for a credential check */
-    size_t flood_steps;  /* since [flood_began_ms] (flood_log.h) */
-    int64_t flood_began_ms;
 
     /* Kafka (conn_unauth.h) */
     TAILQ_HEAD(, conn) unauth; /* oldest first */
@@ -52,6 +56,12 @@ struct source *sources_find(const struct sources *sources, const struct address 
 /* Counts a connection. The result is valid until its last connection is removed. */
 struct source *sources_add(struct sources *sources, struct address address);
 void sources_remove(struct sources *sources, struct source *source);
+/* Counts work for a connection without a login that no login needs. If there is much of it, writes
+ * the log line "unauthenticated_flood", limited by [lines]. */
+void sources_count_flood_step(struct source *source,
+                              const char *listener,
+                              struct log_rate *lines,
+                              int64_t now_ms);
 /* All connections must have been removed. */
 void sources_close(struct sources *sources);
 

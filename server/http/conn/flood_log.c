@@ -13,16 +13,6 @@ void flood_log_count_step(struct http_conn *conn, bool is_last)
     }
 
     struct port *port = conn->port;
-    struct source_network *network = conn->source->network;
-    int64_t now_ms = (int64_t)uv_now(port->env.loop);
-    if (now_ms - network->flood_began_ms >= HTTP_FLOOD_MS) {
-        network->flood_began_ms = now_ms;
-        network->flood_steps = 0;
-    }
-    network->flood_steps++;
-    if (network->flood_steps == HTTP_FLOOD_STEPS) {
-        log_limited(&port->unauthenticated_floods, LOG_LEVEL_WARN,
-                    "unauthenticated_flood listener=%s client=%s connections=%zu",
-                    port->options.name, conn->source->host, network->conns_count);
-    }
+    sources_count_flood_step(conn->source, port->options.name, &port->unauthenticated_floods,
+                             (int64_t)uv_now(port->env.loop));
 }

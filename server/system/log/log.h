@@ -3,8 +3,9 @@
  *   2026-11-30T18:15:02.123Z INFO listening name=PLAINTEXT address=0.0.0.0:9092
  *
  * A line has an event name, then key=value pairs. These names stay the same from release to
- * release. A node never waits for its log: a line that cannot be written at once is lost (full
- * disk, closed pipe, a reader that does not read). The next line says how many were lost. */
+ * release. A line that cannot be written at once is lost (full disk, closed pipe, a reader that
+ * does not read), and the next line says how many were lost. Only a regular file can make the node
+ * wait, because poll() always reports it as writable. */
 #ifndef SERVER_SYSTEM_LOG_LOG_H
 #define SERVER_SYSTEM_LOG_LOG_H
 

@@ -1,7 +1,7 @@
 /* Runs tasks of unbounded length on the event loop: decoding, reading the state and encoding.
  *
  * A task is a plain function that counts its steps (rpc/base/yield.h). It runs as a coroutine and
- * yields after each slice. Tasks wait in a queue that serves client addresses round-robin, and run
+ * yields after each slice. Tasks wait in a queue that serves clients round-robin, and run
  * one at a time. After YIELD_LONG_STEPS a task moves to a second such queue, and the two queues
  * alternate slices. So a long task does not block short ones, and only one large response grows at
  * a time. */

@@ -28,6 +28,29 @@ class States(sasl.SaslTest):
             "login_missing effect=closed client=127.0.0.1 listener=LOGIN api=Metadata", self.log()
         )
 
+    def test_the_log_names_a_flood_without_a_login(self):
+        login_steps, flood_steps = 32, 2000
+        self.begin(settings={"connections.max.unauthenticated.ms": 600_000})
+
+        def ask_versions(client, count):
+            client.socket.sendall(
+                b"".join(client.frame(API_VERSIONS, 0, b"") for _ in range(count))
+            )
+            for _ in range(count):
+                client.receive()
+
+        ask_versions(self.logged_in(), login_steps + flood_steps)
+        self.assertNotIn("unauthenticated_flood", self.log())
+
+        # The node counts in intervals, so a slow machine may need more than one round.
+        stranger = self.connect()
+
+        def is_named():
+            ask_versions(stranger, login_steps + flood_steps)
+            return "unauthenticated_flood listener=LOGIN client=127.0.0.1 " in self.log()
+
+        self.wait(is_named, 30, "the flood is not logged")
+
     def test_only_tls_carries_a_password_unless_the_operator_allows_it(self):
         self.make(1, {"sasl.enabled.mechanisms": ""})
         authority = Authority(self.cluster.directory)

@@ -10,6 +10,7 @@ add_executable(test_server
     net/test_conns.c
     net/test_conns_budget.c
     net/test_conns_end.c
+    net/test_conns_fairness.c
     net/test_conns_hold.c
     net/test_conns_limits.c
     net/test_conns_random.c

@@ -95,16 +95,17 @@ TestSuite(dispatch, .init = begin, .fini = end);
     }
 
 /* Sends a commit, and waits until the node has read it. */
-static void commit(int fd, char group, int64_t offset)
+static void commit_to(int fd, struct span group, int64_t offset)
 {
     struct offset_commit_request_partition partition = {.committed_offset = offset};
     struct offset_commit_request_topic topic = {.partitions = &partition, .partitions_count = 1};
-    struct offset_commit_request request = {
-        .group_id = span_of(&group, 1), .topics = &topic, .topics_count = 1};
+    struct offset_commit_request request = {.group_id = group, .topics = &topic, .topics_count = 1};
     struct buf bytes = BUF_EMPTY;
     fixture_put_request(&bytes, API_OffsetCommit, 2, (int32_t)offset);
     codec_encode(offset_commit_request_schema(), 2, &request, &bytes);
-    bytes.data[FRAME_PREFIX_BYTES - 1] = (uint8_t)(bytes.len - FRAME_PREFIX_BYTES);
+    size_t size = bytes.len - FRAME_PREFIX_BYTES;
+    bytes.data[FRAME_PREFIX_BYTES - 2] = (uint8_t)(size >> 8);
+    bytes.data[FRAME_PREFIX_BYTES - 1] = (uint8_t)size;
     uint64_t before = fixture.conns.counters.requests;
     fixture_send_all(fd, &bytes);
     buf_close(&bytes);
@@ -113,6 +114,11 @@ static void commit(int fd, char group, int64_t offset)
     for (struct request *req = server.dispatch.deferred.first; req != NULL; req = req->next) {
         req->deadline_ms = defers_forever ? INT64_MAX : req->deadline_ms;
     }
+}
+
+static void commit(int fd, char group, int64_t offset)
+{
+    commit_to(fd, span_of(&group, 1), offset);
 }
 
 static void next_batch(void)
@@ -183,6 +189,25 @@ Test(dispatch, they_take_effect_if_their_client_still_waits)
     commit(fixture_dial(), 'g', 3);
     next_batch();
     cr_assert_str_eq(decided, "132");
+}
+
+/* A new connection of [user] sends a commit that is so large that a task decodes it. */
+static void commit_large(const char *user, int64_t offset)
+{
+    static const char group[DISPATCH_LARGE_BYTES];
+    int fd = fixture_dial();
+    fixture_log_in(user);
+    commit_to(fd, span_of(group, sizeof group), offset);
+}
+
+Test(dispatch, tasks_of_two_users_at_one_address_take_turns)
+{
+    commit_large("bob", 1);
+    commit_large("bob", 2);
+    commit_large("bob", 3);
+    commit_large("ann", 9);
+    scheduler_run(&server.dispatch.scheduler);
+    cr_assert_str_eq(decided, "1923");
 }
 
 Test(dispatch, a_commit_is_billed_once_on_each_of_its_ways)

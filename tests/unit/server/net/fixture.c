@@ -9,6 +9,7 @@
 
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/frame.h"
+#include "server/net/conn_user.h"
 
 struct fixture fixture;
 
@@ -175,6 +176,14 @@ int fixture_dial(void)
     cr_assert_eq(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
     fixture_iteration();
     return fd;
+}
+
+void fixture_log_in(const char *user)
+{
+    struct conn *conn = LIST_FIRST(&fixture.conns.all);
+    principal_release(conn->principal);
+    conn->principal = principal_new(span_from_cstr(user), conn->address.bytes);
+    conn_user_attach(conn);
 }
 
 void fixture_put_request(struct buf *out, int16_t key, int16_t version, int32_t correlation_id)

@@ -76,6 +76,8 @@ void fixture_send_part(int fd, uint32_t claim, size_t sent);
 int32_t fixture_next_response(int fd);
 /* Runs iterations until the node has closed the connection. There must be no response. */
 void fixture_run_until_closed(int fd);
+/* Makes the connection that was accepted last that of [user], as a login does. */
+void fixture_log_in(const char *user);
 /* The node's side of the only connection. */
 struct conn *fixture_only_conn(void);
 

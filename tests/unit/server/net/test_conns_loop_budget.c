@@ -7,6 +7,7 @@
 
 #include "server/net/conn.h"
 #include "server/net/conn_pipeline.h"
+#include "server/net/conn_queue.h"
 #include "server/net/conns_reaper.h"
 #include "tests/unit/server/net/fixture.h"
 
@@ -111,7 +112,7 @@ static void begin_beyond(int *fds)
     }
     uv_run(&fixture.loop, UV_RUN_NOWAIT);
     cr_assert_eq(fixture.started, 2 * LOOP_BUDGET_REQUESTS);
-    cr_assert_not(TAILQ_EMPTY(&fixture.conns.waiting));
+    cr_assert_not(fair_queue_is_empty(&fixture.conns.waiting));
 }
 
 Test(conns_loop_budget, what_was_read_waits_for_the_next_turn)
@@ -291,12 +292,21 @@ Test(conns_loop_budget, a_connection_begins_so_many)
     fixture_end();
 }
 
+static struct conn *find_waiting(void)
+{
+    struct conn *conn = LIST_FIRST(&fixture.conns.all);
+    while (!conn->is_waiting) {
+        conn = LIST_NEXT(conn, link);
+    }
+    return conn;
+}
+
 Test(conns_loop_budget, a_waiting_connection_overtakes_no_other)
 {
     int fds[BUSY + 1];
     begin_beyond(fds);
     loop_budget_begin(&fixture.conns.loop_budget);
-    conn_pipeline_run(TAILQ_FIRST(&fixture.conns.waiting));
+    conn_pipeline_run(find_waiting());
     cr_assert_eq(fixture.started, 2 * LOOP_BUDGET_REQUESTS, "only the queue lets it go on");
     close_busy(fds);
 }
@@ -311,7 +321,7 @@ Test(conns_loop_budget, waiting_connections_get_only_half_of_an_iteration)
     for (int i = 0; i < BUSY; i++) {
         fixture_send_commits(fds[i], SENT - PIPELINED);
     }
-    for (int i = 0; TAILQ_EMPTY(&fixture.conns.waiting) && i < 10; i++) {
+    for (int i = 0; fair_queue_is_empty(&fixture.conns.waiting) && i < 10; i++) {
         uv_run(&fixture.loop, UV_RUN_NOWAIT);
     }
     cr_assert_eq(fixture.started, LOOP_BUDGET_REQUESTS);
@@ -326,8 +336,8 @@ Test(conns_loop_budget, closing_a_waiting_connection_removes_it_from_the_queue)
 {
     int fds[BUSY + 1];
     begin_beyond(fds);
-    conn_close(TAILQ_FIRST(&fixture.conns.waiting));
-    cr_assert(TAILQ_EMPTY(&fixture.conns.waiting));
+    conn_close(find_waiting());
+    cr_assert(fair_queue_is_empty(&fixture.conns.waiting));
     cr_assert_eq(fixture.conns.count, BUSY);
     fixture_iteration();
     close_busy(fds);
@@ -349,7 +359,7 @@ Test(conns_loop_budget, an_iteration_writes_to_so_many)
     respond_to_all();
     conns_end_iteration(&fixture.conns);
     conns_begin_iteration(&fixture.conns);
-    cr_assert(TAILQ_EMPTY(&fixture.conns.dirty));
+    cr_assert_not(conn_queue_has_dirty(&fixture.conns));
     for (int i = 0; i <= WRITTEN; i++) {
         fixture_send_commits(fds[i], 1);
     }
@@ -359,10 +369,10 @@ Test(conns_loop_budget, an_iteration_writes_to_so_many)
     conns_end_iteration(&fixture.conns);
     conns_begin_iteration(&fixture.conns);
     cr_assert_eq(uv_backend_timeout(&fixture.loop), 0, "the next iteration comes at once");
-    cr_assert_not(TAILQ_EMPTY(&fixture.conns.dirty));
+    cr_assert(conn_queue_has_dirty(&fixture.conns));
     conns_end_iteration(&fixture.conns);
     conns_begin_iteration(&fixture.conns);
-    cr_assert(TAILQ_EMPTY(&fixture.conns.dirty));
+    cr_assert_not(conn_queue_has_dirty(&fixture.conns));
     for (int i = 0; i <= WRITTEN; i++) {
         close(fds[i]);
     }

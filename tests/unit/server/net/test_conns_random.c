@@ -14,6 +14,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "server/net/conn_queue.h"
 #include "tests/unit/server/net/fixture.h"
 
 TestSuite(conns_random);
@@ -82,8 +83,8 @@ static void on_prepare(uv_prepare_t *handle)
         return;
     }
     cr_assert(TAILQ_EMPTY(&conns->ready));
-    cr_assert(TAILQ_EMPTY(&conns->dirty));
-    cr_assert(TAILQ_EMPTY(&conns->waiting));
+    cr_assert_not(conn_queue_has_dirty(conns));
+    cr_assert(fair_queue_is_empty(&conns->waiting));
     cr_assert_not(conns->listener.has_deferred);
     cr_assert(conns->paused == 0 || memory_budget_is_over(&conns->budget));
     quiet_turns = is_under_way() || has_event() ? 0 : quiet_turns + 1;
