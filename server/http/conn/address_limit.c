@@ -52,12 +52,28 @@ void address_limit_add(struct http_conn *conn)
     set_excess(conn, served_count(conn->source) > conn->port->options.connections_per_ip_max);
 }
 
+/* Makes the connection without a login that has waited longest excess. */
+static void displace_stranger(struct source *source)
+{
+    struct http_conn *stranger;
+    TAILQ_FOREACH (stranger, &source->evictable, evictable_link) {
+        if (!stranger->is_excess) {
+            set_excess(stranger, true);
+            return;
+        }
+    }
+}
+
 void address_limit_log_in(struct http_conn *conn)
 {
     struct source *source = conn->source;
+    size_t per_ip_max = conn->port->options.connections_per_ip_max;
     address_limit_prevent_eviction(conn);
     if (port_requires_login(conn->port)) {
-        set_excess(conn, source->logged_in_count >= conn->port->options.connections_per_ip_max);
+        set_excess(conn, source->logged_in_count >= per_ip_max);
+    }
+    if (served_count(source) > per_ip_max) {
+        displace_stranger(source); /* or the address could have twice its limit */
     }
     if (!conn->is_excess) {
         source->logged_in_count++;

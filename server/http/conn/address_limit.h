@@ -6,7 +6,8 @@
  * A stranger may share its address with workers, as behind a load balancer. So on a port that
  * requires a login, connections without one cannot use up the limit:
  *
- * - When a connection logs in, only those that have logged in decide whether it is excess.
+ * - When a connection logs in, only those that have logged in decide whether it is excess. It
+ *   takes the place of one without a login if necessary.
  * - If the address can get no further connection, the one without a login that has waited longest
  *   is closed for the new one. */
 #ifndef SERVER_HTTP_CONN_ADDRESS_LIMIT_H

@@ -78,6 +78,14 @@ class Strangers(https_api.Case):
         workers[0].close()
         self.wait(lambda: self.join(self.worker()) == 200, 20, "a closed connection counts")
 
+    def test_a_login_beyond_the_limit_takes_the_place_of_a_stranger(self):
+        self.open(**{"workers.max.connections.per.ip": 3})
+        strangers = [self.stranger() for _ in range(3)]
+        self.assertEqual(self.join(self.worker()), 200)
+        for client in strangers:
+            client.sendall(PROBE)
+        self.assertEqual([int(client.recv(12)[9:]) for client in strangers], [429, 200, 200])
+
     def test_strangers_do_not_block_forwarded_requests_of_their_address(self):
         self.open(3, **{"workers.max.connections.per.ip": 3})
         for _ in range(3):
