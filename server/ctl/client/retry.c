@@ -114,9 +114,9 @@ static void print_timeout(const struct client *client)
         ctl_error("timed out after %s: %s", timeout.text, client->message);
     } else if (client->may_await_login) {
         ctl_error(
-            "no node responded within %s; last error: %s\nA node has received the request, and "
-            "may be too busy to check the login. A client certificate, or a token from "
-            "http.tokens.file, needs no such check.",
+            "no node responded within %s; last error: %s\nThe request was sent, so the node may "
+            "hang, or may be too busy to check the login. Specify other nodes with --bootstrap. A "
+            "client certificate, or a token from http.tokens.file, needs no such check.",
             timeout.text, client->message);
     } else {
         ctl_error(
