@@ -124,6 +124,7 @@ void conn_close(struct conn *conn)
  * demands. */
 static void update_reading(struct conn *conn)
 {
+    conn_unauth_update_bytes(conn);
     if (!conn_input_update(conn)) {
         conn_close(conn);
     }
@@ -153,7 +154,6 @@ void conn_end(struct conn *conn)
 static void take_requests(struct conn *conn, struct span chunk)
 {
     if (conn_input_take(conn, chunk)) {
-        conn_unauth_update_bytes(conn);
         update_reading(conn);
     } else {
         conn_close(conn);

@@ -27,7 +27,7 @@ void conn_queue_add_dirty(struct conn *conn)
         return;
     }
     conn->is_dirty = true;
-    /* The backlog allocates memory, so a node that keeps up does not use it. */
+    /* The backlog costs a lookup, so a node that keeps up does not use it. */
     if (fair_queue_is_empty(&conn->conns->dirty_backlog)) {
         TAILQ_INSERT_TAIL(&conn->conns->dirty, conn, dirty);
     } else {
@@ -59,7 +59,8 @@ struct conn *conn_queue_pop_dirty(struct conns *conns)
     if (conn != NULL) {
         TAILQ_REMOVE(&conns->dirty, conn, dirty);
     } else {
-        struct fair_queue_entry *entry = fair_queue_pop(&conns->dirty_backlog);
+        struct fair_queue_entry *entry = fair_queue_take(&conns->dirty_backlog);
+        fair_queue_charge(&conns->dirty_backlog, 1, LOOP_BUDGET_TURN_WRITES);
         conn = container_of(entry, struct conn, dirty_backlog);
     }
     conn->is_dirty = false;

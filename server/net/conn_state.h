@@ -125,7 +125,8 @@ TAILQ_HEAD(conn_queue, conn);
 struct conns_unauth {
     struct conn_queue all; /* the oldest first */
     size_t count;
-    size_t bytes; /* the sum of their [unauth_bytes] */
+    struct conn_queue large; /* those with [unauth_bytes], in the order in which they got them */
+    size_t bytes;            /* the sum of their [unauth_bytes] */
     struct deadlines ranks;
     struct alarm alarm;
     struct log_rate floods;
@@ -183,7 +184,7 @@ struct conn {
     struct read_poller_socket socket;
     struct conns *conns;
     LIST_ENTRY(conn) link; /* in conns->all */
-    TAILQ_ENTRY(conn) ready, dirty, unauth, in_network;
+    TAILQ_ENTRY(conn) ready, dirty, unauth, unauth_large, in_network;
     struct fair_queue_entry dirty_backlog, waiting;
     struct conn_tls *tls;  /* NULL: its listener has no TLS */
     struct source *source; /* NULL once the connection is closed */

@@ -1,6 +1,8 @@
 #include "server/net/conn_unauth.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
+#include "server/core/containers/key_hash.h"
 
 /* The deadline heap serves as a priority queue: the network with the most unauthenticated
  * connections has the earliest "time". */
@@ -16,6 +18,26 @@ static void on_largest(void *largest, struct deadline *deadline)
     *(struct source_network **)largest = container_of(deadline, struct source_network, rank);
 }
 
+/* Returns one of CONN_UNAUTH_CLIENTS keys for fair queues (stochastic fair queueing). They are
+ * multicast addresses, which no other client has. */
+static struct address client_key_of(const struct source_network *network)
+{
+    uint64_t hash = key_hash(span_of(network->address.bytes, sizeof network->address.bytes));
+    return (struct address){.bytes = {0xff, (uint8_t)(hash % CONN_UNAUTH_CLIENTS)}};
+}
+
+static void set_bytes(struct conn *conn, size_t bytes)
+{
+    struct conns_unauth *unauth = &conn->conns->unauth;
+    if (conn->unauth_bytes == 0 && bytes > 0) {
+        TAILQ_INSERT_TAIL(&unauth->large, conn, unauth_large);
+    } else if (conn->unauth_bytes > 0 && bytes == 0) {
+        TAILQ_REMOVE(&unauth->large, conn, unauth_large);
+    }
+    unauth->bytes = unauth->bytes - conn->unauth_bytes + bytes;
+    conn->unauth_bytes = bytes;
+}
+
 void conn_unauth_add(struct conn *conn)
 {
     struct conns_unauth *unauth = &conn->conns->unauth;
@@ -24,6 +46,7 @@ void conn_unauth_add(struct conn *conn)
         deadline_init(&network->rank, on_largest);
     }
     conn->is_unauth = true;
+    conn->socket.client = client_key_of(network);
     TAILQ_INSERT_TAIL(&network->unauth, conn, in_network);
     TAILQ_INSERT_TAIL(&unauth->all, conn, unauth);
     unauth->count++;
@@ -42,8 +65,7 @@ void conn_unauth_remove(struct conn *conn)
     TAILQ_REMOVE(&network->unauth, conn, in_network);
     TAILQ_REMOVE(&unauth->all, conn, unauth);
     unauth->count--;
-    unauth->bytes -= conn->unauth_bytes;
-    conn->unauth_bytes = 0;
+    set_bytes(conn, 0);
     network->unauth_count--;
     if (network->unauth_count > 0) {
         rank(unauth, network);
@@ -80,16 +102,11 @@ void conn_unauth_count_close(struct conn *conn)
 
 void conn_unauth_update_bytes(struct conn *conn)
 {
-    struct conns_unauth *unauth = &conn->conns->unauth;
     if (!conn->is_unauth) {
         return;
     }
-    unauth->bytes -= conn->unauth_bytes;
-    conn->unauth_bytes = 0;
-    if (conn->charged > MEMORY_BUDGET_ALLOWANCE_BYTES) {
-        conn->unauth_bytes = conn->charged - MEMORY_BUDGET_ALLOWANCE_BYTES;
-    }
-    unauth->bytes += conn->unauth_bytes;
+    size_t allowed = min(conn->charged, MEMORY_BUDGET_ALLOWANCE_BYTES);
+    set_bytes(conn, conn->charged - allowed);
 }
 
 bool conn_unauth_is_over_budget(const struct conns *conns)

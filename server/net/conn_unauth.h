@@ -12,6 +12,9 @@
 enum {
     CONN_UNAUTH_FLOOD = 16,       /* with more, a network's handshakes get low priority */
     CONN_UNAUTH_LOGIN_STEPS = 32, /* a handshake and a login take fewer reads and requests */
+    /* However many networks they come from, they take turns as only so many clients (conns.h).
+     * Otherwise they would outnumber the members that share one user and address. */
+    CONN_UNAUTH_CLIENTS = 16,
     /* Beyond the allowance of each, together they may hold this part of queued.max.bytes. So they
      * cannot fill it, which would pause and close the large requests of members. */
     CONN_UNAUTH_BUDGET_PERCENT = 25

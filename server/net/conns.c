@@ -100,6 +100,7 @@ void conns_init(struct conns *conns,
     fair_queue_init(&conns->dirty_backlog);
     fair_queue_init(&conns->waiting);
     TAILQ_INIT(&conns->unauth.all);
+    TAILQ_INIT(&conns->unauth.large);
     deadlines_init(&conns->unauth.ranks);
     loop_budget_init(&conns->loop_budget, events->clocks);
     conn_request_pool_init(&conns->requests, loop, on_hold_over);

@@ -8,7 +8,8 @@
  * sockets are ready at once, so that timers and the log get their time. The reads, requests and
  * responses that are left wait for later iterations. In each of these three queues clients take
  * turns, so that one with thousands of busy connections does not delay the others. A client is a
- * user at one source network, or that network's connections without a user (conn_user.h). */
+ * user at one source network, or that network's connections without a user (conn_user.h).
+ * Connections that have yet to log in count as a few clients together (conn_unauth.h). */
 #ifndef SERVER_CONNS_H
 #define SERVER_CONNS_H
 

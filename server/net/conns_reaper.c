@@ -140,8 +140,10 @@ static void close_largest(struct conns *conns)
 
 void conns_reaper_shed(struct conns *conns)
 {
+    /* The network with the most connections may be a load balancer, and hold none of this memory.
+     */
     while (conn_unauth_is_over_budget(conns)) {
-        evict(conn_unauth_victim(conns), "queued.max.bytes");
+        evict(TAILQ_FIRST(&conns->unauth.large), "queued.max.bytes");
     }
     if (memory_budget_is_far_over(&conns->budget)) {
         close_largest(conns);

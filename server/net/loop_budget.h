@@ -37,6 +37,7 @@ enum {
     /* The turn of one client among those whose reads or requests wait for an iteration. It is a
      * time and not a count, because a client chooses what its work costs. */
     LOOP_BUDGET_TURN_US = 250,
+    LOOP_BUDGET_TURN_WRITES = 15, /* the same for responses; these writes take about as long */
 };
 
 struct loop_budget_clocks {

@@ -54,7 +54,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
         if (socket->in_backlog.flow != NULL) {
             continue;
         }
-        /* The backlog allocates memory, so a node that keeps up does not use it. */
+        /* The backlog costs a lookup, so a node that keeps up does not use it. */
         if (fair_queue_is_empty(&poller->backlog) && poller->events.may_read(poller->ctx)) {
             read_from(poller, socket);
         } else {

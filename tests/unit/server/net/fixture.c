@@ -169,10 +169,17 @@ void fixture_end(void)
 
 int fixture_dial(void)
 {
+    return fixture_dial_from(INADDR_LOOPBACK);
+}
+
+int fixture_dial_from(uint32_t host)
+{
+    struct sockaddr_in source = {.sin_family = AF_INET, .sin_addr = {htonl(host)}};
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_port = htons(fixture.port),
                                   .sin_addr = {htonl(INADDR_LOOPBACK)}};
     int fd = socket(AF_INET, SOCK_STREAM, 0);
+    cr_assert_eq(bind(fd, (struct sockaddr *)&source, sizeof source), 0);
     cr_assert_eq(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
     fixture_iteration();
     return fd;

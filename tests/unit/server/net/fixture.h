@@ -61,6 +61,8 @@ void fixture_respond(size_t i);
 
 /* Its descriptor. */
 int fixture_dial(void);
+/* The same from an IPv4 address on the loopback interface, in host byte order. */
+int fixture_dial_from(uint32_t host);
 void fixture_put_request(struct buf *out, int16_t key, int16_t version, int32_t correlation_id);
 void fixture_send_all(int fd, const struct buf *bytes);
 /* Sends OffsetCommits in one write, numbered from 0. Does not run a loop iteration. */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "server/net/conn_pipeline.h"
+#include "server/net/conn_queue.h"
 #include "server/net/conn_unauth.h"
 #include "server/net/conns_reaper.h"
 #include "tests/unit/server/net/fixture.h"
@@ -147,6 +148,22 @@ Test(conns_fairness, clients_take_turns_at_getting_responses)
     cr_assert_eq(ann->unsent, 0);
 }
 
+Test(conns_fairness, a_turn_has_several_responses)
+{
+    struct conn *conn;
+    LIST_FOREACH (conn, &fixture.conns.all, link) {
+        if (conn != ann) {
+            conn_queue_add_dirty(conn);
+        }
+    }
+    conn_queue_add_dirty(ann);
+    conn_queue_carry_dirty_over(&fixture.conns);
+    for (int i = 0; i < LOOP_BUDGET_TURN_WRITES; i++) {
+        cr_assert_neq(conn_queue_pop_dirty(&fixture.conns), ann);
+    }
+    cr_assert_eq(conn_queue_pop_dirty(&fixture.conns), ann);
+}
+
 /* The strangers are unauthenticated, and the first of them is the oldest. */
 static void watch_strangers(void)
 {
@@ -183,6 +200,51 @@ Test(conns_fairness, unauthenticated_connections_hold_only_a_part_of_the_memory)
     cr_assert_eq(fixture.conns.count, FITTING + 1);
     cr_assert_eq(fixture.conns.counters.limit_budget_paused, 0);
     cr_assert(ann->is_reading);
+}
+
+Test(conns_fairness, only_connections_that_hold_much_memory_are_closed_for_it)
+{
+    enum { SENT = 30000 };
+    fixture.conns.budget.max = 1 << 20;
+    watch_strangers();
+    const struct conn *oldest = TAILQ_FIRST(&fixture.conns.unauth.all);
+    for (int i = 1; i < STRANGERS; i++) {
+        fixture_send_part(strangers[i], 2 * SENT, SENT);
+    }
+    cr_assert_eq(fixture_next_response(strangers[1]), -2);
+    cr_assert_eq(TAILQ_FIRST(&fixture.conns.unauth.all), oldest);
+}
+
+Test(conns_fairness, unauthenticated_connections_count_as_few_clients)
+{
+    struct addresses clients;
+    size_t count = 0;
+    addresses_init(&clients);
+    conns_close_all(&fixture.conns);
+    for (uint32_t i = 0; i < STRANGERS; i++) {
+        close(strangers[i]);
+        strangers[i] = fixture_dial_from(INADDR_LOOPBACK + i);
+        struct conn *conn = LIST_FIRST(&fixture.conns.all);
+        conns_reaper_watch(conn);
+        if (addresses_count(&clients, &conn->socket.client) == 0) {
+            count++;
+        }
+        addresses_add(&clients, &conn->socket.client);
+    }
+    cr_assert_eq(count, CONN_UNAUTH_CLIENTS);
+    addresses_close(&clients);
+}
+
+Test(conns_fairness, the_log_names_a_network_with_so_many_steps)
+{
+    struct log_rate lines = {0};
+    log_set_level(LOG_LEVEL_WARN);
+    for (int i = 1; i < SOURCES_FLOOD_STEPS; i++) {
+        sources_count_flood_step(ann->source, "A", &lines, SOURCES_FLOOD_MS);
+    }
+    cr_assert_eq(lines.lines, 0);
+    sources_count_flood_step(ann->source, "A", &lines, 2 * SOURCES_FLOOD_MS - 1);
+    cr_assert_eq(lines.lines, 1);
 }
 
 Test(conns_fairness, only_steps_beyond_those_of_a_login_count_as_a_flood)
