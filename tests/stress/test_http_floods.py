@@ -30,7 +30,7 @@ ONE_REQUEST = PROBE + b"Connection: close\r\n\r\n"
 
 
 class Flood:
-    """While its `with` lasts, a process sends [payload] again and again on each of many connections,
+    """While its `with` lasts, a process keeps sending [payload] on each of many connections,
     without waiting for responses. It replaces each connection that the node closes.
 
     context:      an ssl.SSLContext, or None for plaintext.
