@@ -62,7 +62,8 @@ struct message {
     uint64_t owned_version; /* ... and names the sender's partitions; 0: it does not */
     uint64_t seen_version;  /* ... the partitions that the sender had then, named or not */
     void *response;
-    bool is_undisturbed; /* the response is from a leader whose log rejected nothing meanwhile */
+    bool is_undisturbed;   /* the response is from a leader whose log rejected nothing meanwhile */
+    bool is_at_old_leader; /* it arrived at a leader whose successor had been elected */
     int32_t correlation_id;
     struct buf encoded_response;
     struct message *next;                 /* in its channel */

@@ -334,7 +334,7 @@ static void on_heartbeat(struct sim *sim, struct message *message, const void *b
     }
     bool is_alive =
         response->error_code == KAFKA_NONE || response->error_code == KAFKA_REBALANCE_IN_PROGRESS;
-    if (is_alive) {
+    if (is_alive && !message->is_at_old_leader) {
         subscriber->accepted_ms = message->sent_ms;
     }
     if (response->error_code != KAFKA_NONE) {

@@ -87,7 +87,9 @@ struct subscriber {
     bool gave_up;              /* a request was abandoned; sets needs_all after the next response */
     bool needs_all, has_changed; /* fields that the next heartbeat must have */
     uint64_t sent, responded;    /* heartbeats, counted */
-    int64_t accepted_ms; /* when the newest accepted heartbeat was sent; -1: none since it joined */
+    /* When the newest accepted heartbeat was sent; -1: none since it joined. One that a replaced
+     * leader accepts does not count, because it cannot renew the session at the new leader. */
+    int64_t accepted_ms;
     int64_t interval_ms;
 
     struct leader_lookup leader_lookup;

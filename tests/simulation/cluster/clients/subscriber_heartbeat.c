@@ -272,7 +272,9 @@ static void accepted(struct subscriber *subscriber,
     }
     subscriber->state = SUBSCRIBER_MEMBER;
     subscriber->responded = message->tag;
-    subscriber->accepted_ms = message->sent_ms;
+    if (!message->is_at_old_leader) {
+        subscriber->accepted_ms = message->sent_ms;
+    }
     subscriber->interval_ms = response->heartbeat_interval_ms;
     subscriber->needs_all = subscriber->gave_up;
     subscriber->gave_up = false;

@@ -116,6 +116,7 @@ void oracle_received(struct sim *sim, const struct machine *machine, struct mess
                  (message->req.api_key == API_SyncGroup && group != NULL &&
                   caller.generation == oracle_mixed_generation(group, member));
     message->rejections = coordinator_counters(machine->core)->proposals_rejected;
+    message->is_at_old_leader = machine->term < sim->term;
     if (message->req.api_key == API_ConsumerGroupHeartbeat) {
         owners_received(sim, machine, message);
         return;
