@@ -8,6 +8,7 @@
  *
  * - When a connection logs in, only those that have logged in decide whether it is excess. It
  *   takes the place of one without a login if necessary.
+ * - An excess connection still gets the response to one health probe.
  * - If the address can get no further connection, the one without a login that has waited longest
  *   is closed for the new one. */
 #ifndef SERVER_HTTP_CONN_ADDRESS_LIMIT_H

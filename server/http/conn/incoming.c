@@ -168,11 +168,19 @@ static void check_content_length(struct exchange *exchange)
     }
 }
 
+/* A load balancer's probe cannot log in. If strangers behind it could make the probe fail, it would
+ * take every node out of service. The connection still ends with the response. */
+static bool is_spared_probe(const struct exchange *exchange)
+{
+    bool is_probe = exchange->route->needs.scope == ROUTE_ANYBODY;
+    return is_probe && port_requires_login(exchange->port);
+}
+
 void incoming_admit(struct exchange *exchange)
 {
     /* The login, or any of these steps, may reject the request. The remaining steps are then
      * skipped. The address's limit comes after the login, which can lift it (address_limit.h). */
-    if (!exchange->has_responded && exchange->conn->is_excess) {
+    if (!exchange->has_responded && exchange->conn->is_excess && !is_spared_probe(exchange)) {
         reject_address_limit(exchange);
     }
     bool has_new_user = exchange->conn->user != exchange->conn->counted;

@@ -84,7 +84,14 @@ class Strangers(https_api.Case):
         self.assertEqual(self.join(self.worker()), 200)
         for client in strangers:
             client.sendall(PROBE)
-        self.assertEqual([int(client.recv(12)[9:]) for client in strangers], [429, 200, 200])
+        is_closed = [b"Connection: close" in client.recv(1000) for client in strangers]
+        self.assertEqual(is_closed, [True, False, False])
+
+    def test_strangers_do_not_fail_the_probes_of_their_load_balancer(self):
+        self.open(**{"workers.max.connections.per.ip": 3})
+        for _ in range(3):
+            self.stranger()
+        self.assertEqual(self.send("GET", "/readyz", listener="workers", source=SHARED).status, 200)
 
     def test_strangers_do_not_block_forwarded_requests_of_their_address(self):
         self.open(3, **{"workers.max.connections.per.ip": 3})
