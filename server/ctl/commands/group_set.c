@@ -90,6 +90,21 @@ static void warn_if_unused(struct ctl *ctl, const char *name)
     free(path);
 }
 
+/* The group may have no members yet, so nothing shows whether they will be Kafka consumers. */
+static void warn_of_consumers(const char *start_from)
+{
+    fflush(stdout); /* the remark comes last */
+    if (strcmp(start_from, "earliest") == 0) {
+        ctl_error(
+            "earliest applies only to workers; a Kafka consumer without an offset starts at its "
+            "auto.offset.reset, also in a partition that is added later");
+    } else if (strcmp(start_from, "latest") == 0) {
+        ctl_error(
+            "latest applies to workers, and to KIP-848 consumers on Roster's own topics; any other "
+            "Kafka consumer without an offset starts at its auto.offset.reset");
+    }
+}
+
 /* The operator may expect the setting to move a group that already runs. */
 static void warn_if_started(struct ctl *ctl, const char *group)
 {
@@ -213,6 +228,7 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         group_members_warn_of_racks(ctl->client, group, GROUP_MEMBERS_POLICY_SET);
     }
     if (ctl->group_set.start_from != NULL) {
+        warn_of_consumers(ctl->group_set.start_from);
         warn_if_started(ctl, group);
     }
     return CTL_OK;

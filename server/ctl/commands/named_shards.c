@@ -1,5 +1,6 @@
 #include "server/ctl/commands/named_shards.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -98,14 +99,20 @@ static void print(const struct ctl *ctl,
         json_decref(json);
         return;
     }
-    const char *rest =
-        strcmp(verb, "create") == 0 ? "already existed" : "not found or already being deleted";
-    terminal_print("topic %s: %lld shard%s %sd", topic, (long long)count,
-                   terminal_plural((size_t)count), verb);
+    bool creates = strcmp(verb, "create") == 0;
+    const char *done = creates ? "created" : "marked for deletion";
+    const char *rest = creates ? "already existed" : "not found or already being deleted";
+    terminal_print("topic %s: %lld shard%s %s", topic, (long long)count,
+                   terminal_plural((size_t)count), done);
     if (count < named) {
         terminal_print(", %lld %s", (long long)(named - count), rest);
     }
     terminal_print("\n");
+    if (!creates && count > 0) {
+        fflush(stdout); /* the remark comes last */
+        ctl_error(
+            "work may still be running; rosterctl shard list shows a shard until it is released");
+    }
 }
 
 static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, int argc, char **argv)

@@ -66,6 +66,10 @@ enum ctl_status topic_delete_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         ctl_print_done(ctl, "topic", argv[0], "deleted");
     }
+    if (status == CTL_OK && !ctl->is_json) {
+        fflush(stdout); /* the remark comes last */
+        ctl_error("work on its shards may still be running, until their owners have stopped it");
+    }
     return status;
 }
 

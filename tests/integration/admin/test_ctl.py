@@ -262,7 +262,9 @@ class Ctl(http_api.AdminTest):
             [(s["name"], s["end"]) for s in self.json("shard", "list", "bots")["shards"]][:6],
             [("a", 1), ("b", 2), ("c", 3), ("d", 4), ("e", None), ("f", 6)],
         )
-        self.assertIn("1 shard deleted", self.ctl("shard", "delete", "--execute", "bots/e").stdout)
+        self.assertIn(
+            "1 shard marked for deletion", self.ctl("shard", "delete", "--execute", "bots/e").stdout
+        )
 
     def test_groups(self):
         self.cluster.create_topic("jobs", 5)

@@ -308,8 +308,8 @@ class Commands(Case):
         delete = ("shard", "delete", "t", "--execute")
         self.assertIn("needs --force", self.ctl("shard", "delete", "t", "open", status=1))
         self.assertIn('still lists the shard "open"', self.ctl(*delete, "old", "open", status=1))
-        self.assertIn("1 shard deleted", self.ctl(*delete, "old"))
-        self.assertIn("1 shard deleted", self.ctl(*delete, "open", "--force"))
+        self.assertIn("1 shard marked for deletion", self.ctl(*delete, "old"))
+        self.assertIn("1 shard marked for deletion", self.ctl(*delete, "open", "--force"))
 
     def test_export_and_import(self):
         self.declare("c b")

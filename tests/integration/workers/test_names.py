@@ -107,7 +107,7 @@ class Names(Case):
                 {"shards": [{"name": name, "end": 1} for name in names[:count]]},
             )
         self.assertIn(
-            "450 shards deleted, 1 not found",
+            "450 shards marked for deletion, 1 not found",
             self.ctl("shard", "delete", "--execute", "bots", "x", *names[:450]),
         )
         self.assertEqual(self.request(200, "POST", BOTS, {"delete": names})["deleted_count"], 9550)

@@ -69,7 +69,7 @@ class Positions(worker_api.Case):
 
     def test_a_setting_says_that_it_comes_too_late(self):
         self.ctl("shard end jobs 0=100")
-        self.assertEqual(self.ctl("group set g --start-from earliest").stderr, "")
+        self.assertNotIn("already started", self.ctl("group set g --start-from earliest").stderr)
         self.assertEqual(self.starts(1, topic="jobs", start_from="latest"), {"0": 0})
         self.assertIn(
             "already started, such as jobs", self.ctl("group set g --start-from latest").stderr
@@ -90,6 +90,13 @@ class Positions(worker_api.Case):
         self.ctl("group set other --start-from latest")
         self.ctl("group set other --start-from default")
         self.assertEqual(self.starts(1, "other", "jobs"), {"0": 0})
+
+    def test_a_setting_says_which_members_ignore_it(self):
+        earliest = self.ctl("group set g --start-from earliest").stderr
+        self.assertRegex(earliest, "only to workers.*auto.offset.reset")
+        latest = self.ctl("group set g --start-from latest").stderr
+        self.assertRegex(latest, "Roster's own topics.*auto.offset.reset")
+        self.assertEqual(self.ctl("group set g --start-from default").stderr, "")
 
     def test_a_copy_that_may_skip_records_warns(self):
         self.ctl("topic create pair --partitions 2")
