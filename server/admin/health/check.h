@@ -17,7 +17,7 @@ enum { CHECK_FIRST_MS = 0 };
 
 /* What the last Kafka consumer has left in a shard, from best to worst: see check_departure.c. */
 enum leftover {
-    LEFTOVER_NONE,    /* it had caught up, or the group is not empty */
+    LEFTOVER_NONE,    /* it had caught up, or a member is present */
     LEFTOVER_UNSEEN,  /* it left before this leader's first check */
     LEFTOVER_BACKLOG, /* records that had been waiting for some time */
     LEFTOVER_BLOCKED, /* the work in which it was blocked */
@@ -99,7 +99,8 @@ struct group_track {
     int64_t empty_ms;          /* when it last had no members */
     int64_t empty_since_ms;    /* group_ext.empty_since_ms at the last check */
     int64_t waited_ms;         /* the longest progress timer of a shard at the last check */
-    bool was_poll_timeout_due; /* at the last check that found members */
+    bool was_poll_timeout_due; /* at the last check that found present members */
+    bool were_all_away;        /* at the last check it had members, but none was present */
 
     struct lag_history history;
     uint32_t seeks;           /* group_slot.seeks when the previous check began */
@@ -129,10 +130,11 @@ struct check {
     uint64_t other_failures;    /* those of soft_ensure_failures() that are not this check's */
 
     /* From check_members(). */
-    bool is_settled; /* the members have been the same for longer than a step of a deploy */
+    bool is_settled;         /* the members have been the same for longer than a step of a deploy */
+    bool has_present_member; /* one that is not away */
     /* From check_departure(). */
     bool were_consumers_closed; /* the group has no offsets, and is empty on purpose */
-    bool has_become_empty;      /* the last member has departed since the previous check */
+    bool has_last_departed;     /* the last present member has, since the previous check */
     /* From check_shards(). */
     enum leftover leftover;   /* the worst, of the shards of FINDING_NO_SUBSCRIBER */
     int64_t progress;         /* offsets committed since the previous check; -1: unknown */
@@ -175,6 +177,15 @@ struct sample {
     bool awaits_finish;  /* its only known work is for its worker to finish it */
     bool may_be_aborted; /* the lag may consist of an aborted transaction */
 };
+
+/* A member that is away has left, but its shards are reserved for its return. */
+static inline bool check_is_present(const struct member *member)
+{
+    if (member == NULL) {
+        return false;
+    }
+    return member->consumer == NULL || !member->consumer->is_away;
+}
 
 /* When the check began. */
 static inline struct health_time check_time(const struct check *check)

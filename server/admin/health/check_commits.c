@@ -169,6 +169,10 @@ static void report(struct check *check,
     }
 
     const char *cause = faults[commit->fault].cause;
+    if (commit->lacks_epoch) {
+        cause = "commits without being a member: it has never joined, or it has left";
+        finding->remedy = REMEDY_OUTSIDE_OR_LATE;
+    }
     long long lasted_s = (series->last_ms - series->first_ms) / 1000;
     if (commit->fault == COMMIT_FAULT_LOWER_OFFSET) {
         finding_set_detail(finding, "for %lld s; %s %s: it committed %lld, and %lld is stored",
@@ -192,7 +196,8 @@ static bool names_member(const struct finding *finding, uint64_t member)
 /* The usual advice for these findings takes the process to be dead or blocked. */
 static void explain_symptoms(struct check *check, const struct rejected_commit *commit)
 {
-    bool is_late = commit->fault == COMMIT_FAULT_LATE;
+    /* A client that has never joined is not the cause of the members' symptoms. */
+    bool is_late = commit->fault == COMMIT_FAULT_LATE && !commit->lacks_epoch;
     struct finding *rebalances = &check->findings[FINDING_FREQUENT_REBALANCES];
     if (is_late && rebalances->remedy == REMEDY_SESSION_TIMEOUT) {
         rebalances->remedy = check->findings[FINDING_COMMITS_REJECTED].remedy;

@@ -2,7 +2,10 @@
  *
  * A nightly job reads what has arrived, and leaves. The records that then pile up are only the
  * warning `no_subscriber`. They are the error `no_members` if the last consumer has timed out, was
- * blocked, or has left a backlog. */
+ * blocked, or has left a backlog.
+ *
+ * A static consumer of KIP-848 stays a member for a session timeout after it has left. It is judged
+ * by the time of its leave, since the records that arrive later are no backlog of its own. */
 
 #include <stdlib.h>
 
@@ -41,18 +44,33 @@ static bool is_poll_timeout_due(const struct check *check)
     return track->waited_ms > 0 && is_near_poll_timeout(check, track->waited_ms);
 }
 
-void check_departure(struct check *check)
+/* Sets check->has_last_departed. */
+static void notice_departure(struct check *check)
 {
     struct group_track *track = check->track;
     const struct group *group = check->slot->committed;
 
     /* A short run may begin and end between two checks, so the members would not show it. */
     int64_t empty_since_ms = group_ext(group)->empty_since_ms;
-    check->has_become_empty = empty_since_ms >= 0 && empty_since_ms != track->empty_since_ms;
+    bool has_become_empty = empty_since_ms >= 0 && empty_since_ms != track->empty_since_ms;
+    bool are_all_away = group->members_count > 0 && !check->has_present_member;
+    if (!track->were_all_away) {
+        check->has_last_departed = has_become_empty || are_all_away;
+    }
     track->empty_since_ms = empty_since_ms;
+    track->were_all_away = are_all_away;
+}
 
-    if (group->members_count > 0) {
+void check_departure(struct check *check)
+{
+    struct group_track *track = check->track;
+    const struct group *group = check->slot->committed;
+
+    notice_departure(check);
+    if (check->has_present_member) {
         track->was_poll_timeout_due = is_poll_timeout_due(check);
+    }
+    if (group->members_count > 0) {
         return;
     }
     track->empty_ms = track->now_ms;
@@ -61,7 +79,8 @@ void check_departure(struct check *check)
     if (has_other_evidence || track->was_poll_timeout_due) {
         return;
     }
-    /* A member that has crashed sends no request, and neither does a blocked static one. */
+    /* A member that has crashed sends no request, and neither does a blocked static one of the
+     * classic protocol. */
     struct history_cursor cursor = history_cursor_newest(1);
     struct rebalance entry;
     if (history_cursor_read(check, &cursor, &entry)) {
@@ -106,17 +125,18 @@ void check_departure_track(const struct check *check, const struct sample *sampl
 {
     /* Only the first check after the departure can tell old records from those that came later. */
     bool is_at_end = sample->row != NULL && sample->lag == 0;
-    if (is_at_end || check->slot->committed->members_count > 0) {
+    if (is_at_end || check->has_present_member) {
         sample->track->leftover = LEFTOVER_NONE;
-    } else if (check->has_become_empty) {
+    } else if (check->has_last_departed) {
         sample->track->leftover = (uint8_t)leftover_of(check, sample);
     }
 }
 
 /* ---- The finding ---- */
 
-/* The history is replicated, so a new leader knows this too. May yield. */
-static bool has_last_member_failed(struct check *check)
+/* The entry in which the group became empty; without one, its cause is CAUSE_NONE. The history is
+ * replicated, so a new leader knows this too. May yield. */
+static struct rebalance find_last_departure(struct check *check)
 {
     struct history_cursor cursor = history_cursor_newest(REBALANCE_HISTORY_ENTRIES);
     struct rebalance entry;
@@ -124,10 +144,10 @@ static bool has_last_member_failed(struct check *check)
         /* An empty group also gets entries, for example when its settings change. */
         bool had_members = entry.members_before > 0 || entry.cause == CAUSE_JOIN;
         if (had_members) {
-            return history_cursor_is_failure(&entry);
+            return entry;
         }
     }
-    return false;
+    return (struct rebalance){.cause = CAUSE_NONE};
 }
 
 static void report_no_members(struct check *check, enum remedy_id remedy, const char *detail)
@@ -157,11 +177,16 @@ void check_departure_conclude(struct check *check)
         return;
     }
 
-    bool has_failed = has_last_member_failed(check);
+    struct rebalance departure = find_last_departure(check);
     if (check->leftover == LEFTOVER_BLOCKED) {
         report_no_members(check, REMEDY_BLOCKED_AND_LEFT,
                           "the last consumer was making no progress");
-    } else if (has_failed) {
+    } else if (departure.cause == CAUSE_SESSION) {
+        /* Some clients send nothing when they are closed, which looks like a crash. */
+        report_no_members(check, REMEDY_SESSION_EXPIRED,
+                          "the last consumer has crashed or timed out, or was closed without "
+                          "leaving the group");
+    } else if (history_cursor_is_failure(&departure)) {
         report_no_members(check, REMEDY_NO_MEMBERS, "the last consumer has crashed or timed out");
     } else if (check->leftover == LEFTOVER_BACKLOG) {
         report_no_members(check, REMEDY_NO_MEMBERS, "the last consumer has left a backlog");

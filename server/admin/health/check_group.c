@@ -24,7 +24,7 @@ static void check_empty(struct check *check)
         if (!is_done) {
             struct finding *finding = &check->findings[FINDING_NO_MEMBERS];
             finding->count = 1;
-            finding_set_detail(finding, "the last one left %lld s ago",
+            finding_set_detail(finding, "it has been empty for %lld s",
                                (long long)(check->wall_ms - since_ms) / 1000);
         }
     } else if (is_done && paused_count == 0) {

@@ -360,6 +360,9 @@ void check_members(struct check *check)
         const struct member *member = group->members[remaining - 1];
         size_t bytes = member_bytes(member);
         members_sum += member->id;
+        if (check_is_present(member)) {
+            check->has_present_member = true;
+        }
 
         if (is_stuck && is_awaited(check->slot, member)) {
             report_awaited(check, member);

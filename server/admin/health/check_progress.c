@@ -100,7 +100,8 @@ static bool was_blocked(const struct check *check, const struct sample *sample)
  * show that work is waiting. check_shards.c reports it once the last subscriber has left. */
 static bool is_abandoned(const struct check *check, const struct sample *sample)
 {
-    if (sample->owner != NULL || sample->track->position < 0 || check->were_consumers_closed) {
+    bool has_owner = check_is_present(sample->owner);
+    if (has_owner || sample->track->position < 0 || check->were_consumers_closed) {
         return false;
     }
     return sample->track->is_abandoned || was_blocked(check, sample);
@@ -237,7 +238,8 @@ static enum timer_action timer_action_of(const struct check *check, const struct
 {
     enum shard_status status = sample->track->status;
     bool is_running = shard_status_is_running(status);
-    if (is_running && sample->owner != NULL) {
+    bool has_owner = check_is_present(sample->owner);
+    if (is_running && has_owner) {
         return TIMER_RUN;
     }
 
@@ -250,7 +252,7 @@ static enum timer_action timer_action_of(const struct check *check, const struct
 
     /* The interval in which an owner arrives counts, or one that stays for a single check would
      * never add any time. */
-    bool has_new_owner = status == SHARD_STATUS_UNOWNED && sample->owner != NULL;
+    bool has_new_owner = status == SHARD_STATUS_UNOWNED && has_owner;
     return has_new_owner ? TIMER_RUN : TIMER_SUSPEND;
 }
 

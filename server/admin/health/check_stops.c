@@ -220,7 +220,11 @@ static bool blocks_children(const struct check *check,
                             const struct sample *sample,
                             enum stop_reason reason)
 {
-    if (reason == STOP_NONE || stop_kinds[reason].outlook == OUTLOOK_RESUMES) {
+    if (reason == STOP_NONE) {
+        return false;
+    }
+    enum stop_outlook outlook = stop_kinds[reason].outlook;
+    if (outlook == OUTLOOK_RESUMES || outlook == OUTLOOK_RELEASE) {
         return false;
     }
     /* A deletion leaves the shard empty, without a pause or a grant. It ends by itself, unless

@@ -479,7 +479,11 @@ static void write_stopped(struct buf *out,
     const struct stop_kind *kind = &stop_kinds[stopped->reason];
     json_writer_begin_object(out);
     json_writer_set_string(out, "reason", kind->code);
-    json_writer_set_bool(out, "resumes", kind->outlook == OUTLOOK_RESUMES);
+    if (kind->outlook == OUTLOOK_RELEASE) {
+        json_writer_set_null(out, "resumes");
+    } else {
+        json_writer_set_bool(out, "resumes", kind->outlook == OUTLOOK_RESUMES);
+    }
     json_writer_set_string(out, "message", kind->message);
     json_writer_set_number(out, "count", stopped->count);
     set_shards(out, exchange, stopped->examples, min(stopped->count, FINDING_EXAMPLES));

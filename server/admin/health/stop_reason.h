@@ -18,6 +18,7 @@ enum stop_reason {
 
 enum stop_outlook {
     OUTLOOK_RESUMES, /* it runs again by itself */
+    OUTLOOK_RELEASE, /* it does once an owner has released a shard, which a hung one never does */
     OUTLOOK_CHOSEN,  /* it does not, because an operator or the application has decided so */
     OUTLOOK_STUCK,   /* it does not, and nobody has decided so. If that lasts, it is a finding */
 };

@@ -61,6 +61,10 @@ static void note(struct coordinator *c,
         }
         if (request->member_id.len == 0) {
             rejected.fault = COMMIT_FAULT_NOT_MEMBER;
+        } else {
+            /* A KIP-848 client makes up its own member id. It has no epoch after it has left, but
+             * neither has librdkafka with assign(), which never joins. */
+            rejected.lacks_epoch = true;
         }
     }
 

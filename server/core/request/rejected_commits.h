@@ -30,8 +30,9 @@ enum { REJECTED_COMMIT_CLIENT_BYTES = 96 };
 struct rejected_commit {
     enum commit_fault fault;
     bool is_from_worker;
-    uint64_t member; /* member.id; 0: none. It may have left since. */
-    uint64_t topic;  /* topic.id; 0: the fault is not about a known shard */
+    bool lacks_epoch; /* a late commit has a member id, but no generation or member epoch */
+    uint64_t member;  /* member.id; 0: none. It may have left since. */
+    uint64_t topic;   /* topic.id; 0: the fault is not about a known shard */
     int32_t partition;
     int64_t offset, stored_offset; /* only for COMMIT_FAULT_LOWER_OFFSET */
 

@@ -178,15 +178,23 @@ static void print_findings(const struct ctl *ctl, const json_t *findings)
     json_decref(printed);
 }
 
+static const char *outlook_of(const json_t *stopped)
+{
+    const json_t *resumes = json_object_get(stopped, "resumes");
+    if (json_is_null(resumes)) {
+        return "may not resume";
+    }
+    return json_is_true(resumes) ? "resumes" : "does not resume";
+}
+
 /* [stopped]: the shards of one group that do not run, by reason. */
 static void print_stopped(const json_t *stopped)
 {
     for (size_t i = 0; i < json_array_size(stopped); i++) {
         const json_t *entry = json_array_get(stopped, i);
         long long shards_count = ctl_integer(entry, "count");
-        const char *outlook = ctl_is_true(entry, "resumes") ? "resumes" : "does not resume";
         terminal_print("not running: %s (%lld %s), %s by itself\n", ctl_text(entry, "reason"),
-                       shards_count, shards_count == 1 ? "shard" : "shards", outlook);
+                       shards_count, shards_count == 1 ? "shard" : "shards", outlook_of(entry));
         terminal_print_wrapped(WRAP_INDENT, "  %s", ctl_text(entry, "message"));
         print_names("  Shards:  ", json_object_get(entry, "shards"), NULL);
         terminal_print("\n");

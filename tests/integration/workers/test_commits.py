@@ -110,6 +110,29 @@ class Consumers(Case):
         member.generation, member.id = -1, ""
         self.expect("without being a member", "group.id", lambda: member.commit({JOBS[0]: 7}))
 
+    def test_a_member_id_without_an_epoch_has_two_causes(self):
+        """librdkafka sends this after assign(), and a consumer that has left sends the same."""
+        self.start_node()
+        member = self.modern()
+        consumers.settle([member], len(JOBS))
+        member.commit({JOBS[0]: 1})
+        self.report_ends(1000)
+        outsider = consumers.Member(self.cluster, "g", "outsider")
+        self.addCleanup(outsider.close)
+
+        def commit():
+            member.send_heartbeat()
+            outsider.commit({JOBS[0]: 7}, epoch=-1)
+
+        found = self.expect("has never joined, or it has left", "group.id", commit)
+        self.assertIn("max.poll.interval.ms", found["advice"])
+
+        def has_both(_):
+            return "commits_rejected" in self.findings()
+
+        stalled = self.until_found("stalled", commit, accept=has_both)
+        self.assertIn("stack dump", stalled["advice"], "the outsider is not the member's problem")
+
     def test_lower_offsets_that_are_rejected(self):
         self.start_node({"offsets.rewind.policy": "reject"})
         member = self.classic()

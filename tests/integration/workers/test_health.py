@@ -846,6 +846,7 @@ class Workers(Case):
         self.assertEqual((found["members"], found["shards"]), (["slow"], list(slow.release)))
         self.assertIn("healthy and only takes long, wait", found["advice"])
         self.assertEqual(found["command"], f"rosterctl group remove-member g {slow.id}")
+        self.assertIn("moving (1 shard), may not resume by itself", self.doctor("g").stdout)
         self.settle([slow, other], [1, 1])
         self.until()
 
@@ -855,7 +856,9 @@ class Workers(Case):
         rosterctl("-b", node, "shard", "create", "bots", "alice").check_returncode()
         slow = worker_api.Member(self.cluster, name="slow", topics=["bots"])
         self.settle([slow], [1])
-        rosterctl("-b", node, "shard", "delete", "bots/alice", "--execute").check_returncode()
+        done = rosterctl("-b", node, "shard", "delete", "bots/alice", "--execute")
+        self.assertEqual(done.stdout, "topic bots: 1 shard marked for deletion\n")
+        self.assertIn("work may still be running", done.stderr)
         found = self.until("rebalance_stuck", step=lambda: slow.send_heartbeat(released={}))
         self.assertEqual((found["members"], found["shards"]), (["slow"], ["bots/alice"]))
         self.assertEqual(found["command"], f"rosterctl group remove-member g {slow.id}")
@@ -879,6 +882,7 @@ class Workers(Case):
         self.assertEqual(found["command"], f"rosterctl group remove-member g {slow.id}")
         reasons = {one["reason"]: one for one in self.get("/v1/groups/g/health")["not_running"]}
         self.assertEqual(reasons["awaits_release"]["shards"], ["more/0"])
+        self.assertIsNone(reasons["awaits_release"]["resumes"])
 
         self.settle([slow, other], [2, 1])
         self.until()

@@ -45,7 +45,9 @@ class StoppedConsumers(test_health.Case):
     def expect_error_after_a_crash(self):
         self.wait(lambda: "at_end" in self.findings(), 30, "the session does not expire")
         self.report_ends(50_100)
-        self.assertEqual(self.expect_error("crashed or timed out")["shards"], ["jobs/0"])
+        found = self.expect_error("crashed or timed out, or was closed without leaving")
+        self.assertEqual(found["shards"], ["jobs/0"])
+        self.assertIn("group.instance.id", " ".join(found["alternatives"]))
         self.assertEqual(Metrics(self.cluster, 1).by("roster_group_finding", "level"), {"error": 1})
 
         self.configure(max_shards=4)
@@ -63,6 +65,65 @@ class StoppedConsumers(test_health.Case):
         self.begin_with_records(settings=SHORT_SESSIONS)
         member = consumers.Member(self.cluster, "g", "m", ["jobs"])
         self.addCleanup(member.close)
+        consumers.settle([member], len(JOBS))
+        member.commit(dict.fromkeys(JOBS, 100))
+        self.expect_error_after_a_crash()
+
+    def static_consumer(self, name="m"):
+        member = consumers.Member(self.cluster, "g", name, ["jobs"], instance=name)
+        self.addCleanup(member.close)
+        return member
+
+    def run_static_job(self, until):
+        member = self.static_consumer()
+        consumers.settle([member], len(JOBS))
+        member.commit(dict.fromkeys(JOBS, until))
+        member.leave(consumers.LEAVE_FOR_A_WHILE)
+
+    def wait_until_empty(self):
+        self.wait(lambda: not self.get("/v1/groups/g")["members"], 30, "no session expires")
+
+    def test_a_static_consumer_of_the_new_protocol_catches_up_and_is_closed(self):
+        self.begin_with_records(settings=SHORT_SESSIONS)
+        self.run_static_job(until=100)
+        self.wait_until_empty()
+        self.until("at_end")
+        self.report_ends(50_100)
+        self.assertEqual(self.until("no_subscriber")["severity"], "warning")
+
+    def test_records_that_arrive_during_a_reservation_are_no_backlog_and_no_stall(self):
+        self.watch(settings=SHORT_SESSIONS)
+        self.report_ends(100, range(len(JOBS)))
+        self.configure(
+            health_threshold_ms=3_600_000
+        )  # the consumer is not stalled before it commits
+        self.run_static_job(until=100)
+        self.wait(lambda: self.get("/v1/groups/g/health")["not_running"], 10, "no check")
+        self.configure(health_threshold_ms=None)
+        self.report_ends(50_100)
+        self.wait_until_empty()
+        self.until("no_subscriber")
+
+    def test_a_static_consumer_of_the_new_protocol_leaves_a_backlog(self):
+        self.begin_with_records(settings=SHORT_SESSIONS)
+        self.run_static_job(until=40)
+        self.wait_until_empty()
+        self.expect_error("left a backlog")
+
+    def test_a_static_consumer_of_the_new_protocol_leaves_while_it_is_blocked(self):
+        self.watch(settings=SHORT_SESSIONS)
+        self.report_ends(100, range(len(JOBS)))
+        member = self.static_consumer()
+        consumers.settle([member], len(JOBS))
+        member.commit(dict.fromkeys(JOBS, 40))
+        self.until("stalled", step=member.send_heartbeat)
+        member.leave(consumers.LEAVE_FOR_A_WHILE)
+        self.wait_until_empty()
+        self.expect_error("was making no progress")
+
+    def test_a_static_consumer_of_the_new_protocol_crashes(self):
+        self.begin_with_records(settings=SHORT_SESSIONS)
+        member = self.static_consumer()
         consumers.settle([member], len(JOBS))
         member.commit(dict.fromkeys(JOBS, 100))
         self.expect_error_after_a_crash()

@@ -359,6 +359,28 @@ static const struct member *find_first_removed(const struct group *group,
     return NULL;
 }
 
+/* A static Kafka consumer that is away has left by its own request, and the session that expires
+ * is only its reservation. A worker that is away may have crashed. */
+static bool has_left_before(const struct member *member)
+{
+    return member->consumer != NULL && member->consumer->is_away && !consumer_is_worker(member);
+}
+
+/* Returns the first of [members], whose sessions have expired, that had not left before; or NULL.
+ */
+static const struct member *find_first_silent(const struct group *group,
+                                              const uint64_t *members,
+                                              int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        const struct member *member = group_member_by_id(group, members[i]);
+        if (member != NULL && !has_left_before(member)) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
 /* Records that [members] of a consumer group release all their partitions. */
 static void track_releases(struct rebalance_edit *edit, const uint64_t *members, int32_t count)
 {
@@ -378,6 +400,15 @@ void rebalance_tracker_removal(struct state *state,
                                int32_t count)
 {
     const struct member *first = find_first_removed(group, cause, members, count);
+    if (cause == CAUSE_SESSION) {
+        const struct member *silent = find_first_silent(group, members, count);
+        if (silent != NULL) {
+            first = silent;
+        } else {
+            cause = CAUSE_LEAVE;
+        }
+    }
+
     struct rebalance_edit edit;
     if (first != NULL) {
         struct member_state trigger = member_state_of(first);
