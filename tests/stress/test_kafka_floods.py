@@ -222,6 +222,7 @@ class Floods(witness.Case):
     def test_unfinished_requests(self):
         """Together they are larger than queued.max.bytes. The member's requests are large, too."""
         self.settings["queued.max.bytes"] = CONNECTIONS * 65536
+        self.settings["socket.request.max.bytes"] = 1 << 20  # it may not exceed the other limit
         self.begin_flooded()
         flood = self.reconnect((SASL, self.cluster.ports[self.node]), int32(65536) + bytes(65535))
         topics = array(string(f"{i:0200}") for i in range(2000))
