@@ -90,6 +90,7 @@ class StoppedConsumers(test_health.Case):
         self.until("at_end")
         self.report_ends(50_100)
         self.assertEqual(self.until("no_subscriber")["severity"], "warning")
+        self.assertEqual(Metrics(self.cluster, 1)("roster_members_evicted_total"), 0)
 
     def test_records_that_arrive_during_a_reservation_are_no_backlog_and_no_stall(self):
         self.watch(settings=SHORT_SESSIONS)
@@ -98,7 +99,12 @@ class StoppedConsumers(test_health.Case):
             health_threshold_ms=3_600_000
         )  # the consumer is not stalled before it commits
         self.run_static_job(until=100)
-        self.wait(lambda: self.get("/v1/groups/g/health")["not_running"], 10, "no check")
+
+        def sees_departure():
+            stopped = self.get("/v1/groups/g/health")["not_running"]
+            return any(entry["reason"] in ("reserved", "no_work") for entry in stopped)
+
+        self.wait(sees_departure, 10, "no check has seen the departure")
         self.configure(health_threshold_ms=None)
         self.report_ends(50_100)
         self.wait_until_empty()

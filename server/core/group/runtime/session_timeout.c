@@ -114,7 +114,11 @@ static void member_due(struct coordinator *c, struct member_session *session)
     }
 
     log_expiry(c, session, "member_expired");
-    c->counters.sessions_expired++;
+    /* A member that is away has left by itself, and loses only its reservation. */
+    bool is_away = member->consumer != NULL && member->consumer->is_away;
+    if (!is_away) {
+        c->counters.sessions_expired++;
+    }
     session_schedule_removal(c, session, CAUSE_SESSION);
 }
 
