@@ -291,13 +291,13 @@ groups:
       - alert: RosterShardsUnread
         expr: |-
           max by (job, namespace, group, code)
-            (roster:group_finding{code=~"finished_early|cannot_finish|topic_filling|list_rejected"})
+            (roster:group_finding{code=~"finished_early|cannot_finish|topic_filling|list_rejected|records_deleted"})
           or ignoring (alertname) roster:alerts_held{alertname="RosterShardsUnread"}
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsunread
-          finding: finished_early, cannot_finish, topic_filling, list_rejected
+          finding: finished_early, cannot_finish, topic_filling, list_rejected, records_deleted
           summary: "Group {{ $labels.group }} will leave records unread: {{ $labels.code }}."
           description: >-
             Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'

@@ -23,6 +23,7 @@ add_library(health STATIC
     health/check_rebalancing.c
     health/check_rejections.c
     health/check_restarts.c
+    health/check_retention.c
     health/check_shards.c
     health/check_stalled.c
     health/check_stops.c

@@ -60,6 +60,7 @@ struct ctl {
         const char *cursor;
         const char *start_timestamp;
         bool reopens;
+        bool is_only_below_start;
         bool shows_status;
         bool cancels;
     } group_seek; /* group seek and group import */

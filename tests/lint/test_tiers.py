@@ -32,6 +32,7 @@ GATEWAY_FINDINGS = {
     "kafka_refresh_failed",
     "kafka_unreachable",
     "mirror_behind",
+    "records_deleted",
     "split_group",
     "topics_hidden",
 }

@@ -15,6 +15,9 @@
 /* The time of this leader's first check of the group. */
 enum { CHECK_FIRST_MS = 0 };
 
+/* The largest lag that is attributed to an aborted transaction. */
+enum { ABORTED_LAG_MAX = 100 };
+
 /* What the last Kafka consumer has left in a shard, from best to worst: see check_departure.c. */
 enum leftover {
     LEFTOVER_NONE,    /* it had caught up, or a member is present */
@@ -59,7 +62,8 @@ struct shard_track {
 struct topic_track {
     uint64_t id;
     struct shard_track *shards; /* by partition */
-    int32_t count;
+    struct log_gap *gaps;       /* owned, by partition; NULL: none. check_retention.c */
+    int32_t count, gaps_count;
     bool is_subscribed; /* these two are found anew by each check */
     bool has_offsets;
     bool was_subscribed; /* these two are from the previous check */
@@ -155,6 +159,10 @@ struct check {
 
     /* From check_stalled_track(): the stalled shards that later owners have not advanced. */
     int32_t outlasting_stalls_count;
+
+    /* From check_retention_track(): offsets below the log's start that raise no finding. */
+    bool has_small_gaps;
+    bool has_gaps_in_left_topics;
 
     /* From check_stops(): what the first shard of FINDING_UNOWNED waits for; count 0: none. */
     struct range deleted_ancestor;
@@ -281,6 +289,9 @@ bool check_stops_may_have_work(const struct check *check,
                                const struct topic *topic,
                                const struct sample *sample);
 
+/* Compares the committed offset with the start of Kafka's log, for check_retention(). */
+void check_retention_track(struct check *check, const struct sample *sample);
+
 /* Reports a cron job that leaves a run undone. Call it after the status is updated. */
 void check_cron(struct check *check, const struct sample *sample);
 
@@ -327,6 +338,7 @@ const struct rejection *check_rejections_find_repeating(const struct check *chec
                                                         struct span name);
 void check_rebalancing(struct check *check);
 void check_restarts(struct check *check);
+void check_retention(struct check *check);
 void check_foreign_changes(struct check *check);
 void check_denial(struct check *check);
 void check_marks(struct check *check);

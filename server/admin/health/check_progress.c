@@ -44,7 +44,6 @@
 
 /* The periods are multiples of the group's threshold, check->threshold_ms. */
 enum {
-    ABORTED_LAG_MAX = 100,    /* the largest lag that is attributed to an aborted transaction */
     WORKER_THRESHOLDS = 5,    /* a worker that reports no hang may be asleep, or in a long batch */
     REBALANCE_THRESHOLDS = 2, /* a rebalance interrupts a consumer's work */
     LAGGING_THRESHOLDS = 5,   /* the age of a lagging shard's oldest record */

@@ -372,6 +372,7 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     /* The status depends on the stall timer, and the findings depend on the status. */
     check_progress_track(check, topic, sample);
     check_departure_track(check, sample);
+    check_retention_track(check, sample);
     enum shard_status status = shard_status_of(check->health, check->slot, topic, sample->partition,
                                                sample->owner, check_time(check));
     check_status(check, topic, sample, status);

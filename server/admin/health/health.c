@@ -90,6 +90,7 @@ void check_drop_topic(struct health *health, struct group_track *group, struct t
         free(topic->shards[i].backlog);
     }
     free(topic->shards);
+    free(topic->gaps);
     free(topic);
 }
 
@@ -451,6 +452,7 @@ static void draw_conclusions(struct check *check)
     check_rejections(check);
     check_rebalancing(check);
     check_restarts(check);
+    check_retention(check);
 }
 
 static void run_check(struct health *health,

@@ -334,9 +334,41 @@ static void set_shards(struct buf *out,
     json_writer_end_array(out);
 }
 
+/* Whether the group has offsets below the log's start, which a seek must move. */
+static bool needs_seek_to_start(const struct group_health *health)
+{
+    for (int32_t i = 0; health != NULL && i < health->findings_count; i++) {
+        if (health->findings[i].code == FINDING_RECORDS_DELETED) {
+            return health->findings[i].remedy != REMEDY_OFFSET_WAS_RESET;
+        }
+    }
+    return false;
+}
+
+/* Most remedies start a consumer, restart it or give it shards. Each of these would make it reset
+ * an offset that is below the log's start. [health] may be NULL. */
+static void write_advice(struct buf *out,
+                         const struct group_health *health,
+                         const struct finding *finding)
+{
+    bool asks_for_action = finding_kinds[finding->code].severity >= SEVERITY_WARNING ||
+                           finding->code == FINDING_LAG_UNCERTAIN;
+    struct buf advice = BUF_EMPTY;
+    if (asks_for_action && finding->code != FINDING_RECORDS_DELETED &&
+        needs_seek_to_start(health)) {
+        shell_put(&advice,
+                  "First follow the finding `records_deleted`, or consumers may skip the "
+                  "records that remain. ");
+    }
+    shell_put(&advice, finding_remedies[finding->remedy].advice);
+    json_writer_set_text(out, "advice", buf_span(&advice));
+    buf_close(&advice);
+}
+
 static void write_finding(struct buf *out,
                           struct exchange *exchange,
                           const struct group *group,
+                          const struct group_health *health,
                           const struct finding *finding)
 {
     const struct finding_kind *kind = &finding_kinds[finding->code];
@@ -344,7 +376,7 @@ static void write_finding(struct buf *out,
     json_writer_set_string(out, "code", kind->code);
     json_writer_set_string(out, "severity", finding_severities[kind->severity]);
     write_message(out, "message", exchange, finding);
-    json_writer_set_string(out, "advice", finding_remedies[finding->remedy].advice);
+    write_advice(out, health, finding);
 
     struct buf line = BUF_EMPTY;
     struct span command = format_command(&line, exchange, group, finding);
@@ -433,7 +465,7 @@ void health_report_rejected_group(struct exchange *exchange, const struct reject
     json_writer_set_text(out, "group", absent.name);
     json_writer_set_string(out, "health", "unhealthy");
     json_writer_set_array(out, "findings");
-    write_finding(out, exchange, &absent, &finding);
+    write_finding(out, exchange, &absent, NULL, &finding);
     json_writer_end_array(out);
     json_writer_end_object(out);
 }
@@ -467,7 +499,7 @@ void health_report_set(struct exchange *exchange, const struct group *group)
         }
         add_failed_login(&finding, exchange, group);
         add_denial(&finding, exchange, group);
-        write_finding(out, exchange, group, &finding);
+        write_finding(out, exchange, group, health, &finding);
     }
     json_writer_end_array(out);
 }

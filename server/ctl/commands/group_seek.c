@@ -60,6 +60,15 @@ static enum ctl_status fetch_kafka_offsets(struct seek *seek, const char *topic)
     return status;
 }
 
+/* If a consumer commits meanwhile, the condition keeps the seek from rewinding it. */
+static void add_if_below(struct seek *seek, const json_t *row, json_int_t start)
+{
+    if (ctl_integer(row, "committed") < start) {
+        json_t *added = seek_plan_add(seek->plan, row, start);
+        json_object_set(added, "if_offset", json_object_get(row, "committed"));
+    }
+}
+
 static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
 {
     static const char *const members[] = {
@@ -81,7 +90,11 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
             topic, seek_plan_shard(row), ctl_text(reported, "error"));
         return CTL_REJECTED;
     }
-    seek_plan_add(seek->plan, row, json_integer_value(found));
+    if (seek->ctl->group_seek.is_only_below_start) {
+        add_if_below(seek, row, json_integer_value(found));
+    } else {
+        seek_plan_add(seek->plan, row, json_integer_value(found));
+    }
     return CTL_OK;
 }
 
@@ -166,6 +179,10 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     if (seek->to == TO_CURSOR) {
         return add_cursor(seek, row);
     }
+    bool has_kafka_offset = is_upstream(row) && json_is_integer(json_object_get(row, "committed"));
+    if (seek->ctl->group_seek.is_only_below_start && !has_kafka_offset) {
+        return CTL_OK;
+    }
     json_t *stream_shards;
     enum ctl_status status = fetch_stream_shards(seek, row, &stream_shards);
     if (status != CTL_OK) {
@@ -233,7 +250,8 @@ static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *top
 /* [topic] NULL: all topics of the group. [*rows] may include other topics. */
 static enum ctl_status fetch_rows(struct seek *seek, const char *topic, json_t **rows)
 {
-    if (topic == NULL || seek->to == TO_REOPEN) {
+    bool needs_committed = seek->to == TO_REOPEN || seek->ctl->group_seek.is_only_below_start;
+    if (topic == NULL || needs_committed) {
         return fetch_group_rows(seek, rows);
     }
     enum ctl_status status = fetch_topic_rows(seek, topic, rows);
@@ -263,7 +281,8 @@ static void explain_empty(const struct seek *seek,
                   scope == NULL ? "its topics" : scope);
     } else if (scope == NULL) {
         ctl_error("the group has no partitions; specify TOPIC or TOPIC/SHARD");
-    } else if (seek->to == TO_TIME && !is_upstream(json_array_get(rows, 0))) {
+    } else if (seek->ctl->group_seek.is_only_below_start ||
+               (seek->to == TO_TIME && !is_upstream(json_array_get(rows, 0)))) {
         ctl_error("the group has no offset in %s; rosterctl group describe lists its offsets",
                   scope);
     } else if (json_array_size(rows) == 0 ||
@@ -289,6 +308,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     }
 
     size_t before = json_array_size(seek->plan);
+    bool has_match = false;
     json_t *rows;
     enum ctl_status status = fetch_rows(seek, topic, &rows);
     for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
@@ -296,10 +316,13 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
         bool matches_topic = topic == NULL || ctl_text_is(row, "topic", topic);
         bool matches_shard = shard == NULL || strcmp(seek_plan_shard(row), shard) == 0;
         if (matches_topic && matches_shard) {
+            has_match = true;
             status = add_row(seek, row);
         }
     }
-    if (status == CTL_OK && json_array_size(seek->plan) == before) {
+    /* A partition that has moved on must not keep the others below the start. */
+    bool may_add_nothing = has_match && seek->ctl->group_seek.is_only_below_start;
+    if (status == CTL_OK && json_array_size(seek->plan) == before && !may_add_nothing) {
         explain_empty(seek, scope, topic, rows);
         status = CTL_REJECTED;
     }
@@ -322,6 +345,10 @@ static enum ctl_status plan_and_run(struct seek *seek, int scopes_count, char **
         status = add_scope(seek, scopes[i]);
     }
 
+    if (status == CTL_OK && json_array_size(seek->plan) == 0) {
+        ctl_error("no committed offset is below the start of its log. Nothing was changed.");
+        status = CTL_REJECTED;
+    }
     if (status == CTL_OK) {
         status = seek_plan_run(seek->ctl, seek->group, seek->plan);
     }
@@ -365,6 +392,11 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
     bool has_cursor = ctl->group_seek.cursor != NULL;
     bool has_timestamp = ctl->group_seek.start_timestamp != NULL;
     int targets_count = has_to + has_cursor + has_timestamp + ctl->group_seek.reopens;
+    bool is_to_start = has_to && strcmp(ctl->group_seek.to, "earliest") == 0;
+    if (ctl->group_seek.is_only_below_start && !is_to_start) {
+        ctl_error("--if-below-start requires --to earliest");
+        return CTL_USAGE;
+    }
     if (ctl->group_seek.shows_status || ctl->group_seek.cancels) {
         if (argc > 1 || targets_count > 0 || ctl->group_seek.removes_owner) {
             ctl_error("usage: rosterctl group seek GROUP --status|--cancel");

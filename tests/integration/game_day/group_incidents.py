@@ -519,6 +519,36 @@ def all_consumers_are_dead(group):
     group.consumer(topic)
 
 
+def static_consumer_is_scaled_to_zero(group):
+    day = group.day
+    topic, producer = day.create_topic("orders-by-keda", PARTITIONS), day.producer()
+    day.write(producer, topic, 1)
+    settings = {"group_protocol": "consumer", "group_instance_id": "pod-0"}
+    group.consumer(topic, **settings)
+    group.settles()
+    group.ctl("set", "--disabled-findings unowned")  # here the session outlasts the threshold
+    group.stop()
+    day.write(producer, topic, 1000)
+    producer.flush(WAIT_S)
+    assert group.diagnose("no_subscriber")["severity"] == "warning"
+    group.consumer(topic, **settings)
+
+
+def retention_overtakes_a_stopped_group(group):
+    day = group.day
+    topic, producer = day.create_topic("short-lived", PARTITIONS), day.producer()
+    day.write(producer, topic, 100)
+    group.consumer(topic)
+    group.settles()
+    group.stop()
+    day.write(producer, topic, 900)
+    producer.flush(WAIT_S)
+    day.delete_records(topic, before=600)
+    group.skipped |= {f"{shard} {offset}" for shard in group.shards for offset in range(100, 600)}
+    group.run_command(group.diagnose("records_deleted", "up to 1000 records"))
+    group.consumer(topic, auto_offset_reset="latest")
+
+
 def cooperative_consumers_stay_paused(group):
     for _ in range(2):
         group.consumer(partition_assignment_strategy="cooperative-sticky")
