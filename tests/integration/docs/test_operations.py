@@ -7,6 +7,7 @@ import pytest
 
 from tests.harness import pages, timing
 from tests.harness.programs import CRASHING_ROSTERD, ROOT
+from tests.integration.docs.health import assert_groups_stay_healthy
 
 FOLDER = ROOT / "docs/operations"
 # These start no practice cluster. They need machines, containers, Kubernetes or Kafka: see
@@ -27,8 +28,11 @@ def test_page_on_the_practice_cluster(page, tmp_path):
             shell.check(f"ulimit -c 0; PATH={os.path.dirname(CRASHING_ROSTERD)}:$PATH")
         shell.follow("docs/operations/operating.md")
         shell.follow(f"docs/operations/{page}", query=QUERY)
+        if page == "health.md":  # it adds a worker to that of the practice cluster
+            assert_groups_stay_healthy(shell)
 
 
 def test_load_balancer(tmp_path):
     with pages.Shell(tmp_path, ENVIRONMENT) as shell:
         shell.follow("docs/operations/load-balancers.md")
+        assert_groups_stay_healthy(shell)

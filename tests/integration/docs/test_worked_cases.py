@@ -4,6 +4,7 @@ import pytest
 
 from tests.harness import pages
 from tests.harness.programs import ROOT
+from tests.integration.docs.health import assert_groups_stay_healthy
 
 # These need Kafka, Kubernetes or Kinesis: see gateway/scenarios/guides.py,
 # deploy/test_kubernetes_workers.py and streams/test_kinesis.py.
@@ -16,6 +17,8 @@ PAGES = [f"guides/{name}" for name in sorted(GUIDES)]
 def test_page(page, tmp_path):
     with pages.Shell(tmp_path) as shell:
         shell.follow(f"docs/{page}")
+        if "\n$ rosterd " in (ROOT / "docs" / page).read_text():
+            assert_groups_stay_healthy(shell)
 
 
 def test_the_guide_to_streams_shows_the_example_in_go():
