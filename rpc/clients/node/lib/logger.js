@@ -25,8 +25,7 @@ function toLogger(option) {
 // Takes the same option, and returns the logger for the heartbeat's path.
 function toQueuedLogger(option) {
   const logger = toLogger(option);
-  return new LogQueue(({ level, fields, message }) => {
-    stderr.unblock();
+  const write = ({ level, fields, message }) => {
     if (option === undefined && level === 'warn' && onlyPrintsWarnings() && stderr.isPipe()) {
       return stderr.tryWrite(`(node:${process.pid}) Roster: ${toText(fields, message)}\n`);
     }
@@ -35,7 +34,8 @@ function toQueuedLogger(option) {
     }
     logger[level](fields, message);
     return true;
-  });
+  };
+  return new LogQueue((line) => stderr.withoutBlocking(() => write(line)));
 }
 
 // Whether process.emitWarning() would do nothing but print a warning in the usual way.

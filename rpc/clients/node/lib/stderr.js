@@ -2,17 +2,46 @@
 // Writes to standard error that hold up neither the event loop nor the exit, if it is a pipe or a
 // socket. Node always waits for a file or a terminal.
 
-const { writeSync } = require('node:fs');
+const { constants, readFileSync, writeSync } = require('node:fs');
 
 function isPipe() {
   const { isTTY, _handle: handle } = process.stderr;
   return !isTTY && handle?.setBlocking !== undefined;
 }
 
-// Node opens a pipe as non-blocking. A child that inherits it, like the watchdog, undoes that.
-function unblock() {
-  if (isPipe()) {
-    process.stderr._handle.setBlocking(false);
+// Calls write(), and returns its result. Node opens a pipe as non-blocking, but starting a child
+// that inherits it, like the watchdog, undoes that. The mode is shared with all such children, which
+// would fail with EAGAIN on a full pipe. So it is changed only for as long as the write takes.
+function withoutBlocking(write) {
+  if (!isPipe()) {
+    return write();
+  }
+  const mustRestore = isKnownToBlock();
+  process.stderr._handle.setBlocking(false);
+  try {
+    return write();
+  } finally {
+    if (mustRestore) {
+      process.nextTick(blockWhenFlushed); // process.emitWarning() writes in the next tick.
+    }
+  }
+}
+
+// Only Linux shows the mode.
+function isKnownToBlock() {
+  try {
+    const [, flags] = /^flags:\s*(\d+)/m.exec(readFileSync('/proc/self/fdinfo/2', 'utf8'));
+    return (parseInt(flags, 8) & constants.O_NONBLOCK) === 0;
+  } catch {
+    return false;
+  }
+}
+
+function blockWhenFlushed() {
+  if (process.stderr.writableLength > 0) {
+    process.stderr.write('', blockWhenFlushed);
+  } else {
+    process.stderr._handle.setBlocking(true);
   }
 }
 
@@ -34,4 +63,4 @@ function tryWrite(text) {
   }
 }
 
-module.exports = { isPipe, tryWrite, unblock };
+module.exports = { isPipe, tryWrite, withoutBlocking };

@@ -48,8 +48,7 @@ function killWorker() {
 
 // It does not wait for the reader.
 function log(message) {
-  stderr.unblock();
-  console.error(`roster: ${message}`);
+  stderr.withoutBlocking(() => console.error(`roster: ${message}`));
 }
 
 // Resolves when the message is on its way, or the worker is gone.

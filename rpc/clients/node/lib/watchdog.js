@@ -142,8 +142,10 @@ class Watchdog {
 // Without the watchdog, nothing would enforce the lease.
 function endWorker() {
   try {
-    stderr.unblock(); // A log that nobody reads must not hold us.
-    writeSync(2, 'roster: the watchdog exited; stopping the worker\n');
+    // A log that nobody reads must not hold us.
+    stderr.withoutBlocking(() =>
+      writeSync(2, 'roster: the watchdog exited; stopping the worker\n'),
+    );
   } finally {
     process.exit(1);
   }

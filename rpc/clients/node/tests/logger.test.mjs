@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { constants } from 'node:fs';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { Client } from 'roster-client';
 import {
   GROUP,
@@ -112,4 +115,20 @@ test('without a logger, a listener gets the warnings about the membership', asyn
   t.after(() => process.off('warning', listener));
   await runFailing(t, undefined);
   assert.match(messages.join(), /Roster: group night crew: a heartbeat was rejected/);
+});
+
+// With a non-blocking pipe, the child's writes would fail with EAGAIN whenever it is full.
+test('a log line leaves standard error blocking for a child that has inherited it', () => {
+  const script = `
+    const { toQueuedLogger } = require(process.argv[1]);
+    process.stderr.write('');
+    const command = 'read line; grep flags /proc/self/fdinfo/2';
+    const stdio = ['pipe', 'inherit', 'inherit'];
+    const child = require('node:child_process').spawn('sh', ['-c', command], { stdio });
+    const logger = toQueuedLogger({ info: () => setImmediate(() => child.stdin.end('\\n')) });
+    logger.info({}, 'assigned');`;
+  const library = fileURLToPath(new URL('../lib/logger.js', import.meta.url));
+  const output = execFileSync(process.execPath, ['-e', script, library], { stdio: 'pipe' });
+  const [, flags] = /flags:\s*(\d+)/.exec(output);
+  assert.equal(parseInt(flags, 8) & constants.O_NONBLOCK, 0);
 });
