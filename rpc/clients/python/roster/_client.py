@@ -226,7 +226,8 @@ def node_url(node: str, default_scheme: str) -> str:
         url = f"{default_scheme}://{url}"
     if not re.search(r":\d+$", url):
         url = f"{url}:{DEFAULT_PORT}"
-    return url
+    # f"{ip}:{port}" gives an IPv6 address without the brackets that a URL needs.
+    return re.sub(r"://([0-9a-fA-F.]*:[0-9a-fA-F:.]*):(\d+)$", r"://[\1]:\2", url)
 
 
 def updated_owners(previous: dict[str, Owner], body: Json) -> dict[str, Owner]:

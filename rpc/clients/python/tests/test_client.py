@@ -59,6 +59,11 @@ def test_the_port_is_9095_unless_one_is_named(nodes, urls):
     assert roster.Client(nodes)._transport.nodes == urls
 
 
+def test_an_ipv6_address_gets_its_brackets():
+    transport = roster.Client(["fd00::7:9095", "[fd00::8]:9095"])._transport
+    assert [transport.dialer(node).host for node in transport.nodes] == ["fd00::7", "fd00::8"]
+
+
 def test_credential_arguments_override_the_environment(tmp_path, monkeypatch):
     def header(**arguments):
         credentials = roster.Client("unused", **arguments)._transport.credentials
