@@ -10,7 +10,7 @@ import os
 import random
 import time
 
-from tests.harness import consumers, groups
+from tests.harness import consumers, groups, http_api, worker_api
 from tests.integration.cluster.test_consumer_groups import PARTITIONS, ConsumerGroupsTest
 
 SLOW_S = 0.4  # how long a member works on a partition after it was instructed to stop
@@ -182,3 +182,26 @@ class MixedGroups(ConsumerGroupsTest):
     def owners(self):
         found = collections.Counter(p for worker in self.alive for p in worker.owned)
         return [found[partition] for partition in sorted(found)]
+
+
+class DisabledMigration(worker_api.Case):
+    def test_classic_members_can_rejoin_a_group_that_has_stayed_server_assigned(self):
+        cluster = self.begin()
+        member = self.member(cluster, "g", "m", session_ms=600_000)
+        groups.rebalance([member], [("jobs", number) for number in range(4)])
+        port = cluster.admin_ports[1]
+        response = http_api.send(port, "PATCH", "/v1/groups/g/settings", {"max_shards": 4})
+        self.assertLess(response.status, 300, response)
+
+        cluster.reconfigure({"group.consumer.migration.policy": "disabled"})
+        cluster.kill(1)
+        cluster.start()
+        member.close()
+        member.open()
+
+        def rejoin():
+            member.join_begin()
+            return member.join_end()
+
+        error = self.wait(rejoin, 20, "no join", accept=lambda error: error not in groups.RETRIABLE)
+        self.assertEqual(error, 0)

@@ -306,7 +306,12 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *
     struct group_runtime *runtime = runtime_of(c, slot);
     struct classic_joiner joiner;
     classic_joiner_init(&joiner, req);
-    if (c->limits.consumer_migration == MIGRATION_DISABLED) {
+    /* A group may have stayed server-assigned after its last KIP-848 member left (downgrade.c). Its
+     * members must still be able to rejoin, and to be replaced. */
+    const struct group *group = slot->committed;
+    bool has_only_classic_members =
+        group->members_count > 0 && group->consumer->classic_count == group->members_count;
+    if (c->limits.consumer_migration == MIGRATION_DISABLED && !has_only_classic_members) {
         join_request_log_invalid(c, req,
                                  "The server assigns this group's partitions, and "
                                  "group.consumer.migration.policy does not allow classic members.",
