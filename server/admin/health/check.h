@@ -56,6 +56,7 @@ struct shard_track {
     bool is_failing;          /* it is part of the finding `failing` */
     bool is_abandoned;        /* a blocked owner has left, and it has had none since */
     bool blocks_children;     /* they cannot start until somebody acts */
+    bool delays_children;     /* it waits for a release, and so do they */
     bool is_unverified;       /* not seen to keep up since a gap in the observations */
 };
 

@@ -50,6 +50,11 @@ static void notice_departure(struct check *check)
     struct group_track *track = check->track;
     const struct group *group = check->slot->committed;
 
+    /* The last member may have left while check_members() yielded. */
+    if (group->members_count == 0) {
+        check->has_present_member = false;
+    }
+
     /* A short run may begin and end between two checks, so the members would not show it. */
     int64_t empty_since_ms = group_ext(group)->empty_since_ms;
     bool has_become_empty = empty_since_ms >= 0 && empty_since_ms != track->empty_since_ms;

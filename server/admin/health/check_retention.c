@@ -170,9 +170,11 @@ void check_retention(struct check *check)
 {
     /* A topic seems left also if the only consumer that reads it has stopped. */
     if (check->has_gaps_in_left_topics) {
-        finding_append_detail(&check->findings[FINDING_NO_SUBSCRIBER],
-                              "offsets are below the log's start, so before you start a member, "
-                              "use `rosterctl group seek` with --to earliest --if-below-start");
+        const char *warning =
+            "offsets are below the log's start, so before you start a member, "
+            "use `rosterctl group seek` with --to earliest --if-below-start";
+        finding_append_detail(&check->findings[FINDING_NO_SUBSCRIBER], "%s", warning);
+        finding_append_detail(&check->findings[FINDING_NO_MEMBERS], "%s", warning);
     }
 
     /* The command names the finding's shards, so closed gaps wait until none is open. */

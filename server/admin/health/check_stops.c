@@ -120,6 +120,19 @@ static bool has_blocking_parent(const struct topic *topic, const struct sample *
     return false;
 }
 
+/* As in has_blocking_parent(), a parent may count as at the previous check. */
+static bool has_delaying_parent(const struct topic *topic, const struct sample *sample)
+{
+    const struct shard *shard = lineage_shard(topic, sample->partition);
+    for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
+        int32_t parent = shard->parents[i];
+        if (parent < sample->topic->count && sample->topic->shards[parent].delays_children) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A deleted shard counts as empty only once all groups have released it. Returns the partition of
  * one that this group has released, and that this shard is or waits for; or -1. */
 static int32_t find_deleted_ancestor(const struct check *check,
@@ -181,7 +194,7 @@ static enum stop_reason reason_of_waiting(struct check *check,
     if (waits_for_other_group(check, topic, sample)) {
         return STOP_OTHER_GROUP;
     }
-    return STOP_WAITING;
+    return has_delaying_parent(topic, sample) ? STOP_ANCESTOR_MOVING : STOP_WAITING;
 }
 
 static enum stop_reason reason_of(struct check *check,
@@ -292,6 +305,8 @@ void check_stops(struct check *check, const struct topic *topic, const struct sa
     sample->track->deleted_ancestor = find_deleted_ancestor(check, topic, sample);
     enum stop_reason reason = reason_of(check, topic, sample);
     sample->track->blocks_children = blocks_children(check, topic, sample, reason);
+    sample->track->delays_children =
+        reason != STOP_NONE && stop_kinds[reason].outlook == OUTLOOK_RELEASE;
 
     bool exists = shard_names_phase(topic, sample->partition) != SHARD_VACANT;
     if (reason == STOP_NONE || !exists) {

@@ -9,6 +9,7 @@ from tests.harness.fake_kafka import LATEST_TIMESTAMP
 from tests.harness.programs import OK, REJECTED, ROSTERCTL, USAGE, rosterctl
 from tests.harness.timing import wait_until
 from tests.integration.gateway.test_offsets import Case
+from tests.integration.workers.test_stopped_consumers import SHORT_SESSIONS
 
 CODE = "records_deleted"
 GAP_MAX = 100  # ABORTED_LAG_MAX
@@ -70,6 +71,17 @@ class Retention(Case):
         member = consumers.Member(self.cluster, self.group, "app", [topic])
         self.addCleanup(member.close)
         consumers.settle([member], len(self.kafka.topics[topic].leaders))
+        return member
+
+    def read_another_topic(self):
+        """Returns a member that reads only u, when a check has seen it."""
+        member = self.join("u")
+
+        def sees_member():
+            member.send_heartbeat()
+            return "start a member for it" in str(self.findings())
+
+        wait_until(sees_member, 20, self.cluster.tails)
         return member
 
     def delete_records(self, starts, topic="t"):
@@ -179,13 +191,7 @@ class Gaps(Retention):
 
     def test_a_topic_that_the_group_has_left_is_no_finding(self):
         self.stop_at([100])
-        member = self.join("u")
-
-        def sees_member():
-            member.send_heartbeat()
-            return "start a member for it" in str(self.findings())
-
-        wait_until(sees_member, 20, self.cluster.tails)
+        member = self.read_another_topic()
         self.delete_records([600])
         self.assertNotIn(CODE, self.findings())
         self.assertIn("--if-below-start", self.findings()["no_subscriber"]["message"])
@@ -225,3 +231,15 @@ class Lingering(Retention):
     def test_a_seek_ends_the_finding_at_once(self):
         self.run_command(self.finding)
         self.wait_resolved()
+
+
+class Crashes(Retention):
+    MORE = {**Retention.MORE, **SHORT_SESSIONS}
+
+    def test_the_error_mentions_the_gap_in_a_topic_that_seems_left(self):
+        """So it seems if the consumers of two topics crash one after the other."""
+        self.stop_at([100])
+        self.read_another_topic()
+        self.delete_records([600])
+        finding = wait_until(lambda: self.findings().get("no_members"), 30, self.cluster.tails)
+        self.assertIn("--if-below-start", finding["message"])

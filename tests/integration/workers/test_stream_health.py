@@ -331,6 +331,19 @@ class Ends(Case):
         expected = {"paused": ["s/a"], "ancestor_stopped": ["s/b", "s/c"]}
         self.wait(lambda: self.reasons() == expected, 10, "the children seem about to start")
 
+    def test_the_descendants_of_a_shard_that_is_not_released_may_not_resume(self):
+        self.watch()
+        self.declare(a=[], b=["a"], c=["b"])
+        hung = self.reader(1)
+        self.change(delete=["a"], force=True)
+
+        def is_reported():
+            hung.send_heartbeat(released={})
+            return self.reasons() == {"moving": ["s/a"], "ancestor_moving": ["s/b", "s/c"]}
+
+        self.wait(is_reported, 20, "the children seem about to start")
+        self.assertIn("ancestor_moving (2 shards), may not resume", self.doctor("g").stdout)
+
     def test_a_child_resumes_when_the_deletion_of_its_parent_is_over(self):
         self.watch(3_600_000)  # the other group is reported only after the threshold
         self.declare(a=[], b=["a"])
