@@ -164,6 +164,8 @@ struct check {
     /* From check_retention_track(): offsets below the log's start that raise no finding. */
     bool has_small_gaps;
     bool has_gaps_in_left_topics;
+    /* From there too: an owner is advancing through records that Kafka has deleted. */
+    bool reads_deleted_records;
 
     /* From check_stops(): what the first shard of FINDING_UNOWNED waits for; count 0: none. */
     struct range deleted_ancestor;

@@ -3,7 +3,8 @@
  * Suppose that a group has committed offset 100, and the log now starts at 600. The offsets between
  * them are a *gap*. It is *open* while the committed offset is below the start. A consumer that
  * fetches there applies auto.offset.reset, which by default also skips all remaining records. So
- * the remedy for an open gap is a seek to the start.
+ * the remedy for an open gap is a seek to the start. But a consumer that still advances in the gap
+ * had fetched those records before their deletion. A seek would make it drop the only copy.
  *
  * Once the consumer has jumped, nothing in the state shows the loss. The gap is therefore
  * remembered for long enough to raise an alert. One that opens and closes between two polls of
@@ -24,6 +25,7 @@ struct log_gap {
     int64_t committed;     /* at the last check */
     int64_t start;         /* the last known one while the gap was open */
     int64_t open_ms;       /* when it was last open */
+    int64_t advanced_ms;   /* when the offset last rose and stayed below the start; 0: never */
 };
 
 static bool is_open(const struct log_gap *gap)
@@ -67,6 +69,16 @@ static bool has_ended(const struct check *check,
     return check_elapsed_ms(check, gap->open_ms) >= linger_ms;
 }
 
+static bool is_being_read(const struct check *check,
+                          const struct sample *sample,
+                          const struct log_gap *gap)
+{
+    if (gap->advanced_ms == 0 || !check_is_present(sample->owner)) {
+        return false;
+    }
+    return check_elapsed_ms(check, gap->advanced_ms) < check->threshold_ms;
+}
+
 void check_retention_track(struct check *check, const struct sample *sample)
 {
     struct topic_track *topic = sample->topic;
@@ -80,10 +92,17 @@ void check_retention_track(struct check *check, const struct sample *sample)
         if (has_ended(check, sample, gap)) {
             *gap = (struct log_gap){0};
         }
+        bool has_advanced = committed > gap->committed;
         gap->committed = committed;
         was_open = is_open(gap);
         if (was_open) {
             gap->open_ms = check->track->now_ms;
+        }
+        if (was_open && has_advanced) {
+            gap->advanced_ms = check->track->now_ms;
+        }
+        if (was_open && is_being_read(check, sample, gap)) {
+            check->reads_deleted_records = true;
         }
     }
 
@@ -91,7 +110,7 @@ void check_retention_track(struct check *check, const struct sample *sample)
         return;
     }
     if (has_left_topic(check, topic)) {
-        check->has_gaps_in_left_topics |= start - committed > ABORTED_LAG_MAX;
+        check->has_gaps_in_left_topics = true;
         return;
     }
     /* A consumer that has read everything may not have committed past an aborted transaction. */
@@ -166,30 +185,47 @@ static void report_gaps(struct check *check, bool wants_open)
     }
 }
 
+/* The advice of these findings starts a consumer, which would then skip the records that remain. */
+static void warn_of_unreported_gaps(struct check *check)
+{
+    static const enum finding_code codes[] = {FINDING_STALLED, FINDING_NO_MEMBERS,
+                                              FINDING_NO_SUBSCRIBER};
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+        finding_append_detail(&check->findings[codes[i]],
+                              "offsets are below the log's start, so before you start a member, "
+                              "use `rosterctl group seek` with --to earliest --if-below-start");
+    }
+}
+
+static enum remedy_id remedy_of_open_gaps(const struct check *check, const struct finding *finding)
+{
+    if (check->reads_deleted_records) {
+        return REMEDY_READS_DELETED;
+    }
+    /* A consumer resets its offset after a small gap too, so the command must cover those. */
+    if (finding->count > FINDING_EXAMPLES || check->has_small_gaps) {
+        return REMEDY_WIDELY_DELETED;
+    }
+    return REMEDY_RECORDS_DELETED;
+}
+
 void check_retention(struct check *check)
 {
-    /* A topic seems left also if the only consumer that reads it has stopped. */
-    if (check->has_gaps_in_left_topics) {
-        const char *warning =
-            "offsets are below the log's start, so before you start a member, "
-            "use `rosterctl group seek` with --to earliest --if-below-start";
-        finding_append_detail(&check->findings[FINDING_NO_SUBSCRIBER], "%s", warning);
-        finding_append_detail(&check->findings[FINDING_NO_MEMBERS], "%s", warning);
-    }
-
     /* The command names the finding's shards, so closed gaps wait until none is open. */
     struct finding *finding = &check->findings[FINDING_RECORDS_DELETED];
     report_gaps(check, true);
-    if (finding->count == 0) {
+    bool has_open_gaps = finding->count > 0;
+    if (has_open_gaps) {
+        finding->remedy = remedy_of_open_gaps(check, finding);
+        /* An empty log leaves no lag, but the offsets are not at its end. */
+        check->findings[FINDING_AT_END].count = 0;
+    } else {
         finding->remedy = REMEDY_OFFSET_WAS_RESET;
         report_gaps(check, false);
-        return;
     }
 
-    /* A consumer resets its offset after a small gap too, so the command must cover those. */
-    if (finding->count > FINDING_EXAMPLES || check->has_small_gaps) {
-        finding->remedy = REMEDY_WIDELY_DELETED;
+    /* A topic seems left also if the only consumer that reads it has stopped. */
+    if (check->has_gaps_in_left_topics || (check->has_small_gaps && !has_open_gaps)) {
+        warn_of_unreported_gaps(check);
     }
-    /* An empty log leaves no lag, but the offsets are not at its end. */
-    check->findings[FINDING_AT_END].count = 0;
 }

@@ -60,15 +60,6 @@ static enum ctl_status fetch_kafka_offsets(struct seek *seek, const char *topic)
     return status;
 }
 
-/* If a consumer commits meanwhile, the condition keeps the seek from rewinding it. */
-static void add_if_below(struct seek *seek, const json_t *row, json_int_t start)
-{
-    if (ctl_integer(row, "committed") < start) {
-        json_t *added = seek_plan_add(seek->plan, row, start);
-        json_object_set(added, "if_offset", json_object_get(row, "committed"));
-    }
-}
-
 static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
 {
     static const char *const members[] = {
@@ -90,9 +81,10 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
             topic, seek_plan_shard(row), ctl_text(reported, "error"));
         return CTL_REJECTED;
     }
-    if (seek->ctl->group_seek.is_only_below_start) {
-        add_if_below(seek, row, json_integer_value(found));
-    } else {
+    /* The seek does not also require the present offset. An owner commits when it releases the
+     * partition. If that made the seek fail, the owner would go on to reset its offset. */
+    bool is_below = ctl_integer(row, "committed") < json_integer_value(found);
+    if (is_below || !seek->ctl->group_seek.is_only_below_start) {
         seek_plan_add(seek->plan, row, json_integer_value(found));
     }
     return CTL_OK;

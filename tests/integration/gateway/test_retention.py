@@ -1,5 +1,6 @@
 """The finding for records that Kafka has deleted before the group read them."""
 
+import itertools
 import pathlib
 import shlex
 import subprocess
@@ -139,6 +140,7 @@ class Gaps(Retention):
         self.stop_at([100])
         self.delete_records([100 + GAP_MAX])
         self.assertNotIn(CODE, self.findings())
+        wait_until(lambda: "--if-below-start" in str(self.findings()), 20, "the advice is harmful")
         self.delete_records([100 + GAP_MAX + 1])
         self.wait_found(f"up to {GAP_MAX + 1} records")
 
@@ -174,6 +176,34 @@ class Gaps(Retention):
         self.wait_found("up to 500 records")
         self.jump_to(1000)
         self.wait_resolved()
+
+    def test_there_is_no_command_while_a_consumer_works_on_what_it_has_fetched(self):
+        self.stop_at([100])
+        member = self.join("t")
+        self.end = 1_000_000
+        self.delete_records([900_000])
+        offsets = itertools.count(101)
+
+        def advance_and_look():
+            member.send_heartbeat()
+            member.commit({("t", 0): next(offsets)})
+            return self.findings()[CODE]
+
+        finding = wait_until(advance_and_look, 20, "a command", accept=lambda f: not f["command"])
+        self.assertIn("let it continue", finding["advice"])
+        wait_until(lambda: self.findings()[CODE]["command"], 20, "no command after it has stopped")
+
+    def test_the_last_commit_of_an_owner_does_not_defeat_the_command(self):
+        self.stop_at([100])
+        member = self.join("t")
+        self.delete_records([600])
+        finding = self.wait_found("up to 500 records")
+        member.on_revoked = lambda *_: member.commit({("t", 0): 160})
+        runner = consumers.Runner(member)
+        runner.start()
+        self.addCleanup(runner.stop)
+        self.run_command(finding)
+        self.assertEqual(self.offsets(), [600])
 
     def test_a_gap_that_grows_is_counted_once(self):
         self.stop_at([100])
