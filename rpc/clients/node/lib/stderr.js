@@ -22,7 +22,8 @@ function withoutBlocking(write) {
     return write();
   } finally {
     if (mustRestore) {
-      process.nextTick(blockWhenFlushed); // process.emitWarning() writes in the next tick.
+      // process.emitWarning() writes in a later tick, also for the lines that follow this one.
+      setImmediate(blockWhenFlushed);
     }
   }
 }

@@ -125,7 +125,8 @@ test('a log line leaves standard error blocking for a child that has inherited i
     const command = 'read line; grep flags /proc/self/fdinfo/2';
     const stdio = ['pipe', 'inherit', 'inherit'];
     const child = require('node:child_process').spawn('sh', ['-c', command], { stdio });
-    const logger = toQueuedLogger({ info: () => setImmediate(() => child.stdin.end('\\n')) });
+    const wakeChild = () => setImmediate(() => child.stdin.end('\\n'));
+    const logger = toQueuedLogger({ info: () => setImmediate(wakeChild) });
     logger.info({}, 'assigned');`;
   const library = fileURLToPath(new URL('../lib/logger.js', import.meta.url));
   const output = execFileSync(process.execPath, ['-e', script, library], { stdio: 'pipe' });
