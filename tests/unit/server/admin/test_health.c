@@ -148,6 +148,7 @@ static bool is_poll_timeout(int64_t joined_ms, int64_t waited_ms)
     track.empty_ms = track.now_ms - joined_ms;
     track.members_ms = track.empty_ms;
     track.waited_ms = waited_ms;
+    check.has_present_member = true; /* as check_members() finds */
     check_departure(&check);
     return track.was_poll_timeout_due;
 }
