@@ -5,6 +5,7 @@ if its files have changed. Each registry is used through its own ordinary client
 """
 
 import dataclasses
+import fcntl
 import hashlib
 import pathlib
 import re
@@ -486,6 +487,14 @@ def _old_go():
 
 def install(client):
     """Installs one client, unless it is installed already. Raises InstallError with what failed."""
+    place = client.place()
+    place.parent.mkdir(parents=True, exist_ok=True)
+    with open(place.with_name(f"{place.name}.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # .ci/full runs several suites at once.
+        _install_if_changed(client)
+
+
+def _install_if_changed(client):
     place = client.place()
     stamp = place.with_name(f"{place.name}.installed")
     mark = _mark(client)
