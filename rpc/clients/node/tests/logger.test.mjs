@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { constants } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { Client } from 'roster-client';
 import {
   GROUP,
@@ -128,7 +129,10 @@ test('a log line leaves standard error blocking for a child that has inherited i
     const wakeChild = () => setImmediate(() => child.stdin.end('\\n'));
     const logger = toQueuedLogger({ info: () => setImmediate(wakeChild) });
     logger.info({}, 'assigned');`;
-  const library = fileURLToPath(new URL('../lib/logger.js', import.meta.url));
+  const library = join(
+    dirname(createRequire(import.meta.url).resolve('roster-client')),
+    'logger.js',
+  );
   const output = execFileSync(process.execPath, ['-e', script, library], { stdio: 'pipe' });
   const [, flags] = /flags:\s*(\d+)/.exec(output);
   assert.equal(parseInt(flags, 8) & constants.O_NONBLOCK, 0);
