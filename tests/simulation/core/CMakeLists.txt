@@ -86,3 +86,5 @@ add_test(NAME core.random.overtaken_by_abandoned
     COMMAND sim_random --mixed --no-quirks --seed 631507117)
 add_test(NAME core.random.deleted_before_upgrade
     COMMAND sim_sliced --latest --no-quirks --seed 1001075218)
+# This one needs a slow assignment callback.
+add_test(NAME core.random.two_stale_lists_in_flight COMMAND sim_sliced --latest --seed 52923446)

@@ -320,7 +320,12 @@ void oracle_reports_on_response(struct sim *sim,
         return;
     }
 
-    end_excuses(sim, member);
+    /* A client that gives up on a heartbeat sends its list again, and both may be waiting. */
+    const struct subscriber *subscriber = client_of(sim, member);
+    bool has_later_heartbeat = subscriber != NULL && message->tag < subscriber->sent;
+    if (!has_later_heartbeat) {
+        end_excuses(sim, member);
+    }
     if (request->topic_partitions_count >= 0) {
         remember(sim, "question", member, QUESTION_NONE);
         remember(sim, "listed to", member, leadership_of(machine));
