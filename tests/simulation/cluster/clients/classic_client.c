@@ -186,6 +186,13 @@ static bool handle_error(struct classic_client *self, const char *api, int16_t e
             }
             classic_client_die(self, false);
             return true;
+        case KAFKA_UNKNOWN_SERVER_ERROR: /* the state has no room for the assignment */
+            if (!self->sim->options.has_small_limits || strcmp(api, "SyncGroup") != 0) {
+                return false;
+            }
+            self->sim->rejected_ms = self->sim->now_ms;
+            classic_client_die(self, false);
+            return true;
         default:
             return false;
     }

@@ -711,6 +711,12 @@ void owners_proposed(struct sim *sim,
         }
         snprintf(key, sizeof key, "revoking/%" PRIu64 "/%" PRIu64, slot->committed->id, member->id);
         int64_t since_ms = dict_number(sim->oracle->dict, key, -1);
+        /* A replaced leader still times a revocation that has ended at its successor. It cannot
+         * commit the removal. */
+        bool is_replaced = machine->term < sim->term;
+        if (is_replaced && since_ms < 0 && consumer_revoking(member).count > 0) {
+            continue;
+        }
         /* By the node's own clock, which may run fast. Both times were rounded down to
          * milliseconds. */
         int64_t passed_ms = sim->now_ms - since_ms + 1;
