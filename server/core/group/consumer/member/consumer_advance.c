@@ -194,6 +194,11 @@ static bool includes_assignment(struct coordinator *c,
     if (member->consumer->state == CONSUMER_UNREVOKED) {
         return true;
     }
+    /* A deleted topic counts as released even if the client lists it. So there is no revocation
+     * that would repeat a lost response without that topic. */
+    if (consumer_report_has_deleted_topic(c->state, request)) {
+        return true;
+    }
     /* Not every client sends a full request after a timeout: R13 (lost responses). */
     return consumer_report_needs_resend(c, progress, member);
 }

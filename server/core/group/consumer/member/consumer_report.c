@@ -66,6 +66,18 @@ struct range_set consumer_report_of(struct coordinator *c, struct request *req)
     return *req->heartbeat.report;
 }
 
+bool consumer_report_has_deleted_topic(const struct state *state,
+                                       const struct consumer_group_heartbeat_request *request)
+{
+    for (int32_t i = 0; i < request->topic_partitions_count; i++) {
+        const struct consumer_group_heartbeat_request_topic *owned = &request->topic_partitions[i];
+        if (owned->partitions_count > 0 && state_topic_by_uuid(state, &owned->topic_id) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- Acknowledgements ---- */
 
 /* The highest owner epoch of the member's reported partitions, or [newest] if that is higher. */

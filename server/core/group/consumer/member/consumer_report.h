@@ -33,6 +33,9 @@ void consumer_report_add(struct consumer_report_list *list,
 size_t consumer_report_count(const struct consumer_group_heartbeat_request *request);
 /* The same partitions as a set, which is computed once and kept in the request's arena. */
 struct range_set consumer_report_of(struct coordinator *c, struct request *req);
+/* Whether it lists a partition of a deleted topic, which that set leaves out. */
+bool consumer_report_has_deleted_topic(const struct state *state,
+                                       const struct consumer_group_heartbeat_request *request);
 
 /* Records the assignments that a heartbeat acknowledges. */
 void consumer_report_acknowledge(struct coordinator *c,
