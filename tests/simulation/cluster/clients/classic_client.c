@@ -187,9 +187,13 @@ static bool handle_error(struct classic_client *self, const char *api, int16_t e
             classic_client_die(self, false);
             return true;
         case KAFKA_UNKNOWN_SERVER_ERROR: /* the state has no room for the assignment */
-            if (!self->sim->options.has_small_limits || strcmp(api, "SyncGroup") != 0) {
+            if (!self->sim->options.has_small_limits) {
                 return false;
             }
+            if (!self->leads || strcmp(api, "SyncGroup") != 0) {
+                return false;
+            }
+            check_error(self, api, error);
             self->sim->rejected_ms = self->sim->now_ms;
             classic_client_die(self, false);
             return true;

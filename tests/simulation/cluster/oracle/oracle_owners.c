@@ -711,10 +711,12 @@ void owners_proposed(struct sim *sim,
         }
         snprintf(key, sizeof key, "revoking/%" PRIu64 "/%" PRIu64, slot->committed->id, member->id);
         int64_t since_ms = dict_number(sim->oracle->dict, key, -1);
-        /* A replaced leader still times a revocation that has ended at its successor. It cannot
-         * commit the removal. */
+        bool has_served_timeout =
+            machine_group_ms(machine) - machine->serving_ms >= member->rebalance_timeout_ms;
+        /* A replaced leader still times a revocation that its successor has ended, or begun anew.
+         * It cannot commit the removal. */
         bool is_replaced = machine->term < sim->term;
-        if (is_replaced && since_ms < 0 && consumer_revoking(member).count > 0) {
+        if (is_replaced && has_served_timeout && consumer_revoking(member).count > 0) {
             continue;
         }
         /* By the node's own clock, which may run fast. Both times were rounded down to
@@ -722,8 +724,7 @@ void owners_proposed(struct sim *sim,
         int64_t passed_ms = sim->now_ms - since_ms + 1;
         passed_ms += passed_ms * NODE_DRIFT_MAX / 1000000 + 1;
         bool is_late =
-            since_ms >= 0 && passed_ms >= member->rebalance_timeout_ms &&
-            machine_group_ms(machine) - machine->serving_ms >= member->rebalance_timeout_ms;
+            since_ms >= 0 && passed_ms >= member->rebalance_timeout_ms && has_served_timeout;
         if (!is_late && !oracle_mixed_is_late(sim, machine, slot->committed, member)) {
             oracle_check_session_expired(sim, machine, slot->committed, member);
         }
