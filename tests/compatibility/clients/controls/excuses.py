@@ -6,13 +6,16 @@ for the cause in the record, so that the same symptom with another cause still f
 
 import re
 
-from tests.compatibility.clients.controls.history import HEARTBEATS, NEVER
+from tests.compatibility.clients.controls.history import HEARTBEATS, NEVER, UNKNOWN_MEMBER_ID
+from tests.compatibility.clients.controls.liveness import Settled
 from tests.compatibility.clients.controls.sites import SESSION_MS
 from tests.compatibility.clients.controls.variants import KIP_848
 
 # The rules that a member breaks if it has a partition that the coordinator takes for free.
 KEPT = ("exclusive", "pause", "seek", "drain", "remove", "move")
 FENCED = ("error", "lost")
+# COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR
+COORDINATOR_ERRORS = (14, 15, 16)
 # How long after its cause a member may report an error. A slow callback can delay the report.
 AFTERMATH_MS = 20_000
 
@@ -28,6 +31,13 @@ def _follows(violation, began, ended=None):
 
 def _leader_changed(history, since, until):
     return any(began <= until and since <= ended for _, began, ended in history.leader_changes())
+
+
+def _cuts(history, member):
+    """The times at which the proxy has closed a connection of the member, or a node has stopped."""
+    closed = [e["wall_ms"] for e in history.events["disconnected"] if e["member"] == member]
+    stops = [began for how, began, _ in history.leader_changes() if how != "transfer"]
+    return [*closed, *stops]
 
 
 def removed_by_operator(history, violation):
@@ -78,9 +88,7 @@ def first_response_lost(history, violation):
     that for a wrong configuration of TLS or SASL."""
     if not _has_error(history, violation, ["franz-go"], "closed the connection immediately"):
         return False
-    cuts = [e["wall_ms"] for e in history.events["disconnected"] if e["member"] == violation.member]
-    stops = [began for how, began, _ in history.leader_changes() if how != "transfer"]
-    return any(_follows(violation, time) for time in [*cuts, *stops])
+    return any(_follows(violation, time) for time in _cuts(history, violation.member))
 
 
 def long_move(history, violation):
@@ -251,6 +259,35 @@ def leave_rejected(history, violation):
     return any(call["api"] == "LeaveGroup" and call.ended <= violation.time for call in calls)
 
 
+def _has_abandoned_rejoin(history, member, time):
+    consumer = history.consumers[member]
+    calls = [call for call in consumer.calls if call.began < time]
+    unknown = [call.ended for call in calls if call.response.get("error") == UNKNOWN_MEMBER_ID]
+    if consumer.variant.library != "kafkajs" or not unknown:
+        return False
+    since = max(unknown)
+    joins = [call for call in calls if call["api"] == "JoinGroup" and call.began >= since]
+    if any(join.succeeded < time for join in joins):
+        return False
+    if joins and joins[-1].response.get("error") in COORDINATOR_ERRORS:
+        return True
+    return any(since <= cut < time for cut in _cuts(history, member))
+
+
+def rejoin_abandoned(history, violation):
+    """kafkajs forgets its member id after UNKNOWN_MEMBER_ID. If its next JoinGroup fails, it sends
+    neither another one nor a heartbeat, also on Kafka (limitations.md)."""
+    if violation.rule not in ("stable", "unowned", "drained"):
+        return False
+    concerned = {violation.member}
+    if violation.rule != "stable":
+        (event,) = [e for e in history.events["settled"] if e["wall_ms"] == violation.time]
+        concerned = Settled(history, event).takers(violation.partition)
+    return bool(concerned) and all(
+        _has_abandoned_rejoin(history, member, violation.time) for member in concerned
+    )
+
+
 def _may_have_downgraded(history, since, until):
     """Whether Roster may have handed the assignment back to the members in this time."""
     if any(since < move.succeeded < until for move in history.controls("move")):
@@ -294,5 +331,6 @@ EXCUSES = [
     undone_seek,
     kept_position,
     leave_rejected,
+    rejoin_abandoned,
     metadata_age,
 ]

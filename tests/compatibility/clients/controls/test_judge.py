@@ -341,6 +341,46 @@ def test_an_error_is_excused_by_library_cause_and_text(variant, cause, text, exc
     assert script.verdict() == {f"error ({excuse})" if excuse else "error"}
 
 
+def reject_join(script):
+    script.call("m1", "JoinGroup", NOT_COORDINATOR)
+
+
+def ignore_join(script):
+    script.call("m1", "JoinGroup", None)
+
+
+def cut_and_join(script):
+    cut(script)
+    script.call("m1", "JoinGroup")
+
+
+@pytest.mark.parametrize(
+    ("variant", "cause", "has_other_member", "verdict"),
+    [
+        ("kafkajs", cut, False, {"stable (rejoin_abandoned)", "unowned (rejoin_abandoned)"}),
+        (
+            "kafkajs",
+            reject_join,
+            False,
+            {"stable (rejoin_abandoned)", "unowned (rejoin_abandoned)"},
+        ),
+        ("kafkajs", cut, True, {"stable (rejoin_abandoned)", "unowned"}),
+        ("kafkajs", ignore_join, False, {"stable", "unowned"}),
+        ("kafkajs", cut_and_join, False, {"stable", "unowned"}),
+        ("java", cut, False, {"stable", "unowned"}),
+    ],
+)
+def test_rejoin_abandoned(variant, cause, has_other_member, verdict):
+    script = Script(variant)
+    if not has_other_member:
+        script.add("killed", member="m2")
+    script.call("m1", "Heartbeat", UNKNOWN_MEMBER_ID)
+    script.revoke("m1", "t:0")
+    cause(script)
+    script.settle()
+    assert script.verdict() == verdict
+
+
 @pytest.mark.parametrize(
     ("variant", "has_seek", "first_error", "is_excused"),
     [
