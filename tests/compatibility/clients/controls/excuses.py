@@ -14,8 +14,7 @@ from tests.compatibility.clients.controls.variants import KIP_848
 # The rules that a member breaks if it has a partition that the coordinator takes for free.
 KEPT = ("exclusive", "pause", "seek", "drain", "remove", "move")
 FENCED = ("error", "lost")
-# COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR
-COORDINATOR_ERRORS = (14, 15, 16)
+LOAD_IN_PROGRESS, NOT_AVAILABLE = 14, 15
 # How long after its cause a member may report an error. A slow callback can delay the report.
 AFTERMATH_MS = 20_000
 
@@ -34,10 +33,11 @@ def _leader_changed(history, since, until):
 
 
 def _cuts(history, member):
-    """The times at which the proxy has closed a connection of the member, or a node has stopped."""
+    """Returns [(began, ended)] of the member's connections that the proxy has closed, and of the
+    stops of nodes."""
     closed = [e["wall_ms"] for e in history.events["disconnected"] if e["member"] == member]
-    stops = [began for how, began, _ in history.leader_changes() if how != "transfer"]
-    return [*closed, *stops]
+    stops = [(began, ended) for how, began, ended in history.leader_changes() if how != "transfer"]
+    return [(time, time) for time in closed] + stops
 
 
 def removed_by_operator(history, violation):
@@ -88,7 +88,7 @@ def first_response_lost(history, violation):
     that for a wrong configuration of TLS or SASL."""
     if not _has_error(history, violation, ["franz-go"], "closed the connection immediately"):
         return False
-    return any(_follows(violation, time) for time in _cuts(history, violation.member))
+    return any(_follows(violation, began) for began, _ in _cuts(history, violation.member))
 
 
 def long_move(history, violation):
@@ -269,14 +269,17 @@ def _has_abandoned_rejoin(history, member, time):
     joins = [call for call in calls if call["api"] == "JoinGroup" and call.began >= since]
     if any(join.succeeded < time for join in joins):
         return False
-    if joins and joins[-1].response.get("error") in COORDINATOR_ERRORS:
+    if joins and joins[-1].response.get("error") in (LOAD_IN_PROGRESS, NOT_AVAILABLE):
         return True
-    return any(since <= cut < time for cut in _cuts(history, member))
+    # A JoinGroup that comes after all cuts shows that the client has not given up.
+    tried = joins[-1].began if joins else since
+    return any(tried <= ended and began < time for began, ended in _cuts(history, member))
 
 
 def rejoin_abandoned(history, violation):
-    """kafkajs forgets its member id after UNKNOWN_MEMBER_ID. If its next JoinGroup fails, it sends
-    neither another one nor a heartbeat, also on Kafka (limitations.md)."""
+    """kafkajs forgets its member id after UNKNOWN_MEMBER_ID. If its next JoinGroup meets a broken
+    connection or an unavailable coordinator, it sends neither another one nor a heartbeat, also on
+    Kafka (limitations.md)."""
     if violation.rule not in ("stable", "unowned", "drained"):
         return False
     concerned = {violation.member}

@@ -342,31 +342,35 @@ def test_an_error_is_excused_by_library_cause_and_text(variant, cause, text, exc
 
 
 def reject_join(script):
+    script.call("m1", "JoinGroup", NOT_AVAILABLE)
+
+
+def redirect_join(script):
     script.call("m1", "JoinGroup", NOT_COORDINATOR)
 
 
-def ignore_join(script):
+def cut_and_ignore_join(script):
+    cut(script)
     script.call("m1", "JoinGroup", None)
 
 
-def cut_and_join(script):
-    cut(script)
+def join_and_cut(script):
     script.call("m1", "JoinGroup")
+    cut(script)
+
+
+ABANDONED = {"stable (rejoin_abandoned)", "unowned (rejoin_abandoned)"}
 
 
 @pytest.mark.parametrize(
     ("variant", "cause", "has_other_member", "verdict"),
     [
-        ("kafkajs", cut, False, {"stable (rejoin_abandoned)", "unowned (rejoin_abandoned)"}),
-        (
-            "kafkajs",
-            reject_join,
-            False,
-            {"stable (rejoin_abandoned)", "unowned (rejoin_abandoned)"},
-        ),
+        ("kafkajs", cut, False, ABANDONED),
+        ("kafkajs", reject_join, False, ABANDONED),
         ("kafkajs", cut, True, {"stable (rejoin_abandoned)", "unowned"}),
-        ("kafkajs", ignore_join, False, {"stable", "unowned"}),
-        ("kafkajs", cut_and_join, False, {"stable", "unowned"}),
+        ("kafkajs", redirect_join, False, {"stable", "unowned"}),
+        ("kafkajs", cut_and_ignore_join, False, {"stable", "unowned"}),
+        ("kafkajs", join_and_cut, False, {"stable", "unowned"}),
         ("java", cut, False, {"stable", "unowned"}),
     ],
 )
