@@ -17,6 +17,17 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
 
+/* Whether the member could be removed for its missing SyncGroup while its JoinGroup is delayed. */
+static bool is_sync_due_soon(const struct coordinator *c,
+                             const struct group_runtime *runtime,
+                             const struct member *member)
+{
+    if (session_of(runtime, member)->has_synced) {
+        return false;
+    }
+    return deadline_at_ms(&c->deadlines, &runtime->sync_due) <= c->now_ms + LIMIT_BACKOFF_WAIT_MS;
+}
+
 /* Returns true if the rate limiter has taken over the member's request. */
 static bool is_rate_limited(struct coordinator *c,
                             struct group_runtime *runtime,
@@ -24,6 +35,10 @@ static bool is_rate_limited(struct coordinator *c,
                             struct request *req)
 {
     if (!rebalance_is_churn(runtime, member)) {
+        return false;
+    }
+    /* A delayed member must keep its partitions, and its removal would start a rebalance too. */
+    if (is_sync_due_soon(c, runtime, member)) {
         return false;
     }
     return rebalance_limiter_delays(c, runtime, member, req);
