@@ -17,6 +17,9 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
 
+/* Covers a late timer, and the SyncGroup that a restarted static member has yet to send. */
+enum { SYNC_MARGIN_MS = 1000 };
+
 /* Whether the member could be removed for its missing SyncGroup while its JoinGroup is delayed. */
 static bool is_sync_due_soon(const struct coordinator *c,
                              const struct group_runtime *runtime,
@@ -25,7 +28,8 @@ static bool is_sync_due_soon(const struct coordinator *c,
     if (session_of(runtime, member)->has_synced) {
         return false;
     }
-    return deadline_at_ms(&c->deadlines, &runtime->sync_due) <= c->now_ms + LIMIT_BACKOFF_WAIT_MS;
+    int64_t delay_end_ms = c->now_ms + LIMIT_BACKOFF_WAIT_MS;
+    return deadline_at_ms(&c->deadlines, &runtime->sync_due) <= delay_end_ms + SYNC_MARGIN_MS;
 }
 
 /* Returns true if the rate limiter has taken over the member's request. */

@@ -6,7 +6,7 @@
  * - A member that leaves within a minute of its first join is charged by address, since its
  *   successor has another id. New members from that address are then delayed.
  * Scaling up and rolling restarts are therefore not limited, nor is the first member of an empty
- * group.
+ * group. Nor is a classic member that is about to be removed for a missing SyncGroup.
  *
  * Beyond group.max.rebalances.per.minute the backoff starts at LIMIT_BACKOFF_INITIAL_MS and doubles
  * up to LIMIT_BACKOFF_MAX_MS. For an address it doubles only if the departing member joined after
