@@ -22,9 +22,13 @@ CALL_TIMEOUT_S = 10
 
 
 class Listener(ConsumerRebalanceListener):
+    def __init__(self):
+        self.assigning = asyncio.Lock()
+
     async def on_partitions_assigned(self, assigned):
-        for seconds in listener_waits("assigned", assigned):
-            await asyncio.sleep(seconds)
+        async with self.assigning:
+            for seconds in listener_waits("assigned", assigned):
+                await asyncio.sleep(seconds)
 
     async def on_partitions_revoked(self, revoked):
         for seconds in listener_waits("revoked", revoked):
@@ -36,6 +40,7 @@ class Client:
 
     def __init__(self, args):
         self.loop = asyncio.new_event_loop()
+        self.listener = Listener()
         self.consumer = self.wait(self.start(args))
 
     def wait(self, call):
@@ -56,15 +61,17 @@ class Client:
             **security(args),
         )
         if "pattern" in args:
-            consumer.subscribe(pattern=args["pattern"], listener=Listener())
+            consumer.subscribe(pattern=args["pattern"], listener=self.listener)
         else:
-            consumer.subscribe(args["topics"].split(","), listener=Listener())
+            consumer.subscribe(args["topics"].split(","), listener=self.listener)
         await consumer.start()
         return consumer
 
     def subscribe(self, topics):
         async def in_loop():
-            self.consumer.subscribe(topics, listener=Listener())
+            # A new subscription during on_assign can end the library's coordination (../README.md).
+            async with self.listener.assigning:
+                self.consumer.subscribe(topics, listener=self.listener)
 
         self.wait(in_loop())
 
