@@ -14,7 +14,7 @@ from tests.compatibility.clients.controls.variants import KIP_848
 # The rules that a member breaks if it has a partition that the coordinator takes for free.
 KEPT = ("exclusive", "pause", "seek", "drain", "remove", "move")
 FENCED = ("error", "lost")
-LOAD_IN_PROGRESS, NOT_AVAILABLE = 14, 15
+LOAD_IN_PROGRESS, NOT_AVAILABLE, UNRELEASED_INSTANCE_ID = 14, 15, 111
 # How long after its cause a member may report an error. A slow callback can delay the report.
 AFTERMATH_MS = 20_000
 
@@ -91,6 +91,17 @@ def first_response_lost(history, violation):
     return any(_follows(violation, began) for began, _ in _cuts(history, violation.member))
 
 
+def instance_unreleased(history, violation):
+    """If the response to a static KIP-848 member's join is lost, Kafka rejects its next joins until
+    the session of the first one has ended."""
+    if not _has_error(history, violation, ["franz-go"], "UNRELEASED_INSTANCE_ID"):
+        return False
+    calls = [call for call in _consumer(history, violation).calls if call.began < violation.time]
+    has_lost_join = any(call["epoch"] == 0 and not call.response for call in calls)
+    rejections = [call for call in calls if call.response.get("error") == UNRELEASED_INSTANCE_ID]
+    return has_lost_join and {call.response["side"] for call in rejections} == {"kafka"}
+
+
 def long_move(history, violation):
     """These libraries retry a JoinGroup that a move holds back only for a while, and then report
     the error and join again (docs/reference/gateway.md)."""
@@ -123,11 +134,13 @@ def join_during_move(history, violation):
 
 def session_expired(history, violation):
     """A client does not stop its application when its session expires (limitations.md). This is
-    the client's doing only if it has sent the coordinator nothing for a whole session."""
+    the client's doing only if it has not tried to renew it for a whole session."""
     if violation.rule not in (*KEPT, *FENCED):
         return False
     calls = _consumer(history, violation).calls
     beats = [call for call in calls if call["api"] in (*HEARTBEATS, "JoinGroup", "SyncGroup")]
+    # A removed member's partitions are kept for the rest of its session, which it cannot renew.
+    beats = [call for call in beats if call.response.get("error") != UNKNOWN_MEMBER_ID]
     starts = [call.began for call in beats[1:]]
     for call, next_began in zip(beats, [*starts, NEVER]):
         expiry = (call.ended if call.response else call.began) + SESSION_MS
@@ -259,6 +272,26 @@ def leave_rejected(history, violation):
     return any(call["api"] == "LeaveGroup" and call.ended <= violation.time for call in calls)
 
 
+def left_before_revoke(history, violation):
+    """If librdkafka is closed with a classic rebalance under way, it can send its LeaveGroup before
+    on_revoke has ended, also on Kafka (limitations.md)."""
+    if violation.rule not in KEPT:
+        return False
+    consumer = _consumer(history, violation)
+    if consumer.variant.library != "confluent-kafka":
+        return False
+    return any(
+        call["api"] == "LeaveGroup" and consumer.closing <= call.began <= violation.time
+        for call in consumer.calls
+    )
+
+
+def _takers(history, violation):
+    """The members that could own the partition of a violation at a "settled" event."""
+    (event,) = [e for e in history.events["settled"] if e["wall_ms"] == violation.time]
+    return Settled(history, event).takers(violation.partition)
+
+
 def _has_abandoned_rejoin(history, member, time):
     consumer = history.consumers[member]
     calls = [call for call in consumer.calls if call.began < time]
@@ -282,12 +315,32 @@ def rejoin_abandoned(history, violation):
     Kafka (limitations.md)."""
     if violation.rule not in ("stable", "unowned", "drained"):
         return False
-    concerned = {violation.member}
-    if violation.rule != "stable":
-        (event,) = [e for e in history.events["settled"] if e["wall_ms"] == violation.time]
-        concerned = Settled(history, event).takers(violation.partition)
+    concerned = {violation.member} if violation.rule == "stable" else _takers(history, violation)
     return bool(concerned) and all(
         _has_abandoned_rejoin(history, member, violation.time) for member in concerned
+    )
+
+
+def _has_abandoned_sync(history, member, time):
+    consumer = history.consumers[member]
+    calls = [call for call in consumer.calls if call.began < time]
+    rebalancing = [call for call in calls if call["api"] in ("JoinGroup", "SyncGroup")]
+    if consumer.variant.library != "kafkajs" or not rebalancing:
+        return False
+    last = rebalancing[-1]
+    lacks_assignment = last["api"] != "SyncGroup" or last.succeeded > time
+    was_cut = any(last.began <= ended and began < time for began, ended in _cuts(history, member))
+    heartbeats = [call for call in calls if call["api"] == "Heartbeat"]
+    has_gone_on = any(last.began < call.succeeded < time for call in heartbeats)
+    return lacks_assignment and was_cut and has_gone_on
+
+
+def sync_abandoned(history, violation):
+    """If its connection breaks before it has the response to SyncGroup, kafkajs sends heartbeats in
+    the new generation without asking for its assignment, also on Kafka (limitations.md)."""
+    return violation.rule in ("unowned", "drained") and any(
+        _has_abandoned_sync(history, member, violation.time)
+        for member in _takers(history, violation)
     )
 
 
@@ -327,6 +380,7 @@ EXCUSES = [
     removed_from_classic_group,
     session_ends_with_node,
     first_response_lost,
+    instance_unreleased,
     long_move,
     join_during_move,
     session_expired,
@@ -334,6 +388,8 @@ EXCUSES = [
     undone_seek,
     kept_position,
     leave_rejected,
+    left_before_revoke,
     rejoin_abandoned,
+    sync_abandoned,
     metadata_age,
 ]

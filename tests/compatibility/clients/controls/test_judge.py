@@ -5,6 +5,7 @@ import itertools
 import pytest
 
 from tests.compatibility.clients.controls import judge, plans
+from tests.compatibility.clients.controls.excuses import UNRELEASED_INSTANCE_ID
 from tests.compatibility.clients.controls.history import UNKNOWN_MEMBER_ID
 from tests.compatibility.clients.controls.stage import Stage
 
@@ -314,6 +315,14 @@ def move_slowly(script):
         script.call("m1", "JoinGroup")
 
 
+def lose_join(side):
+    def cause(script):
+        script.call("m1", error=None, epoch=0)
+        script.call("m1", error=UNRELEASED_INSTANCE_ID, side=side, epoch=0)
+
+    return cause
+
+
 def move_quickly(script):
     script.control("move", to="roster")
 
@@ -329,6 +338,8 @@ def move_quickly(script):
         ("franz-go", Script.change_leader, "closed the connection immediately", None),
         ("sarama", leave, "not coordinated by this broker", "leave_rejected"),
         ("sarama", Script.change_leader, "not coordinated by this broker", None),
+        ("franz-go", lose_join("kafka"), "UNRELEASED_INSTANCE_ID", "instance_unreleased"),
+        ("franz-go", lose_join("roster"), "UNRELEASED_INSTANCE_ID", None),
         ("franz-go", move_slowly, "NOT_COORDINATOR", "long_move"),
         ("franz-go", move_quickly, "NOT_COORDINATOR", None),
     ],
@@ -386,6 +397,44 @@ def test_rejoin_abandoned(variant, cause, has_other_member, verdict):
 
 
 @pytest.mark.parametrize(
+    ("variant", "sync_error", "is_cut", "verdict"),
+    [
+        ("kafkajs", None, True, "unowned (sync_abandoned)"),
+        ("kafkajs", None, False, "unowned"),
+        ("kafkajs", 0, True, "unowned"),
+        ("java", None, True, "unowned"),
+    ],
+)
+def test_sync_abandoned(variant, sync_error, is_cut, verdict):
+    script = Script(variant)
+    script.revoke("m1", "t:0")
+    script.call("m1", "SyncGroup", sync_error)
+    if is_cut:
+        cut(script)
+    script.call("m1", "Heartbeat")
+    script.settle()
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
+    ("variant", "has_left", "verdict"),
+    [
+        ("confluent-kafka-cooperative", True, "exclusive (left_before_revoke)"),
+        ("confluent-kafka-cooperative", False, "exclusive"),
+        ("java", True, "exclusive"),
+    ],
+)
+def test_left_before_revoke(variant, has_left, verdict):
+    script = Script(variant)
+    script.add("closing", member="m1")
+    if has_left:
+        script.call("m1", "LeaveGroup")
+    script.start("m2", "t:0")
+    script.revoke("m1", "t:0")
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
     ("variant", "has_seek", "first_error", "is_excused"),
     [
         ("kafka-python", True, UNKNOWN_MEMBER_ID, True),
@@ -427,6 +476,17 @@ def test_join_during_move(script, api, verdict):
 )
 def test_session_expired(script, silence_s, verdict):
     script.wait(silence_s)
+    script.start("m2", "t:0")
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
+    ("error", "verdict"), [(UNKNOWN_MEMBER_ID, "exclusive (session_expired)"), (0, "exclusive")]
+)
+def test_a_removed_member_cannot_renew_its_session(script, error, verdict):
+    script.wait(2)
+    script.call("m1", error=error)
+    script.wait(14)
     script.start("m2", "t:0")
     assert script.verdict() == {verdict}
 
