@@ -17,6 +17,8 @@ FENCED = ("error", "lost")
 LOAD_IN_PROGRESS, NOT_AVAILABLE, UNRELEASED_INSTANCE_ID = 14, 15, 111
 # How long after its cause a member may report an error. A slow callback can delay the report.
 AFTERMATH_MS = 20_000
+# A cut explains a missing response only if it comes this soon after the request.
+CUT_WITHIN_MS = 2_000
 
 
 def _consumer(history, violation):
@@ -38,6 +40,19 @@ def _cuts(history, member):
     closed = [e["wall_ms"] for e in history.events["disconnected"] if e["member"] == member]
     stops = [(began, ended) for how, began, ended in history.leader_changes() if how != "transfer"]
     return [(time, time) for time in closed] + stops
+
+
+def _is_cut_at(history, member, time):
+    cuts = _cuts(history, member)
+    return any(time <= ended and began <= time + CUT_WITHIN_MS for began, ended in cuts)
+
+
+def _was_lost(history, member, call):
+    """Whether the test itself has kept the response to this call from the member."""
+    if call.response:
+        return False
+    is_dropped = any(event.get("call") == call["call"] for event in history.events["disconnected"])
+    return is_dropped or _is_cut_at(history, member, call.began)
 
 
 def removed_by_operator(history, violation):
@@ -91,13 +106,26 @@ def first_response_lost(history, violation):
     return any(_follows(violation, began) for began, _ in _cuts(history, violation.member))
 
 
+def first_join_lost(history, violation):
+    """kafkajs reports a crash and restarts if its connection breaks during its first join."""
+    if not _has_error(history, violation, ["kafkajs"], "Closed connection|ECONNRESET"):
+        return False
+    member = violation.member
+    has_joined = any(
+        event["member"] == member and event["wall_ms"] < violation.time
+        for event in history.events["assigned"]
+    )
+    return not has_joined and any(_follows(violation, began) for began, _ in _cuts(history, member))
+
+
 def instance_unreleased(history, violation):
     """If the response to a static KIP-848 member's join is lost, Kafka rejects its next joins until
     the session of the first one has ended."""
     if not _has_error(history, violation, ["franz-go"], "UNRELEASED_INSTANCE_ID"):
         return False
     calls = [call for call in _consumer(history, violation).calls if call.began < violation.time]
-    has_lost_join = any(call["epoch"] == 0 and not call.response for call in calls)
+    joins = [call for call in calls if call["epoch"] == 0]
+    has_lost_join = any(_was_lost(history, violation.member, join) for join in joins)
     rejections = [call for call in calls if call.response.get("error") == UNRELEASED_INSTANCE_ID]
     return has_lost_join and {call.response["side"] for call in rejections} == {"kafka"}
 
@@ -132,6 +160,13 @@ def join_during_move(history, violation):
     )
 
 
+def _is_rejected_after_removal(history, call):
+    return call.response.get("error") == UNKNOWN_MEMBER_ID and any(
+        removal["member_id"] == call["member_id"] and removal.began < call.ended
+        for removal in history.controls("remove")
+    )
+
+
 def session_expired(history, violation):
     """A client does not stop its application when its session expires (limitations.md). This is
     the client's doing only if it has not tried to renew it for a whole session."""
@@ -140,7 +175,7 @@ def session_expired(history, violation):
     calls = _consumer(history, violation).calls
     beats = [call for call in calls if call["api"] in (*HEARTBEATS, "JoinGroup", "SyncGroup")]
     # A removed member's partitions are kept for the rest of its session, which it cannot renew.
-    beats = [call for call in beats if call.response.get("error") != UNKNOWN_MEMBER_ID]
+    beats = [call for call in beats if not _is_rejected_after_removal(history, call)]
     starts = [call.began for call in beats[1:]]
     for call, next_began in zip(beats, [*starts, NEVER]):
         expiry = (call.ended if call.response else call.began) + SESSION_MS
@@ -328,11 +363,13 @@ def _has_abandoned_sync(history, member, time):
     if consumer.variant.library != "kafkajs" or not rebalancing:
         return False
     last = rebalancing[-1]
-    lacks_assignment = last["api"] != "SyncGroup" or last.succeeded > time
-    was_cut = any(last.began <= ended and began < time for began, ended in _cuts(history, member))
+    if not last.response:
+        is_interrupted = _was_lost(history, member, last)
+    else:  # The proxy does not see a SyncGroup that meets a closed connection.
+        has_joined = last["api"] == "JoinGroup" and last.succeeded < time
+        is_interrupted = has_joined and _is_cut_at(history, member, last.ended)
     heartbeats = [call for call in calls if call["api"] == "Heartbeat"]
-    has_gone_on = any(last.began < call.succeeded < time for call in heartbeats)
-    return lacks_assignment and was_cut and has_gone_on
+    return is_interrupted and any(last.began < call.succeeded < time for call in heartbeats)
 
 
 def sync_abandoned(history, violation):
@@ -380,6 +417,7 @@ EXCUSES = [
     removed_from_classic_group,
     session_ends_with_node,
     first_response_lost,
+    first_join_lost,
     instance_unreleased,
     long_move,
     join_during_move,

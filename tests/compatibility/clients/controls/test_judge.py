@@ -315,9 +315,11 @@ def move_slowly(script):
         script.call("m1", "JoinGroup")
 
 
-def lose_join(side):
+def lose_join(side, is_cut=True):
     def cause(script):
         script.call("m1", error=None, epoch=0)
+        if is_cut:
+            cut(script)
         script.call("m1", error=UNRELEASED_INSTANCE_ID, side=side, epoch=0)
 
     return cause
@@ -340,6 +342,8 @@ def move_quickly(script):
         ("sarama", Script.change_leader, "not coordinated by this broker", None),
         ("franz-go", lose_join("kafka"), "UNRELEASED_INSTANCE_ID", "instance_unreleased"),
         ("franz-go", lose_join("roster"), "UNRELEASED_INSTANCE_ID", None),
+        ("franz-go", lose_join("kafka", is_cut=False), "UNRELEASED_INSTANCE_ID", None),
+        ("kafkajs", cut, "Closed connection", None),
         ("franz-go", move_slowly, "NOT_COORDINATOR", "long_move"),
         ("franz-go", move_quickly, "NOT_COORDINATOR", None),
     ],
@@ -397,22 +401,36 @@ def test_rejoin_abandoned(variant, cause, has_other_member, verdict):
 
 
 @pytest.mark.parametrize(
-    ("variant", "sync_error", "is_cut", "verdict"),
+    ("variant", "api", "error", "cut_after_s", "verdict"),
     [
-        ("kafkajs", None, True, "unowned (sync_abandoned)"),
-        ("kafkajs", None, False, "unowned"),
-        ("kafkajs", 0, True, "unowned"),
-        ("java", None, True, "unowned"),
+        ("kafkajs", "SyncGroup", None, 0, "unowned (sync_abandoned)"),
+        ("kafkajs", "JoinGroup", 0, 0, "unowned (sync_abandoned)"),
+        ("kafkajs", "SyncGroup", None, 3, "unowned"),
+        ("kafkajs", "SyncGroup", 0, 0, "unowned"),
+        ("kafkajs", "SyncGroup", REBALANCE_IN_PROGRESS, 0, "unowned"),
+        ("java", "SyncGroup", None, 0, "unowned"),
     ],
 )
-def test_sync_abandoned(variant, sync_error, is_cut, verdict):
+def test_sync_abandoned(variant, api, error, cut_after_s, verdict):
     script = Script(variant)
     script.revoke("m1", "t:0")
-    script.call("m1", "SyncGroup", sync_error)
-    if is_cut:
-        cut(script)
+    script.call("m1", api, error)
+    script.wait(cut_after_s)
+    cut(script)
     script.call("m1", "Heartbeat")
     script.settle()
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
+    ("is_cut", "verdict"), [(True, "error (first_join_lost)"), (False, "error")]
+)
+def test_first_join_lost(script, is_cut, verdict):
+    script.add("joining", member="m3", variant="kafkajs", topics=["t"], instance=None)
+    script.call("m3", "JoinGroup", None)
+    if is_cut:
+        script.add("disconnected", member="m3", lost="JoinGroup")
+    script.add("error", member="m3", text="Closed connection")
     assert script.verdict() == {verdict}
 
 
@@ -481,11 +499,13 @@ def test_session_expired(script, silence_s, verdict):
 
 
 @pytest.mark.parametrize(
-    ("error", "verdict"), [(UNKNOWN_MEMBER_ID, "exclusive (session_expired)"), (0, "exclusive")]
+    ("is_removed", "verdict"), [(True, "exclusive (session_expired)"), (False, "exclusive")]
 )
-def test_a_removed_member_cannot_renew_its_session(script, error, verdict):
+def test_a_removed_member_cannot_renew_its_session(script, is_removed, verdict):
+    if is_removed:
+        script.control("remove", None, target="m1", member_id="m1", group_type="consumer")
     script.wait(2)
-    script.call("m1", error=error)
+    script.call("m1", error=UNKNOWN_MEMBER_ID)
     script.wait(14)
     script.start("m2", "t:0")
     assert script.verdict() == {verdict}
