@@ -5,7 +5,7 @@ played again without the other groups. Those behind a gateway share one Kafka.
 """
 
 from tests.benchmarks.gateway import batch
-from tests.harness import brokers, timing
+from tests.harness import brokers, timing, wire
 from tests.harness.cluster import Cluster
 from tests.harness.fake_kafka import GatewayCluster
 from tests.harness.programs import ROSTERD
@@ -52,7 +52,10 @@ class Site:
     def _await_topic(self, topic, count):
         def find_id():
             fields = {"Topics": [{"Name": topic}], "AllowAutoTopicCreation": False}
-            (found,) = send_request(self.bootstrap, "Metadata", 12, fields)["Topics"]
+            try:
+                (found,) = send_request(self.bootstrap, "Metadata", 12, fields)["Topics"]
+            except wire.ClosedError:
+                return None  # A restarted node closes the connection until it has caught up.
             led = [row for row in found["Partitions"] if row["LeaderId"] >= 0]
             return found["TopicId"] if len(led) == count else None
 
