@@ -89,6 +89,7 @@ add_test(NAME core.random.deleted_before_upgrade
 # These were found with the quirks.
 add_test(NAME core.random.deleted_topic_kept COMMAND sim_sliced --mixed --seed 1879623939)
 add_test(NAME core.random.delayed_without_sync COMMAND sim_sliced --mixed --seed 8205527)
+add_test(NAME core.random.repeated_by_new_leader COMMAND sim_random --policy --seed 673021677)
 add_test(NAME core.random.no_room_for_assignment COMMAND sim_sliced --seed 104918907)
 add_test(NAME core.random.revocation_at_old_leader COMMAND sim_sliced --latest --seed 1210615108)
 add_test(NAME core.random.two_stale_lists_in_flight COMMAND sim_sliced --latest --seed 52923446)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/core/group/consumer/consumer_runtime.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
 
 /* The leader asks at the second heartbeat without a list, so it never accepts three in a row. */
@@ -328,7 +329,13 @@ void oracle_reports_on_response(struct sim *sim,
     }
     if (request->topic_partitions_count >= 0) {
         remember(sim, "question", member, QUESTION_NONE);
-        remember(sim, "listed to", member, leadership_of(machine));
+        /* A leader that only repeats a lost response draws no conclusion from the list. */
+        bool has_previous_epoch =
+            request->member_epoch > 0 && request->member_epoch != member->consumer->epoch;
+        bool is_repetition = has_previous_epoch && (message->req.done & STEP_ADVANCED) == 0;
+        if (!is_repetition) {
+            remember(sim, "listed to", member, leadership_of(machine));
+        }
         remember(sim, "revoking at last list", member, consumer_revoking(member).count > 0);
     }
     check_hang(sim, machine, group, member, message);
