@@ -14,7 +14,7 @@ from tests.compatibility.clients.controls.variants import KIP_848
 # The rules that a member breaks if it has a partition that the coordinator takes for free.
 KEPT = ("exclusive", "pause", "seek", "drain", "remove", "move")
 FENCED = ("error", "lost")
-LOAD_IN_PROGRESS, NOT_AVAILABLE, UNRELEASED_INSTANCE_ID = 14, 15, 111
+LOAD_IN_PROGRESS, NOT_AVAILABLE, NOT_COORDINATOR, UNRELEASED_INSTANCE_ID = 14, 15, 16, 111
 # How long after its cause a member may report an error. A slow callback can delay the report.
 AFTERMATH_MS = 20_000
 # A cut explains a missing response only if it comes this soon after the request.
@@ -307,6 +307,19 @@ def leave_rejected(history, violation):
     return any(call["api"] == "LeaveGroup" and call.ended <= violation.time for call in calls)
 
 
+def close_hangs(history, violation):
+    """aiokafka looks for no coordinator once it is being closed, and repeats its last commit for
+    ever if it has lost the one that it knew (../README.md)."""
+    if violation.rule != "alive" or "did not leave" not in violation.text:
+        return False
+    consumer = _consumer(history, violation)
+    if consumer.variant.library != "aiokafka":
+        return False
+    last = consumer.calls[-1]
+    is_redirected = last.response.get("error") in (NOT_AVAILABLE, NOT_COORDINATOR)
+    return is_redirected or _was_lost(history, violation.member, last)
+
+
 def left_before_revoke(history, violation):
     """If librdkafka is closed with a classic rebalance under way, it can send its LeaveGroup before
     on_revoke has ended, also on Kafka (limitations.md)."""
@@ -426,6 +439,7 @@ EXCUSES = [
     undone_seek,
     kept_position,
     leave_rejected,
+    close_hangs,
     left_before_revoke,
     rejoin_abandoned,
     sync_abandoned,

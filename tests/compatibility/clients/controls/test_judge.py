@@ -435,6 +435,22 @@ def test_first_join_lost(script, is_cut, verdict):
 
 
 @pytest.mark.parametrize(
+    ("variant", "error", "verdict"),
+    [
+        ("aiokafka", NOT_COORDINATOR, "alive (close_hangs)"),
+        ("aiokafka", None, "alive"),
+        ("java", NOT_COORDINATOR, "alive"),
+    ],
+)
+def test_close_hangs(variant, error, verdict):
+    script = Script(variant)
+    script.add("closing", member="m1")
+    script.call("m1", "OffsetCommit", error)
+    script.add("exited", member="m1", status="did not leave")
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
     ("variant", "has_left", "verdict"),
     [
         ("confluent-kafka-cooperative", True, "exclusive (left_before_revoke)"),
