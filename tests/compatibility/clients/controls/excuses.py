@@ -14,7 +14,8 @@ from tests.compatibility.clients.controls.variants import KIP_848
 # The rules that a member breaks if it has a partition that the coordinator takes for free.
 KEPT = ("exclusive", "pause", "seek", "drain", "remove", "move")
 FENCED = ("error", "lost")
-LOAD_IN_PROGRESS, NOT_AVAILABLE, NOT_COORDINATOR, UNRELEASED_INSTANCE_ID = 14, 15, 16, 111
+LOAD_IN_PROGRESS, NOT_AVAILABLE, NOT_COORDINATOR = 14, 15, 16
+GROUP_ID_NOT_FOUND, UNRELEASED_INSTANCE_ID = 69, 111
 # How long after its cause a member may report an error. A slow callback can delay the report.
 AFTERMATH_MS = 20_000
 # A cut explains a missing response only if it comes this soon after the request.
@@ -96,6 +97,45 @@ def session_ends_with_node(history, violation):
         how != "transfer" and _follows(violation, began, ended)
         for how, began, ended in history.leader_changes()
     )
+
+
+def former_leader_asked(history, violation):
+    """After the leader has stopped, kafkajs keeps sending its heartbeats to that node, and its
+    session can expire meanwhile (../README.md)."""
+    if violation.rule not in KEPT:
+        return False
+    consumer = _consumer(history, violation)
+    if consumer.variant.library != "kafkajs":
+        return False
+    for how, began, _ in history.leader_changes():
+        if how == "transfer" or not _follows(violation, began + SESSION_MS):
+            continue
+        responses = [c.response for c in consumer.calls if began <= c.ended < violation.time]
+        if all(response["error"] == NOT_COORDINATOR for response in responses):
+            return True
+    return False
+
+
+def _rejected_upgrades(consumer):
+    """The consumer's heartbeats for which Kafka has refused to upgrade a classic group."""
+    return [
+        call
+        for call in consumer.calls
+        if call["api"] == "ConsumerGroupHeartbeat"
+        if call.response.get("error") == GROUP_ID_NOT_FOUND and call.response["side"] == "kafka"
+    ]
+
+
+def upgrade_rejected(history, violation):
+    """Kafka rejects a KIP-848 member if it cannot upgrade the classic group. Each attempt also
+    fails the JoinGroups that wait then."""
+    if violation.rule not in (*FENCED, "stable"):
+        return False
+    concerned = [_consumer(history, violation)]
+    if violation.rule == "error" and "JoinGroup failed: Broker: Group rebalance" in violation.text:
+        concerned = history.consumers.values()
+    rejections = [call for consumer in concerned for call in _rejected_upgrades(consumer)]
+    return any(_follows(violation, call.began) for call in rejections)
 
 
 def first_response_lost(history, violation):
@@ -429,6 +469,8 @@ EXCUSES = [
     removed_by_operator,
     removed_from_classic_group,
     session_ends_with_node,
+    former_leader_asked,
+    upgrade_rejected,
     first_response_lost,
     first_join_lost,
     instance_unreleased,

@@ -5,7 +5,7 @@ import itertools
 import pytest
 
 from tests.compatibility.clients.controls import judge, plans
-from tests.compatibility.clients.controls.excuses import UNRELEASED_INSTANCE_ID
+from tests.compatibility.clients.controls.excuses import GROUP_ID_NOT_FOUND, UNRELEASED_INSTANCE_ID
 from tests.compatibility.clients.controls.history import UNKNOWN_MEMBER_ID
 from tests.compatibility.clients.controls.stage import Stage
 
@@ -447,6 +447,40 @@ def test_close_hangs(variant, error, verdict):
     script.add("closing", member="m1")
     script.call("m1", "OffsetCommit", error)
     script.add("exited", member="m1", status="did not leave")
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
+    ("variant", "how", "error", "verdict"),
+    [
+        ("kafkajs", "SIGTERM", NOT_COORDINATOR, "exclusive (former_leader_asked)"),
+        ("kafkajs", "SIGTERM", 0, "exclusive"),
+        ("kafkajs", "transfer", NOT_COORDINATOR, "exclusive"),
+        ("java", "SIGTERM", NOT_COORDINATOR, "exclusive"),
+    ],
+)
+def test_former_leader_asked(variant, how, error, verdict):
+    script = Script(variant)
+    script.change_leader(how)
+    script.wait(8)
+    script.call("m1", "Heartbeat", error)
+    script.wait(8)
+    script.start("m2", "t:0")
+    assert script.verdict() == {verdict}
+
+
+@pytest.mark.parametrize(
+    ("side", "member", "text", "verdict"),
+    [
+        ("kafka", "m1", "cannot upgrade", "error (upgrade_rejected)"),
+        ("kafka", "m2", "JoinGroup failed: Broker: Group rebalance", "error (upgrade_rejected)"),
+        ("kafka", "m2", "illegal generation", "error"),
+        ("roster", "m1", "cannot upgrade", "error"),
+    ],
+)
+def test_upgrade_rejected(script, side, member, text, verdict):
+    script.call("m1", error=GROUP_ID_NOT_FOUND, side=side)
+    script.add("error", member=member, text=text)
     assert script.verdict() == {verdict}
 
 
