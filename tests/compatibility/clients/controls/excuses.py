@@ -100,42 +100,44 @@ def session_ends_with_node(history, violation):
 
 
 def former_leader_asked(history, violation):
-    """After the leader has stopped, kafkajs keeps sending its heartbeats to that node, and its
-    session can expire meanwhile (../README.md)."""
+    """After the leader has stopped, kafkajs can overlook a NOT_COORDINATOR. It sends so few
+    heartbeats then that its session expires (../README.md)."""
     if violation.rule not in KEPT:
         return False
     consumer = _consumer(history, violation)
     if consumer.variant.library != "kafkajs":
         return False
-    for how, began, _ in history.leader_changes():
+    for how, began, ended in history.leader_changes():
         if how == "transfer" or not _follows(violation, began + SESSION_MS):
             continue
-        responses = [c.response for c in consumer.calls if began <= c.ended < violation.time]
-        if all(response["error"] == NOT_COORDINATOR for response in responses):
+        calls = [call for call in consumer.calls if began <= call.began < violation.time]
+        # Only the node that was stopping may leave a request without a response.
+        heard = [call for call in calls if call.response or call.began > ended]
+        errors = [call.response.get("error") for call in heard]
+        if errors in ([NOT_COORDINATOR], [NOT_COORDINATOR, NOT_COORDINATOR]):
             return True
     return False
 
 
-def _rejected_upgrades(consumer):
-    """The consumer's heartbeats for which Kafka has refused to upgrade a classic group."""
-    return [
-        call
-        for call in consumer.calls
-        if call["api"] == "ConsumerGroupHeartbeat"
-        if call.response.get("error") == GROUP_ID_NOT_FOUND and call.response["side"] == "kafka"
-    ]
+def _is_rejected_upgrade(call):
+    is_rejected = call.response.get("error") == GROUP_ID_NOT_FOUND
+    return is_rejected and call["epoch"] == 0 and call.response["side"] == "kafka"
 
 
 def upgrade_rejected(history, violation):
     """Kafka rejects a KIP-848 member if it cannot upgrade the classic group. Each attempt also
     fails the JoinGroups that wait then."""
-    if violation.rule not in (*FENCED, "stable"):
+    if violation.rule == "stable":
+        answered = [c for c in _consumer(history, violation).calls if c.ended <= violation.time]
+        return bool(answered) and _is_rejected_upgrade(answered[-1])
+    pattern = "(?i)cannot upgrade|JoinGroup failed: Broker: Group rebalance"
+    if violation.rule != "error" or not re.search(pattern, violation.text):
         return False
-    concerned = [_consumer(history, violation)]
-    if violation.rule == "error" and "JoinGroup failed: Broker: Group rebalance" in violation.text:
-        concerned = history.consumers.values()
-    rejections = [call for consumer in concerned for call in _rejected_upgrades(consumer)]
-    return any(_follows(violation, call.began) for call in rejections)
+    return any(
+        _is_rejected_upgrade(call) and call.began <= violation.time <= call.ended + AFTERMATH_MS
+        for consumer in history.consumers.values()
+        for call in consumer.calls
+    )
 
 
 def first_response_lost(history, violation):
@@ -155,7 +157,7 @@ def first_join_lost(history, violation):
         event["member"] == member and event["wall_ms"] < violation.time
         for event in history.events["assigned"]
     )
-    return not has_joined and any(_follows(violation, began) for began, _ in _cuts(history, member))
+    return not has_joined and _is_cut_at(history, member, violation.time - CUT_WITHIN_MS)
 
 
 def instance_unreleased(history, violation):
@@ -356,8 +358,10 @@ def close_hangs(history, violation):
     if consumer.variant.library != "aiokafka":
         return False
     last = consumer.calls[-1]
-    is_redirected = last.response.get("error") in (NOT_AVAILABLE, NOT_COORDINATOR)
-    return is_redirected or _was_lost(history, violation.member, last)
+    if last.response.get("error") not in (NOT_AVAILABLE, NOT_COORDINATOR):
+        return _was_lost(history, violation.member, last)
+    has_moved = any(move.began < last.ended for move in history.controls("move"))
+    return has_moved or _leader_changed(history, consumer.began, last.ended)
 
 
 def left_before_revoke(history, violation):

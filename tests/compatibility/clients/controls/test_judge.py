@@ -423,27 +423,30 @@ def test_sync_abandoned(variant, api, error, cut_after_s, verdict):
 
 
 @pytest.mark.parametrize(
-    ("is_cut", "verdict"), [(True, "error (first_join_lost)"), (False, "error")]
+    ("cut_before_s", "verdict"), [(0, "error (first_join_lost)"), (3, "error")]
 )
-def test_first_join_lost(script, is_cut, verdict):
+def test_first_join_lost(script, cut_before_s, verdict):
     script.add("joining", member="m3", variant="kafkajs", topics=["t"], instance=None)
     script.call("m3", "JoinGroup", None)
-    if is_cut:
-        script.add("disconnected", member="m3", lost="JoinGroup")
+    script.add("disconnected", member="m3", lost="JoinGroup")
+    script.wait(cut_before_s)
     script.add("error", member="m3", text="Closed connection")
     assert script.verdict() == {verdict}
 
 
 @pytest.mark.parametrize(
-    ("variant", "error", "verdict"),
+    ("variant", "has_new_leader", "error", "verdict"),
     [
-        ("aiokafka", NOT_COORDINATOR, "alive (close_hangs)"),
-        ("aiokafka", None, "alive"),
-        ("java", NOT_COORDINATOR, "alive"),
+        ("aiokafka", True, NOT_COORDINATOR, "alive (close_hangs)"),
+        ("aiokafka", False, NOT_COORDINATOR, "alive"),
+        ("aiokafka", True, None, "alive"),
+        ("java", True, NOT_COORDINATOR, "alive"),
     ],
 )
-def test_close_hangs(variant, error, verdict):
+def test_close_hangs(variant, has_new_leader, error, verdict):
     script = Script(variant)
+    if has_new_leader:
+        script.change_leader()
     script.add("closing", member="m1")
     script.call("m1", "OffsetCommit", error)
     script.add("exited", member="m1", status="did not leave")
@@ -455,6 +458,7 @@ def test_close_hangs(variant, error, verdict):
     [
         ("kafkajs", "SIGTERM", NOT_COORDINATOR, "exclusive (former_leader_asked)"),
         ("kafkajs", "SIGTERM", 0, "exclusive"),
+        ("kafkajs", "SIGTERM", None, "exclusive"),
         ("kafkajs", "transfer", NOT_COORDINATOR, "exclusive"),
         ("java", "SIGTERM", NOT_COORDINATOR, "exclusive"),
     ],
@@ -474,12 +478,12 @@ def test_former_leader_asked(variant, how, error, verdict):
     [
         ("kafka", "m1", "cannot upgrade", "error (upgrade_rejected)"),
         ("kafka", "m2", "JoinGroup failed: Broker: Group rebalance", "error (upgrade_rejected)"),
-        ("kafka", "m2", "illegal generation", "error"),
+        ("kafka", "m1", "unknown member", "error"),
         ("roster", "m1", "cannot upgrade", "error"),
     ],
 )
 def test_upgrade_rejected(script, side, member, text, verdict):
-    script.call("m1", error=GROUP_ID_NOT_FOUND, side=side)
+    script.call("m1", error=GROUP_ID_NOT_FOUND, side=side, epoch=0)
     script.add("error", member=member, text=text)
     assert script.verdict() == {verdict}
 
