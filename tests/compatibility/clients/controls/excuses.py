@@ -130,7 +130,7 @@ def upgrade_rejected(history, violation):
     if violation.rule == "stable":
         answered = [c for c in _consumer(history, violation).calls if c.ended <= violation.time]
         return bool(answered) and _is_rejected_upgrade(answered[-1])
-    pattern = "(?i)cannot upgrade|JoinGroup failed: Broker: Group rebalance"
+    pattern = "group id does not exist|JoinGroup failed: Broker: Group rebalance"
     if violation.rule != "error" or not re.search(pattern, violation.text):
         return False
     return any(

@@ -476,10 +476,10 @@ def test_former_leader_asked(variant, how, error, verdict):
 @pytest.mark.parametrize(
     ("side", "member", "text", "verdict"),
     [
-        ("kafka", "m1", "cannot upgrade", "error (upgrade_rejected)"),
+        ("kafka", "m1", "The group id does not exist", "error (upgrade_rejected)"),
         ("kafka", "m2", "JoinGroup failed: Broker: Group rebalance", "error (upgrade_rejected)"),
         ("kafka", "m1", "unknown member", "error"),
-        ("roster", "m1", "cannot upgrade", "error"),
+        ("roster", "m1", "The group id does not exist", "error"),
     ],
 )
 def test_upgrade_rejected(script, side, member, text, verdict):
