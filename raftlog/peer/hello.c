@@ -215,7 +215,7 @@ static bool take_fields(struct span in, struct hello *hello)
     hello->registration = take_span(&reader, HELLO_REGISTRATION_MAX);
     hello->host = take_span(&reader, CONFIG_EPOCH_HOST_BYTES_MAX);
     hello->epoch = take_span(&reader, CONFIG_EPOCH_BYTES_MAX);
-    return !reader_is_failed(&reader) && reader_left(&reader) == 0;
+    return !reader_is_failed(&reader); /* any further bytes are fields of a later release */
 }
 
 void hello_encode(enum hello_role role,
@@ -265,10 +265,10 @@ enum hello_status hello_decode(enum hello_role sender,
         return HELLO_MALFORMED;
     }
     *peer_result = (enum hello_status)message.data[0];
-    struct span fields = span_of(message.data + STATUS_LEN, len - STATUS_LEN);
-    if (*peer_result != HELLO_OK) { /* a rejection has no fields */
-        return fields.len == 0 ? HELLO_OK : HELLO_MALFORMED;
+    if (*peer_result != HELLO_OK) { /* a rejection has no fields that this release knows */
+        return HELLO_OK;
     }
+    struct span fields = span_of(message.data + STATUS_LEN, len - STATUS_LEN);
     if (!take_fields(fields, hello)) {
         return HELLO_MALFORMED;
     }

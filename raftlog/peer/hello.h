@@ -17,6 +17,9 @@
  * between two TLS sessions. The preauth token shows which secret the dialer knows, so
  * unauthenticated clients cannot trigger a TLS handshake.
  *
+ * A later release may append up to HELLO_APPENDED_MAX bytes of fields, here and to the status
+ * (peer_status.h). This one ignores them, so they must be safe to ignore.
+ *
  * Pure, except for libcrypto: the caller supplies time and nonces. */
 #ifndef RAFTLOG_HELLO_H
 #define RAFTLOG_HELLO_H
@@ -37,8 +40,9 @@ enum {
     HELLO_OPENING_LEN = 40,
     HELLO_CLUSTER_ID_MAX = 255,
     HELLO_REGISTRATION_MAX = 16384,
-    HELLO_MESSAGE_MAX =
-        HELLO_REGISTRATION_MAX + CONFIG_EPOCH_BYTES_MAX + 1024, /* after the length prefix */
+    HELLO_APPENDED_MAX = 4096,
+    /* After the length prefix. The other fields and the proof take less than 1,024 bytes. */
+    HELLO_MESSAGE_MAX = HELLO_REGISTRATION_MAX + CONFIG_EPOCH_BYTES_MAX + 1024 + HELLO_APPENDED_MAX,
 };
 
 enum hello_purpose {

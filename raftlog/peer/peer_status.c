@@ -93,6 +93,10 @@ bool peer_status_decode(struct span message, struct peer_status *status)
 
     status->disk = reader_be64(&reader);
     size_t epoch_len = reader_be16(&reader);
-    status->epoch = span_of(reader.at, reader_left(&reader));
-    return !reader_is_failed(&reader) && status->epoch.len == epoch_len;
+    const uint8_t *epoch = reader_take(&reader, epoch_len);
+    if (reader_is_failed(&reader)) {
+        return false;
+    }
+    status->epoch = span_of(epoch, epoch_len);
+    return true;
 }

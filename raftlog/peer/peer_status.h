@@ -5,6 +5,7 @@
  * verdict, u32 longest and u32 recent wait ms of a disk stall, u8 count x (u64 batch index, u64
  * state hash), u64 disk id, u16 length, the configuration epoch's record
  *
+ * Any further bytes are fields of a later release, and are ignored (hello.h).
  * All numbers are big-endian. Pure: no clock, no I/O. */
 #ifndef RAFTLOG_PEER_STATUS_H
 #define RAFTLOG_PEER_STATUS_H
@@ -14,8 +15,8 @@
 enum {
     PEER_STATUS_CHECKPOINTS_MAX = 16,
     PEER_STATUS_FIXED_LEN = 62, /* after the length */
-    PEER_STATUS_LEN_MAX =
-        PEER_STATUS_FIXED_LEN + 16 * PEER_STATUS_CHECKPOINTS_MAX + 10 + CONFIG_EPOCH_BYTES_MAX
+    PEER_STATUS_LEN_MAX = PEER_STATUS_FIXED_LEN + 16 * PEER_STATUS_CHECKPOINTS_MAX + 10 +
+                          CONFIG_EPOCH_BYTES_MAX + HELLO_APPENDED_MAX
 };
 
 enum peer_status_kind { PEER_STATUS_REQUEST = 1, PEER_STATUS_RESPONSE = 2 };

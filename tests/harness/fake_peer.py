@@ -50,16 +50,18 @@ def hello_fields(node_id, peer_id, cluster, epoch):
     return fields
 
 
-def connect(port, node_id, peer_id, epoch, secret=b"a secret of the test", cluster=b"test"):
+def connect(
+    port, node_id, peer_id, epoch, secret=b"a secret of the test", cluster=b"test", appended=b""
+):
     """Opens a connection from node_id to peer_id for the library's messages, after the
-    handshake."""
+    handshake. [appended] follows the fields of the hello."""
     connection = socket.create_connection(("127.0.0.1", port))
     connection.settimeout(60)
     our_opening = struct.pack(">IHBB", MAGIC, VERSION, RAFT, NO_TLS) + os.urandom(NONCE_BYTES)
     connection.sendall(our_opening)
     openings = our_opening + take(connection, OPENING_BYTES)
 
-    message = STATUS_OK + hello_fields(node_id, peer_id, cluster, epoch)
+    message = STATUS_OK + hello_fields(node_id, peer_id, cluster, epoch) + appended
     message += hmac.digest(secret, b"roster peer dialer\n" + openings + message, "sha256")
     frame = struct.pack(">I", len(message)) + message
     connection.sendall(frame)

@@ -117,6 +117,16 @@ class PeersTest(Case):
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
 
+    def test_a_later_release_may_append_to_its_hello(self):
+        with self.nodes(3) as nodes:
+            nodes.start()
+            nodes.wait_leader()
+            nodes[3].kill()
+            leader = nodes.wait_leader(other_than=3)
+            epoch = fake_peer.first_epoch([1, 2, 3], leader.log())
+            port = PEER_PORT + leader.number
+            fake_peer.connect(port, 3, leader.number, epoch, appended=bytes(4096)).close()
+
     def test_unfit_peers_are_rejected(self):
         for arguments in (["secret=another secret of the test"], ["cluster=other"]):
             with self.nodes(3, EAGER) as nodes:

@@ -158,9 +158,11 @@ Test(hello, registration_limit)
     struct hello hello = sample();
     hello.registration = span_of(bytes, HELLO_REGISTRATION_MAX);
     hello.epoch = span_of(bytes, CONFIG_EPOCH_BYTES_MAX);
+    hello.cluster_id = span_of(bytes, HELLO_CLUSTER_ID_MAX);
+    hello.host = span_of(bytes, CONFIG_EPOCH_HOST_BYTES_MAX);
     struct buf out = BUF_EMPTY;
     hello_encode(HELLO_DIALER, SECRET, &passed, HELLO_OK, &hello, &out);
-    cr_assert_leq(out.len - 4, HELLO_MESSAGE_MAX);
+    cr_assert_leq(out.len - 4 + HELLO_APPENDED_MAX, HELLO_MESSAGE_MAX);
     cr_assert_eq(decode(HELLO_DIALER, SECRET, &passed, &out), HELLO_OK);
     buf_close(&out);
 }
@@ -209,10 +211,16 @@ Test(status, with_the_largest_epoch)
     struct peer_status back;
     struct buf out = BUF_EMPTY;
     peer_status_encode(&status, &out);
-    cr_assert_eq(out.len - 4, PEER_STATUS_LEN_MAX);
     cr_assert(peer_status_decode(span_of(out.data + 4, out.len - 4), &back));
     cr_assert(back.disk == 8 && back.epoch.len == sizeof record);
     cr_assert_not(peer_status_decode(span_of(out.data + 4, out.len - 5), &back));
+
+    /* A later release has room for more fields. */
+    static const uint8_t appended[HELLO_APPENDED_MAX];
+    buf_append(&out, appended, sizeof appended);
+    cr_assert_eq(out.len - 4, PEER_STATUS_LEN_MAX);
+    cr_assert(peer_status_decode(span_of(out.data + 4, out.len - 4), &back));
+    cr_assert(back.disk == 8 && back.epoch.len == sizeof record);
     buf_close(&out);
 }
 
