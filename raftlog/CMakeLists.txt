@@ -21,6 +21,7 @@ add_library(raftlog STATIC
     disk/disk_error.c
     disk/epoch_file.c
     disk/hard_state.c
+    disk/hash_file.c
     disk/installation.c
     disk/log_reader.c
     disk/log_search.c
@@ -80,6 +81,7 @@ add_library(raftlog STATIC
     replication/leadership.c
     replication/proposal_queue.c
     replication/read_index.c
+    replication/replay_check.c
     replication/snapshot_install.c
     replication/submission.c
     replication/tail.c

@@ -5,6 +5,7 @@
 
 #include "raftlog/clocks.h"
 #include "raftlog/descriptors.h"
+#include "raftlog/disk/hash_file.h"
 #include "raftlog/libraft.h"
 #include "raftlog/membership/cluster_identity.h"
 #include "raftlog/membership/members.h"
@@ -294,6 +295,9 @@ static void compare_hashes(struct raftlog *log, uint64_t peer_id, const struct p
                     theirs->index, peer_id);
                 break;
             case DIVERGENCE_MINORITY:
+                /* The saved hash is wrong too, and would keep the right release from starting. If
+                 * the file remains, that release's message names it. */
+                hash_file_remove(log->data.dir);
                 report_fatal(
                     &log->report,
                     "raftlog_state_diverged index=%" PRIu64

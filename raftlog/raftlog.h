@@ -38,8 +38,13 @@ struct raftlog_peer {
     uint16_t port;
 };
 
+enum { RAFTLOG_RELEASE_LEN_MAX = 32 };
+
 struct raftlog_options {
     uv_loop_t *loop;
+    /* The application's version, of 1 to RAFTLOG_RELEASE_LEN_MAX bytes. The log keeps another
+     * release from getting another state from it (replication/replay_check.h). */
+    const char *release;
     const char *dir; /* used only by the log; created if missing, but its parent must exist */
     const char *cluster_id;
     uint64_t node_id; /* must be among the peers */
@@ -84,8 +89,8 @@ struct raftlog_entry {
     struct span data; /* borrowed during the call */
 };
 
-/* Callbacks into the application. None may call raftlog_close(). All except encode() and fatal()
- * may call raftlog_propose(). */
+/* Callbacks into the application. None may call raftlog_close(). All except encode(), fatal() and
+ * replay_mismatch() may call raftlog_propose(). */
 struct raftlog_events {
     /* Applies a committed proposal. Must be deterministic and accept any input. */
     void (*apply)(void *ctx, const struct raftlog_entry *entry);
@@ -127,6 +132,9 @@ struct raftlog_events {
     /* [message] says what happened, where, and what to do. Must end the process. May run in the
      * thread pool. */
     void (*fatal)(void *ctx, const char *message);
+    /* This release has got another state from the log than the release that ran before. Like
+     * fatal(), it must end the process, but a restart would not help. */
+    void (*replay_mismatch)(void *ctx, const char *message);
 };
 
 enum raftlog_error {
@@ -177,8 +185,30 @@ bool raftlog_tail_visit(const struct raftlog *log,
                         void (*visit)(void *ctx, const struct raftlog_entry *entry),
                         void *ctx);
 
+/* The hash that this node's state had at a batch, and the release that computed it. */
+struct raftlog_saved_hash {
+    uint64_t index; /* as in struct raftlog_entry; 0: there is none */
+    uint64_t hash;
+    char release[RAFTLOG_RELEASE_LEN_MAX + 1];
+};
+
+/* The hash that another release has saved for an entry of the tail, or for a later one. Whoever
+ * applies the tail must reach that index with that hash, or else discard the result. */
+struct raftlog_saved_hash raftlog_tail_required_hash(const struct raftlog *log);
+
+enum { RAFTLOG_MISMATCH_MESSAGE_BYTES = 2048 }; /* enough with the longest path */
+
+/* Writes what the operator should do if [release] does not get the [saved] hash from the log in
+ * [dir]. */
+void raftlog_describe_replay_mismatch(const struct raftlog_saved_hash *saved,
+                                      const char *release,
+                                      const char *dir,
+                                      char *message,
+                                      size_t message_len);
+
 /* What to read from the log of a stopped node. */
 struct raftlog_stopped_options {
+    const char *release;        /* as in struct raftlog_options */
     const char *dir;            /* as in struct raftlog_options; it is not changed */
     const char *scratch_prefix; /* a temporary copy of the log gets this path, plus a suffix */
     uint64_t before_index;      /* libraft's index of the first entry to leave out */
@@ -191,6 +221,8 @@ struct raftlog_stopped {
     uint64_t cluster_identity;
     struct buf snapshot; /* as encode() wrote it; empty: the log begins with an empty state */
     uint64_t snapshot_hash;
+    /* As from raftlog_tail_required_hash(). */
+    struct raftlog_saved_hash required_hash;
     uint64_t last_index;      /* libraft's */
     uint64_t writes_left_out; /* entries from before_index on, without barriers and reads */
     bool has_lost_end;        /* damaged entries follow [last_index] */

@@ -113,8 +113,10 @@ static int run_action(enum config_action action,
         print_errors(errors);
         return EXIT_CONFIG;
     } else if (action == CONFIG_BACKUP) {
-        if (!backup_offline(config->data_dir, config->before_index, config->backup_to)) {
-            return EXIT_FAILURE;
+        enum start_result result =
+            backup_offline(config->data_dir, config->before_index, config->backup_to);
+        if (result != START_OK) {
+            return result == START_MISMATCH ? EXIT_CONFIG : EXIT_FAILURE;
         }
     } else {
         puts("the configuration is valid");

@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/build.h"
 #include "server/core/coordinator.h"
 #include "server/core/state/state.h"
 #include "server/descriptors.h"
@@ -33,6 +34,7 @@ static enum start_result open_log(struct server *server, char *message, size_t m
             (struct raftlog_peer){.id = peer->id, .host = peer->at.host, .port = peer->at.port};
     }
     struct raftlog_options options = {
+        .release = ROSTER_VERSION,
         .dir = server->datadir.raft,
         .cluster_id = config->cluster_id,
         .node_id = (uint64_t)config->node_id,

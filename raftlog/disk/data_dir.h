@@ -4,6 +4,7 @@
  * - voter: whether this disk may vote (enum data_dir_marker)
  * - config_epoch: the disk id and the membership (epoch_file.h)
  * - hard_state: term and vote (hard_state.h)
+ * - state_hash: the hash of the state at a recent index (hash_file.h)
  * - truncation: the index of a truncation in progress (truncation.h)
  * - raft/: libraft's files, and nothing else (raft_files.h)
  *

@@ -1,4 +1,4 @@
-/* A checksummed file of one or two integers. It fits in one disk sector and is overwritten in
+/* A checksummed file of a few integers. It fits in one disk sector and is overwritten in
  * place, so after a crash it holds either the old or the new values. */
 #ifndef RAFTLOG_DISK_SECTOR_FILE_H
 #define RAFTLOG_DISK_SECTOR_FILE_H
@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { SECTOR_FILE_NUMBERS_MAX = 2 };
+enum { SECTOR_FILE_NUMBERS_MAX = 6 };
 
 struct sector_file {
     int fd;         /* -1: not open */

@@ -85,7 +85,12 @@ static void apply_batch(struct fsm *fsm, struct raftlog_batch *batch)
     while (batch_next(batch, &entry.number, &entry.data)) {
         events->apply(ctx, &entry);
     }
-    if (divergence_is_checkpoint(last_ms, fsm->stamp_ms)) {
+    replay_check_advance(&fsm->replay_check, fsm->report, fsm->index);
+
+    /* A new release first has to agree with the last one. The alarm would remove the file that
+     * shows which of them was right, or stop a peer that still runs the right one. */
+    bool is_unconfirmed = replay_check_awaits_other_release(&fsm->replay_check);
+    if (!is_unconfirmed && divergence_is_checkpoint(last_ms, fsm->stamp_ms)) {
         divergence_record_ours(&fsm->divergence, fsm->index, events->state_hash(ctx));
     }
 }
@@ -170,6 +175,10 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
     *n_bufs = 0;
     /* A snapshot must not hold a closing entry that the next epoch may replace. */
     if (fsm->job.is_running || fsm->guard->is_ending) {
+        return RAFT_BUSY;
+    }
+    /* The state may be wrong. The snapshot stays due, so libraft asks again after each entry. */
+    if (replay_check_is_pending(&fsm->replay_check)) {
         return RAFT_BUSY;
     }
     raft_set_snapshot_threshold(fsm->library, UINT_MAX);
@@ -308,6 +317,7 @@ static const char *restore(struct fsm *fsm, struct span snapshot)
     fsm->trail.bytes = 0;
     raft_set_snapshot_threshold(fsm->library, UINT_MAX);
     divergence_clear(&fsm->divergence);
+    replay_check_advance(&fsm->replay_check, fsm->report, fsm->index);
     return NULL;
 }
 

@@ -9,6 +9,7 @@
 #include "raftlog/disk/log_snapshot.h"
 #include "raftlog/guard/guard.h"
 #include "raftlog/replication/divergence.h"
+#include "raftlog/replication/replay_check.h"
 #include "raftlog/report.h"
 
 /* What an entry costs in memory beyond its bytes. */
@@ -77,6 +78,7 @@ struct fsm {
     struct buf scratch; /* for unpacking */
     struct fsm_ahead ahead;
     struct divergence divergence;
+    struct replay_check replay_check;
 };
 
 /* library, guard, report, node_id, recovery_hint and the sizes must be set, all else zero.

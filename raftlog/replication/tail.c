@@ -3,9 +3,11 @@
  * nobody can tell whether they are committed. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "raftlog/disk/disk_error.h"
 #include "raftlog/disk/epoch_file.h"
+#include "raftlog/disk/hash_file.h"
 #include "raftlog/disk/log_reader.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/minmax.h"
@@ -82,6 +84,15 @@ bool raftlog_tail_visit(const struct raftlog *log,
     return is_readable;
 }
 
+struct raftlog_saved_hash raftlog_tail_required_hash(const struct raftlog *log)
+{
+    const struct replay_check *check = &log->fsm.replay_check;
+    if (!replay_check_awaits_other_release(check)) {
+        return (struct raftlog_saved_hash){.index = 0};
+    }
+    return check->expected;
+}
+
 /* ---- A stopped node ---- */
 
 struct reading {
@@ -155,6 +166,24 @@ static bool read_snapshot(struct reading *reading)
     return true;
 }
 
+/* Call it when the walk is at the snapshot. */
+static bool read_saved_hash(struct reading *reading)
+{
+    const struct raftlog_stopped_options *options = reading->options;
+    struct raftlog_saved_hash saved;
+    int rv = hash_file_read(options->dir, &saved);
+    if (rv != 0) {
+        return disk_error_format(reading->message, reading->message_len, rv,
+                                 "cannot read %s/state_hash", options->dir);
+    }
+    bool is_other_release = strcmp(saved.release, options->release) != 0;
+    bool follows_snapshot = saved.index > reading->walk.entry.index;
+    if (is_other_release && follows_snapshot) {
+        reading->log->required_hash = saved;
+    }
+    return true;
+}
+
 /* Reads are empty proposals. An entry that cannot be read may hold anything. */
 static bool may_have_write(struct span bytes, struct buf *scratch)
 {
@@ -211,6 +240,9 @@ static bool read_loaded(struct reading *reading)
     }
     /* The entries continue the snapshot's batch index and timestamp. */
     if (!read_snapshot(reading)) {
+        return false;
+    }
+    if (!read_saved_hash(reading)) {
         return false;
     }
     return read_entries(reading);

@@ -88,6 +88,7 @@ static void on_second(uv_timer_t *timer)
     raftlog_members_serve_learners(log);
     raftlog_epoch_close_tick(log);
     raftlog_entry_read_tick(log);
+    raftlog_replay_check_tick(log);
     log->entry_cache.is_due = true;
 }
 
@@ -129,6 +130,7 @@ static void release_ref(void *ctx)
     buf_close(&log->initial_snapshot);
     hard_state_close(&log->hard_state);
     truncation_close(&log->truncation);
+    sector_file_close(&log->fsm.replay_check.file);
     fsm_close(&log->fsm);
     entry_cache_close(&log->entry_cache);
     peers_close(&log->peers);
@@ -162,6 +164,7 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
         uv_close((uv_handle_t *)&log->submission.gatherer, on_handle_closed);
         uv_close((uv_handle_t *)&log->submission.linger, on_handle_closed);
     }
+    raftlog_replay_check_close(log, release_ref);
     raftlog_entry_read_close(log, release_ref);
     raftlog_network_close(log, release_ref);
     if (log->has_library) {
@@ -202,6 +205,7 @@ static struct raftlog *new_log(const struct raftlog_options *options,
     raftlog_voters_from_options(log);
     log->hard_state.file.fd = -1;
     log->truncation.note.fd = -1;
+    log->fsm.replay_check.file.fd = -1;
     log->fsm.library = &log->raft;
     log->fsm.guard = &log->guard;
     log->fsm.report = &log->report;
@@ -219,6 +223,7 @@ static bool open_parts(struct raftlog *log, char *message, size_t len)
     if (!raftlog_recover(log, message, len)) {
         return false;
     }
+    raftlog_replay_check_open(log);
     if (!raftlog_libraft_open(log, message, len)) {
         return false;
     }

@@ -92,6 +92,9 @@ const char *options_check(const struct raftlog_options *options)
         strpbrk(options->cluster_id, "\r\n") != NULL) {
         return "the cluster id must be one line of 1 to 255 bytes";
     }
+    if (!has_valid_length(options->release, RAFTLOG_RELEASE_LEN_MAX)) {
+        return "the name of the release must have 1 to 32 bytes";
+    }
     if (options->peers_count > 1) { /* a single node has no peer connections */
         error = check_security(&options->security);
         if (error != NULL) {

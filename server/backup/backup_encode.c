@@ -30,19 +30,27 @@ void backup_encode(const struct backup_origin *origin,
     json_decref(about);
 }
 
-/* The tail has for each proposal its struct raftlog_entry, and then its bytes. */
+/* The buffer has for each proposal its struct raftlog_entry, and then its bytes. */
 void backup_tail_append(void *tail, const struct raftlog_entry *entry)
 {
-    buf_append(tail, entry, sizeof *entry);
-    buf_append(tail, entry->data.data, entry->data.len);
+    struct buf *proposals = &((struct backup_tail *)tail)->proposals;
+    buf_append(proposals, entry, sizeof *entry);
+    buf_append(proposals, entry->data.data, entry->data.len);
 }
 
-static bool apply_tail(struct state *state, const struct buf *tail)
+/* Applies the proposals from the offset [*at] on, up to and including the batch [last_index]. */
+static bool apply_until(struct state *state,
+                        const struct buf *proposals,
+                        size_t *at,
+                        uint64_t last_index)
 {
-    for (size_t at = 0; at < tail->len;) {
+    while (*at < proposals->len) {
         struct raftlog_entry entry;
-        memcpy(&entry, tail->data + at, sizeof entry);
-        struct span records = span_of(tail->data + at + sizeof entry, entry.data.len);
+        memcpy(&entry, proposals->data + *at, sizeof entry);
+        if (entry.index > last_index) {
+            break;
+        }
+        struct span records = span_of(proposals->data + *at + sizeof entry, entry.data.len);
 
         crash_set_entry(entry.raft_index);
         int count = state_apply(state, entry.index, entry.term, entry.stamp_ms, records, NULL, 0);
@@ -51,14 +59,31 @@ static bool apply_tail(struct state *state, const struct buf *tail)
         if (count < 0 || state_totals(state)->feature_level > feature_level_highest) {
             return false;
         }
-        at += sizeof entry + records.len;
+        *at += sizeof entry + records.len;
     }
     return true;
 }
 
+static bool apply_tail(struct state *state, const struct backup_tail *tail)
+{
+    const struct raftlog_saved_hash *required = &tail->required_hash;
+    size_t at = 0;
+    if (required->index != 0) {
+        if (!apply_until(state, &tail->proposals, &at, required->index)) {
+            return false;
+        }
+        /* A tail that ends too early fails too: nothing shows that its state is the right one. */
+        const struct state_totals *totals = state_totals(state);
+        if (totals->index != required->index || totals->hash != required->hash) {
+            return false;
+        }
+    }
+    return apply_until(state, &tail->proposals, &at, UINT64_MAX);
+}
+
 bool backup_encode_with_tail(const struct backup_origin *origin,
                              struct state *state,
-                             const struct buf *tail,
+                             const struct backup_tail *tail,
                              struct buf *file)
 {
     /* This may be a thread of libuv's pool, which has no stack for the handlers. */

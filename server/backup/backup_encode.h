@@ -21,14 +21,21 @@ void backup_encode(const struct backup_origin *origin,
                    struct snapshot_view *frozen,
                    struct buf *file);
 
-/* A visitor for raftlog.h. Appends a copy of [entry] to [tail], which is a struct buf. */
+/* The end of a log, which follows some state. The owner closes [proposals]. */
+struct backup_tail {
+    struct buf proposals;
+    struct raftlog_saved_hash required_hash; /* raftlog_tail_required_hash() */
+};
+
+/* A visitor for raftlog.h. Appends a copy of [entry] to [tail], which is a struct backup_tail. */
 void backup_tail_append(void *tail, const struct raftlog_entry *entry);
 
 /* Applies [tail] to [state], and encodes the result. Returns false, and leaves [file] empty, if the
- * entries need a newer release. If an entry crashes, the log names it (system/crash.h). */
+ * entries need a newer release, or do not lead to the required hash. If an entry crashes, the log
+ * names it (system/crash.h). */
 bool backup_encode_with_tail(const struct backup_origin *origin,
                              struct state *state,
-                             const struct buf *tail,
+                             const struct backup_tail *tail,
                              struct buf *file);
 
 #endif

@@ -11,7 +11,7 @@ struct backup_job {
     struct driver *driver;
     struct backup_origin origin;
     struct snapshot_view *frozen;
-    struct buf tail;
+    struct backup_tail tail;
     bool is_readable;
     struct buf file;
     backup_job_done *done;
@@ -41,12 +41,13 @@ static void encode_with_tail(struct backup_job *job)
 static void in_thread(uv_work_t *work)
 {
     struct backup_job *job = work->data;
-    if (job->is_readable && job->tail.len > 0) {
+    bool has_tail = job->tail.proposals.len > 0 || job->tail.required_hash.index != 0;
+    if (job->is_readable && has_tail) {
         encode_with_tail(job);
     } else if (job->is_readable) {
         backup_encode(&job->origin, job->frozen, &job->file);
     }
-    buf_close(&job->tail);
+    buf_close(&job->tail.proposals);
 }
 
 static void on_encoded(uv_work_t *work, int status)
@@ -78,6 +79,7 @@ void backup_job_start(const struct config *config,
     job->frozen = driver_log_freeze(driver);
     if (with_tail) {
         job->is_readable = raftlog_tail_visit(driver->log, backup_tail_append, &job->tail);
+        job->tail.required_hash = raftlog_tail_required_hash(driver->log);
     }
     ensure(uv_queue_work(driver->loop, &job->work, in_thread, on_encoded) == 0);
 }

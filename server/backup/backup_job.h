@@ -6,7 +6,8 @@
 #include "server/config/config.h"
 #include "server/driver/driver.h"
 
-/* The callback owns [file] (system/backup_file.h). It is empty if the log tail was unreadable. */
+/* The callback owns [file] (system/backup_file.h). It is empty if the log tail was unreadable, or
+ * has not led to its required hash (raftlog_tail_required_hash()). The log is still open. */
 typedef void backup_job_done(void *ctx, struct buf file);
 
 /* [with_tail] includes the unapplied log entries, and requires raftlog_tail_end() to be true. Must

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "rpc/build.h"
 #include "server/backup/backup_encode.h"
 #include "server/config/cluster_id.h"
 #include "server/system/atomic_file.h"
@@ -20,27 +21,30 @@ struct offline_backup {
     const char *path;
 
     char cluster_id[CLUSTER_ID_BYTES_MAX + 1];
+    struct datadir datadir; /* closed once the log has been read */
     struct raftlog_stopped log;
-    struct buf tail; /* the proposals between the snapshot and [before_index] */
+    struct backup_tail tail; /* between the snapshot and [before_index] */
     struct buf file;
+    bool is_wrong_release;
     char message[MESSAGE_BYTES];
 };
 
 static bool read_directory(struct offline_backup *backup)
 {
-    struct datadir datadir;
-    if (!datadir_open_stopped(&datadir, backup->data_dir, backup->cluster_id,
+    if (!datadir_open_stopped(&backup->datadir, backup->data_dir, backup->cluster_id,
                               sizeof backup->cluster_id, backup->message, MESSAGE_BYTES)) {
         return false;
     }
     /* The log is copied beside the backup, since a container may have no other writable place. */
-    struct raftlog_stopped_options options = {.dir = datadir.raft,
+    struct raftlog_stopped_options options = {.release = ROSTER_VERSION,
+                                              .dir = backup->datadir.raft,
                                               .scratch_prefix = backup->path,
                                               .before_index = backup->before_index,
                                               .visit = backup_tail_append,
                                               .ctx = &backup->tail};
     bool is_read = raftlog_read_stopped(&options, &backup->log, backup->message, MESSAGE_BYTES);
-    datadir_close(&datadir);
+    backup->tail.required_hash = backup->log.required_hash;
+    datadir_close(&backup->datadir);
     return is_read;
 }
 
@@ -53,6 +57,21 @@ static bool restore_snapshot(const struct raftlog_stopped *log, struct state *st
         return false;
     }
     return state_totals(state)->hash == log->snapshot_hash;
+}
+
+static void describe_wrong_release(struct offline_backup *backup)
+{
+    backup->is_wrong_release = true;
+    const struct raftlog_saved_hash *required = &backup->tail.required_hash;
+    if (required->index != 0) {
+        raftlog_describe_replay_mismatch(required, ROSTER_VERSION, backup->datadir.raft,
+                                         backup->message, MESSAGE_BYTES);
+    } else {
+        snprintf(backup->message, MESSAGE_BYTES,
+                 "data.dir %s: this rosterd cannot read its snapshot or its entries; use the "
+                 "release that wrote them",
+                 backup->data_dir);
+    }
 }
 
 static bool encode(struct offline_backup *backup)
@@ -70,10 +89,7 @@ static bool encode(struct offline_backup *backup)
     state_free(state);
 
     if (!is_encoded) {
-        snprintf(backup->message, MESSAGE_BYTES,
-                 "data.dir %s: this rosterd cannot read its snapshot or its entries; use the "
-                 "release that wrote them",
-                 backup->data_dir);
+        describe_wrong_release(backup);
     }
     return is_encoded;
 }
@@ -120,7 +136,7 @@ static void describe(const struct offline_backup *backup)
     }
 }
 
-bool backup_offline(const char *data_dir, uint64_t before_index, const char *path)
+enum start_result backup_offline(const char *data_dir, uint64_t before_index, const char *path)
 {
     struct offline_backup backup = {
         .data_dir = data_dir, .before_index = before_index, .path = path};
@@ -131,7 +147,10 @@ bool backup_offline(const char *data_dir, uint64_t before_index, const char *pat
         fprintf(stderr, "rosterd: %s\n", backup.message);
     }
     buf_close(&backup.log.snapshot);
-    buf_close(&backup.tail);
+    buf_close(&backup.tail.proposals);
     buf_close(&backup.file);
-    return is_created;
+    if (is_created) {
+        return START_OK;
+    }
+    return backup.is_wrong_release ? START_MISMATCH : START_FAILED;
 }

@@ -7,11 +7,12 @@
 #ifndef SERVER_BACKUP_OFFLINE_H
 #define SERVER_BACKUP_OFFLINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
+#include "server/system/start_result.h"
+
 /* Writes the new file [path], and describes it on standard output. Does not change [data_dir].
- * After a failure, returns false and says why on standard error. */
-bool backup_offline(const char *data_dir, uint64_t before_index, const char *path);
+ * After a failure, says why on standard error. START_MISMATCH: the log needs another release. */
+enum start_result backup_offline(const char *data_dir, uint64_t before_index, const char *path);
 
 #endif

@@ -18,7 +18,7 @@
 enum { EXIT_FATAL = 70 };
 
 /* EX_CONFIG: no restart, since it would not help. */
-enum { EXIT_TOO_OLD = 78 };
+enum { EXIT_WRONG_RELEASE = 78 };
 
 /* Exits before this build encounters records that it cannot decode. */
 static void require_level(int32_t level)
@@ -29,7 +29,7 @@ static void require_level(int32_t level)
             "build_too_old feature_level=%d highest=%d reason=\"the cluster uses features that "
             "this rosterd does not support; install the release that the other nodes run\"",
             level, feature_level_highest);
-        exit_now(EXIT_TOO_OLD);
+        exit_now(EXIT_WRONG_RELEASE);
     }
 }
 
@@ -176,6 +176,13 @@ static void on_fatal(void *ctx, const char *message)
     exit_now(EXIT_FATAL);
 }
 
+static void on_replay_mismatch(void *ctx, const char *message)
+{
+    (void)ctx;
+    log_event(LOG_LEVEL_ERROR, "replay_mismatch reason=\"%s\"", message);
+    exit_now(EXIT_WRONG_RELEASE);
+}
+
 static const struct raftlog_events events = {
     .apply = on_apply,
     .winning = on_winning,
@@ -191,6 +198,7 @@ static const struct raftlog_events events = {
     .state_hash = on_state_hash,
     .log = on_log,
     .fatal = on_fatal,
+    .replay_mismatch = on_replay_mismatch,
 };
 
 /* ---- Lifecycle ---- */

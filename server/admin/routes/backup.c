@@ -1,6 +1,7 @@
 /* The routes of operations/backup.md. GET /v1/backup is the leader's state. Without a majority,
  * GET /node/log says how far a node's log goes, and GET /node/backup is the state at its end.
  * PUT /node/backup gives a backup to a node that waits for it. */
+#include "rpc/build.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/backup/backup_job.h"
@@ -27,13 +28,27 @@ static bool acquire_transfer(struct exchange *exchange)
     return true;
 }
 
+static void reject_tail(struct exchange *exchange)
+{
+    const struct server *server = exchange->server;
+    struct raftlog_saved_hash required = raftlog_tail_required_hash(server->driver.log);
+    if (required.index == 0) {
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
+                      "This build cannot read all entries of this node's log. Try another node.");
+        return;
+    }
+    char message[RAFTLOG_MISMATCH_MESSAGE_BYTES];
+    raftlog_describe_replay_mismatch(&required, ROSTER_VERSION, server->datadir.raft, message,
+                                     sizeof message);
+    respond_error_text(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED, span_from_cstr(message));
+}
+
 static void on_copied(void *ctx, struct buf file)
 {
     struct exchange *exchange = ctx;
     exchange->text = file;
     if (file.len == 0) {
-        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
-                      "This build cannot read all entries of this node's log. Try another node.");
+        reject_tail(exchange);
     } else {
         log_event(LOG_LEVEL_INFO, "backup_made bytes=%zu client=%s", file.len,
                   exchange->client_host);

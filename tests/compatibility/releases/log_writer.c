@@ -12,6 +12,7 @@
 
 #include "raftlog/raftlog.h"
 #include "rpc/base/ensure.h"
+#include "rpc/build.h"
 #include "server/core/state/state.h"
 #include "tests/compatibility/releases/record_json.h"
 
@@ -194,6 +195,7 @@ int main(int argc, char **argv)
         .id = 1, .host = "127.0.0.1", .port = (uint16_t)strtoul(argv[3], NULL, 10)};
     struct raftlog_options options = {
         .loop = uv_default_loop(),
+        .release = ROSTER_VERSION,
         .dir = argv[1],
         .cluster_id = argv[2],
         .node_id = self.id,

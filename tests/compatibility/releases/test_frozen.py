@@ -62,6 +62,8 @@ class Frozen(LifecycleTest):
     def test_the_log_leads_to_the_same_state(self):
         for folder in FOLDERS:
             data = fixtures.copy_without_snapshot(folder / "data", self.scratch() / "data")
+            # Another release makes no backup that ends before the index of this file.
+            (data / "raft/state_hash").unlink()
             backup = self.scratch() / "backup"
             fixtures.back_up_before_last_entry(data, backup)
             self.assert_contents(folder / "state.jsonl", contents.rows(contents.of_backup(backup)))

@@ -77,6 +77,7 @@ void node_settings_parse(struct node_settings *settings, int argc, char **argv)
 {
     settings->size = 16;
     settings->options = (struct raftlog_options){
+        .release = "test",
         .cluster_id = "test",
         .peers = settings->peers,
         .security = {.secrets = {SPAN_LITERAL("a secret of the test")}, .secrets_count = 1},

@@ -266,6 +266,7 @@ static struct raftlog_options good_options(void)
         peers[i] = (struct raftlog_peer){.id = i + 1, .host = "h", .port = 1};
     }
     return (struct raftlog_options){
+        .release = "1.0",
         .cluster_id = "c",
         .node_id = 1,
         .peers = peers,
@@ -306,6 +307,11 @@ Test(options, limits)
     cr_assert(OPTIONS_WITH(options.cluster_id = cluster_id));
     cluster_id[HELLO_CLUSTER_ID_MAX] = 'c';
     cr_assert_not(OPTIONS_WITH(options.cluster_id = cluster_id));
+    char release[RAFTLOG_RELEASE_LEN_MAX + 2] = "";
+    memset(release, 'r', RAFTLOG_RELEASE_LEN_MAX);
+    cr_assert(OPTIONS_WITH(options.release = release));
+    release[RAFTLOG_RELEASE_LEN_MAX] = 'r';
+    cr_assert_not(OPTIONS_WITH(options.release = release));
     cr_assert_not(OPTIONS_WITH(options.election_timeout_ms = 99));
     cr_assert(OPTIONS_WITH(options.election_timeout_ms = 100));
     cr_assert_not(OPTIONS_WITH(options.proposal_bytes_max = 16 << 20));
