@@ -5,6 +5,7 @@ import random
 import signal
 import subprocess
 
+from tests.compatibility.upgrade.load import JOB, Load, leave_during_a_rebalance
 from tests.harness import base, http_api, worker_api
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.programs import rosterctl
@@ -27,26 +28,37 @@ class UpgradeTest(LifecycleTest):
     def finish(self):
         return rosterctl("-b", self.bootstrap(), "upgrade", "finish")
 
-    def work(self):
-        """Causes many kinds of records, and a snapshot. The first members must notice nothing, and
-        all nodes must come to the same state."""
+    def count_snapshots(self):
+        return [base.log_text(self.cluster, i).count("raftlog_snapshot_") for i in (1, 2, 3)]
 
-        def snapshots():
-            return [base.log_text(self.cluster, i).count("raftlog_snapshot_") for i in (1, 2, 3)]
+    def force_snapshots(self):
+        before = self.count_snapshots()
 
         def fill():
             metadata = self.random.randbytes(2000).hex()
             self.commit("filler", {("jobs", 0): (1, -1, metadata)})
-            return all(now > then for now, then in zip(snapshots(), before))
+            return all(now > then for now, then in zip(self.count_snapshots(), before))
 
+        self.wait(fill, 20, "not all nodes have a new snapshot")
+
+    def note_history_length(self, name):
+        """Appends the length of a new group's history, after a leave during its rebalance."""
+        leave_during_a_rebalance(self.cluster, name)
+        history = json.loads(self.ctl("group", "history", name, "-o", "json"))
+        self.history_lengths.append(len(history["rebalances"]))
+
+    def work(self):
+        """Causes many kinds of records, and a snapshot if the pass has any. The first members must
+        notice nothing, and all nodes must come to the same state."""
         self.assertEqual(self.stored("first"), {("jobs", 0): self.step} if self.step else {})
         self.step += 1
         name = f"step{self.step}"
         self.cluster.create_topic(name, 2)
         self.ctl("shard", "end", name, "0=5")
         self.classic(name)
-        before = snapshots()
-        self.wait(fill, 20, "not all nodes have a new snapshot")
+        self.note_history_length(name + "-left")
+        if self.takes_snapshots:
+            self.force_snapshots()
         self.assigned(name + "-assigned", 2).leave()
         self.assertEqual(self.commit("first", {("jobs", 0): self.step}, *self.first), {0})
         history = list(self.second.history)
@@ -56,7 +68,18 @@ class UpgradeTest(LifecycleTest):
         )
         for node in self.cluster.ids:
             self.save_as_worker(node)
-        self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
+        with self.load.paused:
+            self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
+        self.wait_healthy()
+
+    def wait_healthy(self):
+        """That needs each node to understand the status of the others."""
+        self.wait(
+            lambda: rosterctl("-b", self.bootstrap(), "cluster", "health"),
+            10,
+            "the cluster is not healthy",
+            accept=lambda done: done.returncode == 0,
+        )
 
     def save_as_worker(self, node):
         """Saves an offset under the worker's first owner epoch. A follower forwards the heartbeat
@@ -84,23 +107,39 @@ class UpgradeTest(LifecycleTest):
     def wait_finish_rejected(self, reason):
         self.wait(lambda: reason in self.finish().stderr, 10, "no rejection")
 
-    def upgrade_roll_back_and_upgrade(self, old, new):
-        old_level, new_level = self.highest_level(old), self.highest_level(new)
-        self.assertLessEqual(old_level, new_level, "the previous release is the newer one")
-        has_new_level = new_level > old_level
-
-        cluster = self.make(3, SMALL_LOG, workers_base=self.ports.base + worker_api.WORKERS_PORTS)
-        cluster.binary = old
+    def start_clients_and_nodes(self, binary, takes_snapshots):
+        self.takes_snapshots = takes_snapshots
+        settings = SMALL_LOG if takes_snapshots else {}
+        cluster = self.make(3, settings, workers_base=self.ports.base + worker_api.WORKERS_PORTS)
+        cluster.binary = binary
         cluster.start()
         cluster.create_topic("jobs", 2)
         self.step, self.random = 0, random.Random(1)
         self.first, self.second = self.classic("first"), self.assigned("second", 2)
         self.worker = worker_api.Member(cluster, "third")
         self.wait(lambda: self.worker.send_heartbeat().get("shards"), 10, "the worker has no shard")
+        self.history_lengths = []
+        self.load = Load(self)
+        self.load.start()
+        self.addCleanup(self.load.ending.set)
+
+    def check_load(self):
+        self.load.stop()
+        self.assertTrue(self.load.acknowledged)
+        stored = {group: self.stored(group).get(JOB) for group in self.load.acknowledged}
+        self.assertEqual(stored, self.load.acknowledged)
+
+    def upgrade_roll_back_and_upgrade(self, old, new, takes_snapshots=True):
+        """Without snapshots, each start replays the whole log, whichever release has written it."""
+        old_level, new_level = self.highest_level(old), self.highest_level(new)
+        self.assertLessEqual(old_level, new_level, "the previous release is the newer one")
+        has_new_level = new_level > old_level
+
+        self.start_clients_and_nodes(old, takes_snapshots)
         self.work()
 
         # An old leader, and a new follower.
-        self.run_as(new, 1 + cluster.wait_leader() % 3)
+        self.run_as(new, 1 + self.cluster.wait_leader() % 3)
         self.work()
         if has_new_level:
             self.wait_finish_rejected("Upgrade it first")
@@ -118,17 +157,21 @@ class UpgradeTest(LifecycleTest):
 
         self.run_as(new, 1, 2, 3)
         if has_new_level:
-            self.check_finish_needs_all_nodes(new)
+            with self.load.paused:
+                self.check_finish_needs_all_nodes(new)
         self.assertEqual(self.levels()["feature_level"], old_level)
         self.wait(lambda: self.finish().returncode == 0, 10, "the upgrade cannot be finished")
         self.assertEqual(self.levels()["feature_level"], new_level)
         self.work()
 
+        # A start replays entries of both levels. If the level is the same, a rollback is possible.
+        self.run_as(new if has_new_level else old, 3)
+        self.work()
+        self.check_load()
+        if not takes_snapshots:
+            self.assertEqual(self.count_snapshots(), [0, 0, 0])
         if has_new_level:
             self.check_rollback_is_rejected(old)
-        else:
-            self.run_as(old, 3)
-            self.work()
 
     def check_finish_needs_all_nodes(self, new):
         for i in self.cluster.ids:

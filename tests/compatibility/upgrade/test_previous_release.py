@@ -33,7 +33,13 @@ def unpack(tarball, directory):
 
 
 class PreviousRelease(UpgradeTest):
-    def test_upgrade_and_rollback(self):
+    def test_with_snapshots(self):
+        self.check(takes_snapshots=True)
+
+    def test_without_snapshots(self):
+        self.check(takes_snapshots=False)
+
+    def check(self, takes_snapshots):
         tarball = os.environ.get("ROSTER_PREVIOUS_RELEASE", "")
         if not os.path.isfile(tarball):
             self.fail(
@@ -45,4 +51,5 @@ class PreviousRelease(UpgradeTest):
 
         # Operators upgrade rosterctl after the nodes.
         with mock.patch.object(programs, "ROSTERCTL", str(previous / "rosterctl")):
-            self.upgrade_roll_back_and_upgrade(str(previous / "rosterd"), programs.ROSTERD)
+            old = str(previous / "rosterd")
+            self.upgrade_roll_back_and_upgrade(old, programs.ROSTERD, takes_snapshots)
