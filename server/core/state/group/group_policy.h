@@ -50,8 +50,9 @@ struct group_setting_info {
 };
 extern const struct group_setting_info GROUP_SETTING_INFO[GROUP_SETTINGS];
 
-/* The longest text that a rule can store. That of a setting may list all findings. */
-enum { POLICY_TEXT_BYTES = 512 };
+/* The longest text that a rule can store. That of a setting may list all findings, so this
+ * leaves room for those of later releases. */
+enum { POLICY_TEXT_BYTES = 4096 };
 
 struct policy_rules {
     const struct policy_rule *at; /* ascending by key */
