@@ -27,13 +27,15 @@
 #include "rpc/base/span.h"
 
 enum {
+    /* [replicated] */
+    BATCH_VERSION = 1,
     BATCH_HEADER_LEN = 56,
-    BATCH_ITEM_LEN = 12,                       /* header of one proposal */
-    BATCH_ITEM_LEN_AT = 8,                     /* where that header has the proposal's length */
+    BATCH_ITEM_LEN = 12,            /* header of one proposal */
+    BATCH_ITEM_LEN_AT = 8,          /* where that header has the proposal's length */
+    BATCH_RAW_BYTES_MAX = 16 << 20, /* of the body before it is compressed */
+
     BATCH_COMPRESS_BYTES_MIN = 4096,           /* smaller bodies are stored as they are */
     BATCH_FAST_COMPRESS_BYTES_MIN = 256 << 10, /* larger bodies favor speed over ratio */
-    BATCH_RAW_BYTES_MAX = 16 << 20,            /* of the body before it is compressed */
-    BATCH_VERSION = 1
 };
 
 struct batch_header {

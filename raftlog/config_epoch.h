@@ -18,6 +18,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/span.h"
 
+/* [replicated] */
 enum {
     CONFIG_EPOCH_NODES_MAX = 31,
     CONFIG_EPOCH_HOST_BYTES_MAX = 255,

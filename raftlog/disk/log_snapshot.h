@@ -24,6 +24,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/span.h"
 
+/* [replicated] */
 enum {
     LOG_SNAPSHOT_HEADER_LEN = 56,
     LOG_SNAPSHOT_FRAME_HEADER_LEN = 12,

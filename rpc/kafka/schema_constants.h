@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+/* [replicated] */
 enum {
     LAST = INT8_MAX,
     NEVER = INT8_MAX,

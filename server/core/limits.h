@@ -1,6 +1,9 @@
 /* Every limit of the coordinator. An operator can change those in struct coordinator_limits.
  * docs/internals/invariants.md names the test of each. A table that the groups or requests of all
- * users fill needs containers/fair_share.h. */
+ * users fill needs containers/fair_share.h.
+ *
+ * Apply or a restore depends on the limits in the paragraphs that are marked as replicated. Once
+ * released, they never change: see "Raising a limit" in docs/internals/contributing.md. */
 #ifndef SERVER_CORE_LIMITS_H
 #define SERVER_CORE_LIMITS_H
 
@@ -10,7 +13,6 @@
 
 enum {
     /* Request limits. Each comment names the error beyond the limit, or "none". */
-    LIMIT_GROUP_ID_BYTES = 249,     /* INVALID_GROUP_ID */
     LIMIT_INSTANCE_ID_BYTES = 249,  /* INVALID_REQUEST */
     LIMIT_MEMBER_ID_BYTES = 255,    /* INVALID_REQUEST; for client-chosen ids (KIP-1082) */
     LIMIT_RACK_ID_BYTES = 249,      /* INVALID_REQUEST */
@@ -20,11 +22,16 @@ enum {
     LIMIT_PATTERNS = 100,           /* regular expressions of a group: INVALID_REQUEST */
     LIMIT_COMBINATIONS = 32,        /* different subscriptions of a group that have both a regular
                                      * expression and names: INVALID_REQUEST */
-    LIMIT_TOPIC_NAME_BYTES = 249,   /* INVALID_TOPIC_EXCEPTION */
-    LIMIT_PARTITIONS = 100000,      /* of a topic: INVALID_PARTITIONS */
     /* topics, groups or ACLs that one request changes: INVALID_REQUEST for the whole request */
     LIMIT_CHANGES = 1000,
     LIMIT_CLIENT_ID_BYTES = 255, /* none: truncated in generated member ids */
+
+    /* Groups and topics. [replicated] */
+    LIMIT_GROUP_ID_BYTES = 249,   /* INVALID_GROUP_ID */
+    LIMIT_TOPIC_NAME_BYTES = 249, /* INVALID_TOPIC_EXCEPTION */
+    /* Of a topic: INVALID_PARTITIONS. In a snapshot, a range that ends here means "to the end of
+     * the topic" (state/group/group_shards.h). */
+    LIMIT_PARTITIONS = 100000,
 
     /* Partitions of one OffsetCommit (INVALID_COMMIT_OFFSET_SIZE) or OffsetDelete
      * (INVALID_REQUEST). The request is one proposal, so LIMIT_PROPOSAL_BYTES applies, too. */
@@ -33,18 +40,22 @@ enum {
      * value of group.consumer.max.member.partitions, since some may await their revocation. */
     LIMIT_REPORTED_PARTITIONS = 200000,
 
-    /* Users (state/security/user.h). Apply uses all but the last, so these must never change. */
+    /* Users (state/security/user.h). [replicated] */
     LIMIT_USERS = 10000,         /* POLICY_VIOLATION */
     LIMIT_USER_NAME_BYTES = 255, /* UNACCEPTABLE_CREDENTIAL, as for the next four */
     LIMIT_ROUNDS_MIN = 4096,
     LIMIT_ROUNDS_MAX = 16384,
     LIMIT_SALT_BYTES_MIN = 8,
     LIMIT_SALT_BYTES_MAX = 256,
+
     LIMIT_USER_CHANGES = 100, /* credentials that one request changes: INVALID_REQUEST */
 
-    /* Named shards (state/topic/shard_names.h). INVALID_REQUEST rejects more. */
-    LIMIT_SHARD_NAME_BYTES = 249,
-    LIMIT_SHARD_WEIGHT = 1000000,
+    /* Named shards (state/topic/shard_names.h). [replicated] */
+    LIMIT_SHARD_NAME_BYTES = 249,  /* INVALID_REQUEST */
+    LIMIT_SHARD_WEIGHT = 1000000,  /* INVALID_REQUEST */
+    LIMIT_SHARD_REST_MS = 3600000, /* none: before a number is reused */
+
+    /* Requests for named shards. INVALID_REQUEST rejects more. */
     LIMIT_SHARD_NAMES = 10000,         /* created and deleted by one request */
     LIMIT_SHARD_NAMES_BYTES = 1000000, /* of these names, so that they fit into a log entry */
     LIMIT_SYNC_NAMES = 100000,         /* in one list */
@@ -54,20 +65,20 @@ enum {
     LIMIT_RETURN_GAP_MS = 900000,      /* none: a longer gap ends a series of returns */
     LIMIT_SHARD_WAITS = 1000,          /* none: further deletions complete without waiting */
     LIMIT_SHARD_WAIT_MS = 25000,       /* none: longer waits are capped */
-    LIMIT_SHARD_REST_MS = 3600000, /* before a number is reused. Apply uses it: never change it */
 
-    /* ACLs (state/security/acl.h). Apply uses the first three, so they must never change. */
+    /* ACLs (state/security/acl.h). [replicated] */
     LIMIT_ACLS = 20000,               /* POLICY_VIOLATION */
     LIMIT_ACL_NAME_BYTES = 249,       /* INVALID_REQUEST */
     LIMIT_ACL_PRINCIPAL_BYTES = 1024, /* INVALID_REQUEST */
-    LIMIT_ACL_LOOKS = 40000,          /* ACLs that one DeleteAcls compares with its filters:
-                                       * INVALID_REQUEST for each further filter */
+
+    LIMIT_ACL_LOOKS = 40000, /* ACLs that one DeleteAcls compares with its filters:
+                              * INVALID_REQUEST for each further filter */
     /* none: principals whose ACLs filter the matches of a regex
        (group/consumer/subscription/regex_acl.h) */
     LIMIT_SAMPLE_PRINCIPALS = 8,
 
-    /* The gateway's upstream Kafka (state/kafka_cluster.h). Apply uses these, so they must never
-     * change. The leader rejects a larger cluster and logs that. */
+    /* The gateway's upstream Kafka (state/kafka_cluster.h). The leader rejects a larger cluster
+     * and logs that. [replicated] */
     LIMIT_KAFKA_BROKERS = 1000,
     LIMIT_KAFKA_APIS = 256,
     LIMIT_KAFKA_FEATURES = 64,
@@ -76,25 +87,26 @@ enum {
     LIMIT_GROUP_ROUTES = 10000,    /* POLICY_VIOLATION: moved groups; as many marked ones */
     LIMIT_KAFKA_BATCH = 250,       /* none: topics added or deleted per log entry */
 
-    /* A group's policy (state/group/group_policy.h). Apply uses these, so they must never change.
-     */
+    /* A group's policy (state/group/group_policy.h). [replicated] */
     LIMIT_PAUSES = 1000,                /* paused shards and topics: POLICY_VIOLATION */
     LIMIT_PINS = 1000,                  /* POLICY_VIOLATION */
     LIMIT_DRAINS = 10000,               /* POLICY_VIOLATION */
-    LIMIT_PAUSE_REASON_BYTES = 256,     /* any text of a policy rule: INVALID_REQUEST */
     LIMIT_REBALANCE_DELAY_MS = 3600000, /* INVALID_REQUEST */
 
-    /* Owner epochs can be raised to those of a cluster formed so much later. */
+    LIMIT_PAUSE_REASON_BYTES = 256, /* INVALID_REQUEST */
+
+    /* Owner epochs can be raised to those of a cluster formed so much later. [replicated] */
     LIMIT_EPOCH_AHEAD_DAYS = 365,
 
-    /* A seek (state/group/group_seek.h). Apply uses all but the last. */
-    LIMIT_SEEK_EARLIER_IDS = 16,  /* none: earlier seeks whose retries are recognized */
-    LIMIT_SEEK_SHARDS = 500,      /* INVALID_REQUEST */
-    LIMIT_SEEK_ID_BYTES = 64,     /* INVALID_REQUEST */
-    LIMIT_SEEK_MS = 600000,       /* its timeout: INVALID_REQUEST */
-    LIMIT_SEEK_MARGIN_MS = 30000, /* none: what the default timeout adds to those of the owners */
+    /* A seek (state/group/group_seek.h). [replicated] */
+    LIMIT_SEEK_EARLIER_IDS = 16, /* none: earlier seeks whose retries are recognized */
+    LIMIT_SEEK_SHARDS = 500,     /* INVALID_REQUEST */
+    LIMIT_SEEK_ID_BYTES = 64,    /* INVALID_REQUEST */
+    LIMIT_SEEK_MS = 600000,      /* its timeout: INVALID_REQUEST */
 
-    /* Standalone consumers (state/group/standalone_commits.h). */
+    LIMIT_SEEK_MARGIN_MS = 30000, /* none: what a seek's default timeout adds to the owners' */
+
+    /* Standalone consumers (state/group/standalone_commits.h). [replicated] */
     LIMIT_STANDALONE_INTERVAL_S = 900, /* none: commits that are further apart are unrelated */
     LIMIT_STANDALONE_GRACE_S = 5, /* none: they have stopped after two intervals and this time */
 
@@ -207,8 +219,10 @@ enum {
     LIMIT_DEPARTED_MS = 60000,     /* ... this long, to reject late duplicates of their joins */
 
     /* Workers that come from another cluster (state/group/lost_offsets.h). */
-    LIMIT_FORMER_CLUSTER_BYTES = 64,       /* INVALID_REQUEST */
-    LIMIT_PROVISIONAL_OFFSETS_MS = 600000, /* after a group has begun without offsets */
+    LIMIT_FORMER_CLUSTER_BYTES = 64, /* INVALID_REQUEST */
+
+    /* How long offsets are provisional after a group has begun without any. [replicated] */
+    LIMIT_PROVISIONAL_OFFSETS_MS = 600000,
 
     /* Failing and stalled shards (group/consumer/failures/failures.h). */
     LIMIT_FAILURE_ERROR_BYTES = 512,  /* none: truncated */
@@ -245,7 +259,7 @@ enum {
     LIMIT_MOVE_JOIN_MS = 20000,     /* NOT_COORDINATOR; below sarama's read timeout of 30 s */
     LIMIT_MOVE_HEARTBEAT_MS = 1000, /* none: the interval of a KIP-848 member without partitions */
 
-    /* Client quotas. */
+    /* Client quotas. [replicated] */
     LIMIT_QUOTAS = 10000,         /* entities that have quotas: POLICY_VIOLATION */
     LIMIT_QUOTA_NAME_BYTES = 256, /* of a user or client id in an entity: INVALID_REQUEST */
 
@@ -260,10 +274,13 @@ enum {
 };
 
 /* The latest offset that ListOffsets reports when there is no upper bound. It is not a real offset,
- * so committing it fails with OFFSET_OUT_OF_RANGE. */
+ * so committing it fails with OFFSET_OUT_OF_RANGE. [replicated] */
 #define OFFSET_UNBOUNDED (INT64_MAX - 1)
-/* An offset expires at the time of its commit plus its retention. The sum must not overflow. */
+
+/* An offset expires at the time of its commit plus its retention. The sum must not overflow.
+ * [replicated] */
 #define OFFSET_RETENTION_MAX_MS ((int64_t)1 << 60)
+
 /* The latest time that an operator can hand to a worker: the end of the year 9999, which the date
  * types of all libraries can hold. */
 #define LIMIT_START_TIME_MS INT64_C(253402300799999)

@@ -6,7 +6,7 @@
 
 /* Java's String.hashCode() of this prefix is 0, so a ledger has the hash of its group. Kafka then
  * keeps both in the same partition of __consumer_offsets, which the client has added to its
- * transaction. */
+ * transaction. [replicated] */
 #define LEDGER_PREFIX SPAN_LITERAL("__roster-ledger-azpasza.")
 
 /* Such a group is not listed, and must not be imported: the mirror would write to a ledger. */

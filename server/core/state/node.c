@@ -10,6 +10,7 @@
 #include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 
+/* [replicated] */
 enum { REGISTRATION_VERSION = 0, PORT_MAX = 65535 };
 /* Lower bounds on the encoded sizes, so that a count cannot exceed the remaining bytes. */
 enum { LISTENER_BYTES_MIN = 3, BROKER_ID_BYTES_MIN = 1 };

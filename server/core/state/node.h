@@ -43,7 +43,7 @@ struct node {
     uint32_t cow_epoch; /* see containers/cow.h */
 };
 
-/* A registration that exceeds these limits is rejected. */
+/* A registration that exceeds these limits is rejected. [replicated] */
 enum {
     NODE_REGISTRATION_BYTES_MAX = 65536,
     NODE_LISTENERS_MAX = 32,

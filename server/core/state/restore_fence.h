@@ -14,6 +14,7 @@
 
 struct state;
 
+/* [replicated] */
 enum {
     FENCE_RESTORES_MAX = 100,
     FENCE_INDEX_BITS = 40,

@@ -7,6 +7,7 @@
 #ifndef SERVER_CORE_STATE_ROW_HASH_H
 #define SERVER_CORE_STATE_ROW_HASH_H
 
+/* [replicated] */
 enum row_hash_kind {
     ROW_HASH_OFFSET = 1,
     ROW_HASH_MEMBER = 2,

@@ -178,6 +178,7 @@ void rebalance_edit_flush(struct state *state)
 /* Truncates in the middle, because member ids differ in their suffix. */
 struct span rebalance_edit_text(struct rebalance_edit *edit, struct span text)
 {
+    /* [replicated] */
     enum { HALF = REBALANCE_HISTORY_TEXT_BYTES / 2, DOTS = 3 };
     if (text.len <= REBALANCE_HISTORY_TEXT_BYTES) {
         return arena_copy(&edit->arena, text);

@@ -4,7 +4,7 @@
 #include "rpc/base/reader.h"
 #include "rpc/kafka/codec.h"
 
-/* The last version of both structs. Later versions can only append fields. */
+/* The last version of both structs. Later versions can only append fields. [replicated] */
 enum { LAST_VERSION = 3 };
 
 static bool decode(const struct kafka_schema *schema,

@@ -4,8 +4,10 @@
 #include "server/core/state/restore_fence.h"
 #include "server/core/state/state.h"
 
+/* [replicated] */
 enum { TIME_BITS = 42, COUNT_BITS = 10, JUMP_BITS = 40 };
 
+/* [replicated] */
 static const int64_t origin_ms = INT64_C(1735689600000); /* 2025-01-01T00:00:00Z */
 
 uint64_t owner_epoch_base(int64_t stamp_ms, uint64_t restored)

@@ -28,7 +28,7 @@ enum policy_kind {
     POLICY_KINDS
 };
 
-/* The subject 0 and the partition -1 of the table above. */
+/* The subject 0 and the partition -1 of the table above. [replicated] */
 enum { POLICY_ALL_TOPICS = 0, POLICY_NO_PARTITION = -1 };
 
 enum group_setting {
@@ -51,7 +51,7 @@ struct group_setting_info {
 extern const struct group_setting_info GROUP_SETTING_INFO[GROUP_SETTINGS];
 
 /* The longest text that a rule can store. That of a setting may list all findings, so this
- * leaves room for those of later releases. */
+ * leaves room for those of later releases. [replicated] */
 enum { POLICY_TEXT_BYTES = 4096 };
 
 struct policy_rules {

@@ -6,7 +6,8 @@
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
-/* Each new rule copies the policy. Beyond so many topics with seeks, one rule covers all. */
+/* Each new rule copies the policy. Beyond so many topics with seeks, one rule covers all.
+ * [replicated] */
 enum { SEEK_TOPICS_MAX = 16 };
 
 static bool is_valid_setting(const struct policy_rule *rule)

@@ -33,7 +33,7 @@ struct member_assignment {
     uint8_t bytes[];
 };
 
-/* The rebalance_timeout_ms of a worker that may take any time to release a shard. */
+/* The rebalance_timeout_ms of a worker that may take any time to release a shard. [replicated] */
 enum { MEMBER_NO_TIMEOUT = -1 };
 
 struct member {

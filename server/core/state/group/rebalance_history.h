@@ -15,6 +15,7 @@
 #include "rpc/kafka/schema_structs.h"
 #undef BODY
 
+/* [replicated] */
 enum {
     REBALANCE_HISTORY_ENTRIES = 256,      /* per group; a deploy takes up to three per member */
     REBALANCE_HISTORY_BYTES = 16 << 20,   /* over all groups, in fair shares */

@@ -5,6 +5,7 @@
 
 #include "rpc/base/decimal.h"
 
+/* [replicated] */
 enum {
     MARK_BYTES = 3,  /* "ts=" */
     HEAD_BYTES = 32, /* enough for the mark, the time and a space */

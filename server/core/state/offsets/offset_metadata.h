@@ -6,7 +6,8 @@
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
 
-/* Precedes a text that has no time, but itself begins with "ts=TIME" or with this prefix. */
+/* Precedes a text that has no time, but itself begins with "ts=TIME" or with this prefix.
+ * [replicated] */
 #define OFFSET_METADATA_NO_TIME "ts=- "
 
 struct offset_metadata {

@@ -30,7 +30,8 @@ enum offset_authority {
 };
 
 /* A *series* is the transactions on a partition between two non-transactional commits. Its id is a
- * hash of the log entry that started it, so it also differs between clusters and restores. */
+ * hash of the log entry that started it, so it also differs between clusters and restores.
+ * [replicated] */
 enum { OFFSET_SERIES_BITS = 48 };
 /* 0: the row is AUTHORITY_ROSTER. */
 uint64_t offset_row_series(const struct offset_row *row);

@@ -6,6 +6,7 @@
 
 #include <stdint.h>
 
+/* [replicated] */
 enum feature_level {
     FEATURE_LEVEL_FIRST = 1,
 };

@@ -3,6 +3,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/security/acl_host.h"
 
+/* [replicated] */
 enum { WORDS_MAX = ACL_TWO_PHASE_COMMIT };
 
 /* Each list begins with the name of ACL_ANY. */

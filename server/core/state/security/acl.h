@@ -9,7 +9,7 @@
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
 
-/* In a filter, matches any value of the four enums below. */
+/* In a filter, matches any value of the four enums below. [replicated] */
 enum { ACL_ANY = 1 };
 
 /* Roster has only the first three resource types. It stores ACLs for the others, for compatibility
@@ -45,6 +45,7 @@ enum acl_operation {
 
 enum acl_permission { ACL_DENY = 2, ACL_ALLOW };
 
+/* [replicated] */
 #define ACL_CLUSTER_NAME SPAN_LITERAL("kafka-cluster")
 /* Matches everything as a literal resource name, user name or host. */
 #define ACL_WILDCARD SPAN_LITERAL("*")

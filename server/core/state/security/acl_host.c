@@ -1,7 +1,9 @@
 #include "server/core/state/security/acl_host.h"
 
+/* [replicated] */
 enum { MAPPED_BYTES = 12, MAPPED_BITS = 8 * MAPPED_BYTES, ALL_BITS = 8 * ACL_HOST_BYTES };
 
+/* [replicated] */
 enum { IPV4_BYTES = 4, DIGITS_MAX = 4, NOT_A_DIGIT = 16, NO_GAP = -1 };
 
 /* The prefix of an IPv4-mapped address, ::ffff:0:0/96. */

@@ -6,6 +6,7 @@
 
 #include "rpc/base/span.h"
 
+/* [replicated] */
 enum { ACL_HOST_BYTES = 16, ACL_HOST_ANY = -1 };
 /* An upper bound on the length of a valid host. */
 enum { ACL_HOST_TEXT_BYTES = sizeof "ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255/128" };

@@ -12,7 +12,7 @@
 
 struct state;
 
-/* These are Kafka's numbers. */
+/* These are Kafka's numbers. [replicated] */
 enum user_mechanism { USER_SHA_256 = 1, USER_SHA_512 = 2 };
 enum { USER_MECHANISMS = 2, USER_KEY_BYTES_MAX = 64 };
 

@@ -27,7 +27,7 @@ enum snapshot_row {
 };
 
 /* Magic and version precede the rows. Rows have their own versions, so SNAPSHOT_VERSION changes
- * only with the framing. */
+ * only with the framing. [replicated] */
 #define SNAPSHOT_MAGIC "rostsnap"
 enum { SNAPSHOT_MAGIC_BYTES = 8, SNAPSHOT_VERSION = 0, SNAPSHOT_OFFSETS_MAX = 1024 };
 

@@ -498,6 +498,7 @@ enum snapshot_status snapshot_read(struct state *state, struct span snapshot)
 
 int32_t snapshot_feature_level(struct span snapshot)
 {
+    /* [replicated] */
     enum { HEADER_BYTES_MAX = 256 };
     struct state *state = state_new();
 

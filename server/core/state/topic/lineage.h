@@ -24,7 +24,7 @@ struct group;
 struct topic;
 
 enum shard_state { SHARD_ACTIVE, SHARD_SEALED, SHARD_RETIRED };
-enum { SHARD_PARENTS = 2 };
+enum { SHARD_PARENTS = 2 }; /* [replicated] */
 
 struct shard {
     /* The end offset; for an active shard, the last one reported. -1: unknown. */

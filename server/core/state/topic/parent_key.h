@@ -8,6 +8,7 @@
 #include "rpc/base/span.h"
 #include "server/core/state/topic/lineage.h"
 
+/* [replicated] */
 enum { PARENT_KEY_DIGITS = 16 };
 
 /* Whether the partition is a stream shard whose keys do not follow from its links. It has no link

@@ -43,7 +43,8 @@ struct topic {
     uint32_t cow_epoch; /* see containers/cow.h */
 };
 
-static const int64_t topic_no_high = 0;
+static const int64_t topic_no_high = 0; /* [replicated] */
+
 #define TOPIC_HIGHS ((struct paged_kind){sizeof topic_no_high, &topic_no_high})
 
 static inline int64_t topic_high_offset(const struct topic *topic, int32_t partition)
