@@ -6,6 +6,7 @@ add_executable(run_scenarios
     runner/parse.c
     runner/print.c
     runner/run_scenarios.c
+    runner/saved_log.c
     runner/world.c)
 target_link_libraries(run_scenarios PRIVATE server core rpc)
 

@@ -1,6 +1,9 @@
 /* Runs transcripts: run_scenarios FILE… With BLESS=1 in the environment it rewrites what they
  * expect. This program has a plain main(), so that it runs under every sanitizer. README.md
- * describes the files. */
+ * describes the files.
+ *
+ * run_scenarios --write-log FILE also writes the transcript's log to stdout, and
+ * run_scenarios --replay-log checks such a log from stdin (saved_log.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +13,7 @@
 #include "rpc/base/ensure.h"
 #include "tests/scenarios/runner/commands.h"
 #include "tests/scenarios/runner/print.h"
+#include "tests/scenarios/runner/saved_log.h"
 
 /* A file as lines, and the text that it would have if all its expectations were right. */
 struct transcript {
@@ -143,7 +147,8 @@ static void run_blocks(struct transcript *t, struct world *w)
     }
 }
 
-static bool run_file(const char *path, bool is_blessing)
+/* Unless [log] is NULL, the transcript's log is written to it. */
+static bool run_file(const char *path, bool is_blessing, FILE *log)
 {
     struct transcript t = {.path = path};
     struct world w;
@@ -157,6 +162,9 @@ static bool run_file(const char *path, bool is_blessing)
         if (w.error[0] != 0) {
             report(&t, w.error, NULL, NULL);
         }
+    }
+    if (log != NULL && !saved_log_write(&w, log)) {
+        report(&t, "its log cannot be written", NULL, NULL);
     }
     bool is_sound = w.error[0] == 0;
     world_close(&w);
@@ -185,11 +193,18 @@ static void on_broken_invariant(const char *condition,
 int main(int argc, char **argv)
 {
     ensure_set_hook(on_broken_invariant);
+    if (argc == 3 && strcmp(argv[1], "--write-log") == 0) {
+        return run_file(argv[2], false, stdout) ? 0 : 1;
+    }
+    if (argc == 2 && strcmp(argv[1], "--replay-log") == 0) {
+        return saved_log_replay(stdin) ? 0 : 1;
+    }
+
     const char *bless = getenv("BLESS");
     bool is_blessing = bless != NULL && strcmp(bless, "1") == 0;
     bool ok = argc > 1;
     for (int i = 1; i < argc; i++) {
-        ok = run_file(argv[i], is_blessing) && ok;
+        ok = run_file(argv[i], is_blessing, NULL) && ok;
     }
     return ok ? 0 : 1;
 }
