@@ -10,8 +10,12 @@ SCHEMA_FILES = [
 ]
 DEFAULTS = {"NIL": [None], "EMPTY": ["", []]}
 
-# The enums whose numbers are stored. Those of ACLs are Kafka's.
+# The enums whose numbers are stored.
 STORED_ENUMS = (
+    "acl_operation",
+    "acl_pattern",
+    "acl_permission",
+    "acl_resource",
     "consumer_state",
     "cutover_stage",
     "group_route_kind",

@@ -9,7 +9,14 @@ import subprocess
 import sys
 import tempfile
 
-from tests.compatibility.releases import contents, definitions, history, tags
+from tests.compatibility.releases import (
+    constants,
+    contents,
+    definitions,
+    history,
+    tags,
+    transcript_logs,
+)
 from tests.compatibility.releases.log_writer import LogWriter
 from tests.harness import base, timing
 from tests.harness.membership import DynamicCluster
@@ -101,6 +108,7 @@ def write(folder, scratch, base_port):
     write_restored_state(folder, scratch / "restored", base_port)
 
     (folder / "enums.json").write_text(json.dumps(definitions.enums(), indent=2) + "\n")
+    (folder / "constants.json").write_text(json.dumps(constants.replicated(), indent=2) + "\n")
     for document in OPENAPI_DOCUMENTS:
         shutil.copy(ROOT / "docs" / document, folder)
 
@@ -123,6 +131,7 @@ def main():
         missing = gaps(scratch / version, definitions.structs())
         if missing:
             sys.exit("\n".join([f"Extend {RELEASES}/history.py:", *missing]))
+        transcript_logs.save(scratch / version)
         shutil.rmtree(RELEASES / version, ignore_errors=True)
         shutil.copytree(scratch / version, RELEASES / version)
     print(RELEASES / version)
