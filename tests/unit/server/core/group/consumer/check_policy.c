@@ -1,4 +1,4 @@
-/* The limit on drains, and drains across a rejoin. */
+/* The limits on drains and on a rule's text, and drains across a rejoin. */
 #include "server/core/state/group/group_policy.h"
 #include "tests/unit/server/core/group/consumer/fixture.h"
 
@@ -27,6 +27,24 @@ static void rejoin_as(struct span member_id)
     apply(RECORD_CONSUMER_MEMBER, &member);
 }
 
+/* Returns whether a list of [len] bytes is stored. Its other code is no finding of this release. */
+static bool can_disable_findings(size_t len)
+{
+    static const char known[] = "stalled,";
+    char *codes = arena_alloc(&arena, len);
+    memset(codes, 'x', len);
+    memcpy(codes, known, strlen(known));
+    struct policy_rule rule = {
+        .kind = POLICY_SETTING,
+        .subject = GROUP_SETTING_DISABLED_FINDINGS,
+        .partition = POLICY_NO_PARTITION,
+        .text = span_of(codes, len),
+    };
+    apply(RECORD_GROUP_POLICY,
+          &(struct record_group_policy){group("g")->id, group("g")->generation + 1, &rule, 1});
+    return group_policy_disables(group("g"), "stalled");
+}
+
 int main(void)
 {
     begin_all();
@@ -44,6 +62,8 @@ int main(void)
     ensure(drains() == LIMIT_DRAINS && group_policy_drain(group("g"), group("g")->members[0]));
     rejoin_as(SPAN_LITERAL("successor"));
     ensure(drains() == LIMIT_DRAINS - 1);
+    ensure(!can_disable_findings(POLICY_TEXT_BYTES + 1));
+    ensure(can_disable_findings(POLICY_TEXT_BYTES));
     end();
     arena_close(&arena);
     return 0;
