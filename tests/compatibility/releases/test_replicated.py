@@ -12,7 +12,7 @@ PROBLEMS_SHOWN = 10
 APPLY_HAS_CHANGED = """\
 This build gets another state than release {version} from the same log. In a cluster of both, nodes
 would exit with raftlog_state_diverged, and a node could not replay its own log after an upgrade.
-Keep the old behavior up to the feature level of {version}. The recipe is "Changing what apply does":
+Keep the old behavior below a new feature level. The recipe is "Changing what apply does":
 docs/internals/contributing.md#changing-what-apply-does"""
 
 CONSTANT_HAS_CHANGED = """\
@@ -22,7 +22,7 @@ Keep the constant, and add another one for a new feature level. The recipe is "R
 docs/internals/contributing.md#raising-a-limit"""
 
 UNLESS_UNRELEASED = """\
-If {version} is not released yet and the change is intended, run tests/compatibility/releases/freeze."""
+If {version} is unreleased and the change is intended, run tests/compatibility/releases/freeze."""
 
 MARK_IS_MISSING = f"""\
 The state machine uses constants that no release would pin. If the effect of a record, the hash or
