@@ -28,8 +28,8 @@ enum record_type {
     RECORD_TYPES_END,
 };
 
-/* Why a generation started or a member was removed. In a record this is only diagnostic, except in
- * consumer_fenced. */
+/* Why a generation started or a member was removed. In a record this only affects the group's
+ * history, except in consumer_fenced. That is hashed, so a new cause needs a feature level. */
 enum rebalance_cause {
     CAUSE_NONE,
     CAUSE_JOIN,     /* a member joined */
