@@ -301,8 +301,9 @@ static void compare_hashes(struct raftlog *log, uint64_t peer_id, const struct p
                 report_fatal(
                     &log->report,
                     "raftlog_state_diverged index=%" PRIu64
-                    " dir=%s: this node's state differs from that of the others, which agree; keep "
-                    "its data directory for analysis, then remove it so that the node rejoins",
+                    " dir=%s: this node's state differs from that of the others, which agree; if "
+                    "they run another release, start this node with theirs; otherwise keep its "
+                    "data directory for analysis, then remove it so that the node rejoins",
                     theirs->index, log->data.dir);
         }
     }

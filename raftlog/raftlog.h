@@ -38,6 +38,7 @@ struct raftlog_peer {
     uint16_t port;
 };
 
+/* [replicated] It determines the length of the file state_hash, which other releases read. */
 enum { RAFTLOG_RELEASE_LEN_MAX = 32 };
 
 struct raftlog_options {

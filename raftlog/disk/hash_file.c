@@ -44,7 +44,7 @@ int hash_file_read(const char *dir, struct raftlog_saved_hash *saved)
     uint64_t numbers[NUMBERS] = {0};
     int rv = sector_file_read(&closed_file, dir, name, numbers);
     *saved = decode(numbers);
-    return rv;
+    return rv == -EIO ? 0 : rv; /* an unreadable sector is damage */
 }
 
 int hash_file_write(const struct sector_file *file, const struct raftlog_saved_hash *saved)

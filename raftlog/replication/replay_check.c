@@ -1,10 +1,12 @@
 #include "raftlog/replication/replay_check.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftlog/disk/disk_error.h"
 #include "raftlog/disk/hash_file.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
@@ -31,10 +33,10 @@ void raftlog_describe_replay_mismatch(const struct raftlog_saved_hash *saved,
              "release %s does not get the state from this node's log that release %s had at index "
              "%" PRIu64
              "; the data is intact, so run %s again; to change the release, create a backup with "
-             "%s and restore it with %s; only if %s was the wrong release for this data, delete "
-             "%s/state_hash while the node is stopped",
+             "%s and restore it with %s; only if a majority of the nodes still serves with %s, "
+             "delete %s/state_hash instead; otherwise that can give groups each other's offsets",
              release, saved->release, saved->index, saved->release, saved->release, release,
-             saved->release, dir);
+             release, dir);
 }
 
 static void report_mismatch(const struct replay_check *check, const struct report *report)
@@ -78,12 +80,11 @@ static void log_file_error(const struct raftlog *log, int error)
 {
     report_log(&log->report, RAFTLOG_WARN,
                "raftlog_hash_not_saved file=%s/state_hash error='%s': an upgrade or a rollback "
-               "could change this node's state unnoticed; check the file and its disk, then "
-               "restart the node",
+               "could change this node's state unnoticed; check this disk, then restart the node",
                log->data.dir, uv_strerror(error));
 }
 
-void raftlog_replay_check_open(struct raftlog *log)
+bool raftlog_replay_check_open(struct raftlog *log, char *message, size_t len)
 {
     struct replay_check *check = &log->fsm.replay_check;
     check->dir = log->data.dir;
@@ -97,9 +98,15 @@ void raftlog_replay_check_open(struct raftlog *log)
     if (rv == 0) {
         rv = hash_file_open(&check->file, check->dir, &check->expected);
     }
-    if (rv != 0) {
+
+    /* An unreadable sector is damage. After another error, such as a wrong owner, the file may be
+     * intact, and a start without it would skip the check. */
+    if (rv == -EIO) {
         log_file_error(log, rv);
+    } else if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot use %s/state_hash", check->dir);
     }
+    return true;
 }
 
 static bool is_save_due(const struct raftlog *log)

@@ -45,8 +45,9 @@ bool replay_check_awaits_other_release(const struct replay_check *check);
  * process if another release has saved a different hash for it. */
 void replay_check_advance(struct replay_check *check, const struct report *report, uint64_t index);
 
-/* Reads the file. Call it after raftlog_recover(), and before libraft starts. */
-void raftlog_replay_check_open(struct raftlog *log);
+/* Reads the file. Call it after raftlog_recover(), and before libraft starts.
+ * False: [message] says why the file cannot be used. */
+bool raftlog_replay_check_open(struct raftlog *log, char *message, size_t len);
 
 /* Starts a write in the thread pool if the state has advanced. Call it once a second. */
 void raftlog_replay_check_tick(struct raftlog *log);

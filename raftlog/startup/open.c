@@ -223,7 +223,9 @@ static bool open_parts(struct raftlog *log, char *message, size_t len)
     if (!raftlog_recover(log, message, len)) {
         return false;
     }
-    raftlog_replay_check_open(log);
+    if (!raftlog_replay_check_open(log, message, len)) {
+        return false;
+    }
     if (!raftlog_libraft_open(log, message, len)) {
         return false;
     }

@@ -64,38 +64,41 @@ static bool apply_until(struct state *state,
     return true;
 }
 
-static bool apply_tail(struct state *state, const struct backup_tail *tail)
+static enum backup_result apply_tail(struct state *state, const struct backup_tail *tail)
 {
     const struct raftlog_saved_hash *required = &tail->required_hash;
     size_t at = 0;
     if (required->index != 0) {
         if (!apply_until(state, &tail->proposals, &at, required->index)) {
-            return false;
+            return BACKUP_UNREADABLE;
         }
         /* A tail that ends too early fails too: nothing shows that its state is the right one. */
         const struct state_totals *totals = state_totals(state);
         if (totals->index != required->index || totals->hash != required->hash) {
-            return false;
+            return BACKUP_MISMATCH;
         }
     }
-    return apply_until(state, &tail->proposals, &at, UINT64_MAX);
+    if (!apply_until(state, &tail->proposals, &at, UINT64_MAX)) {
+        return BACKUP_UNREADABLE;
+    }
+    return BACKUP_OK;
 }
 
-bool backup_encode_with_tail(const struct backup_origin *origin,
-                             struct state *state,
-                             const struct backup_tail *tail,
-                             struct buf *file)
+enum backup_result backup_encode_with_tail(const struct backup_origin *origin,
+                                           struct state *state,
+                                           const struct backup_tail *tail,
+                                           struct buf *file)
 {
     /* This may be a thread of libuv's pool, which has no stack for the handlers. */
     struct crash_stack *stack = crash_stack_new();
-    bool is_applied = apply_tail(state, tail);
+    enum backup_result result = apply_tail(state, tail);
     crash_stack_free(stack);
-    if (!is_applied) {
-        return false;
+    if (result != BACKUP_OK) {
+        return result;
     }
 
     struct snapshot_view *frozen = state_freeze(state);
     backup_encode(origin, frozen, file);
     state_release(state, frozen);
-    return true;
+    return BACKUP_OK;
 }

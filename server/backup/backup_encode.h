@@ -30,12 +30,17 @@ struct backup_tail {
 /* A visitor for raftlog.h. Appends a copy of [entry] to [tail], which is a struct backup_tail. */
 void backup_tail_append(void *tail, const struct raftlog_entry *entry);
 
-/* Applies [tail] to [state], and encodes the result. Returns false, and leaves [file] empty, if the
- * entries need a newer release, or do not lead to the required hash. If an entry crashes, the log
- * names it (system/crash.h). */
-bool backup_encode_with_tail(const struct backup_origin *origin,
-                             struct state *state,
-                             const struct backup_tail *tail,
-                             struct buf *file);
+enum backup_result {
+    BACKUP_OK,
+    BACKUP_UNREADABLE, /* an entry is damaged, or needs a newer release */
+    BACKUP_MISMATCH    /* the tail does not lead to its required hash */
+};
+
+/* Applies [tail] to [state], and encodes the result. After a failure, [file] stays empty. If an
+ * entry crashes, the log names it (system/crash.h). */
+enum backup_result backup_encode_with_tail(const struct backup_origin *origin,
+                                           struct state *state,
+                                           const struct backup_tail *tail,
+                                           struct buf *file);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
-#include "server/backup/backup_encode.h"
 #include "server/driver/driver_log.h"
 #include "server/system/clock.h"
 
@@ -12,7 +11,7 @@ struct backup_job {
     struct backup_origin origin;
     struct snapshot_view *frozen;
     struct backup_tail tail;
-    bool is_readable;
+    enum backup_result result;
     struct buf file;
     backup_job_done *done;
     void *ctx;
@@ -33,7 +32,9 @@ static void encode_with_tail(struct backup_job *job)
 {
     struct state *state = state_new();
     if (copy_state(job, state)) {
-        backup_encode_with_tail(&job->origin, state, &job->tail, &job->file);
+        job->result = backup_encode_with_tail(&job->origin, state, &job->tail, &job->file);
+    } else {
+        job->result = BACKUP_UNREADABLE;
     }
     state_free(state);
 }
@@ -42,9 +43,9 @@ static void in_thread(uv_work_t *work)
 {
     struct backup_job *job = work->data;
     bool has_tail = job->tail.proposals.len > 0 || job->tail.required_hash.index != 0;
-    if (job->is_readable && has_tail) {
+    if (job->result == BACKUP_OK && has_tail) {
         encode_with_tail(job);
-    } else if (job->is_readable) {
+    } else if (job->result == BACKUP_OK) {
         backup_encode(&job->origin, job->frozen, &job->file);
     }
     buf_close(&job->tail.proposals);
@@ -54,7 +55,7 @@ static void on_encoded(uv_work_t *work, int status)
 {
     struct backup_job *job = work->data;
     ensure(status == 0);
-    job->done(job->ctx, job->file);
+    job->done(job->ctx, job->result, job->file);
     driver_log_release(job->driver, job->frozen);
     free(job);
 }
@@ -71,14 +72,15 @@ void backup_job_start(const struct config *config,
                                .origin = {.cluster_id = config->cluster_id,
                                           .identity = driver->cluster_identity,
                                           .made_s = clock_wall_ms() / 1000},
-                               .is_readable = true,
+                               .result = BACKUP_OK,
                                .done = done,
                                .ctx = ctx};
 
     /* Both are taken on the loop's thread, so the tail begins exactly where the view ends. */
     job->frozen = driver_log_freeze(driver);
     if (with_tail) {
-        job->is_readable = raftlog_tail_visit(driver->log, backup_tail_append, &job->tail);
+        bool is_readable = raftlog_tail_visit(driver->log, backup_tail_append, &job->tail);
+        job->result = is_readable ? BACKUP_OK : BACKUP_UNREADABLE;
         job->tail.required_hash = raftlog_tail_required_hash(driver->log);
     }
     ensure(uv_queue_work(driver->loop, &job->work, in_thread, on_encoded) == 0);

@@ -3,12 +3,13 @@
 #ifndef SERVER_BACKUP_BACKUP_JOB_H
 #define SERVER_BACKUP_BACKUP_JOB_H
 
+#include "server/backup/backup_encode.h"
 #include "server/config/config.h"
 #include "server/driver/driver.h"
 
-/* The callback owns [file] (system/backup_file.h). It is empty if the log tail was unreadable, or
- * has not led to its required hash (raftlog_tail_required_hash()). The log is still open. */
-typedef void backup_job_done(void *ctx, struct buf file);
+/* The callback owns [file] (system/backup_file.h). It is empty unless [result] is BACKUP_OK, which
+ * only a job with the log's tail can miss. The log is still open. */
+typedef void backup_job_done(void *ctx, enum backup_result result, struct buf file);
 
 /* [with_tail] includes the unapplied log entries, and requires raftlog_tail_end() to be true. Must
  * not be called during shutdown. A later shutdown waits for [done]. */

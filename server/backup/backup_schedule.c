@@ -74,9 +74,10 @@ static void on_written(uv_work_t *work, int status)
     schedule_next(schedule);
 }
 
-static void on_copied(void *ctx, struct buf file)
+static void on_copied(void *ctx, enum backup_result result, struct buf file)
 {
     struct backup_schedule *schedule = ctx;
+    ensure(result == BACKUP_OK); /* it has no tail */
     if (*schedule->stop_phase == STOP_CLOSING) {
         buf_close(&file);
         return;

@@ -59,13 +59,12 @@ static bool restore_snapshot(const struct raftlog_stopped *log, struct state *st
     return state_totals(state)->hash == log->snapshot_hash;
 }
 
-static void describe_wrong_release(struct offline_backup *backup)
+static void describe_wrong_release(struct offline_backup *backup, enum backup_result result)
 {
     backup->is_wrong_release = true;
-    const struct raftlog_saved_hash *required = &backup->tail.required_hash;
-    if (required->index != 0) {
-        raftlog_describe_replay_mismatch(required, ROSTER_VERSION, backup->datadir.raft,
-                                         backup->message, MESSAGE_BYTES);
+    if (result == BACKUP_MISMATCH) {
+        raftlog_describe_replay_mismatch(&backup->tail.required_hash, ROSTER_VERSION,
+                                         backup->datadir.raft, backup->message, MESSAGE_BYTES);
     } else {
         snprintf(backup->message, MESSAGE_BYTES,
                  "data.dir %s: this rosterd cannot read its snapshot or its entries; use the "
@@ -82,16 +81,16 @@ static bool encode(struct offline_backup *backup)
              backup->log.cluster_identity);
 
     struct state *state = state_new();
-    bool is_encoded = restore_snapshot(&backup->log, state);
-    if (is_encoded) {
-        is_encoded = backup_encode_with_tail(&origin, state, &backup->tail, &backup->file);
+    enum backup_result result = BACKUP_UNREADABLE;
+    if (restore_snapshot(&backup->log, state)) {
+        result = backup_encode_with_tail(&origin, state, &backup->tail, &backup->file);
     }
     state_free(state);
 
-    if (!is_encoded) {
-        describe_wrong_release(backup);
+    if (result != BACKUP_OK) {
+        describe_wrong_release(backup, result);
     }
-    return is_encoded;
+    return result == BACKUP_OK;
 }
 
 static bool write_file(struct offline_backup *backup)

@@ -28,27 +28,25 @@ static bool acquire_transfer(struct exchange *exchange)
     return true;
 }
 
-static void reject_tail(struct exchange *exchange)
+static void reject_mismatch(struct exchange *exchange)
 {
     const struct server *server = exchange->server;
     struct raftlog_saved_hash required = raftlog_tail_required_hash(server->driver.log);
-    if (required.index == 0) {
-        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
-                      "This build cannot read all entries of this node's log. Try another node.");
-        return;
-    }
     char message[RAFTLOG_MISMATCH_MESSAGE_BYTES];
     raftlog_describe_replay_mismatch(&required, ROSTER_VERSION, server->datadir.raft, message,
                                      sizeof message);
     respond_error_text(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED, span_from_cstr(message));
 }
 
-static void on_copied(void *ctx, struct buf file)
+static void on_copied(void *ctx, enum backup_result result, struct buf file)
 {
     struct exchange *exchange = ctx;
     exchange->text = file;
-    if (file.len == 0) {
-        reject_tail(exchange);
+    if (result == BACKUP_MISMATCH) {
+        reject_mismatch(exchange);
+    } else if (result == BACKUP_UNREADABLE) {
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
+                      "This build cannot read all entries of this node's log. Try another node.");
     } else {
         log_event(LOG_LEVEL_INFO, "backup_made bytes=%zu client=%s", file.len,
                   exchange->client_host);

@@ -3,6 +3,7 @@
  */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
+#include "server/admin/nodes/collector.h"
 #include "server/core/cluster/raise_level.h"
 #include "server/core/request/response.h"
 #include "server/http/exchange.h"
@@ -31,8 +32,7 @@ void feature_level_begin(struct exchange *exchange)
         uint64_t id = nodes[i].id;
         request->nodes_count++;
         request->nodes[i].id = id;
-        request->nodes[i].is_up =
-            id == server->driver.node_id || driver_is_peer_active(&server->driver, id);
+        request->nodes[i].is_up = collector_is_up(&server->driver, id);
     }
     exchange_call(exchange, REQUEST_RAISE_LEVEL, 0, request);
 }

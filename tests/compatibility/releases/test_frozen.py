@@ -9,7 +9,7 @@ import tempfile
 
 from tests.compatibility.releases import contents, definitions, fixtures, tags
 from tests.compatibility.releases.fixtures import FOLDERS
-from tests.harness import base
+from tests.harness import base, hash_file
 from tests.harness.lifecycle import LifecycleTest
 
 DIFFERENCES_SHOWN = 20
@@ -94,6 +94,20 @@ class Frozen(LifecycleTest):
             frozen_end = contents.load(folder / "log.jsonl")[-1]
             self.assertEqual(hashes[frozen_end["index"]], frozen_end["hash"])
             self.assertEqual(hashes[index], state_hash)
+
+    def test_the_saved_hash_is_compared(self):
+        """A file in another format would count as damaged, and silently disable the check."""
+        for folder in FOLDERS:
+            cluster = self.make_node()
+            cluster.expected_exits |= {78}
+            data = shutil.copytree(folder / "data", cluster.node_dir(1) / "data")
+            hash_file.change_hash(data / "raft/state_hash")
+            cluster.spawn(1)
+            is_same_release = folder.name == fixtures.current_version()
+            event = "raftlog_replay_differs" if is_same_release else "replay_mismatch"
+            self.wait_log(cluster, 1, event)
+            if not is_same_release:
+                cluster.processes[1].wait()
 
     def test_the_backup_is_restored(self):
         for folder in FOLDERS:

@@ -174,6 +174,16 @@ class UpgradeTest(LifecycleTest):
             self.check_rollback_is_rejected(old)
 
     def check_finish_needs_all_nodes(self, new):
+        # A node that has just been stopped may be about to be rolled back.
+        follower = 1 + self.cluster.wait_leader() % 3
+        self.assertEqual(self.cluster.kill(follower, signal.SIGTERM), 0)
+        self.wait(
+            lambda: [node["id"] for node in self.levels()["nodes"] if not node["up"]] == [follower],
+            10,
+            "the node is not shown as down",
+        )
+        self.assertNotEqual(self.finish().returncode, 0)
+
         for i in self.cluster.ids:
             self.cluster.kill(i)
         self.cluster.spawn(1)

@@ -5,27 +5,17 @@ import json
 import os
 import random
 import signal
-import struct
 import subprocess
 
-from tests.harness import base, http_api
+from tests.harness import base, hash_file, http_api
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.programs import REJECTED, ROSTERD
 
 OTHER = os.environ.get("ROSTERD_OTHER", f"{ROSTERD}_other")
 OTHER_RELEASE = "0.0.9+the-longest-name-that-fits"
-FATAL, MISMATCH = 70, 78
+FAILED, FATAL, MISMATCH = 1, 70, 78
 JOB = ("jobs", 0)
 OFFSETS = {"billing": 100, "mail": 200, "search": 300}
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 class ReplayTest(LifecycleTest):
@@ -49,8 +39,7 @@ class ReplayTest(LifecycleTest):
         return self.cluster.node_dir(i) / "data/raft/state_hash"
 
     def saved_index(self, i):
-        """0 if nothing is saved."""
-        return int.from_bytes(self.hash_file(i).read_bytes()[4:12], "big")
+        return hash_file.saved_index(self.hash_file(i))
 
     def wait_saved(self, i):
         index = int(base.status(self.cluster, i)["index"])
@@ -149,7 +138,7 @@ class Start(ReplayTest):
         self.stop_all()
         self.assertEqual(self.hash_file(1).read_bytes(), saved)
 
-    def test_no_snapshot_is_taken_before_the_replay_is_checked(self):
+    def test_a_follower_with_a_long_log_is_checked_before_anything_else(self):
         """A follower replays a long log in several steps, after each of which a snapshot is due.
         The divergence alarm must not end it first, since that would remove the file."""
         self.begin(3, OTHER)
@@ -166,9 +155,7 @@ class Start(ReplayTest):
     def test_the_same_release_logs_an_error_and_goes_on(self):
         self.begin(1, ROSTERD)
         self.stop_all()
-        content = bytearray(self.hash_file(1).read_bytes()[:-4])
-        content[12] ^= 1  # in the hash
-        self.hash_file(1).write_bytes(content + struct.pack(">I", crc32c(content)))
+        hash_file.change_hash(self.hash_file(1))
         self.assert_serves(ROSTERD)
         self.stop_all()
         self.assert_serves(ROSTERD)
@@ -187,13 +174,15 @@ class Start(ReplayTest):
             self.wait_saved(1)
         self.assertNotIn("ERROR", base.log_text(self.cluster, 1))
 
-    def test_a_file_that_cannot_be_opened_stops_no_node(self):
+    def test_a_file_that_cannot_be_opened_is_not_ignored(self):
         self.begin(1, ROSTERD)
         self.stop_all()
         self.hash_file(1).unlink()
         self.hash_file(1).mkdir()
-        self.assert_serves(ROSTERD)
-        self.assertEqual(base.log_text(self.cluster, 1).count("WARN raftlog_hash_not_saved"), 1)
+        self.cluster.expected_exits |= {FAILED}
+        self.spawn(ROSTERD, 1)
+        self.assertEqual(self.wait_exit(1), FAILED)
+        self.assertIn(f"cannot use {self.hash_file(1)}: ", base.log_text(self.cluster, 1))
 
     def test_a_new_cluster_ignores_the_file_of_an_old_one(self):
         self.begin(1, OTHER)

@@ -294,6 +294,31 @@ Test(fsm, goes_on_if_the_state_is_too_large)
     fsm_close(&machine);
 }
 
+Test(fsm, no_snapshot_is_taken_before_the_replay_is_checked)
+{
+    static const struct raftlog_events events = {.apply = on_apply,
+                                                 .freeze = on_freeze,
+                                                 .encode = on_encode,
+                                                 .release = on_release,
+                                                 .state_hash = on_state_hash,
+                                                 .log = on_log};
+    static const struct report report = {.events = &events};
+    static struct raft library;
+    static struct guard guard = {.raft = &library};
+    machine = (struct fsm){.library = &library,
+                           .guard = &guard,
+                           .report = &report,
+                           .threshold_bytes = 1,
+                           .replay_check = {.release = "2", .expected = {2, 0, "1"}}};
+    fsm_init(&machine);
+    apply(1);
+    cr_assert_eq(take_snapshot(), RAFT_BUSY);
+    cr_assert_eq(library.snapshot.threshold, 1, "it is still due");
+    apply(1);
+    cr_assert_eq(take_snapshot(), 0);
+    fsm_close(&machine);
+}
+
 Test(fsm, the_loop_does_not_free_a_large_snapshot_of_its_own)
 {
     static const struct raftlog_events events = {.freeze = on_freeze,
