@@ -112,8 +112,11 @@ static struct span subscription(struct classic_client *self, struct message *mes
                       ? (size_t)(self->change * 7919 + self->number * 104729) % METADATA_MAX
                       : 4;
     buf_put_be32(&buf, (uint32_t)more);
-    memset(buf_reserve(&buf, more), self->change, more);
-    buf.len += more;
+    /* The same bytes for the same subscription, which LZ4 cannot shorten: a large entry. */
+    struct rng rng = {.state = (uint64_t)self->change};
+    for (size_t i = 0; i < more; i++) {
+        buf_put_u8(&buf, (uint8_t)rng_next(&rng));
+    }
     struct span copy = arena_copy(&message->arena, buf_span(&buf));
     buf_close(&buf);
     return copy;

@@ -21,6 +21,7 @@
     X(partition, "nodes do not hear each other")                              \
     X(oneway, "links lose everything in one direction")                       \
     X(loss, "links lose much and take long")                                  \
+    X(slow_link, "links carry few bytes per second")                          \
     X(hold, "links keep back what they carry, and release it")                \
     X(reset, "connections break, between nodes and with clients")             \
     X(clients, "clients cannot reach a node, or it cannot reach them")        \

@@ -165,6 +165,15 @@ static void lose_packets(struct sim *sim)
     for_a_while(sim, link);
 }
 
+static void throttle(struct sim *sim)
+{
+    uint64_t link = random_link(sim);
+    struct network_link slow = network_link_default;
+    slow.bytes_per_second = INT64_C(1) << rng_between(&sim->rng, 16, 23); /* 64 KiB to 8 MiB */
+    network_set_link((int)link / 64, (int)link % 64, &slow);
+    for_a_while(sim, link);
+}
+
 static void hold(struct sim *sim)
 {
     uint64_t link = random_link(sim);
@@ -361,6 +370,7 @@ static void inject(struct sim *sim)
         [FAULT_partition] = partition,
         [FAULT_oneway] = cut_one_way,
         [FAULT_loss] = lose_packets,
+        [FAULT_slow_link] = throttle,
         [FAULT_hold] = hold,
         [FAULT_reset] = reset,
         [FAULT_clients] = cut_clients,

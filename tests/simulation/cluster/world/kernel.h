@@ -268,6 +268,8 @@ void listener_close(struct listener *listener, bool has_power);
 
 void links_open(void);
 int64_t link_latency_us(int from, int to);
+/* Queues [len] bytes for the link. Returns when the last of them leaves the sender. */
+int64_t link_transmit(int from, int to, size_t len);
 bool link_is_held(int from, int to);
 /* Whether a packet that arrives now gets through. */
 bool link_passes(int from, int to);

@@ -2,13 +2,16 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "tests/simulation/cluster/world/tcp.h"
 
 struct net_link {
     struct network_link link;
     bool is_cut;
     bool is_held;
-    bool is_parted; /* cut by a partition */
+    bool is_parted;     /* cut by a partition */
+    int64_t free_at_us; /* when its queue will be empty */
+    int64_t bytes_sent;
 };
 
 static struct {
@@ -20,7 +23,8 @@ static struct {
 const struct network_link network_link_default = {.min_us = 100,
                                                   .max_us = 400,
                                                   .tail_per_mille = 1,
-                                                  .tail_us = 5000};
+                                                  .tail_us = 5000,
+                                                  .bytes_per_second = 125000000};
 
 void links_open(void)
 {
@@ -88,8 +92,12 @@ void network_heal(bool resets_links)
         for (int b = 1; b < NETWORK_HOSTS; b++) {
             struct net_link *net_link = link_of(a, b);
             bool was_held = net_link->is_held;
-            *net_link =
-                (struct net_link){.link = resets_links ? network_link_default : net_link->link};
+            net_link->is_cut = false;
+            net_link->is_held = false;
+            net_link->is_parted = false;
+            if (resets_links) {
+                net_link->link = network_link_default;
+            }
             if (was_held) {
                 tcp_released(a, b);
             }
@@ -127,6 +135,23 @@ int64_t link_latency_us(int from, int to)
         wait_us += rng_below(rng, link->tail_us + 1);
     }
     return wait_us;
+}
+
+int64_t link_transmit(int from, int to, size_t len)
+{
+    struct net_link *net_link = link_of(from, to);
+    int64_t bytes_per_second = net_link->link.bytes_per_second;
+    net_link->bytes_sent += (int64_t)len;
+    net_link->free_at_us = max(net_link->free_at_us, world_now_us());
+    if (bytes_per_second > 0) {
+        net_link->free_at_us += (int64_t)len * WORLD_SECOND / bytes_per_second;
+    }
+    return net_link->free_at_us;
+}
+
+int64_t network_bytes_sent(int from, int to)
+{
+    return link_of(from, to)->bytes_sent;
 }
 
 static bool is_silent(int host)

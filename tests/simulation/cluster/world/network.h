@@ -72,8 +72,11 @@ struct network_link {
     int tail_per_mille;     /* this many packets take up to tail_us longer */
     int64_t tail_us;
     int loss_per_mille;
+    /* The segments of all connections on the link wait for it in one queue. 0: no limit. */
+    int64_t bytes_per_second;
 };
-/* By default a packet takes 100 to 400 us, 1 in 1000 up to 5 ms more, and none is lost. */
+/* By default a packet takes 100 to 400 us, 1 in 1000 up to 5 ms more, and none is lost. A link
+ * carries 1 Gbit/s. */
 extern const struct network_link network_link_default;
 
 /* If a host is 0, this applies to all hosts. */
@@ -93,6 +96,8 @@ unsigned network_break(int a, int b);
 void network_set_splitting(int per_mille);
 
 bool network_is_cut(int from, int to);
+/* The bytes that were sent on a link so far, without retransmissions. */
+int64_t network_bytes_sent(int from, int to);
 /* Packets delivered, lost. */
 uint64_t network_delivered(void);
 uint64_t network_lost(void);

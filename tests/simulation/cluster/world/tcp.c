@@ -347,8 +347,11 @@ void tcp_send_segment(struct endpoint *end, const void *bytes, size_t len, bool 
     if (len > 0) {
         memcpy(segment->bytes, bytes, len);
     }
-    int64_t at_us = world_now_us() +
-                    (end->connection->is_local ? 0 : link_latency_us(end->host, end->peer->host));
+    int64_t at_us = world_now_us();
+    if (!end->connection->is_local) {
+        at_us = link_transmit(end->host, end->peer->host, len);
+        at_us += link_latency_us(end->host, end->peer->host);
+    }
     segment->arrives_us = at_us > end->last_arrival_us ? at_us : end->last_arrival_us;
     end->last_arrival_us = segment->arrives_us;
     *end->last = segment;
