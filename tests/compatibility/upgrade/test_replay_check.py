@@ -234,12 +234,12 @@ class Start(ReplayTest):
 
 class Recovery(ReplayTest):
     def start_survivor(self, topic):
-        """Node 1 runs this release, and has applied nothing. Returns the index of its last entry."""
+        """Leaves node 1 alone with this release. It has loaded its log, and applied nothing."""
         self.begin(3, OTHER, topic)
         self.stop_all()
         self.spawn(ROSTERD, 1)
         self.wait_probe(1, "/livez")
-        return self.wait(
+        self.wait(
             lambda: http_api.get(self.cluster, 1, "/node/log").json["last_index"],
             10,
             "the log is not loaded",
