@@ -41,6 +41,7 @@ add_library(raftlog STATIC
     guard/guard_compacted.c
     guard/guard_disk.c
     guard/guard_epoch.c
+    guard/guard_flow.c
     guard/guard_hard_state.c
     guard/guard_lag.c
     guard/guard_latency.c

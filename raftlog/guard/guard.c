@@ -46,6 +46,7 @@ AT(struct raft_io, async_work, 400);
 static void on_tick(struct raft_io *io)
 {
     struct guard *guard = guard_of(io);
+    guard_snapshot_retry_tick(guard);
     /* All that a follower's tick does is to start elections. A node that has lost data must not
      * campaign, since a candidate votes for itself: G8 (rejoin). */
     if (!guard->is_rejoining && guard_epoch_tick(guard)) {

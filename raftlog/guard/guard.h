@@ -12,6 +12,7 @@
 #include <raft.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "raftlog/config_epoch.h"
 
@@ -40,7 +41,8 @@ enum guard_rule {
     GUARD_SNAPSHOT_RETRY = 0x20000,   /* G15 (snapshot retry) */
     GUARD_HARD_STATE_FIRST = 0x40000, /* G16 (hard state first) */
     GUARD_SLOW_ELECTION = 0x80000,    /* G17 (slow elections) */
-    GUARD_ALL = 0xfffff
+    GUARD_FLOW_CONTROL = 0x100000,    /* G19 (flow control) */
+    GUARD_ALL = 0x1fffff
 };
 
 /* Indexes into guard->counts: how often each rule took effect. */
@@ -60,6 +62,7 @@ enum guard_count {
     GUARD_APPLY_DEFERRED,
     GUARD_YIELDED,
     GUARD_LATE_WIN,
+    GUARD_HELD_BACK,
     GUARD_COUNTS
 };
 
@@ -70,8 +73,8 @@ enum {
     GUARD_SNAPSHOT_TICKS_MAX = 12000,
     GUARD_TRUNCATE_TICKS_MAX = 60, /* from when the writes before the truncation are done */
     /* G10 (cut messages): an AppendEntries ends with the entry that makes it this large, or with
-     * this many. */
-    GUARD_CHUNK_BYTES_MAX = 4 << 20,
+     * this many. Both are part of the protocol (peer/peer_message.h). */
+    GUARD_CHUNK_BYTES_MAX = 128 << 10,
     GUARD_CHUNK_ENTRIES_MAX = 1024,
     /* After the leader dies, followers campaign one by one, (election timeout / this) apart. */
     GUARD_ELECTION_STAGGER_DIVISOR = 3,
@@ -226,6 +229,11 @@ struct guard {
 
     /* G15 (snapshot retry): when the last snapshot was sent completely, by configuration index. */
     raft_time snapshot_sent_ms[GUARD_HELD_ACKS_MAX];
+    /* The snapshots that are still being sent. */
+    LIST_HEAD(, guard_snapshot_send) snapshot_sends;
+
+    /* G19 (flow control) */
+    LIST_HEAD(, guard_unwritten) unwritten;
 
     struct guard_hard_state hard_state;
     struct guard_ballot ballot;

@@ -68,8 +68,17 @@ void guard_latency_probe(struct guard *guard, const struct raft_message *message
     }
 }
 
+/* Extra ticks are harmless, because libraft reads the clock. */
+void guard_latency_tick(struct guard *guard)
+{
+    if (guard_epoch_tick(guard)) {
+        guard->tick(guard->io);
+        guard_poll(guard);
+    }
+}
+
 /* libraft sends the commit index only with the next entry or heartbeat. Resetting last_send and
- * ticking forces a heartbeat. Extra ticks are harmless, because libraft reads the clock. */
+ * ticking forces a heartbeat. */
 void guard_broadcast_commit(struct guard *guard)
 {
     struct raft *raft = guard->raft;
@@ -95,11 +104,7 @@ void guard_broadcast_commit(struct guard *guard)
             is_due = true;
         }
     }
-    if (!is_due) {
-        return;
-    }
-    if (guard_epoch_tick(guard)) {
-        guard->tick(guard->io);
-        guard_poll(guard);
+    if (is_due) {
+        guard_latency_tick(guard);
     }
 }

@@ -110,6 +110,9 @@ static int send_message(struct raft_io *io,
         guard_votes_set_real_term(guard, &copy.request_vote_result);
     } else if (copy.type == RAFT_IO_APPEND_ENTRIES && guard_has(guard, GUARD_CHUNK)) {
         guard_chunk_cut(guard, &copy.append_entries);
+        if (guard_has(guard, GUARD_FLOW_CONTROL)) {
+            return guard_flow_send(guard, request, &copy, cb);
+        }
     } else if (copy.type == RAFT_IO_INSTALL_SNAPSHOT) {
         /* The receiver accepts no other list, and takes the real voters from its epoch: G12 (one
          * epoch). */

@@ -24,6 +24,20 @@ static inline bool guard_leads_in(const struct guard *guard, raft_term term)
     return guard->raft->state == RAFT_LEADER && guard->raft->current_term == term;
 }
 
+/* What a leader knows of the node [id]. NULL: this node does not lead, or has no such node. */
+static inline struct raft_progress *guard_progress_of(const struct raft *raft, raft_id id)
+{
+    if (raft->state != RAFT_LEADER) {
+        return NULL;
+    }
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        if (raft->configuration.servers[i].id == id) {
+            return &raft->leader_state.progress[i];
+        }
+    }
+    return NULL;
+}
+
 /* The entry must be in the log. */
 static inline const struct raft_entry *guard_entry_at(const struct raft_log *log, raft_index index)
 {
@@ -52,6 +66,9 @@ bool guard_epoch_tick(struct guard *guard);
 
 /* Call this before libraft sees a follower's response to an AppendEntries. */
 void guard_latency_probe(struct guard *guard, const struct raft_message *message);
+/* Makes a leader send what is due now, instead of at its next tick. Never call this from within a
+ * function of libraft that uses struct raft. */
+void guard_latency_tick(struct guard *guard);
 
 /* ---- guard_acks.c: G2 (own term first) ---- */
 
@@ -120,6 +137,8 @@ int guard_snapshot_retry_send(struct guard *guard,
                               struct raft_io_send *request,
                               const struct raft_message *message,
                               raft_io_send_cb cb);
+/* Keeps libraft's timeout from expiring while a snapshot is being sent. Call before each tick. */
+void guard_snapshot_retry_tick(struct guard *guard);
 /* Turns a rejected heartbeat into a rejected snapshot, if the follower has ignored that. */
 void guard_snapshot_retry_on_response(struct guard *guard, struct raft_message *message);
 
@@ -131,12 +150,24 @@ bool guard_compacted_skip(struct guard *guard, struct raft_append_entries *messa
 
 /* ---- guard_chunk.c: G10 (cut messages) ---- */
 
+/* The size of the entries, as it counts towards the limit. */
+size_t guard_chunk_bytes_of(const struct raft_append_entries *append);
+/* Whether a message of this size may have no further entry. */
+bool guard_chunk_is_full(const struct guard *guard, unsigned entries, size_t bytes);
 /* Shortens a message that is being sent. */
 void guard_chunk_cut(struct guard *guard, struct raft_append_entries *append);
 /* Whether the sender may have shortened it. */
 bool guard_chunk_may_be_cut(const struct guard *guard, const struct raft_append_entries *append);
 /* Lowers the leader's commit index to the last entry of the message. */
 void guard_chunk_limit_commit(struct raft_append_entries *append);
+
+/* ---- guard_flow.c: G19 (flow control) ---- */
+
+/* Sends an AppendEntries that has been cut, as raft_io.send() does, or holds it back. */
+int guard_flow_send(struct guard *guard,
+                    struct raft_io_send *request,
+                    const struct raft_message *message,
+                    raft_io_send_cb cb);
 
 /* ---- guard_write.c ---- */
 

@@ -3,16 +3,21 @@
  * A follower ignores an InstallSnapshot while it writes a snapshot of its own. Unless a later send
  * fails, libraft would replicate nothing to it for 30 s: L16 (ignored snapshot). A shorter timeout
  * would resend large snapshots that are still being installed. Retries are sent one at a time,
- * until the follower's write ends. */
+ * until the follower's write ends.
+ *
+ * libraft's 30 s also include the transfer, so on a slow link it would send a second snapshot
+ * behind the first: L22 (slow snapshot). The guard restarts that timeout until the first is
+ * written. */
 #include "raftlog/guard/guard_rules.h"
 #include "rpc/base/memory.h"
 
-struct snapshot_send {
+struct guard_snapshot_send {
     struct raft_io_send request;
     struct raft_io_send *inner; /* libraft's */
     raft_io_send_cb cb;
     struct guard *guard;
     raft_id to;
+    LIST_ENTRY(guard_snapshot_send) link;
 };
 
 /* Returns the follower's index in the configuration, or -1 if no snapshot is pending for it. */
@@ -32,8 +37,9 @@ static int find_receiver(const struct raft *raft, raft_id id)
 
 static void on_sent(struct raft_io_send *request, int status)
 {
-    struct snapshot_send *send = (struct snapshot_send *)request;
+    struct guard_snapshot_send *send = (struct guard_snapshot_send *)request;
     struct guard *guard = send->guard;
+    LIST_REMOVE(send, link);
     if (status == 0) {
         int at = find_receiver(guard->raft, send->to);
         if (at >= 0) {
@@ -49,14 +55,30 @@ int guard_snapshot_retry_send(struct guard *guard,
                               const struct raft_message *message,
                               raft_io_send_cb cb)
 {
-    struct snapshot_send *send = memory_alloc(sizeof *send);
-    *send = (struct snapshot_send){
+    struct guard_snapshot_send *send = memory_alloc(sizeof *send);
+    *send = (struct guard_snapshot_send){
         .inner = request, .cb = cb, .guard = guard, .to = message->server_id};
+    LIST_INSERT_HEAD(&guard->snapshot_sends, send, link);
     int rv = guard->original.send(guard->io, &send->request, message, on_sent);
     if (rv != 0) {
+        LIST_REMOVE(send, link);
         free(send);
     }
     return rv;
+}
+
+void guard_snapshot_retry_tick(struct guard *guard)
+{
+    if (!guard_has(guard, GUARD_SNAPSHOT_RETRY)) {
+        return;
+    }
+    const struct guard_snapshot_send *send;
+    LIST_FOREACH (send, &guard->snapshot_sends, link) {
+        int at = find_receiver(guard->raft, send->to);
+        if (at >= 0) {
+            guard->raft->leader_state.progress[at].snapshot_last_send = guard->io->time(guard->io);
+        }
+    }
 }
 
 void guard_snapshot_retry_on_response(struct guard *guard, struct raft_message *message)

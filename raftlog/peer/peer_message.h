@@ -22,10 +22,14 @@
 
 enum {
     PEER_MESSAGE_PREAMBLE_LEN = 16, /* type and length */
-    /* The guard of the sender cuts a longer AppendEntries (G10, cut messages): it ends with this
-     * many entries, or with the one that makes it this large. */
+
+    /* [replicated] The guard of the sender cuts a longer AppendEntries (G10, cut messages): it ends
+     * with this many entries, or with the one that makes it this large. All releases must have the
+     * same values, because the receiver infers a cut from the size. It would reject a longer
+     * message, and take a shorter one for the end of the leader's log: G8 (rejoin). */
     PEER_MESSAGE_ENTRIES_MAX = 1024,
-    PEER_MESSAGE_ENTRIES_BYTES_MAX = 4 << 20,
+    PEER_MESSAGE_ENTRIES_BYTES_MAX = 128 << 10,
+
     PEER_MESSAGE_ENTRY_BYTES_MAX = BATCH_RAW_BYTES_MAX + BATCH_HEADER_LEN + 8
 };
 

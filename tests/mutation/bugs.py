@@ -57,6 +57,11 @@ BUGS = {
     32: Bug("an emptied disk passes for the listed one", ("config_epochs",)),
     33: Bug("a node does not save its epoch", ("config_epochs",)),
     34: Bug("the voters of the old epoch stay in the new one", ("config_epochs",)),
+    35: Bug("guard without G19: a slow follower gets its backlog many times", ("slow_links",)),
+    36: Bug("a node waits for the messages of the dead node that it replaces", ("slow_links",)),
+    37: Bug("a message that is held back is sent without its entries", ("slow_links",)),
+    38: Bug("no heartbeat follows a full message", ("slow_links",)),
+    39: Bug("the timeout of a snapshot includes its transfer", ("slow_links",)),
     60: Bug("a release counts whatever owner epoch it names", ("workers",)),
     61: Bug("a lease counts from the response, not from the heartbeat", ("workers",)),
     62: Bug("a heartbeat gets its response without a proof that the node leads", ("workers",)),
@@ -96,6 +101,8 @@ SHORT = (
     (18, "disk"),
     (19, "guard"),
     (23, "subscribers"),
+    (36, "slow_links"),
+    (37, "slow_links"),
 )
 
 
@@ -166,6 +173,13 @@ SUITES = {
         "tests/simulation/cluster",
         "sim",
         lambda seed: ["--seed", str(seed), "changes_ms=1000", "members=3", "off=subscribers,large"],
+        r"^FAILED seed=\d+[^:]*: (.+)$",
+    ),
+    "slow_links": Suite(
+        "the same with followers that catch up slowly",
+        "tests/simulation/cluster",
+        "sim",
+        lambda seed: ["--seed", str(seed), "--workload", "slow_links"],
         r"^FAILED seed=\d+[^:]*: (.+)$",
     ),
     "workers": Suite(

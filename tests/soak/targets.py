@@ -46,6 +46,7 @@ CLUSTER_WORKLOADS = {
     "streams": "--workload streams segment_kb=128",
     "smoke": "--workload smoke --twice",
     "slow_disks": "--workload slow_disks",
+    "slow_links": "--workload slow_links",
     "disk": "--workload disk",
     "network": "--workload network",
 }
@@ -53,6 +54,7 @@ CORE_WORKLOADS = ("classic", "subscribers", "mixed", "latest", "policy", "stream
 RAFTLOG_WORKLOADS = {
     "three": "30 3 faults=7ff one=1 chunk=16",
     "cut": "20 3 faults=bb one=1 chunk=8",
+    "slow": "20 3 faults=bb one=1 chunk=4 link=2000",
     "paced": "30 3 faults=7ff one=1 pace=2",
     "five": "30 5 faults=7ff one=1 hostile=2",
 }

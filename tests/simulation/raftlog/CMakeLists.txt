@@ -21,6 +21,8 @@ foreach(seed 132 146)
     add_test(NAME raftlog.sim.cut.${seed}
         COMMAND raftlog_sim ${seed} ${seed} 30 3 faults=bb one=1 chunk=2 rules=7fff)
 endforeach()
+# The same on links with a bandwidth, on which messages queue and are held back.
+add_test(NAME raftlog.sim.slow COMMAND raftlog_sim 1 60 20 3 faults=bb one=1 chunk=4 link=2000)
 add_test(NAME raftlog.sim.paced COMMAND raftlog_sim 1 30 30 3 faults=7ff one=1 pace=2)
 # The only follower that is up has an entry of a higher term where the leader's snapshot ends.
 add_test(NAME raftlog.sim.paced.1453309823

@@ -59,6 +59,7 @@ struct sim_setting {
     bool queries_terms;    /* G8 (rejoin) asks the other nodes for their terms */
     unsigned chunk;        /* entries per message, G10 (cut messages); 0: no limit */
     unsigned apply_budget; /* entries per iteration, G13 (apply budget); 0: no limit */
+    unsigned entry_us;     /* for which a small entry occupies its link; 0: links have no limit */
     bool trace;
 };
 

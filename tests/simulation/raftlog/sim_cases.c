@@ -6,7 +6,7 @@
 /* These rules only shorten waits, and would make a seed's run another one. */
 enum {
     SPEEDUPS = GUARD_QUICK_PROBE | GUARD_SPLIT_VOTE | GUARD_SNAPSHOT_RETRY |
-               GUARD_HARD_STATE_FIRST | GUARD_SLOW_ELECTION
+               GUARD_HARD_STATE_FIRST | GUARD_SLOW_ELECTION | GUARD_FLOW_CONTROL
 };
 
 /* The seeds were found by running many. Each shows its fault as long as the order of the random

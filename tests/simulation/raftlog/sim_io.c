@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "sim_state.h"
 
 static int io_init(struct raft_io *io, raft_id id, const char *address)
@@ -120,9 +121,38 @@ static struct sim_message *copy_message(const struct sim_node *from,
     return copy;
 }
 
-static uint64_t delivery_time(const struct sim_node *from, const struct sim_node *to)
+/* The size of a message, in small entries. */
+static uint64_t size_of(const struct raft_message *message)
 {
-    uint64_t time = sim_now + 200 + sim_below(sim.latency);
+    enum { LARGE_EVERY = 16, LARGE_SIZE = 20, SNAPSHOT_SIZE = 100 };
+    if (message->type == RAFT_IO_INSTALL_SNAPSHOT) {
+        return SNAPSHOT_SIZE;
+    }
+    if (message->type != RAFT_IO_APPEND_ENTRIES) {
+        return 0;
+    }
+    const struct raft_append_entries *append = &message->append_entries;
+    uint64_t size = 0;
+    for (unsigned i = 1; i <= append->n_entries; i++) {
+        bool is_large = (append->prev_log_index + i) % LARGE_EVERY == 0;
+        size += is_large ? LARGE_SIZE : 1;
+    }
+    return size;
+}
+
+/* Queues the message for its link, and returns when it has left the sender. */
+static uint64_t transmit(const struct sim_node *from,
+                         const struct sim_node *to,
+                         const struct raft_message *message)
+{
+    uint64_t *free_at = &sim.free_at[from->i][to->i];
+    *free_at = max(*free_at, sim_now) + size_of(message) * sim.setting.entry_us;
+    return *free_at;
+}
+
+static uint64_t delivery_time(const struct sim_node *from, const struct sim_node *to, uint64_t sent)
+{
+    uint64_t time = sent + 200 + sim_below(sim.latency);
     if (from->is_slow || to->is_slow) {
         time += sim_below(300 * SIM_MS);
     }
@@ -141,18 +171,20 @@ static int io_send(struct raft_io *io,
 {
     struct sim_node *node = io->impl;
     request->cb = cb;
-    sim_call_at(sim_now + 50, SIM_EVENT_SENT, node, request, (union sim_callback){.send = cb});
     sim.stats->messages++;
     if (message->server_id == 0 || message->server_id > sim.n) {
+        sim_call_at(sim_now + 50, SIM_EVENT_SENT, node, request, (union sim_callback){.send = cb});
         return 0; /* the real raft_io would crash here: G7 (no message to node 0) */
     }
     struct sim_node *to = sim.nodes[message->server_id - 1];
+    uint64_t sent = transmit(node, to, message);
+    sim_call_at(sent + 50, SIM_EVENT_SENT, node, request, (union sim_callback){.send = cb});
     for (int copies = 1 + (!sim.is_healed && sim_chance(sim.duplicate)); copies > 0; copies--) {
         if (!sim.is_healed && sim_chance(sim.loss)) {
             continue;
         }
         struct sim_message *copy = copy_message(node, message, to);
-        sim_at(delivery_time(node, to), SIM_EVENT_DELIVER, to, copy, node->i);
+        sim_at(delivery_time(node, to, sent), SIM_EVENT_DELIVER, to, copy, node->i);
     }
     return 0;
 }

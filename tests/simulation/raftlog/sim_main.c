@@ -2,7 +2,7 @@
  *
  *   sim FIRST LAST SECONDS NODES [name=value ...]   a child per seed, and the totals
  *       rules=HEX (guard.h; 0: libraft alone)  faults=HEX (sim.h)  prevote=0|1|2  one=0|1|2
- *       hostile=0|1|2  query=0|1  chunk=N  pace=N  trace=0|1
+ *       hostile=0|1|2  query=0|1  chunk=N  pace=N  link=N  trace=0|1
  *   sim case NAME         a named fault (sim_cases.c): it must show without its rule, and not with
  *   sim cases             the names */
 #include <inttypes.h>
@@ -73,7 +73,7 @@ static void print_totals(const struct sim_setting *setting, uint64_t lives, uint
     static const char *const names[GUARD_COUNTS] = {
         "clamped", "clamped-late", "clamped-snapshot", "early-ack", "real-term", "second-vote",
         "nobody",  "no-vote",      "barrier-retry",    "skipped",   "chunked",   "hastened",
-        "paced",   "yielded",      "late-win",
+        "paced",   "yielded",      "late-win",         "held-back",
     };
     const struct sim_stats *t = totals;
     printf("rules=%x faults=%x nodes=%u lives=%" PRIu64 " hours=%.1f", setting->rules,
@@ -103,6 +103,7 @@ static void parse(struct sim_setting *setting, const char *argument)
             sscanf(argument, "hostile=%u", &setting->hostile) == 1 ||
             sscanf(argument, "chunk=%u", &setting->chunk) == 1 ||
             sscanf(argument, "pace=%u", &setting->apply_budget) == 1 ||
+            sscanf(argument, "link=%u", &setting->entry_us) == 1 ||
             sscanf(argument, "query=%u", &queries_terms) == 1 ||
             sscanf(argument, "trace=%u", &trace) == 1;
     if (n != 1) {

@@ -114,6 +114,7 @@ static void heal(void)
     memset(sim.is_cut, 0, sizeof sim.is_cut);
     sim.latency = sim.latency > 40 * SIM_MS ? 40 * SIM_MS : sim.latency;
     sim.disk_latency = sim.disk_latency > 20 * SIM_MS ? 20 * SIM_MS : sim.disk_latency;
+    sim.setting.entry_us /= 10; /* else the client could write faster than a link carries */
     unsigned away = sim_chance(500000) && sim_rejoiner() == NULL ? (sim.n - 1) / 2 : 0;
     unsigned first = (unsigned)sim_below(sim.n);
     for (unsigned i = 0; i < sim.n; i++) {

@@ -147,6 +147,7 @@ struct sim {
     unsigned n;
     bool is_cut[SIM_NODES_MAX][SIM_NODES_MAX];
     uint64_t last_delivery[SIM_NODES_MAX][SIM_NODES_MAX];
+    uint64_t free_at[SIM_NODES_MAX][SIM_NODES_MAX];  /* when the link's queue will be empty */
     bool is_fifo;                                    /* links keep the order and lose nothing */
     bool is_healed;                                  /* no more faults */
     uint64_t loss, duplicate, latency, disk_latency; /* per million; microseconds */

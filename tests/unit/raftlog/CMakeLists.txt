@@ -10,6 +10,7 @@ add_executable(test_raftlog
     test_data_dir.c
     test_config_epoch.c
     test_disk_stall.c
+    test_flow.c
     test_fsm.c
     test_leader_transfer.c
     test_latency.c

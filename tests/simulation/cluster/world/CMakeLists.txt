@@ -2,6 +2,7 @@
 # It names them as files, because their targets would bring libuv with them, which world/ replaces.
 add_executable(sim
     blocking_client.c
+    committer.c
     coordinator_tap.c
     disk.c
     disk_damage.c
@@ -22,6 +23,7 @@ add_executable(sim
     selftest_disk.c
     selftest_network.c
     slow_disks.c
+    slow_links.c
     smoke.c
     stream.c
     system.c
@@ -59,6 +61,7 @@ target_link_options(sim PRIVATE ${RAFT_WRAPS}) # as in rosterd
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/..)
 add_test(NAME sim.smoke COMMAND sim 1 10 --workload smoke --twice)
 add_test(NAME sim.slow_disks COMMAND sim 1 6 --workload slow_disks)
+add_test(NAME sim.slow_links COMMAND sim 1 7 --workload slow_links)
 add_test(NAME sim.disk COMMAND sim 1 3 --workload disk)
 add_test(NAME sim.network COMMAND sim 1 20 --workload network)
 string(REPLACE ";" "," SIM_WRAPPED_LIST "${SIM_WRAPPED}")

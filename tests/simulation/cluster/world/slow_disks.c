@@ -2,92 +2,17 @@
  * simulated, so this can check how long the client waits, and how often leadership moves. */
 #include <string.h>
 
-#include "rpc/kafka/api.h"
-#include "rpc/kafka/codec.h"
-#include "server/core/coordinator.h"
 #include "server/server.h"
 #include "tests/simulation/cluster/world/blocking_client.h"
+#include "tests/simulation/cluster/world/committer.h"
 #include "tests/simulation/cluster/world/disk.h"
 #include "tests/simulation/cluster/world/node.h"
 #include "tests/simulation/cluster/world/workload.h"
 
 enum {
-    COMMIT_INTERVAL_MS = 100,
     GIVE_WAY_MS = 1000, /* the client's longest wait if the leader's disk stalls */
     RECOVERY_S = 15     /* until no node remembers an active stall */
 };
-
-/* ---- The client ---- */
-
-static struct {
-    int coordinator;
-    int64_t offset;
-} client;
-
-static int16_t commit(void)
-{
-    struct arena arena;
-    arena_init(&arena, BLOCKING_CLIENT_RESPONSE_BYTES_MAX);
-    struct offset_commit_request_partition partition;
-    struct offset_commit_request_topic topic;
-    struct offset_commit_request request;
-    struct offset_commit_response response;
-    codec_set_defaults(offset_commit_request_partition_schema(), &partition);
-    codec_set_defaults(offset_commit_request_topic_schema(), &topic);
-    codec_set_defaults(offset_commit_request_schema(), &request);
-    partition.committed_offset = ++client.offset;
-    topic.name = span_from_cstr(BLOCKING_CLIENT_TOPIC);
-    topic.partitions = &partition;
-    topic.partitions_count = 1;
-    request.group_id = span_from_cstr("group");
-    request.topics = &topic;
-    request.topics_count = 1;
-    blocking_client_request(client.coordinator, API_OffsetCommit, 2, &request, &arena, &response);
-    int16_t error = response.topics[0].partitions[0].error_code;
-    arena_close(&arena);
-    return error;
-}
-
-/* Like librdkafka, the client asks only the node that it already talks to, as long as that runs. */
-static void find_coordinator(void)
-{
-    while (!node_is_on(client.coordinator)) {
-        client.coordinator = client.coordinator % world_nodes() + 1;
-    }
-    struct arena arena;
-    arena_init(&arena, BLOCKING_CLIENT_RESPONSE_BYTES_MAX);
-    struct find_coordinator_request request;
-    struct find_coordinator_response response;
-    codec_set_defaults(find_coordinator_request_schema(), &request);
-    request.key = span_from_cstr("group");
-    blocking_client_request(client.coordinator, API_FindCoordinator, 1, &request, &arena,
-                            &response);
-    if (response.error_code == 0 && node_is_on(response.node_id)) {
-        client.coordinator = response.node_id;
-    }
-    arena_close(&arena);
-}
-
-/* Returns the longest time without a successful commit. */
-static int64_t commit_for(int64_t seconds)
-{
-    int64_t end_us = world_now_us() + seconds * WORLD_SECOND;
-    int64_t committed_us = world_now_us();
-    int64_t longest_us = 0;
-    while (world_now_us() < end_us) {
-        bool is_committed = node_is_on(client.coordinator) && commit() == 0;
-        if (world_now_us() - committed_us > longest_us) {
-            longest_us = world_now_us() - committed_us;
-        }
-        if (is_committed) {
-            committed_us = world_now_us();
-        } else {
-            find_coordinator();
-        }
-        world_run_until(world_now_us() + COMMIT_INTERVAL_MS * WORLD_MS);
-    }
-    return longest_us / WORLD_MS;
-}
 
 /* ---- Faults and checks ---- */
 
@@ -112,28 +37,7 @@ static void restore_speed(void *ctx, uint64_t node)
 static void stall(int node, int64_t seconds)
 {
     set_latency(node, seconds * 1000, seconds * 1000);
-    world_after(COMMIT_INTERVAL_MS * WORLD_MS, restore_speed, NULL, (uint64_t)node);
-}
-
-static struct raftlog_stats stats_of(int node)
-{
-    struct raftlog_stats stats;
-    raftlog_stats(node_server(node)->driver.log, &stats);
-    return stats;
-}
-
-/* A term's number says how many elections there were. */
-static int64_t present_term(void)
-{
-    return (int64_t)stats_of(blocking_client_await_leader(60)).term;
-}
-
-static void expect_at_most(const char *what, int64_t found, int64_t max)
-{
-    world_trace(0, "%s: %lld", what, (long long)found);
-    if (found > max) {
-        world_fail("%s: %lld, but at most %lld is right", what, (long long)found, (long long)max);
-    }
+    world_after(COMMITTER_INTERVAL_MS * WORLD_MS, restore_speed, NULL, (uint64_t)node);
 }
 
 /* A candidate and a voter sync three times each, and the winner may have to prepare its log's files
@@ -151,7 +55,7 @@ static int await_winner(int except)
     while (world_now_us() < end_us) {
         world_step(end_us);
         for (int node = 1; node <= world_nodes(); node++) {
-            if (node != except && stats_of(node).leader_id == (uint64_t)node) {
+            if (node != except && committer_stats_of(node).leader_id == (uint64_t)node) {
                 return node;
             }
         }
@@ -167,14 +71,11 @@ static void recover(void)
         node_boot(node);
     }
     world_run_until(world_now_us() + RECOVERY_S * WORLD_SECOND);
-    commit_for(RECOVERY_S);
+    committer_run(RECOVERY_S);
     world_run_until(world_now_us() + WORLD_SECOND);
-    uint64_t hash = coordinator_state_hash(node_server(client.coordinator)->driver.coordinator);
+    committer_expect_equal_states();
     for (int node = 1; node <= world_nodes(); node++) {
-        if (coordinator_state_hash(node_server(node)->driver.coordinator) != hash) {
-            world_fail("node %d has another state", node);
-        }
-        if (stats_of(node).is_disk_stalled) {
+        if (committer_stats_of(node).is_disk_stalled) {
             world_fail("node %d still reports a stalled disk", node);
         }
     }
@@ -189,113 +90,122 @@ static void slow_disks_elect_a_leader(void)
     for (int node = 1; node <= world_nodes(); node++) {
         set_latency(node, min_ms, latency_ms);
     }
-    commit_for(2);
-    node_kill(client.coordinator);
-    expect_at_most("ms until slow disks commit again", commit_for(30), failover_max_ms(latency_ms));
+    committer_run(2);
+    node_kill(committer_node());
+    committer_expect_at_most("ms until slow disks commit again", committer_run(30),
+                             failover_max_ms(latency_ms));
 }
 
 static void a_slow_voter_is_enough(void)
 {
-    int leader = client.coordinator;
+    int leader = committer_node();
     int64_t latency_ms = draw(200, 1000);
     /* The leader and these nodes are a majority, so none is elected without one of them. */
     for (int i = 1; i <= world_nodes() / 2; i++) {
         set_latency((leader + i - 1) % world_nodes() + 1, latency_ms, latency_ms);
     }
     node_kill(leader);
-    expect_at_most("ms until a slow voter has helped", commit_for(60), failover_max_ms(latency_ms));
+    committer_expect_at_most("ms until a slow voter has helped", committer_run(60),
+                             failover_max_ms(latency_ms));
 }
 
 static void a_stalled_leader_gives_way(void)
 {
-    int leader = client.coordinator;
-    int64_t term = present_term();
-    uint64_t stalls = stats_of(leader).disk_stalls;
+    int leader = committer_node();
+    int64_t term = committer_present_term();
+    uint64_t stalls = committer_stats_of(leader).disk_stalls;
     int64_t seconds = draw(2, 28);
     stall(leader, seconds);
-    expect_at_most("ms without a commit in a stall", commit_for(seconds + 3), GIVE_WAY_MS);
-    expect_at_most("elections in a stall", present_term() - term, 1);
-    if (stats_of(leader).disk_stalls != stalls + 1) {
+    committer_expect_at_most("ms without a commit in a stall", committer_run(seconds + 3),
+                             GIVE_WAY_MS);
+    committer_expect_at_most("elections in a stall", committer_present_term() - term, 1);
+    if (committer_stats_of(leader).disk_stalls != stalls + 1) {
         world_fail("node %d has not counted one stall", leader);
     }
 }
 
 static void a_stalled_leader_gives_way_to_slow_nodes(void)
 {
-    int64_t term = present_term();
+    int64_t term = committer_present_term();
     int64_t latency_ms = draw(100, 200);
     for (int node = 1; node <= world_nodes(); node++) {
         set_latency(node, latency_ms, latency_ms);
     }
-    commit_for(2);
-    stall(client.coordinator, 10);
-    expect_at_most("ms without a commit among slow nodes", commit_for(13),
-                   GIVE_WAY_MS + 12 * latency_ms);
-    expect_at_most("elections in a stall among slow nodes", present_term() - term, 1);
+    committer_run(2);
+    stall(committer_node(), 10);
+    committer_expect_at_most("ms without a commit among slow nodes", committer_run(13),
+                             GIVE_WAY_MS + 12 * latency_ms);
+    committer_expect_at_most("elections in a stall among slow nodes",
+                             committer_present_term() - term, 1);
 }
 
 static void a_node_that_has_recovered_helps_in_the_next_stall(void)
 {
-    stall(client.coordinator, 12);
-    commit_for(16);
-    stall(client.coordinator, 12);
-    expect_at_most("ms without a commit in a second stall", commit_for(15), GIVE_WAY_MS);
+    stall(committer_node(), 12);
+    committer_run(16);
+    stall(committer_node(), 12);
+    committer_expect_at_most("ms without a commit in a second stall", committer_run(15),
+                             GIVE_WAY_MS);
 }
 
 static void a_node_exits_after_a_long_stall(void)
 {
-    int leader = client.coordinator;
+    int leader = committer_node();
     stall(leader, 45);
-    expect_at_most("ms without a commit in a long stall", commit_for(35), GIVE_WAY_MS);
+    committer_expect_at_most("ms without a commit in a long stall", committer_run(35), GIVE_WAY_MS);
     if (node_is_on(leader) || strstr(node_last_error(leader), "is stalled") == NULL) {
         world_fail("node %d has not exited because of its disk", leader);
     }
     struct raftlog_progress progress;
-    raftlog_progress(node_server(client.coordinator)->driver.log, (uint64_t)leader, &progress);
+    raftlog_progress(node_server(committer_node())->driver.log, (uint64_t)leader, &progress);
     if (!progress.is_disk_stalled || progress.disk_stall_ms < 25000) {
         world_fail("the leader remembers a stall of %u ms", progress.disk_stall_ms);
     }
-    commit_for(10);
+    committer_run(10);
 }
 
 static void a_slow_leader_gives_way_and_stays_a_follower(void)
 {
-    int slow = client.coordinator;
-    int64_t term = present_term();
+    int slow = committer_node();
+    int64_t term = committer_present_term();
     int64_t latency_ms = draw(800, 2000);
     set_latency(slow, latency_ms, latency_ms);
-    expect_at_most("ms without a commit with a slow leader", commit_for(20), GIVE_WAY_MS);
-    expect_at_most("elections with a slow leader", present_term() - term, 1);
+    committer_expect_at_most("ms without a commit with a slow leader", committer_run(20),
+                             GIVE_WAY_MS);
+    committer_expect_at_most("elections with a slow leader", committer_present_term() - term, 1);
 
     /* The slow node has a complete log in memory, and may have the lowest id. */
-    uint64_t elections_won = stats_of(slow).elections_won;
-    node_kill(client.coordinator);
-    if (blocking_client_await_leader(60) == slow || stats_of(slow).elections_won != elections_won) {
+    uint64_t elections_won = committer_stats_of(slow).elections_won;
+    node_kill(committer_node());
+    if (blocking_client_await_leader(60) == slow ||
+        committer_stats_of(slow).elections_won != elections_won) {
         world_fail("node %d was elected despite its slow disk", slow);
     }
 }
 
 static void a_stalled_leader_stays_if_the_others_cannot_elect(void)
 {
-    int leader = client.coordinator;
-    int64_t term = present_term();
+    int leader = committer_node();
+    int64_t term = committer_present_term();
     for (int i = 1; i <= world_nodes() / 2; i++) {
         node_kill((leader + i - 1) % world_nodes() + 1);
     }
     stall(leader, 4);
-    commit_for(8);
-    expect_at_most("elections without a majority of healthy nodes", present_term() - term, 0);
+    committer_run(8);
+    committer_expect_at_most("elections without a majority of healthy nodes",
+                             committer_present_term() - term, 0);
 }
 
 static void equally_slow_disks_keep_their_leader(void)
 {
-    int64_t term = present_term();
+    int64_t term = committer_present_term();
     int64_t latency_ms = draw(300, 2000);
     for (int node = 1; node <= world_nodes(); node++) {
         set_latency(node, latency_ms - 200, latency_ms + 200);
     }
-    commit_for(60);
-    expect_at_most("elections among equally slow disks", present_term() - term, 0);
+    committer_run(60);
+    committer_expect_at_most("elections among equally slow disks", committer_present_term() - term,
+                             0);
 }
 
 static void erratic_disks_keep_their_leader(void)
@@ -304,22 +214,24 @@ static void erratic_disks_keep_their_leader(void)
         set_latency(node, 100, 2000);
     }
     /* The first writes may look as if only the leader's disk were slow. */
-    commit_for(60);
-    int64_t term = present_term();
-    commit_for(60);
-    expect_at_most("elections among erratic disks", present_term() - term, 0);
+    committer_run(60);
+    int64_t term = committer_present_term();
+    committer_run(60);
+    committer_expect_at_most("elections among erratic disks", committer_present_term() - term, 0);
 }
 
 static void a_leader_that_stalls_before_it_serves_gives_way(void)
 {
-    int first = client.coordinator;
-    int64_t term = present_term();
+    int first = committer_node();
+    int64_t term = committer_present_term();
     node_stop(first);
     int second = await_winner(first);
     node_continue(first);
     stall(second, 10);
-    expect_at_most("ms without a commit after a stalled barrier", commit_for(13), GIVE_WAY_MS);
-    expect_at_most("elections with a stalled barrier", present_term() - term, 2);
+    committer_expect_at_most("ms without a commit after a stalled barrier", committer_run(13),
+                             GIVE_WAY_MS);
+    committer_expect_at_most("elections with a stalled barrier", committer_present_term() - term,
+                             2);
 }
 
 static void remove_next_node(struct server *server)
@@ -334,13 +246,13 @@ static void remove_next_node(struct server *server)
 /* The disks are slower than the network, so the nodes begin the epoch at different times. */
 static void a_membership_change_keeps_the_leader(void)
 {
-    int leader = client.coordinator;
+    int leader = committer_node();
     for (int node = 1; node <= world_nodes(); node++) {
         set_latency(node, 5, 5);
     }
     node_set_loop_hook(leader, remove_next_node);
-    expect_at_most("ms without a commit in a membership change", commit_for(5), 350);
-    if (stats_of(leader).config_epoch != 1 || blocking_client_await_leader(1) != leader) {
+    committer_expect_at_most("ms without a commit in a membership change", committer_run(5), 350);
+    if (committer_stats_of(leader).config_epoch != 1 || blocking_client_await_leader(1) != leader) {
         world_fail("node %d does not lead the next epoch", leader);
     }
 }
@@ -372,10 +284,8 @@ static void run(const struct workload_config *setting)
     for (int node = 1; node <= world_nodes(); node++) {
         node_boot(node);
     }
-    blocking_client_create_topic(0);
-    client.coordinator = blocking_client_await_leader(1);
-    client.offset = 0;
-    commit_for(1);
+    committer_start();
+    committer_run(1);
 
     /* Each seed begins with another case, so that all meet different leaders and logs. */
     for (uint64_t i = 0; i < CASES; i++) {

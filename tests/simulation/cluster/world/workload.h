@@ -30,5 +30,6 @@ struct workload {
 
 extern const struct workload workload_smoke;      /* smoke.c */
 extern const struct workload workload_slow_disks; /* slow_disks.c */
+extern const struct workload workload_slow_links; /* slow_links.c */
 
 #endif
