@@ -159,6 +159,10 @@ class Runner:
         deadline = time.monotonic() + seconds
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
             workers = [pool.submit(self.work, shuffled, build, deadline) for _ in range(jobs)]
+            # Python runs a signal's handler only in this thread, and only when it wakes. A signal
+            # that another thread has received would not end a wait without a timeout.
+            while concurrent.futures.wait(workers, timeout=0.1).not_done:
+                pass
         for worker in workers:
             worker.result()
         return progresses
