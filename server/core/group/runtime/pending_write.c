@@ -127,6 +127,10 @@ static void write_failed(struct coordinator *c,
     }
     if (proposal->write_failed != NULL) {
         proposal->write_failed(c, runtime, &outcome);
+    } else if (is_rejected) {
+        /* Whatever caused the write still holds, and end_write() has the group processed again.
+         * The log would reject the repeat too, so this input would never end. */
+        pending_write_retry(c, runtime);
     }
 }
 

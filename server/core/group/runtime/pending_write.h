@@ -35,6 +35,9 @@ void pending_write_wait(struct coordinator *c, struct group_runtime *runtime, st
  * or timeout. Both may be NULL. Neither runs if the group has been deleted; the proposal's request
  * is then dispatched again.
  *
+ * Without [on_failed], the group backs off after a rejection. An [on_failed] must call
+ * pending_write_retry() itself, unless only a new request can cause another write.
+ *
  * The caller may set req, data and drop of the returned proposal. drop always frees data. */
 struct proposal *pending_write_propose(struct coordinator *c,
                                        struct group_runtime *runtime,
